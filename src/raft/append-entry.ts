@@ -48,7 +48,7 @@ export interface AppendEntry {
   readonly entries: readonly Entry[];
   /** While catching up, the term of who sends it now; else 0, and `term` counts. */
   readonly leaderTerm: number;
-  /** As it came from a peer or the log. */
+  /** As it came from a peer or the log, or goes there. */
   readonly encoded?: Buffer;
 }
 

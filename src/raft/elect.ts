@@ -67,7 +67,7 @@ export function onElectionTimeout(state: RaftState): void {
     if (isStalled(state)) state.catchUp = undefined;
     state.awaitLeader();
   } else if (applied < commit) waitFor(state, raftTimes.applying);
-  else if (state.isInDoubt || !mayCampaign(state)) {
+  else if (!mayCampaign(state)) {
     state.leader = '';
     waitFor(state, raftTimes.electionMin);
   } else campaign(state);
@@ -92,7 +92,8 @@ function campaign(state: RaftState): void {
   state.votes.clear();
   state.saveVote(self);
   requestVotes(state);
-  const empty = log.lastIndex === 0 && !state.isNew;
+  // Who is in doubt wins by the others alone, or by all. If it kept still, a group of such members would never elect.
+  const empty = state.isInDoubt || (log.lastIndex === 0 && !state.isNew);
   const vote = { term: state.term, voter: self, granted: true, empty };
   state.sendOnceStored(targets.oneself, { kind: 'vote', ...vote });
 }

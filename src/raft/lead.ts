@@ -3,7 +3,7 @@
  *
  * Its own entries leave at once, while its log is still being written; it counts itself when that has ended.
  */
-import { type AppendEntry, type Entry, entryTypes } from './append-entry.ts';
+import { type AppendEntry, type Entry, encodeAppendEntry, entryTypes } from './append-entry.ts';
 import { startCatchUp } from './catch-up.ts';
 import { targets } from './effects.ts';
 import { Leadership, type Progress } from './leadership.ts';
@@ -17,7 +17,7 @@ import type { PeerId } from './words.ts';
 /** Sends it to all, and stores it if there are entries. Without any it is a heartbeat. */
 export function appendOwn(state: RaftState, entries: readonly Entry[]): void {
   const { log, effects } = state;
-  const entry: AppendEntry = {
+  const plain: AppendEntry = {
     kind: 'appendEntry',
     leader: state.self,
     term: state.term,
@@ -27,6 +27,8 @@ export function appendOwn(state: RaftState, entries: readonly Entry[]): void {
     entries,
     leaderTerm: 0,
   };
+  // Once, for the log and for all peers.
+  const entry = { ...plain, encoded: encodeAppendEntry(plain) };
   if (entries.length > 0) {
     state.append(entry);
     effects.append.push(entry);
@@ -41,6 +43,7 @@ export function becomeLeader(state: RaftState): void {
   state.role = 'leader';
   state.leader = self;
   state.isSuccessor = false;
+  state.isInDoubt = false;
   state.leadership = new Leadership(state.log.lastIndex + 1, state.nowMs);
   // Whoever gathered the peers of a new open group may not have known this one.
   const isStranger = !rules.isManaged && !members.has(self);

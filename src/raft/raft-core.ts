@@ -7,6 +7,7 @@
  *
  * An index is an append entry, whatever number of entries it has. Payloads pass through and are not kept.
  */
+
 import { appendEntryLimits, type Entry, entryTypes } from './append-entry.ts';
 import { checkCatchUps, noteSent, processProgress } from './catch-up.ts';
 import type { Effects, Incoming } from './effects.ts';
@@ -20,6 +21,7 @@ import {
   processAnswer,
   tickLeader,
 } from './lead.ts';
+import type { Progress } from './leadership.ts';
 import type { PeerState } from './peer-state.ts';
 import { RaftState, type Randomness, type RestoredGroup, type Role } from './raft-state.ts';
 import { type RaftRules, raftTimes } from './rules.ts';
@@ -68,6 +70,24 @@ export class RaftCore {
 
   get lastTerm(): number {
     return this.state.log.lastTerm;
+  }
+
+  /** The log begins behind it. */
+  get baseIndex(): number {
+    return this.state.log.baseIndex;
+  }
+
+  get isCatchingUp(): boolean {
+    return this.state.catchUp !== undefined;
+  }
+
+  get isServingCatchUp(): boolean {
+    return (this.state.leadership?.catchUps.size ?? 0) > 0;
+  }
+
+  /** What a leader knows of a member or learner; undefined: it was not heard in this term. */
+  progressOf(peer: PeerId): Readonly<Progress> | undefined {
+    return this.state.leadership?.progress.get(peer);
   }
 
   get members(): PeerState {

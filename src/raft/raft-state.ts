@@ -121,6 +121,8 @@ export class RaftState {
   append(entry: AppendEntry): void {
     const { current } = this.members;
     this.log.append(entry.term);
+    // Only in the first election do votes of empty logs count for it.
+    this.isPreferred = false;
     this.members.store(this.log.lastIndex, entry);
     for (const { data } of entry.entries) this.logBytes += data.length;
     if (this.members.current !== current && !this.rules.isManaged) this.noteRemoved(current.peers);

@@ -211,15 +211,15 @@ export class JetStream {
     };
   }
 
-  encryptionOf(account: JsAccount): StoreEncryption | undefined {
+  encryptionOf({ name }: JsAccount): StoreEncryption | undefined {
+    return this.encryption && { ...this.encryption, account: name };
+  }
+
+  get encryption(): Omit<StoreEncryption, 'account'> | undefined {
     const { key, oldKey, cipher } = this.host.options.jetstream;
     if (key === '') return undefined;
-    return {
-      key,
-      cipher: cipher === 'aes' ? 'aes' : 'chacha',
-      account: account.name,
-      previousKey: oldKey === '' ? undefined : oldKey,
-    };
+    const previousKey = oldKey === '' ? undefined : oldKey;
+    return { key, cipher: cipher === 'aes' ? 'aes' : 'chacha', previousKey };
   }
 
   async close(): Promise<void> {

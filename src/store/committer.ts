@@ -37,6 +37,8 @@ export interface CommitParticipant {
 export interface CommitGroup {
   /** Bytes of a file at a position. The file is made when it is missing, its directory must exist. */
   write(file: CommitFile, position: number, bytes: Buffer): void;
+  /** The file ends there. Nothing is written to it afterwards. */
+  cut(file: CommitFile, end: number): void;
   /** The whole content of a small file, replaced by temporary file and rename. */
   replace(path: string, bytes: Buffer): void;
   /** A record for the owner of `key` alone: `Committer.takeNotes` gives it back after a crash. */

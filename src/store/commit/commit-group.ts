@@ -18,6 +18,11 @@ export class GatheredGroup implements CommitGroup {
     this.add({ kind: entryKinds.write, path: file.path, position, bytes }, file as JournaledFile);
   }
 
+  cut(file: CommitFile, end: number): void {
+    const entry = { kind: entryKinds.extent, path: file.path, position: end, bytes: noBytes };
+    this.add(entry, file as JournaledFile);
+  }
+
   replace(path: string, bytes: Buffer): void {
     this.add({ kind: entryKinds.replace, path, position: 0, bytes }, this.fileOf(path));
   }

@@ -111,6 +111,7 @@ export class GroupWriter {
       const file = group.files[i];
       if (file === undefined) return;
       if (kind === entryKinds.replace) file.addReplace(bytes);
+      else if (kind === entryKinds.extent) file.cut(position);
       else file.addWrite(position, bytes);
       this.parts.files.touch(file);
       has = true;

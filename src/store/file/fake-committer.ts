@@ -97,6 +97,9 @@ export class FakeCommitter implements Committer {
     const replaces: { path: string; bytes: Buffer }[] = [];
     const group: CommitGroup = {
       write: (file, position, bytes) => writes.push({ path: file.path, position, bytes }),
+      cut: () => {
+        throw new Error('not needed by stores');
+      },
       replace: (path, bytes) => replaces.push({ path, bytes }),
       note: (key, bytes) => this.notes.push({ key, bytes: Buffer.from(bytes) }),
     };

@@ -4,7 +4,7 @@ import { directoryPermissions, type FileStoreParts, filePermissions } from './st
 
 /** Keeps a copy of bytes; resolves with where it is, undefined when the disk refuses. */
 export async function keepDamaged(
-  parts: FileStoreParts,
+  parts: Pick<FileStoreParts, 'disk' | 'quarantine'>,
   name: string,
   bytes: Buffer,
 ): Promise<string | undefined> {
@@ -19,7 +19,7 @@ export async function keepDamaged(
   }
 }
 
-async function freeName(parts: FileStoreParts, wanted: string): Promise<string> {
+async function freeName(parts: Pick<FileStoreParts, 'disk'>, wanted: string): Promise<string> {
   for (let n = 0; ; n++) {
     const path = n === 0 ? wanted : `${wanted}.${n}`;
     if ((await parts.disk.stat(path)) === undefined) return path;

@@ -6,7 +6,9 @@ import { storeNames } from '../format/meta-files.ts';
 import { type FileStoreParts, filePermissions } from './store-parts.ts';
 
 /** Resolves with where the files are now, for `removeTree`; undefined when they are gone as well. */
-export async function leaveDirectory(parts: FileStoreParts): Promise<string | undefined> {
+export async function leaveDirectory(
+  parts: Pick<FileStoreParts, 'committer' | 'disk' | 'directory' | 'path'>,
+): Promise<string | undefined> {
   const { committer, disk, directory, path } = parts;
   let left: string | undefined = leavingName(directory);
   await committer.remove([path], async () => {

@@ -16,12 +16,15 @@ import {
 import { blockKeyFileName, storeNames } from '../format/meta-files.ts';
 import { type FileStoreParts, filePermissions } from './store-parts.ts';
 
+/** What keys need of a store; also for stores that are no stream's. */
+type KeyParts = Pick<FileStoreParts, 'directory' | 'disk' | 'encryption' | 'name' | 'random'>;
+
 export class StoreKeys {
   /** Seals meta.inf and index.db; undefined in a plain store. */
   meta: StoreKey | undefined = undefined;
-  private readonly parts: FileStoreParts;
+  private readonly parts: KeyParts;
 
-  constructor(parts: FileStoreParts) {
+  constructor(parts: KeyParts) {
     this.parts = parts;
   }
 

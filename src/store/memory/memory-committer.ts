@@ -76,6 +76,10 @@ export class MemoryCommitter implements Committer, CommitGroup {
     throw new Error('there is no disk');
   }
 
+  cut(): void {
+    throw new Error('there is no disk');
+  }
+
   replace(): void {
     throw new Error('there is no disk');
   }

@@ -1,0 +1,394 @@
+/**
+ * One Raft group on this server: does what the core says, in the order that raft/effects.ts asks for. The proposals of
+ * a turn become one append entry.
+ *
+ * A member whose disk fails is silent: what it would confirm waits until it is stored. One whose state machine fails
+ * does not know any more what the others know. It steps down, and only stores and votes until the server is started
+ * again.
+ */
+import { errorText } from '../../base/error-text.ts';
+import type { Clock, Random, Scheduler, Timers } from '../../platform/clock.ts';
+import type { Logger } from '../../platform/logger.ts';
+import { type Entry, encodeAppendEntry, entryTypes } from '../../raft/append-entry.ts';
+import { type Incoming, type Outgoing, targets } from '../../raft/effects.ts';
+import { decodePeerState, type PeerState } from '../../raft/peer-state.ts';
+import { RaftCore } from '../../raft/raft-core.ts';
+import type { RestoredGroup } from '../../raft/raft-state.ts';
+import type { PeerId } from '../../raft/words.ts';
+import type { FoundGroup, GroupFiles } from '../../store/raft/group-files.ts';
+import type { StagedWrites } from '../../store/raft/staged-writes.ts';
+import { ApplyQueue } from './apply-queue.ts';
+import { CatchUpSender } from './catch-up-sender.ts';
+import { GroupSnapshots } from './group-snapshots.ts';
+import { MissedEntries } from './missed-entries.ts';
+import type { RaftAlarms, Sleeper } from './raft-alarms.ts';
+import type { GroupLink, RaftTransport } from './raft-transport.ts';
+import type { StateMachine } from './state-machine.ts';
+
+export interface RaftGroupHost {
+  readonly self: PeerId;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly scheduler: Scheduler;
+  readonly random: Random;
+  readonly logger: Logger;
+  readonly transport: RaftTransport;
+  readonly alarms: RaftAlarms;
+  readonly writes: StagedWrites;
+  onClosed(group: RaftGroup): void;
+}
+
+export interface RaftGroupRules {
+  readonly name: string;
+  readonly isManaged: boolean;
+  /** It was made a moment ago, and nobody has anything of it. Never of one that a start or a catch-up learns of. */
+  readonly isNew: boolean;
+  /** Who is a member where no file says so. Without this server it begins as a learner. */
+  readonly peers: PeerState;
+  /** Of a new group: this server is to lead it first. */
+  readonly isPreferred?: boolean;
+  /** Log and snapshot end with the process. */
+  readonly inMemory?: boolean;
+  /** Instead of that of the system account. */
+  readonly transport?: RaftTransport;
+}
+
+/** An append entry is full with so much, as in nats-server. */
+const proposedMax = { entries: 4096, bytes: 256 << 10 } as const;
+/** A follower is current when it has heard its leader within. */
+const currentMs = 2500;
+
+export class RaftGroup implements Sleeper {
+  readonly name: string;
+  /** To look at; what changes it goes through `act`. */
+  readonly core: RaftCore;
+  readonly snapshots: GroupSnapshots;
+  readonly queue: ApplyQueue;
+  /** Of the monotonic clock. */
+  readonly openedMs: number;
+  /** It may propose, and answers clients. */
+  leads = false;
+  hadLeader = false;
+  /** When the leader was heard last, by the monotonic clock. */
+  heardMs = Number.NEGATIVE_INFINITY;
+  /** Why it does not apply any more. */
+  problem: string | undefined;
+  isClosed = false;
+  /** Runs before leadership is handed over, so that what is under way is answered. Never rejects, and ends soon. */
+  drain: (() => Promise<void>) | undefined;
+  private readonly host: RaftGroupHost;
+  private readonly rules: RaftGroupRules;
+  private readonly files: GroupFiles;
+  private readonly machine: StateMachine;
+  private link: GroupLink | undefined;
+  private catchUps: CatchUpSender | undefined;
+  private missed: MissedEntries | undefined;
+  private proposed: Entry[] = [];
+  private isFlushAsked = false;
+  /** Calls of `whenStored` that were not answered yet. */
+  private unstored = 0;
+  /** What the files knew to be committed; -1 once that is applied. */
+  private recoverThrough: number;
+  private knownMembers: PeerState | undefined;
+  private knownLeader = '';
+  private readonly floor: FoundGroup['floor'];
+  private readonly abstains = new Set<string>();
+
+  constructor(
+    host: RaftGroupHost,
+    rules: RaftGroupRules,
+    { files, found, machine }: { files: GroupFiles; found: FoundGroup; machine: StateMachine },
+  ) {
+    const { self, random, scheduler, timers } = host;
+    this.name = rules.name;
+    this.host = host;
+    this.rules = rules;
+    this.files = files;
+    this.machine = machine;
+    this.floor = found.floor;
+    this.openedMs = host.clock.monotonicMs();
+    const parts = { rules, random, nowMs: this.openedMs };
+    this.core = new RaftCore(self, restored(found, rules, self), parts);
+    this.recoverThrough = this.core.commit;
+    this.queue = new ApplyQueue(
+      {
+        scheduler,
+        read: (index) => files.log.read(index),
+        onApplied: (index) => this.onApplied(index),
+        onFailed: (error) => this.fail(error),
+      },
+      machine,
+    );
+    this.snapshots = new GroupSnapshots({
+      core: this.core,
+      files,
+      queue: this.queue,
+      machine,
+      timers,
+    });
+    this.snapshots.index = found.snapshot?.index ?? 0;
+    if (found.snapshot !== undefined) this.queue.install(found.snapshot);
+    for (const entry of found.log) this.queue.hold(entry);
+  }
+
+  /** From now on it hears its peers, and its machine is called. */
+  start(): void {
+    const { rules, host, machine } = this;
+    if (this.isClosed) return;
+    this.link = (rules.transport ?? host.transport).join(rules.name, {
+      receive: (incoming) => this.receive(incoming),
+      onForwarded: (op) => machine.onForwarded?.(op),
+    });
+    this.act((core, nowMs) => {
+      const isFirst = rules.isNew && rules.isPreferred === true && core.term === 0;
+      if (isFirst) core.campaignFirst(nowMs);
+    });
+    this.onApplied(this.applied);
+  }
+
+  get applied(): number {
+    return this.queue.applied;
+  }
+
+  /** It leads, or follows a leader that it has heard lately, and lacks nothing of the log. */
+  get isCurrent(): boolean {
+    const { core } = this;
+    if (this.isClosed || this.problem !== undefined || this.applied === 0) return false;
+    if (this.leads) return true;
+    const isHeard = core.leader !== '' && this.host.clock.monotonicMs() - this.heardMs <= currentMs;
+    return isHeard && !core.isCatchingUp && this.applied >= this.snapshots.index;
+  }
+
+  // ---- what happens to it ----
+
+  get dueMs(): number {
+    return this.isClosed ? Number.POSITIVE_INFINITY : this.core.dueMs;
+  }
+
+  tick(): void {
+    this.act((core, nowMs) => core.tick(nowMs));
+  }
+
+  private receive(incoming: Incoming): void {
+    const isEntry = incoming.message.kind === 'appendEntry';
+    this.act((core, nowMs) => {
+      if (isEntry) this.heardMs = nowMs;
+      core.receive(incoming, nowMs);
+    });
+    if (!isEntry) return;
+    if (!this.core.isCatchingUp) this.missed = undefined;
+    else if (incoming.inbox === 0) (this.missed ??= new MissedEntries()).add(incoming);
+    else for (const one of this.missed?.take(this.core.lastIndex) ?? []) this.receive(one);
+  }
+
+  /** Does something with the core, and then what the core says. Not in the middle of a delivery. */
+  act<T>(run: (core: RaftCore, nowMs: number) => T): T | undefined {
+    if (this.isClosed) return undefined;
+    const nowMs = this.host.clock.monotonicMs();
+    const result = run(this.core, nowMs);
+    if (this.link !== undefined) this.carryOut(this.link, nowMs);
+    return result;
+  }
+
+  /** The op leaves at the end of the turn. False: it does not lead. Ops of a term are applied in this order. */
+  propose(data: Buffer, type: number = entryTypes.normal): boolean {
+    if (!this.leads) return false;
+    this.proposed.push({ type, data });
+    this.askFlush();
+    return true;
+  }
+
+  /** Asks the leader to propose the op. Nobody answers. */
+  forward(op: Buffer): void {
+    this.link?.forward(op);
+  }
+
+  private askFlush(): void {
+    if (this.isFlushAsked) return;
+    this.isFlushAsked = true;
+    this.host.scheduler.endOfTurn(() => {
+      this.isFlushAsked = false;
+      this.flush();
+    });
+  }
+
+  private flush(): void {
+    while (this.proposed.length > 0) {
+      const entries = this.proposed.splice(0, fitting(this.proposed));
+      this.act((core, nowMs) => core.propose(entries, nowMs));
+    }
+    if (this.dueMs <= this.host.clock.monotonicMs()) this.tick();
+  }
+
+  /** Hands over, to `preferred` if that is there. */
+  async stepDown(preferred: PeerId = ''): Promise<void> {
+    if (this.leads && this.drain !== undefined) await this.drain();
+    this.flush();
+    this.act((core, nowMs) => core.stepDown(preferred, nowMs));
+  }
+
+  /** While there is any reason it neither leads nor campaigns. It stores and votes. */
+  async abstain(reason: string, holds = true): Promise<void> {
+    if (holds) this.abstains.add(reason);
+    else this.abstains.delete(reason);
+    this.act((core, nowMs) => core.observe(this.abstains.size > 0, nowMs));
+    if (holds) await this.stepDown();
+  }
+
+  // ---- what the core says ----
+
+  private carryOut(link: GroupLink, nowMs: number): void {
+    const { core } = this;
+    const { effects } = core;
+    const { leads, applyThrough } = effects;
+    const isChanged = this.knownMembers !== core.members || this.knownLeader !== core.leader;
+    const isWritten = this.write();
+    const atOnce = effects.atOnce.splice(0);
+    const onceStored = effects.onceStored.splice(0);
+    const catchUp = effects.catchUp.splice(0);
+    effects.clear();
+    this.knownLeader = core.leader;
+    this.hadLeader ||= core.leader !== '';
+    for (const outgoing of atOnce) link.send(outgoing);
+    if (isWritten || (onceStored.length > 0 && this.unstored > 0)) this.whenStored(onceStored);
+    else for (const outgoing of onceStored) this.send(outgoing);
+    for (const work of catchUp) this.catchUpSender(link).send(work);
+    if (core.role === 'leader' && core.dueMs <= nowMs) this.askFlush();
+    else this.host.alarms.set(this);
+    if (leads !== undefined) this.setLeads(leads);
+    if (applyThrough > 0) this.queue.applyThrough(applyThrough);
+    if (isChanged) this.machine.onChange?.();
+  }
+
+  /** Stages what the core wants stored. False: nothing that anybody has to wait for. */
+  private write(): boolean {
+    const { core, files, queue } = this;
+    const { truncateTo, hardState, install, append, applyThrough } = core.effects;
+    if (truncateTo >= 0) {
+      files.log.truncate(truncateTo);
+      queue.truncate(truncateTo);
+    }
+    if (hardState !== undefined) files.saveVote(hardState);
+    if (install !== undefined) {
+      files.install(install);
+      queue.install(install);
+      this.snapshots.index = install.index;
+    }
+    for (const entry of append) {
+      files.log.append(entry.previousIndex + 1, entry.encoded ?? encodeAppendEntry(entry));
+      queue.hold(entry);
+    }
+    if (this.knownMembers !== core.members) files.savePeers(core.members);
+    this.knownMembers = core.members;
+    files.saveMarks({ isJoining: core.isJoining, isInDoubt: core.isInDoubt, floor: this.floor });
+    // Before anything that follows from it: a start knows of every stream that it finds.
+    if (applyThrough > 0 && !this.rules.isManaged) files.saveCommit(applyThrough);
+    return truncateTo >= 0 || (hardState ?? install) !== undefined || append.length > 0;
+  }
+
+  private whenStored(outgoing: readonly Outgoing[]): void {
+    const { lastIndex } = this.core;
+    this.unstored++;
+    this.host.writes.whenStored(() => {
+      this.unstored--;
+      if (this.isClosed) return;
+      if (this.core.role === 'leader') this.act((core, nowMs) => core.onStored(lastIndex, nowMs));
+      for (const one of outgoing) this.send(one);
+    });
+  }
+
+  private send(outgoing: Outgoing): void {
+    const { to, message } = outgoing;
+    if (to === targets.oneself) this.receive({ message, reply: '', inbox: 0 });
+    else this.link?.send(outgoing);
+  }
+
+  private catchUpSender(link: GroupLink): CatchUpSender {
+    this.catchUps ??= new CatchUpSender({
+      ...{ core: this.core, files: this.files, link, self: this.host.self },
+      // A new snapshot takes the place of what cannot be read.
+      onUnreadable: () => void this.stepDown().then(() => this.snapshots.take()),
+    });
+    return this.catchUps;
+  }
+
+  // ---- the state machine ----
+
+  private setLeads(leads: boolean): void {
+    // It was a candidate already when it got a reason not to lead.
+    if (leads && this.abstains.size > 0) void this.stepDown();
+    else if (leads !== this.leads) {
+      this.leads = leads;
+      this.proposed = [];
+      this.link?.lead(leads && this.machine.onForwarded !== undefined);
+      this.machine.onLeader(leads);
+    }
+  }
+
+  private onApplied(index: number): void {
+    if (this.isClosed) return;
+    if (this.recoverThrough >= 0 && index >= this.recoverThrough) {
+      this.recoverThrough = -1;
+      this.machine.onRecovered?.();
+    }
+    this.act((core, nowMs) => core.onApplied(index, nowMs));
+    this.snapshots.onApplied();
+  }
+
+  private fail(error: Error): void {
+    this.problem = errorText(error);
+    this.host.logger.error(`Raft group ${this.name} stops to apply: ${this.problem}`);
+    void this.abstain('failed');
+  }
+
+  // ---- the end ----
+
+  /** Hands over, and leaves what nats-server would; the committer makes it durable when it closes. */
+  async close(): Promise<void> {
+    if (this.isClosed) return;
+    await this.abstain('closing');
+    await this.snapshots.take();
+    await this.end();
+  }
+
+  /** Ends it without a successor, and removes its files. Rejects with the error of the disk. */
+  async destroy(): Promise<void> {
+    await this.end();
+    await this.files.destroy();
+  }
+
+  private async end(): Promise<void> {
+    this.isClosed = true;
+    this.setLeads(false);
+    this.snapshots.close();
+    this.link?.close();
+    this.host.alarms.forget(this);
+    this.host.onClosed(this);
+    await this.queue.stop();
+  }
+}
+
+/** How many of them go into the next append entry. */
+function fitting(entries: readonly Entry[]): number {
+  const most = Math.min(entries.length, proposedMax.entries);
+  let count = 0;
+  for (let bytes = 0; count < most && bytes < proposedMax.bytes; count++) {
+    bytes += entries[count]!.data.length + 1;
+  }
+  return count;
+}
+
+function restored(found: FoundGroup, rules: RaftGroupRules, self: PeerId): RestoredGroup {
+  const { snapshot } = found;
+  const peers = snapshot ? decodePeerState(snapshot.peerState) : (found.peers ?? rules.peers);
+  const isEmpty = snapshot === undefined && found.log.length === 0;
+  return {
+    ...found,
+    snapshot: { term: snapshot?.term ?? 0, index: snapshot?.index ?? 0 },
+    peers,
+    isNew: rules.isNew,
+    isJoining: found.isJoining || (isEmpty && rules.isManaged && !peers.peers.includes(self)),
+    // It may have lost its disk, and half of a catch-up is no reason to trust it.
+    isInDoubt: found.isInDoubt || (isEmpty && !rules.isNew),
+  };
+}

@@ -1,0 +1,322 @@
+/**
+ * The files of one Raft group, in nats-server's formats, so that either server can open what the other has left:
+ *
+ * | File | Has |
+ * | --- | --- |
+ * | `msgs/` | the log (raft-log.ts) |
+ * | `tav.idx` | term and vote |
+ * | `peers.idx` | who is a member |
+ * | `snapshots/snap.<term>.<index>` | the state that the log begins behind |
+ * | `commit.idx` | how far the log was committed; only of `_meta_` |
+ * | `tnatsd.idx` | what only tnatsd knows of itself (`MemberMarks`) |
+ *
+ * All changes are staged: they reach the disk together, and in order, with those of other groups.
+ */
+
+import { HighwayKey, hashedContent, withHash } from '../../codec/highway-hash.ts';
+import { readIfThere, removeIfThere, removeTree } from '../../platform/read-if-there.ts';
+import { type AppendEntry, decodeAppendEntry } from '../../raft/append-entry.ts';
+import { decodePeerState, encodePeerState, type PeerState } from '../../raft/peer-state.ts';
+import { decodeSnapshot, encodeSnapshot, type Snapshot } from '../../raft/snapshot-file.ts';
+import {
+  type PeerId,
+  peerIdBytes,
+  RaftFormatError,
+  readCount,
+  readPeer,
+  writeCount,
+  writePeer,
+} from '../../raft/words.ts';
+import { keepDamaged } from '../file/quarantine.ts';
+import { leaveDirectory } from '../file/removal.ts';
+import { StoreKeys } from '../file/store-keys.ts';
+import { encodeMeta, storeNames } from '../format/meta-files.ts';
+import { MemoryLog } from './memory-log.ts';
+import type { RaftGroupParts } from './raft-group-parts.ts';
+import { type FoundEntry, type Judgement, RaftLog } from './raft-log.ts';
+
+const names = {
+  vote: 'tav.idx',
+  peers: 'peers.idx',
+  commit: 'commit.idx',
+  marks: 'tnatsd.idx',
+  snapshots: 'snapshots',
+} as const;
+
+interface Position {
+  readonly term: number;
+  readonly index: number;
+}
+
+const start: Position = { term: 0, index: 0 };
+
+/** See `RestoredGroup`. */
+export interface MemberMarks {
+  readonly isJoining: boolean;
+  readonly isInDoubt: boolean;
+  readonly floor: Position;
+}
+
+const noMarks: MemberMarks = { isJoining: false, isInDoubt: false, floor: start };
+
+/** What a start finds. */
+export interface FoundGroup extends MemberMarks {
+  readonly term: number;
+  readonly vote: PeerId;
+  readonly snapshot: Snapshot | undefined;
+  /** Of `peers.idx`; the snapshot's count first. Undefined: the group is new here. */
+  readonly peers: PeerState | undefined;
+  readonly log: readonly AppendEntry[];
+  readonly commit: number;
+  /** Something could not be read, and was put aside. */
+  readonly isDamaged: boolean;
+}
+
+export class GroupFiles {
+  readonly log: RaftLog | MemoryLog;
+  private readonly parts: RaftGroupParts;
+  private readonly key: HighwayKey;
+  private marks = noMarks;
+  private snapshotName = '';
+  /** While it is on its way to its file, or has none. */
+  private snapshot: Snapshot | undefined;
+  private isDestroyed = false;
+
+  private constructor(parts: RaftGroupParts, keys: StoreKeys) {
+    this.parts = parts;
+    this.log = parts.inMemory ? new MemoryLog() : new RaftLog(parts, keys);
+    this.key = HighwayKey.from(parts.name);
+  }
+
+  /** Opens what is there, or makes the group's directory. Rejects with the error of the disk. */
+  static async open(parts: RaftGroupParts): Promise<{ files: GroupFiles; found: FoundGroup }> {
+    const { committer } = parts.writes;
+    const isNew = await committer.makeDirectory(parts.path);
+    await committer.makeDirectory(`${parts.path}/${storeNames.messages}`);
+    await committer.makeDirectory(`${parts.path}/${names.snapshots}`);
+    const keys = new StoreKeys(parts);
+    if (!isNew || keys.encrypted) await keys.open(true);
+    const files = new GroupFiles(parts, keys);
+    if (isNew) files.define(keys);
+    return { files, found: await files.read() };
+  }
+
+  /** nats-server wants a definition, as of a stream. */
+  private define(keys: StoreKeys): void {
+    const { name, clock, random, writes, path } = this.parts;
+    const json = Buffer.from(JSON.stringify(definition(name, new Date(clock.nowMs()))));
+    const sealing = keys.meta && { key: keys.meta, random };
+    const { meta, sum } = encodeMeta(name, json, sealing);
+    writes.add((group) => {
+      group.replace(`${path}/${storeNames.meta}`, meta);
+      group.replace(`${path}/${storeNames.sum}`, sum);
+    });
+  }
+
+  // ---- reading ----
+
+  private async read(): Promise<FoundGroup> {
+    const { disk, directory } = this.parts;
+    const fileOf = (name: string): Promise<Buffer | undefined> =>
+      readIfThere(disk, `${directory}/${name}`);
+    const snapshot = this.parts.inMemory ? undefined : await this.readSnapshot();
+    const marks = decodeMarks(await fileOf(names.marks));
+    const { log, isDamaged } = await this.readLog(snapshot);
+    const hardState = decodeVote(await fileOf(names.vote));
+    this.marks = marks;
+    const known = snapshot === 'damaged' ? undefined : snapshot;
+    return {
+      ...marks,
+      isDamaged: isDamaged || snapshot === 'damaged',
+      isInDoubt: marks.isInDoubt || isDamaged || snapshot === 'damaged',
+      vote: hardState.vote,
+      term: Math.max(hardState.term, known?.term ?? 0, log.at(-1)?.term ?? 0),
+      snapshot: known,
+      peers: decodeOr(await fileOf(names.peers), decodePeerState, undefined),
+      log,
+      commit: this.decodeCommit(await fileOf(names.commit)),
+    };
+  }
+
+  private async readLog(
+    snapshot: Snapshot | 'damaged' | undefined,
+  ): Promise<{ log: AppendEntry[]; isDamaged: boolean }> {
+    const log: AppendEntry[] = [];
+    if (this.log instanceof MemoryLog) return { log, isDamaged: false };
+    // Without its snapshot a log says nothing.
+    const base = snapshot === 'damaged' ? undefined : (snapshot ?? start);
+    let last = base ?? start;
+    const judge = ({ index, bytes }: FoundEntry): Judgement => {
+      if (base === undefined) return 'wrong';
+      if (index <= base.index) return 'covered';
+      const entry = decodeOr(bytes, decodeAppendEntry, undefined);
+      const { previousIndex, previousTerm } = entry ?? { previousIndex: -1, previousTerm: 0 };
+      const follows = previousIndex === last.index && previousTerm === last.term;
+      if (entry === undefined || index !== last.index + 1 || !follows) return 'wrong';
+      log.push(entry);
+      last = { index, term: entry.term };
+      return 'kept';
+    };
+    return { isDamaged: await this.log.open(judge), log };
+  }
+
+  /** The newest one. What cannot be read is kept aside, and the member begins anew. */
+  private async readSnapshot(): Promise<Snapshot | 'damaged' | undefined> {
+    const { disk, directory } = this.parts;
+    const folder = `${directory}/${names.snapshots}`;
+    const found = (await disk.readdir(folder)).flatMap((name) => {
+      const [, term, index] = /^snap\.(\d+)\.(\d+)$/.exec(name) ?? [];
+      return term === undefined ? [] : [{ name, term: Number(term), index: Number(index) }];
+    });
+    found.sort((a, b) => b.term - a.term || b.index - a.index);
+    const [newest, ...older] = found;
+    for (const { name } of older) await removeIfThere(disk, `${folder}/${name}`);
+    if (newest === undefined) return undefined;
+    const bytes = await disk.readFile(`${folder}/${newest.name}`);
+    this.snapshotName = newest.name;
+    const snapshot = decodeOr(bytes, (file) => decodeSnapshot(this.key, file), undefined);
+    if (snapshot !== undefined) return snapshot;
+    await keepDamaged(this.parts, `${this.parts.name}-${newest.name}`, bytes);
+    this.removeSnapshot();
+    return 'damaged';
+  }
+
+  private decodeCommit(file: Buffer | undefined): number {
+    const content = file && hashedContent(this.key, file);
+    return content?.length === 8
+      ? decodeOr(content, (from) => readCount(from, 0, names.commit), 0)
+      : 0;
+  }
+
+  // ---- changes ----
+
+  private replace(name: string, bytes: Buffer): void {
+    const path = `${this.parts.path}/${name}`;
+    this.parts.writes.add((group) => {
+      if (!this.isDestroyed) group.replace(path, bytes);
+    });
+  }
+
+  saveVote({ term, vote }: { readonly term: number; readonly vote: PeerId }): void {
+    const bytes = Buffer.alloc(vote === '' ? 8 : 8 + peerIdBytes);
+    writeCount(bytes, 0, term);
+    if (vote !== '') writePeer(bytes, 8, vote);
+    this.replace(names.vote, bytes);
+  }
+
+  savePeers(peers: PeerState): void {
+    this.replace(names.peers, encodePeerState(peers));
+  }
+
+  saveMarks(marks: MemberMarks): void {
+    const { isJoining, isInDoubt, floor } = marks;
+    const known = this.marks;
+    const isSame = isJoining === known.isJoining && isInDoubt === known.isInDoubt;
+    if (isSame && floor.index === known.floor.index && floor.term === known.floor.term) return;
+    this.marks = { isJoining, isInDoubt, floor };
+    this.replace(names.marks, Buffer.from(JSON.stringify(this.marks)));
+  }
+
+  saveCommit(index: number): void {
+    const bytes = Buffer.alloc(8);
+    writeCount(bytes, 0, index);
+    this.replace(names.commit, Buffer.concat(withHash(this.key, [bytes])));
+  }
+
+  /** A leader's state takes the place of the log. */
+  install(snapshot: Snapshot): void {
+    this.log.truncate(-1);
+    this.saveSnapshot(snapshot);
+  }
+
+  /** The log is needed behind it only; `done` when it is durable. */
+  saveSnapshot(snapshot: Snapshot, done?: () => void): void {
+    const { term, index } = snapshot;
+    this.snapshot = snapshot;
+    if (this.parts.inMemory) {
+      this.log.compact(index);
+      return;
+    }
+    const name = `snap.${term}.${index}`;
+    if (name !== this.snapshotName) this.removeSnapshot();
+    this.snapshotName = name;
+    this.replace(`${names.snapshots}/${name}`, encodeSnapshot(this.key, snapshot));
+    this.parts.writes.whenStored(() => {
+      if (this.snapshot === snapshot) this.snapshot = undefined;
+      this.log.compact(index);
+      done?.();
+    });
+  }
+
+  /** Once what is staged next is durable. */
+  private removeSnapshot(): void {
+    const { disk, directory, path, writes } = this.parts;
+    const name = `${names.snapshots}/${this.snapshotName}`;
+    if (this.snapshotName === '') return;
+    this.snapshotName = '';
+    const leave = async (): Promise<void> => {
+      await removeIfThere(disk, `${directory}/${name}`);
+      await disk.syncDirectory(`${directory}/${names.snapshots}`);
+    };
+    // An older one is found out at the next start.
+    writes.whenStored(
+      () => void writes.committer.remove([`${path}/${name}`], leave).catch(() => {}),
+    );
+  }
+
+  /** Removes everything. Rejects with the error of the disk. */
+  async destroy(): Promise<void> {
+    const { parts } = this;
+    const { committer } = parts.writes;
+    this.isDestroyed = true;
+    await committer.settled().catch(() => {});
+    const left = await leaveDirectory({ ...parts, committer });
+    if (left !== undefined) await removeTree(parts.disk, left);
+  }
+
+  async readSnapshotFile(): Promise<Snapshot | undefined> {
+    if (this.snapshot !== undefined || this.snapshotName === '') return this.snapshot;
+    const { path, writes } = this.parts;
+    const file = writes.committer.file(`${path}/${names.snapshots}/${this.snapshotName}`);
+    const bytes = Buffer.allocUnsafeSlow(await file.size());
+    const length = await file.read(bytes, 0, bytes.length, 0);
+    return decodeOr(bytes.subarray(0, length), (from) => decodeSnapshot(this.key, from), undefined);
+  }
+}
+
+/** What cannot be understood is `otherwise`. */
+function decodeOr<T, E>(
+  file: Buffer | undefined,
+  decode: (from: Buffer) => T,
+  otherwise: E,
+): T | E {
+  if (file === undefined) return otherwise;
+  try {
+    return decode(file);
+  } catch (error) {
+    if (error instanceof RaftFormatError || error instanceof SyntaxError) return otherwise;
+    throw error;
+  }
+}
+
+/** Too short for a term: none. Without a name there was no vote. */
+function decodeVote(file: Buffer | undefined): { readonly term: number; readonly vote: PeerId } {
+  if (file === undefined || file.length < 8) return { term: 0, vote: '' };
+  const vote = file.length < 8 + peerIdBytes ? '' : readPeer(file, 8);
+  return { term: decodeOr(file, (from) => readCount(from, 0, names.vote), 0), vote };
+}
+
+function decodeMarks(file: Buffer | undefined): MemberMarks {
+  const marks = decodeOr(file, (from) => JSON.parse(from.toString()) as Partial<MemberMarks>, {});
+  return { ...noMarks, ...marks };
+}
+
+function definition(name: string, created: Date): object {
+  return {
+    ...{ Created: created.toISOString(), name, retention: 'limits', max_consumers: 0 },
+    ...{ max_msgs: 0, max_bytes: 0, max_age: 0, max_msgs_per_subject: 0, discard: 'old' },
+    ...{ storage: 'file', num_replicas: 0, compression: 'none', allow_direct: false },
+    ...{ mirror_direct: false, sealed: false, deny_delete: false, deny_purge: false },
+    ...{ allow_rollup_hdrs: false, consumer_limits: {}, allow_msg_ttl: false },
+  };
+}

@@ -1,0 +1,24 @@
+/** The log of a Raft group whose stream or consumer is in memory: a member that starts again is filled by its peers. */
+export class MemoryLog {
+  private readonly entries: Buffer[] = [];
+  private first = 0;
+
+  append(index: number, entry: Buffer): void {
+    if (this.entries.length === 0) this.first = index;
+    this.entries.push(entry);
+  }
+
+  /** The log ends with `index`. */
+  truncate(index: number): void {
+    this.entries.splice(Math.max(0, index - this.first + 1));
+  }
+
+  /** A snapshot covers everything up to `index`. */
+  compact(index: number): void {
+    this.first += this.entries.splice(0, index - this.first + 1).length;
+  }
+
+  read(index: number): Promise<Buffer | undefined> {
+    return Promise.resolve(this.entries[index - this.first]);
+  }
+}

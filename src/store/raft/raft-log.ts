@@ -1,0 +1,279 @@
+/**
+ * The log of a Raft group in nats-server's files: a stream without subjects, whose messages are the append entries, each
+ * under its own index. There is a number per entry in memory, and nothing else of it.
+ *
+ * Changes are staged (staged-writes.ts), and count here at once. What is cut off is not overwritten: the next entry
+ * begins a new block. Blocks that a snapshot covers are removed as a whole.
+ */
+import { checkRecord, HighwayKey } from '../../codec/highway-hash.ts';
+import { removeIfThere } from '../../platform/read-if-there.ts';
+import type { CommitFile } from '../committer.ts';
+import { keepDamaged } from '../file/quarantine.ts';
+import {
+  encodeRecord,
+  fillMsg,
+  kindAt,
+  plausibleAt,
+  recordKinds,
+  recordSize,
+  sequenceAt,
+  sizeAt,
+} from '../file/record.ts';
+import type { StoreKeys } from '../file/store-keys.ts';
+import type { BlockStream } from '../format/block-stream.ts';
+import { blockFileName, blockKeyFileName, blockNumber, storeNames } from '../format/meta-files.ts';
+import type { RaftGroupParts } from './raft-group-parts.ts';
+
+interface LogBlock {
+  readonly number: number;
+  readonly file: CommitFile;
+  readonly key: HighwayKey;
+  readonly cipher: BlockStream | undefined;
+  /** Index of its first entry. */
+  first: number;
+  /** Where each entry begins, and where the last one ends. */
+  readonly starts: number[];
+  end: number;
+}
+
+const lastOf = ({ first, starts }: LogBlock): number => first + starts.length - 1;
+
+/** Of an entry that was found: it belongs to the log, or a snapshot has it, or it follows nothing. */
+export type Judgement = 'kept' | 'covered' | 'wrong';
+
+export interface FoundEntry {
+  readonly index: number;
+  readonly bytes: Buffer;
+}
+
+export class RaftLog {
+  private readonly parts: RaftGroupParts;
+  private readonly keys: StoreKeys;
+  private readonly blocks: LogBlock[] = [];
+  private lastNumber = 0;
+  /** The last block was cut. */
+  private isClosed = false;
+
+  constructor(parts: RaftGroupParts, keys: StoreKeys) {
+    this.parts = parts;
+    this.keys = keys;
+  }
+
+  private get path(): string {
+    return `${this.parts.path}/${storeNames.messages}`;
+  }
+
+  // ---- opening ----
+
+  /**
+   * Reads all entries, in order. Behind a `wrong` one everything goes. Resolves with whether something was found that is no
+   * record: entries may be missing that this member confirmed.
+   */
+  async open(judge: (entry: FoundEntry) => Judgement): Promise<boolean> {
+    const { disk, directory, name, writes } = this.parts;
+    const folder = `${directory}/${storeNames.messages}`;
+    const names = await disk.readdir(folder);
+    const numbers = names.flatMap((one) => blockNumber(one) ?? []).sort((a, b) => a - b);
+    // A key may have outlived its block.
+    const keyed = names.map((one) => blockNumber(one.replace(/\.key$/, '.blk')) ?? 0);
+    this.lastNumber = Math.max(0, ...keyed);
+    let isDamaged = false;
+    let isOver = false;
+    for (const number of numbers) {
+      const { block, bytes } = await this.readBlock(number);
+      const size = isOver ? 0 : walk(block, bytes, judge);
+      // What follows damage may still follow what came before it.
+      if (block.starts.length > 0) isDamaged = false;
+      if (size < bytes.length) {
+        if (isOver || isEntryAt(block.key, bytes, size)) isOver = true;
+        else {
+          isDamaged = true;
+          await keepDamaged(this.parts, `${name}-${blockFileName(number)}`, bytes);
+        }
+        this.isClosed = true;
+        writes.add((group) => group.cut(block.file, size));
+      }
+      if (block.starts.length > 0) this.blocks.push(block);
+      else this.remove([number]);
+    }
+    // nats-server's index is about other blocks from now on.
+    await removeIfThere(disk, `${folder}/${storeNames.index}`);
+    return isDamaged;
+  }
+
+  private async readBlock(number: number): Promise<{ block: LogBlock; bytes: Buffer }> {
+    const cipher = (await this.keys.openBlock(number))?.blockCipher();
+    const block = this.blockOf(number, cipher);
+    const buffer = Buffer.allocUnsafeSlow(await block.file.size());
+    const bytes = buffer.subarray(0, await block.file.read(buffer, 0, buffer.length, 0));
+    cipher?.apply(bytes, 0);
+    return { block, bytes };
+  }
+
+  private blockOf(number: number, cipher: BlockStream | undefined): LogBlock {
+    const file = this.parts.writes.committer.file(`${this.path}/${blockFileName(number)}`);
+    const key = HighwayKey.from(`${this.parts.name}-${number}`);
+    return { number, file, key, cipher, first: 0, starts: [], end: 0 };
+  }
+
+  // ---- changes ----
+
+  /** The entry behind the last one. */
+  append(index: number, entry: Buffer): void {
+    const { writes, blockBytesMax } = this.parts;
+    const last = this.blocks.at(-1);
+    const hasRoom = last !== undefined && last.end + entry.length <= blockBytesMax;
+    const block = hasRoom && !this.isClosed && !last.file.sealed ? last : this.newBlock(index);
+    const { file, end } = block;
+    const bytes = this.encode(block, index, entry);
+    block.starts.push(end);
+    block.end += bytes.length;
+    writes.add((group) => group.write(file, end, bytes));
+  }
+
+  private encode({ key, cipher, end }: LogBlock, index: number, entry: Buffer): Buffer {
+    const size = recordSize(0, 0, entry.length);
+    const bytes = Buffer.allocUnsafeSlow(size);
+    const view = new DataView(bytes.buffer);
+    const now = this.parts.clock.nowNs();
+    const time = { timeHi: Number(now >> 32n), timeLo: Number(now & 0xffff_ffffn) };
+    const message = { subject: '', header: undefined, payload: entry, ...time };
+    encodeRecord({ buffer: bytes, view }, 0, size, index, message, key);
+    cipher?.apply(bytes, end);
+    return bytes;
+  }
+
+  private newBlock(first: number): LogBlock {
+    const number = ++this.lastNumber;
+    const made = this.keys.newBlock(number);
+    if (made !== undefined) {
+      const path = `${this.path}/${blockKeyFileName(number)}`;
+      this.parts.writes.add((group) => group.replace(path, made.file));
+    }
+    const block = this.blockOf(number, made?.key.blockCipher());
+    block.first = first;
+    this.blocks.push(block);
+    this.isClosed = false;
+    return block;
+  }
+
+  /** The log ends with `index`. */
+  truncate(index: number): void {
+    const gone: number[] = [];
+    for (let block = this.blocks.at(-1); block !== undefined; block = this.blocks.at(-1)) {
+      if (lastOf(block) <= index) break;
+      const { file, starts } = block;
+      const kept = Math.max(0, index - block.first + 1);
+      const end = starts[kept] as number;
+      this.parts.writes.add((group) => group.cut(file, end));
+      this.isClosed = true;
+      starts.length = kept;
+      block.end = end;
+      if (kept > 0) break;
+      this.blocks.pop();
+      gone.push(block.number);
+    }
+    this.remove(gone);
+  }
+
+  /** A snapshot that is durable covers everything up to `index`. */
+  compact(index: number): void {
+    const kept = this.blocks.findIndex((block) => lastOf(block) > index);
+    const gone = this.blocks.splice(0, kept < 0 ? this.blocks.length : kept);
+    this.remove(gone.map(({ number }) => number));
+  }
+
+  /** Blocks that nothing needs any more, once everything staged before is durable. */
+  private remove(numbers: readonly number[]): void {
+    if (numbers.length === 0) return;
+    const { disk, directory, writes } = this.parts;
+    const names = numbers.flatMap((number) => [blockFileName(number), blockKeyFileName(number)]);
+    const folder = `${directory}/${storeNames.messages}`;
+    const leave = async (): Promise<void> => {
+      // Else a power cut could bring back entries that were cut off, or a block without its key.
+      for (const nameOf of [blockFileName, blockKeyFileName]) {
+        for (const number of numbers) await removeIfThere(disk, `${folder}/${nameOf(number)}`);
+        await disk.syncDirectory(folder);
+        if (!this.keys.encrypted) return;
+      }
+    };
+    const paths = names.map((name) => `${this.path}/${name}`);
+    writes.whenStored(() => {
+      // What stays is found at the next start, and is not needed then either.
+      writes.committer.remove(paths, leave).catch(() => {});
+    });
+  }
+
+  // ---- reading ----
+
+  /** An entry's bytes; undefined: the log does not have it, or not whole. */
+  async read(index: number): Promise<Buffer | undefined> {
+    const { writes } = this.parts;
+    const { isBusy } = writes;
+    const found = await this.readWritten(index);
+    if (found !== undefined || !isBusy) return found;
+    // It may be on its way to the file.
+    await new Promise<void>((resolve) => writes.whenStored(resolve));
+    return this.readWritten(index);
+  }
+
+  private async readWritten(index: number): Promise<Buffer | undefined> {
+    const block = this.blocks.find((one) => one.first <= index && index <= lastOf(one));
+    if (block === undefined) return undefined;
+    const { starts, first, file, cipher, key } = block;
+    const start = starts[index - first] as number;
+    const buffer = Buffer.allocUnsafeSlow((starts[index - first + 1] ?? block.end) - start);
+    const count = await file.read(buffer, 0, buffer.length, start).catch(notThere);
+    const bytes = buffer.subarray(0, count);
+    cipher?.apply(bytes, start);
+    if (!isEntryAt(key, bytes, 0)) return undefined;
+    const view = viewOf(bytes);
+    return sequenceAt(view, 0) === index ? payloadAt(bytes, view, 0) : undefined;
+  }
+}
+
+function notThere(error: NodeJS.ErrnoException): number {
+  if (error.code === 'ENOENT') return 0;
+  throw error;
+}
+
+const viewOf = ({ buffer, byteOffset, length }: Buffer): DataView =>
+  new DataView(buffer, byteOffset, length);
+
+function isEntryAt(key: HighwayKey, bytes: Buffer, at: number): boolean {
+  const view = viewOf(bytes);
+  if (!plausibleAt(view, at, bytes.length)) return false;
+  return checkRecord(key, bytes, at, sizeAt(view, at));
+}
+
+/** Fills `block` with the entries that belong to the log. Returns where these end. */
+function walk(block: LogBlock, bytes: Buffer, judge: (entry: FoundEntry) => Judgement): number {
+  const view = viewOf(bytes);
+  let at = 0;
+  while (isEntryAt(block.key, bytes, at)) {
+    // Others are marks that nats-server leaves where entries were.
+    if (kindAt(view, at) === recordKinds.message) {
+      const index = sequenceAt(view, at);
+      const judgement = judge({ index, bytes: payloadAt(bytes, view, at) });
+      if (judgement === 'wrong') break;
+      if (judgement === 'kept') {
+        if (block.starts.length === 0) block.first = index;
+        block.starts.push(at);
+      }
+    }
+    at += sizeAt(view, at);
+  }
+  block.end = at;
+  return at;
+}
+
+const offsets = {
+  ...{ buffer: Buffer.alloc(0), sequence: 0, timeHi: 0, timeLo: 0 },
+  ...{ subjectStart: 0, subjectEnd: 0, headerStart: 0, headerEnd: 0 },
+  ...{ payloadStart: 0, payloadEnd: 0 },
+};
+
+function payloadAt(buffer: Buffer, view: DataView, at: number): Buffer {
+  fillMsg({ buffer, view }, at, offsets);
+  return buffer.subarray(offsets.payloadStart, offsets.payloadEnd);
+}

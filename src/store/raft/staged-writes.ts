@@ -1,0 +1,93 @@
+/**
+ * What the Raft groups of a server have to write, as one participant of the committer: thousands of groups share each
+ * sync, and cost it one call.
+ *
+ * A group of the committer that fails has not happened. So what was in it goes to the front again and is tried a
+ * moment later, in the same order. Meanwhile nobody hears that it is stored: a member whose disk is full is silent, as
+ * its peers expect of one that has failed.
+ */
+import type { Timer, Timers } from '../../platform/clock.ts';
+import type { CommitGroup, CommitParticipant, Committer } from '../committer.ts';
+
+/** Adds something to a group of the committer. May be called again, for a later group. */
+export type StagedWrite = (group: CommitGroup) => void;
+
+const retryDelayMs = 500;
+
+export class StagedWrites implements CommitParticipant {
+  /** Why the last group failed; undefined when all is well. */
+  problem: Error | undefined;
+  readonly committer: Committer;
+  private readonly timers: Timers;
+  private writes: StagedWrite[] = [];
+  private waiting: (() => void)[] = [];
+  /** Of the group under way. */
+  private writesNow: StagedWrite[] = [];
+  private waitingNow: (() => void)[] = [];
+  /** To be called back. */
+  private readonly stored: (() => void)[] = [];
+  private retry: Timer | undefined;
+
+  constructor(committer: Committer, timers: Timers) {
+    this.committer = committer;
+    this.timers = timers;
+  }
+
+  add(write: StagedWrite): void {
+    this.writes.push(write);
+    this.enlist();
+  }
+
+  /** Calls back when everything that was added so far is durable, in the order of these calls. */
+  whenStored(done: () => void): void {
+    this.waiting.push(done);
+    this.enlist();
+  }
+
+  /** Something that was added is not durable yet. */
+  get isBusy(): boolean {
+    return this.writes.length + this.writesNow.length > 0;
+  }
+
+  private enlist(): void {
+    if (this.retry === undefined) this.committer.enlist(this);
+  }
+
+  collect(group: CommitGroup): void {
+    this.writesNow = this.writes;
+    this.waitingNow = this.waiting;
+    this.writes = [];
+    this.waiting = [];
+    for (const write of this.writesNow) write(group);
+  }
+
+  onCommitted(): void {
+    this.problem = undefined;
+    this.writesNow = [];
+    this.stored.push(...this.waitingNow);
+    this.waitingNow = [];
+  }
+
+  /** The next group may be under way already. */
+  announce(): void {
+    for (const done of this.stored.splice(0)) done();
+  }
+
+  onFailed(error: Error): void {
+    this.problem = error;
+    this.writes = [...this.writesNow, ...this.writes];
+    this.waiting = [...this.waitingNow, ...this.waiting];
+    this.writesNow = [];
+    this.waitingNow = [];
+    this.retry ??= this.timers.after(retryDelayMs, () => {
+      this.retry = undefined;
+      this.enlist();
+    });
+  }
+
+  /** Nothing is tried again. */
+  close(): void {
+    this.retry?.clear();
+    this.retry = undefined;
+  }
+}

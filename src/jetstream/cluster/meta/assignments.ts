@@ -1,0 +1,92 @@
+/** The state of the meta group: all streams and consumers of the cluster, by account. */
+import {
+  type Assignment,
+  accountOf,
+  type ConsumerAssignment,
+  type MetaOp,
+  type StreamAssignment,
+} from './assignment.ts';
+
+interface Entry {
+  readonly stream: StreamAssignment;
+  readonly consumers: Map<string, ConsumerAssignment>;
+}
+
+export class Assignments {
+  private readonly accounts = new Map<string, Map<string, Entry>>();
+
+  /** Each stream before its consumers. */
+  constructor(all: Iterable<Assignment> = []) {
+    for (const assignment of all) this.apply({ op: 'assign', assignment });
+  }
+
+  stream(account: string, name: string): StreamAssignment | undefined {
+    return this.entry(account, name)?.stream;
+  }
+
+  consumer(account: string, stream: string, name: string): ConsumerAssignment | undefined {
+    return this.entry(account, stream)?.consumers.get(name);
+  }
+
+  /** What has the name of this one now. */
+  current(one: Assignment): Assignment | undefined {
+    const entry = this.entry(accountOf(one), one.stream);
+    return one.kind === 'stream' ? entry?.stream : entry?.consumers.get(one.name);
+  }
+
+  *streams(account: string): Generator<StreamAssignment> {
+    for (const { stream } of this.accounts.get(account)?.values() ?? []) yield stream;
+  }
+
+  consumers(account: string, stream: string): Iterable<ConsumerAssignment> {
+    return this.entry(account, stream)?.consumers.values() ?? [];
+  }
+
+  /** Of all accounts; each stream before its consumers. */
+  *all(): Generator<Assignment> {
+    for (const streams of this.accounts.values()) {
+      for (const { stream, consumers } of streams.values()) {
+        yield stream;
+        yield* consumers.values();
+      }
+    }
+  }
+
+  private entry(account: string, stream: string): Entry | undefined {
+    return this.accounts.get(account)?.get(stream);
+  }
+
+  /** False: it is about something that is not there, and has changed nothing. */
+  apply({ op, assignment }: MetaOp): boolean {
+    if (assignment.kind === 'consumer') return this.applyToConsumer(op, assignment);
+    const account = accountOf(assignment);
+    const streams = this.accounts.get(account) ?? new Map<string, Entry>();
+    const known = streams.get(assignment.stream);
+    if (known === undefined && op !== 'assign') return false;
+    if (op === 'remove') streams.delete(assignment.stream);
+    else
+      streams.set(assignment.stream, {
+        stream: assignment,
+        consumers: known?.consumers ?? new Map(),
+      });
+    if (streams.size === 0) this.accounts.delete(account);
+    else this.accounts.set(account, streams);
+    return true;
+  }
+
+  private applyToConsumer(op: MetaOp['op'], assignment: ConsumerAssignment): boolean {
+    const consumers = this.entry(accountOf(assignment), assignment.stream)?.consumers;
+    if (consumers === undefined) return false;
+    if (op !== 'remove') {
+      consumers.set(assignment.name, assignment);
+      return true;
+    }
+    const known = consumers.get(assignment.name);
+    return known !== undefined && isSameAsset(known, assignment) && consumers.delete(known.name);
+  }
+}
+
+/** Of two with one name: not one that was deleted and another that was made afterwards. */
+export function isSameAsset(one: Assignment, other: Assignment): boolean {
+  return one.created === other.created || one.group.name === other.group.name;
+}

@@ -28,6 +28,7 @@ export interface PeerCatchUp {
 export class Leadership {
   /** Of the first own entry. With it everything before is committed, too. */
   readonly firstIndex: number;
+  readonly electedMs: number;
   /** When it began to lead, or last took somebody in. */
   sinceMs: number;
   /** Everything that predecessors committed is applied: the upper layer may act. */
@@ -44,6 +45,7 @@ export class Leadership {
 
   constructor(firstIndex: number, nowMs: number) {
     this.firstIndex = firstIndex;
+    this.electedMs = nowMs;
     this.sinceMs = nowMs;
     this.heartbeatMs = nowMs + raftTimes.heartbeat;
     this.quorumCheckMs = nowMs + raftTimes.lostQuorum;

@@ -31,6 +31,8 @@ export function changedPeers(
 export class Membership {
   /** Oldest first; the last one holds. */
   private readonly known: Members[];
+  /** An operator has lowered the quorum; see rescue.ts. */
+  rescue: { readonly quorum: number; readonly untilMs: number } | undefined;
 
   constructor(state: PeerState, index: number) {
     this.known = [{ ...state, index, changed: '' }];
@@ -41,6 +43,10 @@ export class Membership {
   }
 
   get quorum(): number {
+    return Math.min(this.majority, this.rescue?.quorum ?? Number.POSITIVE_INFINITY);
+  }
+
+  get majority(): number {
     return Math.floor(this.current.size / 2) + 1;
   }
 
@@ -89,6 +95,15 @@ export class Membership {
   /** What held at `index`, for a snapshot. */
   at(index: number): PeerState {
     return this.known.findLast((one) => one.index <= index) ?? this.known[0]!;
+  }
+
+  /** As if they had never been members, so that no truncation brings them back. */
+  evict(gone: readonly PeerId[]): void {
+    this.known.forEach((one, at) => {
+      const peers = one.peers.filter((peer) => !gone.includes(peer));
+      const changed = gone.includes(one.changed) ? '' : one.changed;
+      if (peers.length > 0) this.known[at] = { ...one, peers, size: peers.length, changed };
+    });
   }
 
   truncate(index: number): void {

@@ -15,6 +15,7 @@ import { onElectionTimeout, processVote, processVoteRequest, requestVotes } from
 import { processAppendEntry } from './follow.ts';
 import {
   appendOwn,
+  canChangeMembers,
   changeMember,
   countOwnLog,
   handOver,
@@ -24,6 +25,7 @@ import {
 import type { Progress } from './leadership.ts';
 import type { PeerState } from './peer-state.ts';
 import { RaftState, type Randomness, type RestoredGroup, type Role } from './raft-state.ts';
+import { endRescue, evictPeers, rescueQuorum } from './rescue.ts';
 import { type RaftRules, raftTimes } from './rules.ts';
 import type { PeerId } from './words.ts';
 
@@ -94,6 +96,37 @@ export class RaftCore {
     return this.state.members.current;
   }
 
+  get quorum(): number {
+    return this.state.members.quorum;
+  }
+
+  get isRescued(): boolean {
+    return this.state.members.rescue !== undefined;
+  }
+
+  /** It leads, and no change of the members is under way. */
+  get canChangeMembers(): boolean {
+    return canChangeMembers(this.state);
+  }
+
+  /** Undefined: it does not lead. */
+  get electedMs(): number | undefined {
+    return this.state.leadership?.electedMs;
+  }
+
+  get vote(): PeerId {
+    return this.state.vote;
+  }
+
+  get isObserver(): boolean {
+    return this.state.isObserver;
+  }
+
+  /** Rough size of the log behind the snapshot. */
+  get logBytes(): number {
+    return Math.round(this.state.logBytes);
+  }
+
   /** This and the next one are to survive a restart; see `RestoredGroup`. */
   get isJoining(): boolean {
     return this.state.isJoining;
@@ -137,6 +170,7 @@ export class RaftCore {
   /** False: this member does nothing any more. */
   private advance(nowMs: number): boolean {
     this.state.nowMs = nowMs;
+    endRescue(this.state);
     return !this.state.isRemoved;
   }
 
@@ -201,6 +235,26 @@ export class RaftCore {
     this.state.isNew = false;
     this.state.electionMs = nowMs + raftTimes.preferred;
     this.askAgainMs = this.state.electionMs;
+  }
+
+  /** Shortens the wait for an election to less than a second, unless a leader is known. */
+  campaignSoon(nowMs: number): void {
+    if (this.advance(nowMs) && this.state.leader === '') this.state.campaignSoon();
+  }
+
+  /** A leader asks everybody how far they are, without waiting for the next heartbeat. */
+  heartbeat(nowMs: number): void {
+    if (this.advance(nowMs) && this.state.leadership !== undefined) appendOwn(this.state, []);
+  }
+
+  /** See rescue.ts. Returns who is no member any more. */
+  evict(peers: readonly PeerId[], nowMs: number): PeerId[] {
+    return this.advance(nowMs) ? evictPeers(this.state, peers) : [];
+  }
+
+  /** See rescue.ts. Returns why not. */
+  rescue(quorum: number, nowMs: number): string | undefined {
+    return this.advance(nowMs) ? rescueQuorum(this.state, quorum) : 'raft: node is closed';
   }
 
   /** An observer stores and votes, and does not campaign. */

@@ -20,6 +20,8 @@ export const raftTimes = {
   catchUpStalled: 2000,
   /** An open group does not take a removed peer back before. */
   removed: 5 * 60_000,
+  /** A quorum that an operator lowered holds so long. */
+  rescue: 5 * 60_000,
 } as const;
 
 export const raftLimits = {

@@ -3,6 +3,7 @@
  * and leaf nodes are closed one by one, spread over the configured duration, and the server stops. Other servers of the
  * cluster and other clusters may connect until then. Timing as nats-server's.
  */
+import { shuffled } from '../base/shuffled.ts';
 import { closeReasons } from '../connection/close-reason.ts';
 import type { Connection } from '../connection/connection.ts';
 import type { Options } from '../options/types.ts';
@@ -49,7 +50,7 @@ export class LameDuck {
       this.batch = Math.max(1, Math.floor(count / durationMs));
       this.intervalMs = 1;
     }
-    this.queue = shuffle([...host.connections], host.random);
+    this.queue = shuffled(host.connections, host.random);
     host.sendLameDuckInfo();
     this.timer = host.timers.after(graceMs, () => {
       host.logger.notice('Closing existing clients');
@@ -73,12 +74,4 @@ export class LameDuck {
     const delay = half + this.host.random.below(Math.max(1, Math.ceil(half)));
     this.timer = this.host.timers.after(delay, () => this.closeNext());
   }
-}
-
-function shuffle<T>(list: T[], random: Random): T[] {
-  for (let i = list.length - 1; i > 0; i--) {
-    const other = random.below(i + 1);
-    [list[i], list[other]] = [list[other]!, list[i]!];
-  }
-  return list;
 }

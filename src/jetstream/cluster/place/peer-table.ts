@@ -1,0 +1,126 @@
+/**
+ * The servers of this JetStream domain by their peer id, from what they broadcast on STATSZ. One that said that it
+ * goes, or has been silent for long, is offline and stays known: streams are still assigned to it.
+ */
+import { nameHash } from '../../../base/name-hash.ts';
+import { InternalClient } from '../../../deliver/internal-client.ts';
+import type { PeerId } from '../../../raft/words.ts';
+import { scopes } from '../../../subject/subscription.ts';
+import { tokenAt } from '../../../subject/tokens.ts';
+import { reservedOfServer } from '../../account-limits.ts';
+import type { JetStream } from '../../jetstream.ts';
+import { decodeStatsz, freeBytes, type Peer, type ToldPeer } from './peer.ts';
+
+/** Beyond that, the one that was silent for longest is forgotten. */
+export const peersMax = 10_000;
+/** Three broadcasts are missing. */
+const silentMs = 35_000;
+
+interface HeardPeer extends ToldPeer {
+  readonly heardMs: number;
+  isLeaving: boolean;
+}
+
+export class PeerTable {
+  readonly self: PeerId;
+  /** A server with JetStream is there that was unknown, offline, or another process. */
+  onArrived: ((id: PeerId) => void) | undefined;
+  private readonly js: JetStream;
+  private readonly client: InternalClient;
+  private readonly own: Peer;
+  /** In the order in which they were heard last. */
+  private readonly heard = new Map<PeerId, HeardPeer>();
+
+  constructor(js: JetStream) {
+    const { deliverer, systemAccount, serverName } = js.host;
+    this.js = js;
+    this.self = nameHash(serverName);
+    this.own = ownPeer(js);
+    this.client = new InternalClient(deliverer, systemAccount);
+    for (const subject of ['$SYS.SERVER.*.STATSZ', this.inbox]) {
+      this.client.subscribe(
+        subject,
+        (_subject, _reply, _header, payload) => this.processStatsz(payload),
+        '',
+        scopes.others,
+      );
+    }
+    for (const event of ['SHUTDOWN', 'LAMEDUCK']) {
+      this.client.subscribe(`$SYS.SERVER.*.${event}`, (subject) =>
+        this.processLeaving(tokenAt(subject, 3)),
+      );
+    }
+  }
+
+  private get inbox(): string {
+    return `$JSC.R.${this.self}.STATSZ`;
+  }
+
+  get(id: PeerId): Peer | undefined {
+    return id === this.self ? this.own : this.heard.get(id);
+  }
+
+  /** Empty: unknown. */
+  nameOf(id: PeerId): string {
+    return this.get(id)?.name ?? '';
+  }
+
+  isOnline(id: PeerId): boolean {
+    const peer = this.heard.get(id);
+    if (peer === undefined) return id === this.self;
+    return !peer.isLeaving && this.js.host.clock.monotonicMs() - peer.heardMs < silentMs;
+  }
+
+  /** Asks everybody now, instead of waiting for their broadcasts. */
+  ask(): void {
+    this.client.publish('$SYS.REQ.SERVER.PING.STATSZ', Buffer.alloc(0), { reply: this.inbox });
+  }
+
+  close(): void {
+    this.client.close();
+  }
+
+  private processStatsz(payload: Buffer): void {
+    const told = decodeStatsz(payload);
+    const { domain, host } = this.js;
+    if (told === undefined || told.name === host.serverName) return;
+    if (domain !== '' && told.domain !== '' && told.domain !== domain) return;
+    const id = nameHash(told.name);
+    const before = this.heard.get(id);
+    const isSame = before?.serverId === told.serverId;
+    const wasThere = isSame && before.free !== undefined && this.isOnline(id);
+    const isLeaving = isSame && before.isLeaving;
+    this.heard.delete(id);
+    if (this.heard.size >= peersMax) this.heard.delete(this.heard.keys().next().value!);
+    this.heard.set(id, { ...told, heardMs: host.clock.monotonicMs(), isLeaving });
+    if (!wasThere && !isLeaving && told.free !== undefined) this.onArrived?.(id);
+  }
+
+  private processLeaving(serverId: string): void {
+    for (const peer of this.heard.values()) if (peer.serverId === serverId) peer.isLeaving = true;
+  }
+}
+
+/** Always as it is now. */
+function ownPeer(js: JetStream): Peer {
+  const { host } = js;
+  return {
+    name: host.serverName,
+    domain: js.domain,
+    get cluster() {
+      const { gateway, cluster } = host.options;
+      return cluster.name || gateway.name;
+    },
+    get tags() {
+      return host.options.tags;
+    },
+    free: {
+      get file() {
+        return freeBytes(js.maxStore, js.usedStore, Number(reservedOfServer(js, 'file')));
+      },
+      get memory() {
+        return freeBytes(js.maxMemory, js.usedMemory, Number(reservedOfServer(js, 'memory')));
+      },
+    },
+  };
+}

@@ -27,6 +27,8 @@ export class SimNetwork implements StreamWorld {
   private readonly listeners = new Map<string, AcceptStream>();
   private readonly open = new Set<SimStream>();
   private readonly partitions = new Set<string>();
+  /** What waits for a process that is paused, by its host. */
+  private readonly paused = new Map<string, (() => void)[]>();
   private nextPort = firstEphemeralPort;
 
   constructor(time: SimTime, random: SimRandom, target: ReadTarget) {
@@ -62,7 +64,7 @@ export class SimNetwork implements StreamWorld {
 
   private establish(stream: SimStream, local: Endpoint, to: Endpoint): void {
     if (stream.isClosed) return;
-    if (!this.reachable(local.address, to.address)) {
+    if (!this.canMeet(local.address, to.address)) {
       this.time.io(1000, () => this.establish(stream, local, to));
       return;
     }
@@ -78,6 +80,31 @@ export class SimNetwork implements StreamWorld {
     stream.connect(accepted);
   }
 
+  private canMeet(a: string, b: string): boolean {
+    const isPaused = this.paused.has(a) || this.paused.has(b);
+    return !isPaused && this.reachable(a, b) && this.reachable(b, a);
+  }
+
+  /** The process on this host stands still, as after SIGSTOP: its connections stay open, and fill up. */
+  pause(address: string): void {
+    this.time.note(`pause ${address}`);
+    if (!this.paused.has(address)) this.paused.set(address, []);
+  }
+
+  resume(address: string): void {
+    const waiting = this.paused.get(address);
+    if (waiting === undefined) return;
+    this.time.note(`resume ${address}`);
+    this.paused.delete(address);
+    for (const callback of waiting) callback();
+  }
+
+  whenRunning(address: string, callback: () => void): void {
+    const waiting = this.paused.get(address);
+    if (waiting === undefined) callback();
+    else waiting.push(callback);
+  }
+
   reachable(from: string, to: string): boolean {
     return !this.partitions.has(`${from} ${to}`);
   }
@@ -86,6 +113,12 @@ export class SimNetwork implements StreamWorld {
   partition(a: string, b: string): void {
     this.time.note(`partition ${a} ${b}`);
     this.partitions.add(`${a} ${b}`).add(`${b} ${a}`);
+  }
+
+  /** The same in one direction. */
+  block(from: string, to: string): void {
+    this.time.note(`block ${from} ${to}`);
+    this.partitions.add(`${from} ${to}`);
   }
 
   heal(a: string, b: string): void {

@@ -40,6 +40,8 @@ export interface StreamWorld {
   readonly target: ReadTarget;
   /** False while the two hosts cannot reach each other. */
   reachable(from: string, to: string): boolean;
+  /** Runs `callback` now, or when the process on that host goes on. */
+  whenRunning(address: string, callback: () => void): void;
   forget(stream: SimStream): void;
 }
 
@@ -82,6 +84,8 @@ export class SimStream implements Stream {
   /** When the sending interface is free again, and when the last packet arrives. */
   private wireFreeAt = 0;
   private lastArrival = 0;
+  /** Packets that would have arrived, were it not for a partition. */
+  private overdue = 0;
   private received: Buffer[] = [];
   private finReceived = false;
   private resetReceived = false;
@@ -176,13 +180,22 @@ export class SimStream implements Stream {
   }
 
   private arrive(): void {
+    if (++this.overdue === 1) this.transmit();
+  }
+
+  private transmit(): void {
     const { world } = this;
     if (!world.reachable(this.localAddress, this.remoteAddress)) {
-      world.time.io(retransmitMs, () => this.arrive());
+      world.time.io(retransmitMs, () => this.transmit());
       return;
     }
-    const packet = this.wire.shift();
-    if (packet !== undefined) this.peer?.receive(packet);
+    for (const packet of this.wire.splice(0, this.overdue)) this.peer?.receive(packet);
+    this.overdue = 0;
+  }
+
+  /** I/O that the process takes part in. */
+  private io(delayMs: number, callback: () => void): void {
+    this.world.time.io(delayMs, () => this.world.whenRunning(this.localAddress, callback));
   }
 
   // ---- reading ----
@@ -209,7 +222,7 @@ export class SimStream implements Stream {
     if (this.readDue || this.paused || this.closed || this.ending) return;
     if (this.received.length === 0 && !this.finReceived && !this.resetReceived) return;
     this.readDue = true;
-    this.world.time.io(0, () => {
+    this.io(0, () => {
       this.readDue = false;
       this.read();
     });
@@ -250,7 +263,7 @@ export class SimStream implements Stream {
 
   /** The peer has read: there is room again, which shows here a moment later. */
   private onRead(count: number): void {
-    this.world.time.io(this.link.latencyMs, () => {
+    this.io(this.link.latencyMs, () => {
       this.kernelUsed -= count;
       if (this.closed && this.queue.length === 0) return;
       this.pump();
@@ -318,7 +331,7 @@ export class SimStream implements Stream {
   private finish(error: Error | undefined): void {
     this.closed = true;
     this.world.forget(this);
-    this.world.time.io(0, () => {
+    this.io(0, () => {
       const { handler } = this;
       this.handler = idle;
       handler.onClose(error);

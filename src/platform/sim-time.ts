@@ -82,7 +82,7 @@ export class SimTime implements Clock, Timers, Scheduler {
   private turnsAtOneTime = 0;
   private endOfTurnCallbacks: (() => void)[] = [];
   /** How microtasks get their chance after a turn. */
-  private settle = settle;
+  settle = settle;
 
   constructor(random: SimRandom, trace: SimTrace) {
     this.random = random;

@@ -19,11 +19,11 @@ export class Dues {
   /** The longest that an answer took, in the time of a disk that works. */
   slowestMs = 0;
   slowest = '';
-  private readonly ground: Ground;
+  private readonly ground: Pick<Ground, 'dueMs'>;
   private readonly patience: number;
   private readonly open = new Set<Due>();
 
-  constructor(ground: Ground, patience: number) {
+  constructor(ground: Pick<Ground, 'dueMs'>, patience: number) {
     this.ground = ground;
     this.patience = patience;
   }

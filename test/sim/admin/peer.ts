@@ -15,7 +15,7 @@ export interface Received {
 export type Answer = Received | undefined;
 
 export interface PeerParts {
-  readonly ground: Ground;
+  readonly ground: Pick<Ground, 'dial'>;
   readonly dues: Dues;
   readonly name: string;
   /** User and password are its name. */

@@ -1,13 +1,13 @@
 /** A server as a process of its own, as the ground of a plan. Its disk can be filled up where a file system may be mounted for it. */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
-import { connect } from 'node:net';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { freePort } from '../../free-port.ts';
 import { accounts, serverConfig } from './assets.ts';
 import type { DiskMood, LivingGround, Wire, WireHandler } from './ground.ts';
+import { socketWire } from './wires.ts';
 
 const beatMs = 50;
 const startMsMax = 60_000;
@@ -88,13 +88,7 @@ export class ProcessGround implements LivingGround {
   }
 
   dial(handler: WireHandler): Wire {
-    const socket = connect(this.port, '127.0.0.1');
-    socket.setNoDelay(true);
-    socket.on('data', (bytes) => handler.onBytes(bytes));
-    socket.on('close', () => handler.onClose());
-    // The end follows.
-    socket.on('error', () => {});
-    return { write: (bytes) => void socket.write(bytes), close: () => socket.destroy() };
+    return socketWire(this.port, handler);
   }
 
   /** One after the other: signals that come together are one. */

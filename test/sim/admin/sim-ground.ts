@@ -3,7 +3,6 @@ import { defaultOptions } from '../../../src/options/default-options.ts';
 import { memoryIo } from '../../../src/options/memory-io.ts';
 import { processConfigString } from '../../../src/options/process-config.ts';
 import type { Options } from '../../../src/options/types.ts';
-import type { Stream } from '../../../src/platform/network.ts';
 import { diskOfProcess } from '../../../src/platform/sim-disk-of-process.ts';
 import {
   mortal,
@@ -15,6 +14,7 @@ import {
 } from '../sim-server.ts';
 import { accounts, serverConfig } from './assets.ts';
 import type { DiskMood, LivingGround, Wire, WireHandler } from './ground.ts';
+import { simWire } from './wires.ts';
 
 const readArea = { headroom: 4096, capacity: 65_536 };
 const storeDir = '/data';
@@ -91,17 +91,7 @@ export class SimGround implements LivingGround {
 
   dial(handler: WireHandler): Wire {
     const { network } = this.parts.platform;
-    const stream: Stream = network.dial(`10.0.1.${this.nextHost++}`, serverAddress);
-    const { buffer, headroom } = network.target;
-    stream.handler = {
-      onBytes: (count) => handler.onBytes(buffer.subarray(headroom, headroom + count)),
-      onDrain() {},
-      onClose: () => handler.onClose(),
-    };
-    return {
-      write: (bytes) => void stream.write(bytes, 0, bytes.length),
-      close: () => stream.end(),
-    };
+    return simWire(network, `10.0.1.${this.nextHost++}`, serverAddress, handler);
   }
 
   async reload(withJetStream: readonly string[]): Promise<void> {

@@ -94,7 +94,11 @@ export class SimCluster {
   }
 }
 
-function optionsOf({ name, address, config }: SimNode): Options {
+export function optionsOf({
+  name,
+  address,
+  config,
+}: Pick<SimNode, 'name' | 'address' | 'config'>): Options {
   const options = defaultOptions();
   options.serverName = name;
   options.host = address;

@@ -1,0 +1,146 @@
+/** A JetStream cluster of processes on the loopback address. Each is tnatsd or nats-server, and may come back as the other. */
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { type Cleanup, temporaryFolder } from '../../conformance/spawned-server.ts';
+import { startTarget, type Target, type TargetKind } from '../../conformance/target.ts';
+import { freePort } from '../../free-port.ts';
+import type { Wire, WireHandler } from '../../sim/admin/ground.ts';
+import { socketWire } from '../../sim/admin/wires.ts';
+import type { ClusterTime } from './js-client.ts';
+import { JsCluster, type JsClusterOptions, type JsNode, nodeConfig } from './js-cluster.ts';
+
+interface NodePorts {
+  readonly client: number;
+  readonly route: number;
+  readonly http: number;
+}
+
+export class ProcessJsNode implements JsNode {
+  readonly name: string;
+  /** They and the store are the same in all its lives. */
+  readonly ports: NodePorts;
+  readonly storeDir: string;
+  kind: TargetKind;
+  config = '';
+  isPaused = false;
+  /** Undefined while it is down. */
+  target: Target | undefined;
+  private earlierLog = '';
+
+  constructor(name: string, kind: TargetKind, ports: NodePorts, storeDir: string) {
+    this.name = name;
+    this.kind = kind;
+    this.ports = ports;
+    this.storeDir = storeDir;
+  }
+
+  get isUp(): boolean {
+    return this.target !== undefined;
+  }
+
+  get url(): string {
+    return `nats://127.0.0.1:${this.ports.client}`;
+  }
+
+  get log(): string[] {
+    return `${this.earlierLog}${this.target?.log() ?? ''}`.trimEnd().split('\n');
+  }
+
+  private get text(): string {
+    const { name, ports, config } = this;
+    return `server_name: ${name}\nlisten: "127.0.0.1:${ports.client}"\nhttp: "127.0.0.1:${ports.http}"\n${config}`;
+  }
+
+  dial(handler: WireHandler): Wire {
+    return socketWire(this.ports.client, handler);
+  }
+
+  async start(kind = this.kind): Promise<void> {
+    this.kind = kind;
+    this.target = await startTarget(kind, { text: this.text, flags: [] });
+  }
+
+  async reload(): Promise<void> {
+    await this.target!.reload(this.text);
+  }
+
+  async stop(): Promise<void> {
+    this.resume();
+    this.target?.signal('SIGINT');
+    await this.target?.exited;
+    await this.kill();
+  }
+
+  async kill(): Promise<void> {
+    const { target } = this;
+    this.target = undefined;
+    this.isPaused = false;
+    await target?.stop();
+    this.earlierLog += target?.log() ?? '';
+  }
+
+  async wipe(): Promise<void> {
+    await this.kill();
+    rmSync(this.storeDir, { recursive: true, force: true });
+  }
+
+  pause(): void {
+    this.isPaused = true;
+    this.target?.signal('SIGSTOP');
+  }
+
+  resume(): void {
+    this.isPaused = false;
+    this.target?.signal('SIGCONT');
+  }
+}
+
+export class ProcessJsCluster extends JsCluster<ProcessJsNode> {
+  readonly time: ClusterTime = {
+    nowMs: () => performance.now(),
+    after(delayMs, callback) {
+      const timer = setTimeout(callback, delayMs);
+      return { clear: () => clearTimeout(timer) };
+    },
+    drive: (promise) => promise,
+  };
+
+  /** Nothing is started. Servers and stores end with the test. */
+  static async prepare(
+    t: Cleanup,
+    kinds: readonly TargetKind[],
+    options: JsClusterOptions = {},
+  ): Promise<ProcessJsCluster> {
+    const cluster = new ProcessJsCluster();
+    const { nodes } = cluster;
+    t.after(async () => void (await Promise.all(nodes.map((node) => node.kill()))));
+    const folder = temporaryFolder(t);
+    for (const [index, kind] of kinds.entries()) {
+      const name = `n${index + 1}`;
+      const ports = { client: await freePort(), route: await freePort(), http: await freePort() };
+      nodes.push(new ProcessJsNode(name, kind, ports, join(folder, name)));
+    }
+    const routes = nodes.map(({ ports }) => `127.0.0.1:${ports.route}`);
+    for (const [index, node] of nodes.entries()) {
+      node.config = nodeConfig(options, {
+        index,
+        storeDir: node.storeDir,
+        listen: routes[index]!,
+        routes,
+      });
+    }
+    return cluster;
+  }
+
+  /** Resolves when streams can be placed on all servers. */
+  static async start(
+    t: Cleanup,
+    kinds: readonly TargetKind[],
+    options?: JsClusterOptions,
+  ): Promise<ProcessJsCluster> {
+    const cluster = await ProcessJsCluster.prepare(t, kinds, options);
+    await cluster.startAll();
+    await cluster.ready();
+    return cluster;
+  }
+}

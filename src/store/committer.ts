@@ -50,6 +50,8 @@ export interface CommitFile {
   readonly path: string;
   /** A failed write or sync: never written again. The owner begins another file. */
   readonly sealed: boolean;
+  /** Has bytes for it that no group was given yet (raft/deferred-committer.ts): reads wait for them. */
+  heldBy?: { whenDurable(): Promise<void> } | undefined;
   /** No buffer that a group took for these bytes is still to be written: it may be used for something else. */
   isWritten(from: number, end: number): boolean;
   /** Cold reads; may be short only at the end of the file. */
@@ -94,6 +96,8 @@ export interface Committer {
   dropNotes(key: string): void;
   /** Resolves after the group that now forms has ended; rejects as it failed. */
   settled(): Promise<void>;
+  /** Of a committer that lets participants apply early: resolves when all that they have applied is durable. */
+  whenDurable?(): Promise<void>;
   /** Bytes collected or waiting: for back-pressure. */
   readonly pendingBytes: number;
   /** Why nothing that takes room should be staged: its group would fail. What is small, and makes room, may be. */

@@ -76,6 +76,20 @@ export interface NewMsg {
   readonly sequence: number;
   /** Nothing that was staged before, nor what comes after, has to be durable together with it. */
   readonly apart?: boolean;
+  // The rest is for the log of a replicated stream.
+  /** The subject before the stream's transform; empty: the same. */
+  readonly sentAs?: string;
+  /** A mirror has it from its origin. */
+  readonly sourced?: boolean;
+  readonly expectsMsgId?: boolean;
+  readonly batch?: BatchPlace | undefined;
+}
+
+/** Of a message in an atomic batch; the first place is 1. */
+export interface BatchPlace {
+  readonly id: string;
+  readonly place: number;
+  readonly isLast: boolean;
 }
 
 /** Why a message may not be stored; nats-server's texts for 10077 hang on them. */
@@ -110,6 +124,8 @@ export interface StoreListener {
   onCommitted(): void;
   /** What was staged could not be made durable and was dropped: every reply that hung on it is an error. */
   onFailed(error: Error): void;
+  /** Something is wrong with this file, and no read has passed over it yet; `onDamage` will say what. */
+  onSuspect?(file: string): void;
   /** Damage was found; the message or range is not served any more. */
   onDamage(report: DamageReport): void;
 }
@@ -204,6 +220,8 @@ export interface StreamStore {
    * once that is durable.
    */
   purge(request: PurgeRequest): Promise<number>;
+  /** A limit has more to take, for which `settled` waits. */
+  readonly isEnforcing: boolean;
   /** Resolves once everything staged so far is durable and applied; rejects when it failed. */
   settled(): Promise<void>;
 
@@ -250,6 +268,8 @@ export interface StreamStore {
   /** Due schedules at this time, at most `max`; the owner produces their messages and restages or removes them. */
   dueSchedules(nowHi: number, nowLo: number, max: number): readonly DueSchedule[];
   nextScheduleMs(): number;
+  /** Those that were due and whose messages never came are due again. */
+  releaseSchedules(): void;
 
   // ---- life ----
 

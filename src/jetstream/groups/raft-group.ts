@@ -357,7 +357,8 @@ export class RaftGroup implements Sleeper {
     await this.files.destroy();
   }
 
-  private async end(): Promise<void> {
+  /** Ends it without a successor or a snapshot. */
+  async end(): Promise<void> {
     this.isClosed = true;
     this.setLeads(false);
     this.snapshots.close();

@@ -19,7 +19,7 @@ export class Mirror implements StreamPart, UpstreamRules {
   readonly source: StreamSource;
   readonly consumerName: string;
   private readonly stream: Stream;
-  private readonly upstream: Upstream;
+  private upstream: Upstream;
   private readonly transforms: SourceTransforms;
   private readonly time = { hi: 0, lo: 0 };
 
@@ -32,8 +32,12 @@ export class Mirror implements StreamPart, UpstreamRules {
     this.upstream = new Upstream(stream, this);
   }
 
-  open(): void {
-    this.upstream.start();
+  onLeader(leads: boolean): void {
+    if (leads) this.upstream.start();
+    else {
+      this.upstream.close();
+      this.upstream = new Upstream(this.stream, this);
+    }
   }
 
   stop(): void {

@@ -31,7 +31,8 @@ const stretch = 4096;
 
 export class SourcePositions implements CommitParticipant {
   private readonly stream: Stream;
-  private readonly durable: Positions = new Map();
+  /** A replicated stream fills it from its snapshot and its log, and needs no notes. */
+  readonly durable: Positions = new Map();
   private noted: Positions = new Map();
   private collected: Positions = new Map();
   /** The last message that `noted` knows of. */
@@ -51,7 +52,7 @@ export class SourcePositions implements CommitParticipant {
   }
 
   private get committer(): Committer {
-    return this.stream.account.js.committer;
+    return this.stream.committer;
   }
 
   /** Of the file, relative to the store directory, and the key of the notes. */
@@ -67,6 +68,7 @@ export class SourcePositions implements CommitParticipant {
 
   /** A message of the source was staged as `sequence`; 0: it is not needed. */
   note(source: string, position: Position, sequence: number): void {
+    if (this.stream.replica !== undefined) return;
     this.noted.set(source, position);
     if (sequence > 0) this.notedThrough = sequence;
     this.committer.enlist(this);
@@ -125,7 +127,8 @@ export class SourcePositions implements CommitParticipant {
     return this.stream.store.state().lastSequence;
   }
 
-  private writeFile(): void {
+  /** With the next group. */
+  writeFile(): void {
     if (this.stream.config.storage !== 'file' || this.state !== 'known') return;
     this.committer.dropNotes(this.path);
     this.writesFile = true;

@@ -154,9 +154,9 @@ export class Sources implements StreamPart {
     }
   }
 
-  /** Begins to read. */
-  open(): void {
-    void this.follow();
+  onLeader(leads: boolean): void {
+    if (leads) void this.follow();
+    else this.leave();
   }
 
   onConfig(old: StreamConfig): void {
@@ -164,7 +164,7 @@ export class Sources implements StreamPart {
   }
 
   onCommitted(): void {
-    if (this.sources.size > 0) this.positions.keepShort();
+    if (this.stream.config.sources !== undefined) this.positions.keepShort();
   }
 
   onFailed(): void {
@@ -177,10 +177,14 @@ export class Sources implements StreamPart {
     for (const { upstream } of this.sources.values()) upstream.hurry();
   }
 
-  async stop(deleted: boolean): Promise<void> {
+  private leave(): void {
     this.timer?.clear();
     for (const { upstream } of this.sources.values()) upstream.close();
     this.sources.clear();
+  }
+
+  async stop(deleted: boolean): Promise<void> {
+    this.leave();
     await this.positions.close(deleted);
   }
 
@@ -193,8 +197,8 @@ export class Sources implements StreamPart {
   /** Reads from the configured sources and from no other, as soon as it is known where they were left. */
   private async follow(): Promise<void> {
     await this.recover();
-    const { config, closed, account } = this.stream;
-    if (closed) return;
+    const { config, closed, leads, account } = this.stream;
+    if (closed || !leads) return;
     const isKnown = this.recovered !== undefined || (config.sources ?? []).length === 0;
     if (isKnown) this.followNow();
     else {

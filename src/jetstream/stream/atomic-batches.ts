@@ -170,7 +170,9 @@ export class AtomicBatches {
     const count = candidates.length;
     last.ackTail = `,"batch":${goQuote(Buffer.from(batch.id, 'latin1'))},"count":${count}}`;
     this.drop(batch);
+    let place = 0;
     for (const candidate of candidates) {
+      candidate.batch = { id: batch.id, place: ++place, isLast: candidate === last };
       candidate.rescan();
       this.ingest.admitChecked(candidate);
     }

@@ -7,7 +7,7 @@ import { parseMessageTtl } from '../../store/message-ttl.ts';
 import type { ApiError } from '../api-error.ts';
 import type { Candidate } from './candidate.ts';
 import { headers } from './header-scan.ts';
-import { headerMax, type IngestRules, recordSize } from './ingest-rules.ts';
+import { headerMax, type IngestRules, storedSize } from './ingest-rules.ts';
 import {
   checkCounter,
   checkExpectedStream,
@@ -109,7 +109,7 @@ export class BatchTail implements Tail {
     const count = (before?.count ?? 0) + 1;
     this.bySubject.set(c.subject, { header, payload, count });
     this.count++;
-    this.bytes += sizeIn(c, rules);
+    this.bytes += storedSize(rules.file, c.subject.length, c.headerSize, payload.length);
     return this.room === undefined ? undefined : this.checkRoom(c, count, this.room);
   }
 
@@ -126,11 +126,6 @@ export class BatchTail implements Tail {
     const full = room.countOf(c.subject) + count > room.maxMsgsPerSubject;
     return full ? storeFailed(refusalTexts.maxMsgsPerSubject) : undefined;
   }
-}
-
-function sizeIn(c: Candidate, rules: IngestRules): number {
-  const memory = 16 + c.subject.length + c.headerSize + c.payload.length;
-  return rules.file ? recordSize(c.subject.length, c.headerSize, c.payload.length) : memory;
 }
 
 /** Judges the next message and adds it to the tail. A duplicate is an error; `c.duplicateOf` says of what. */

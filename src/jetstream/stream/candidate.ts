@@ -1,4 +1,5 @@
 /** A message that asks to be stored, with what the checks found out about it. */
+import type { BatchPlace } from '../../store/stream-store.ts';
 import { HeaderScan } from './header-scan.ts';
 
 export const emptyPayload = Buffer.alloc(0);
@@ -6,6 +7,8 @@ export const emptyPayload = Buffer.alloc(0);
 export class Candidate {
   /** latin1 of its bytes; after the stream's transform. */
   subject = '';
+  /** Before it. */
+  sentAs = '';
   reply = '';
   /** A complete block, ours to change. */
   header: Buffer | undefined;
@@ -31,6 +34,7 @@ export class Candidate {
   duplicateOf = 0;
   /** Of an atomic or fast batch: `,"batch":…}` for its acknowledgement. */
   ackTail = '';
+  batch: BatchPlace | undefined;
 
   /** With a scan that is shared, `rescan` before what is found there is used again. */
   constructor(scan = new HeaderScan()) {
@@ -39,6 +43,8 @@ export class Candidate {
 
   use(subject: string, reply: string, header: Buffer | undefined, payload: Buffer): this {
     this.subject = subject;
+    this.sentAs = subject;
+    this.batch = undefined;
     this.reply = reply;
     this.payload = payload;
     this.sourced = false;

@@ -51,6 +51,11 @@ export class DedupeWindow {
     this.set(id, n);
   }
 
+  /** The same for an id that may be known already: a log is applied again after a start. */
+  learn(id: string, sequence: number, timeMs: number): void {
+    if (this.find(id, timeMs) < sequence) this.add(id, sequence, timeMs);
+  }
+
   /** Forgets what is past the window, at most `max` entries; returns `nextExpiryMs`. */
   expire(nowMs: number, max = Number.POSITIVE_INFINITY): number {
     for (let i = 0; i < max && this.nextExpiryMs <= nowMs; i++) this.forget(this.head++);

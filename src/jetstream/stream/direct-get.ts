@@ -5,7 +5,7 @@
  *     $JS.API.DIRECT.GET.<stream>.<subject>   no body: the last message of the subject
  *
  * Answers are messages to the reply subject with `Nats-Stream`, `Nats-Subject`, `Nats-Sequence` and
- * `Nats-Time-Stamp` behind the stored header, or a status without payload. Replicas would share the queue
+ * `Nats-Time-Stamp` behind the stored header, or a status without payload. Replicas share the queue
  * group. A mirror with mirror_direct answers for its origin as well.
  *
  * Requests are answered in the turn they came when nothing must be read from the disk; else each goes
@@ -55,31 +55,37 @@ const none = Buffer.alloc(0);
 
 export class DirectGet implements StreamPart {
   readonly stream: Stream;
-  private subs: Subscription[] = [];
+  private readonly subs: Subscription[] = [];
   private listening = '';
   private readonly msg = new StoredMsg();
   private waiting = 0;
+  private isStarted = false;
 
   constructor(stream: Stream) {
     this.stream = stream;
   }
 
+  /** Who has led goes on answering. */
+  onLeader(leads: boolean): void {
+    if (leads) this.start();
+  }
+
   start(): void {
+    this.isStarted = true;
     this.onConfig();
   }
 
   onConfig(): void {
-    const names = directNames(this.stream.config);
+    const names = this.isStarted ? directNames(this.stream.config) : [];
     if (names.join(' ') === this.listening) return;
-    this.stop();
+    for (const sub of this.subs.splice(0)) this.stream.account.client.unsubscribe(sub);
     this.listening = names.join(' ');
     for (const name of names) this.listen(`$JS.API.DIRECT.GET.${wireSubject(name)}`);
   }
 
   stop(): void {
-    for (const sub of this.subs) this.stream.account.client.unsubscribe(sub);
-    this.subs = [];
-    this.listening = '';
+    this.isStarted = false;
+    this.onConfig();
   }
 
   private listen(subject: string): void {
@@ -131,7 +137,8 @@ export class DirectGet implements StreamPart {
   }
 
   private isStaged({ seq, lastBySubject }: DirectGetRequest): boolean {
-    const { store } = this.stream;
+    const { store, replica } = this.stream;
+    if (replica?.isBehindLog) return true;
     if (store.stagedCount === 0) return false;
     const { lastSequence } = store.state();
     const asked = lastBySubject === '' ? seq : store.stagedSubjectSequence(lastBySubject);

@@ -103,3 +103,13 @@ export function transformed(transform: SubjectTransform, subject: string): strin
 export function recordSize(subject: number, header: number, payload: number): number {
   return recordOverhead + subject + payload + (header === 0 ? 0 : header + 4);
 }
+
+/** What a message counts in a stream. */
+export function storedSize(
+  file: boolean,
+  subject: number,
+  header: number,
+  payload: number,
+): number {
+  return file ? recordSize(subject, header, payload) : 16 + subject + header + payload;
+}

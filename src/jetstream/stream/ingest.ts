@@ -99,6 +99,7 @@ export class StreamIngest implements StreamPart, Tail, LateHost {
   private readonly subjects = new LastSubject();
   private readonly fastReplies = new FastReplies();
   private readonly candidate = new Candidate();
+  private listens = false;
   private readonly subs = new Map<string, Subscription>();
 
   constructor(stream: Stream) {
@@ -126,6 +127,10 @@ export class StreamIngest implements StreamPart, Tail, LateHost {
    */
   async recover(): Promise<void> {
     await recoverMsgIds(this);
+    this.findEnd();
+  }
+
+  private findEnd(): void {
     const { store } = this.stream;
     this.answers.start();
     this.clock.startAfter(store.stagedLastTimeHi, store.stagedLastTimeLo);
@@ -133,14 +138,36 @@ export class StreamIngest implements StreamPart, Tail, LateHost {
 
   /** From now on messages come in. */
   start(): void {
+    this.listens = true;
     this.subscribe();
     this.clockwork.start();
+  }
+
+  onLeader(leads: boolean): void {
+    if (leads) {
+      this.findEnd();
+      this.start();
+    } else this.unsubscribe();
+  }
+
+  private unsubscribe(): void {
+    this.listens = false;
+    this.subscribe();
+  }
+
+  /** Another leader decides what becomes of the messages that were proposed: their publishers hear nothing. */
+  abandon(): void {
+    this.atomic.clear();
+    this.fast.clear();
+    this.late.clear();
+    this.answers.queue.clear();
+    this.forgetAfter(this.store.tailSequence);
   }
 
   /** Listens on the configured subjects and on no other. */
   private subscribe(): void {
     const { client } = this.stream.account;
-    const wanted = new Set(this.rules.subjects);
+    const wanted = new Set(this.listens ? this.rules.subjects : []);
     for (const [subject, sub] of [...this.subs]) {
       if (wanted.has(subject)) continue;
       client.unsubscribe(sub);
@@ -172,9 +199,7 @@ export class StreamIngest implements StreamPart, Tail, LateHost {
 
   /** Whoever published before gets an answer: what is staged comes to its end first. */
   async stop(deleted: boolean): Promise<void> {
-    const { client } = this.stream.account;
-    for (const sub of this.subs.values()) client.unsubscribe(sub);
-    this.subs.clear();
+    this.unsubscribe();
     this.clockwork.stop();
     this.atomic.clear();
     this.fast.clear();
@@ -257,14 +282,8 @@ export class StreamIngest implements StreamPart, Tail, LateHost {
   private stagePlain(msg: InboundMsg, subject: string, headerSize: number, msgId: string): number {
     const staged = this.stager.msg;
     this.clock.stamp(nextPlace, staged);
-    staged.subject = subject;
-    staged.header = headerSize > 0 ? msg.header() : undefined;
-    staged.payload = msg.size > headerSize ? msg.payload() : emptyPayload;
-    staged.expiresSeconds = 0;
-    staged.scheduleHi = 0;
-    staged.scheduleLo = 0;
-    staged.sequence = 0;
-    staged.apart = true;
+    const payload = msg.size > headerSize ? msg.payload() : emptyPayload;
+    staged.usePlain(subject, headerSize > 0 ? msg.header() : undefined, payload);
     const sequence = this.stream.store.stage(staged);
     this.noteMsgId(msgId, sequence);
     return sequence;
@@ -371,7 +390,7 @@ export class StreamIngest implements StreamPart, Tail, LateHost {
 
   /** Takes a message of the server's own, perhaps later: its inflow hears of it. */
   publishInternal(msg: InternalMsg): void {
-    if (this.stream.closed) return;
+    if (this.stream.closed || this.stream.replica?.group.leads === false) return;
     // Written out: a spread takes a tenth of the time of a message that comes from another stream.
     const { subject, header, payload, sequence, timeHi, timeLo, inflow, origin } = msg;
     this.late.add({
@@ -562,12 +581,16 @@ export class StreamIngest implements StreamPart, Tail, LateHost {
     this.clockwork.onMarkerDue(subject);
   }
 
-  onFailed(error: Error): void {
-    const { lastSequence } = this.stream.store.state();
+  private forgetAfter(lastSequence: number): void {
     this.dedupe.dropAfter(lastSequence);
     this.lastMsgId = this.dedupe.idOf(lastSequence);
     this.stager.onFailed();
     this.pressure.release();
+  }
+
+  onFailed(error: Error): void {
+    const { lastSequence } = this.stream.store.state();
+    this.forgetAfter(lastSequence);
     this.fast.onFailed(error, lastSequence);
     this.answers.onFailed(error, lastSequence);
     this.clockwork.onFailed();

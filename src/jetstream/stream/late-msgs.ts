@@ -69,15 +69,17 @@ export class LateMsgs {
   }
 
   private async run(first: Promise<void>): Promise<void> {
+    const { msgs } = this;
     let cold: Promise<void> | undefined = first;
     while (cold !== undefined) {
       try {
         await cold;
       } catch (error) {
-        const lost = this.shift();
+        const lost = msgs === this.msgs ? this.shift() : undefined;
         if (lost !== undefined) this.host.onLost(lost, error as Error);
       }
-      cold = this.processAll();
+      // Those that came after `clear` have a run of their own.
+      cold = msgs === this.msgs ? this.processAll() : undefined;
     }
   }
 

@@ -9,7 +9,8 @@ import type { Stream } from './stream.ts';
 /** Longer than a healthy disk needs for two groups, shorter than clients wait for an answer. */
 const waitMaxMs = 500;
 
-export function settledSoon({ store, account }: Stream): Promise<void> {
+export function settledSoon({ store, account, replica }: Stream): Promise<void> {
+  if (replica?.isBehindLog) return replica.caughtUp();
   return new Promise((resolve) => {
     const timer = account.js.host.timers.after(waitMaxMs, resolve);
     const done = (): void => {

@@ -2,12 +2,14 @@
  * Stages messages that passed every check, with all that hangs on them in the same commit: rollups, schedules, the
  * message ids, the copy that is republished. Knows what the staged end of the stream holds.
  */
+
 import { nanosToBigInt, nanosWithin, secondsOf, setNanosFromBigInt } from '../../base/nanos.ts';
 import { rfc3339Of } from '../../base/rfc3339.ts';
 import { StoredMsg } from '../../store/stored-msg.ts';
-import type { NewMsg } from '../../store/stream-store.ts';
+import type { BatchPlace, NewMsg } from '../../store/stream-store.ts';
 import { isValidPublishSubject } from '../../subject/validate.ts';
 import { type Candidate, emptyPayload } from './candidate.ts';
+import type { HeaderScan } from './header-scan.ts';
 import { headers } from './header-scan.ts';
 import type { StreamIngest } from './ingest.ts';
 import type { Place } from './ingest-clock.ts';
@@ -27,6 +29,37 @@ export class StagedMsg implements NewMsg {
   scheduleLo = 0;
   sequence = 0;
   apart = false;
+  sentAs = '';
+  sourced = false;
+  expectsMsgId = false;
+  batch: BatchPlace | undefined = undefined;
+
+  /** The next message, of which nothing special is known. Its time stays. */
+  usePlain(subject: string, header: Buffer | undefined, payload: Buffer): void {
+    this.subject = subject;
+    this.header = header;
+    this.payload = payload;
+    this.expiresSeconds = 0;
+    this.scheduleHi = 0;
+    this.scheduleLo = 0;
+    this.sequence = 0;
+    this.apart = true;
+    this.sentAs = '';
+    this.sourced = false;
+    this.expectsMsgId = false;
+    this.batch = undefined;
+  }
+
+  /** When it expires, and when it is due as a schedule. */
+  useTimes(ttl: number, scan: HeaderScan, { rules, clock }: StreamIngest): void {
+    this.expiresSeconds = expiryOf(ttl, this.timeHi, this.timeLo);
+    if (!rules.allowSchedules || !scan.has(headers.schedule)) return;
+    const next = scheduleOf(scan, nanosToBigInt(this.timeHi, this.timeLo), clock.nowNs());
+    if (next === undefined) return;
+    setNanosFromBigInt(scheduleHalves, next);
+    this.scheduleHi = scheduleHalves.hi;
+    this.scheduleLo = scheduleHalves.lo;
+  }
 }
 
 interface RememberedMsg extends LastMessage {
@@ -57,7 +90,13 @@ export class Stager {
   /** Nobody listens: the sequence is used, nothing is stored. */
   skip(c: Candidate, place: Place): void {
     const { ingest, msg } = this;
-    const { store } = ingest.stream;
+    const { store, replica } = ingest.stream;
+    if (replica !== undefined) {
+      // The other members need its id, its rollup and its place in a batch all the same.
+      this.stage(c, place);
+      store.stageRemove(store.stagedLastSequence, 'ack');
+      return;
+    }
     ingest.clock.stamp(place, msg);
     const sequence = place.sequence > 0 ? place.sequence : store.stagedLastSequence + 1;
     store.stageSkip(sequence, msg.timeHi, msg.timeLo);
@@ -72,14 +111,15 @@ export class Stager {
     const before = republishAs === undefined ? 0 : store.stagedSubjectSequence(c.subject);
     if (place.sequence > 0) this.skipThrough(place.sequence - 1);
     ingest.clock.stamp(place, msg);
-    msg.subject = c.subject;
-    msg.header = c.header;
-    msg.payload = c.payload;
+    msg.usePlain(c.subject, c.header, c.payload);
+    msg.useTimes(c.ttl, c.scan, ingest);
     msg.sequence = place.sequence;
     msg.apart = false;
-    msg.expiresSeconds = expiryOf(c.ttl, msg.timeHi, msg.timeLo);
-    this.setSchedule(c);
-    const emptied = rules.allowRollup && c.rollup === 'all' ? this.purgeAll() : undefined;
+    msg.sentAs = c.sentAs;
+    msg.sourced = rules.mirror;
+    msg.expectsMsgId = c.scan.has(headers.expectedLastMsgId);
+    msg.batch = c.batch;
+    const emptied = this.rollsUp && c.rollup === 'all' ? this.purgeAll() : undefined;
     const sequence = store.stage(msg);
     if (emptied !== undefined) ingest.answers.holdFor(sequence, emptied);
     if (rules.allowCounter || rules.allowSchedules) {
@@ -97,33 +137,23 @@ export class Stager {
 
   private finish(c: Candidate, sequence: number, keep: number): void {
     this.ingest.noteMsgId(c.msgId, sequence);
-    if (this.rules.allowRollup) this.rollUp(c, sequence, keep);
+    if (this.rollsUp) this.rollUp(c, sequence, keep);
     this.ingest.answers.ack(c, replyKinds.ack, sequence);
   }
 
-  private setSchedule({ scan }: Candidate): void {
-    const { msg, rules, ingest } = this;
-    msg.scheduleHi = 0;
-    msg.scheduleLo = 0;
-    if (!rules.allowSchedules || !scan.has(headers.schedule)) return;
-    const next = scheduleOf(scan, nanosToBigInt(msg.timeHi, msg.timeLo), ingest.clock.nowNs());
-    if (next === undefined) return;
-    setNanosFromBigInt(scheduleHalves, next);
-    msg.scheduleHi = scheduleHalves.hi;
-    msg.scheduleLo = scheduleHalves.lo;
-  }
-
   // ---- rollups ----
+
+  /** In a replicated stream every member does that when it applies the message. */
+  private get rollsUp(): boolean {
+    return this.rules.allowRollup && this.ingest.stream.replica === undefined;
+  }
 
   /** Removes what the message stands for. `keep`: the message itself, if it was stored. */
   private rollUp(c: Candidate, sequence: number, keep: number): void {
     if (c.rollup === 'sub') this.purge(c.subject, sequence, keep);
     else if (c.rollup === 'all' && keep === 0) this.purge('', sequence, 0);
-    const { scan } = c;
-    if (scan.has(headers.scheduleNext) && scan.text(headers.scheduleNext) === 'purge') {
-      const scheduler = scan.text(headers.scheduler);
-      if (scheduler !== '') this.purge(scheduler, sequence, 0);
-    }
+    const ended = endedSchedule(c.scan);
+    if (ended !== '') this.purge(ended, sequence, 0);
   }
 
   /** Before the message is staged: a store that is to be empty need not look at its messages. */
@@ -190,6 +220,12 @@ export class Stager {
   onFailed(): void {
     this.staged.clear();
   }
+}
+
+/** The subject of the schedule that ends with this message; empty: none. */
+export function endedSchedule(scan: HeaderScan): string {
+  const ends = scan.has(headers.scheduleNext) && scan.text(headers.scheduleNext) === 'purge';
+  return ends ? scan.text(headers.scheduler) : '';
 }
 
 /** As NewMsg.expiresSeconds, of a TTL that begins at this time. */

@@ -23,18 +23,33 @@ import { IngestRules } from './ingest-rules.ts';
 import { Stream, storeConfigOf } from './stream.ts';
 import type { StreamConfig } from './stream-config.ts';
 
+/** Of a stream that a cluster has assigned. */
+export interface StreamBirth {
+  readonly createdNs?: bigint;
+  /** False: it serves nobody, and is none of the account's yet. */
+  readonly begins?: boolean;
+}
+
 /** Makes a stream that passed every check, durably. Rejects when the disk does not take it; nothing is left then. */
-export async function createStream(account: JsAccount, config: StreamConfig): Promise<Stream> {
+export async function createStream(
+  account: JsAccount,
+  config: StreamConfig,
+  birth: StreamBirth = {},
+): Promise<Stream> {
   account.making.set(config.name, config);
   try {
-    return await makeStream(account, config);
+    return await makeStream(account, config, birth);
   } finally {
     account.making.delete(config.name);
   }
 }
 
-async function makeStream(account: JsAccount, config: StreamConfig): Promise<Stream> {
-  const createdNs = account.js.host.clock.nowNs();
+async function makeStream(
+  account: JsAccount,
+  config: StreamConfig,
+  birth: StreamBirth,
+): Promise<Stream> {
+  const { createdNs = account.js.host.clock.nowNs(), begins = true } = birth;
   await clearPlace(account, config);
   const stream = await openStream(account, config, createdNs).catch(async (error: unknown) => {
     // What is left when this fails as well is no stream, and goes before the next one of the name.
@@ -47,7 +62,7 @@ async function makeStream(account: JsAccount, config: StreamConfig): Promise<Str
       await writeStreamMeta(account.js.storeParts(account, config.name), definitionOf(stream));
     }
     account.making.delete(config.name);
-    begin(stream);
+    if (begins) begin(stream);
   } catch (error) {
     await discard(stream);
     throw error;
@@ -114,12 +129,8 @@ export async function prepareStream(stream: Stream): Promise<void> {
 /** From now on it is one of the account's, and messages and requests come in. Throws when it can not listen. */
 export function begin(stream: Stream): void {
   stream.account.streams.set(stream.name, stream);
-  stream.ingest.start();
-  stream.directGet.start();
+  stream.setLeads(true);
   stream.consumers.start();
-  stream.mirror?.open();
-  stream.sources.open();
-  stream.account.js.upstreams.onStream(stream);
 }
 
 /** A mirror stays one until it is promoted: then the stream takes messages of its own. */
@@ -134,14 +145,15 @@ function followMirror(stream: Stream): void {
   }
 }
 
-function openStore(stream: Stream): Promise<StreamStore> {
-  const { account, config } = stream;
-  const { host, committer } = account.js;
+export function openStore(stream: Stream): Promise<StreamStore> {
+  const { account, config, committer } = stream;
+  const { host } = account.js;
   if (config.storage === 'memory') {
     const { clock, scheduler } = host;
     return openMemoryStore({ committer, clock, scheduler }, storeConfigOf(config), stream);
   }
-  return openFileStore(account.js.storeParts(account, config.name), storeConfigOf(config), stream);
+  const parts = { ...account.js.storeParts(account, config.name), committer };
+  return openFileStore(parts, storeConfigOf(config), stream);
 }
 
 /** What `meta.inf` says of it; `config`: what it is to be. */

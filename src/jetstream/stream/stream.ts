@@ -10,7 +10,10 @@
  * Parts that are made elsewhere hang on the stream by small interfaces (StreamPart), told in the order in
  * which they were added: ingest first, consumers, then mirrors, sources and direct get.
  */
+
 import { runAll } from '../../base/run-all.ts';
+import type { Committer } from '../../store/committer.ts';
+import { DeferredCommitter } from '../../store/raft/deferred-committer.ts';
 import type {
   DamageReport,
   PurgeRequest,
@@ -19,6 +22,7 @@ import type {
   StoreListener,
   StreamStore,
 } from '../../store/stream-store.ts';
+import type { StreamReplica } from '../cluster/stream/stream-replica.ts';
 import type { StreamConsumers } from '../consumer/stream-consumers.ts';
 import type { JsAccount } from '../js-account.ts';
 import type { Mirror } from '../sourcing/mirror.ts';
@@ -37,6 +41,10 @@ export interface StreamPart {
   onFailed?(error: Error): void;
   /** The configuration changed; `stream.config` is the new one. */
   onConfig?(old: StreamConfig): void;
+  /** It begins to serve on this server, or ends to. */
+  onLeader?(leads: boolean): void;
+  /** A file of the stream or of a consumer is damaged. */
+  onSuspect?(file: string): void;
   /** The stream ends: stop timers and subscriptions. `deleted`: for good. */
   stop?(deleted: boolean): void | Promise<void>;
 }
@@ -53,6 +61,12 @@ export class Stream implements StoreListener {
   directGet!: DirectGet;
   mirror: Mirror | undefined;
   sources!: Sources;
+  /** What its store writes through. */
+  readonly committer: Committer;
+  /** While it is a member of a Raft group. */
+  replica: StreamReplica | undefined;
+  /** It takes messages here: it is alone, or leads its group. */
+  leads = false;
   /** Closed or deleted: whoever awaited something looks here before going on. */
   closed = false;
   /** It was told where to begin when it was opened: said of it while it is empty. */
@@ -67,11 +81,27 @@ export class Stream implements StoreListener {
     this.account = account;
     this.config = config;
     this.createdNs = createdNs;
+    const { committer, host } = account.js;
+    const isAlone = host.options.cluster.port === 0 && host.options.gateway.port === 0;
+    this.committer = isAlone ? committer : new DeferredCommitter(committer, host);
     this.beginsGiven = (config.first_seq ?? 0n) > 0n;
   }
 
   get name(): string {
     return this.config.name;
+  }
+
+  /** For the log. */
+  get label(): string {
+    return `'${this.account.name} > ${this.name}'`;
+  }
+
+  /** Throws when it can not listen. */
+  setLeads(leads: boolean): void {
+    if (leads === this.leads) return;
+    this.leads = leads;
+    for (const part of this.parts) part.onLeader?.(leads);
+    if (leads) this.account.js.upstreams.onStream(this);
   }
 
   add<Part extends StreamPart>(part: Part): Part {
@@ -92,9 +122,10 @@ export class Stream implements StoreListener {
   }
 
   /** Removes messages, durably, and moves consumers over them. Resolves with how many. */
-  async purge(request: PurgeRequest): Promise<number> {
-    const purged = await this.store.purge(request);
-    await this.consumers.afterPurge(request);
+  async purge(request: PurgeRequest, store = this.store): Promise<number> {
+    const purged = await store.purge(request);
+    // What is proposed comes here again on every member, with the local store.
+    if (store !== this.replica?.store) await this.consumers.afterPurge(request);
     return purged;
   }
 
@@ -106,6 +137,7 @@ export class Stream implements StoreListener {
       ...[...this.parts].reverse().map((part) => () => part.stop?.(deleted)),
       () => this.countUsage(0),
       () => (deleted ? this.store.destroy() : this.store.close()),
+      () => (this.replica === undefined ? undefined : this.committer.close()),
     ]);
   }
 
@@ -143,7 +175,12 @@ export class Stream implements StoreListener {
     for (const part of this.parts) part.onFailed?.(error);
   }
 
+  onSuspect(file: string): void {
+    for (const part of this.parts) part.onSuspect?.(file);
+  }
+
   onDamage(report: DamageReport): void {
+    this.onSuspect(report.file);
     if (this.damage.length < damageMax) this.damage.push(report);
     this.account.onDamage(this, report);
   }

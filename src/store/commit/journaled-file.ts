@@ -34,6 +34,7 @@ const joinBytesMax = 1 << 20;
 export class JournaledFile implements CommitFile {
   readonly path: string;
   sealed = false;
+  heldBy: CommitFile['heldBy'] = undefined;
   /** Written since the last sync that covers everything of before it. */
   dirty = false;
   /** How often an entry for it was made in its directory, and how many of these are synced. */
@@ -359,6 +360,7 @@ export class JournaledFile implements CommitFile {
   // ---- CommitFile ----
 
   isWritten(from: number, end: number): boolean {
+    if (this.heldBy !== undefined) return false;
     return this.pending.every(
       ({ position, bytes }) =>
         position >= end || (position >= 0 && position + bytes.length <= from),
@@ -366,6 +368,7 @@ export class JournaledFile implements CommitFile {
   }
 
   async read(buffer: Buffer, offset: number, length: number, position: number): Promise<number> {
+    if (this.heldBy !== undefined) await this.heldBy.whenDurable();
     const overlay = this.pending.slice();
     const whole = overlay.findLastIndex((piece) => piece.position < 0);
     let count = 0;
@@ -413,6 +416,7 @@ export class JournaledFile implements CommitFile {
   }
 
   async size(): Promise<number> {
+    if (this.heldBy !== undefined) await this.heldBy.whenDurable();
     const overlay = this.pending.slice();
     const whole = overlay.findLastIndex((piece) => piece.position < 0);
     let size = whole < 0 ? ((await this.access.disk.stat(this.absolutePath))?.size ?? 0) : 0;

@@ -349,9 +349,13 @@ export class Applier {
     this.host.onEnforced();
   }
 
+  get isEnforcing(): boolean {
+    return this.enforcing !== undefined || this.limiting !== undefined;
+  }
+
   /** Resolves when no limit has anything left to take. */
   async settled(): Promise<void> {
-    while (this.enforcing !== undefined || this.limiting !== undefined) {
+    while (this.isEnforcing) {
       await this.enforcing;
       await this.limiting;
     }

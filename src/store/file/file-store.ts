@@ -372,6 +372,7 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
 
   private onDamaged(block: Block): void {
     if (!this.damage.isNew(block)) return;
+    this.core.listener.onSuspect?.(block.file.path);
     this.later(() => this.damage.examine(block, this.loader));
   }
 
@@ -381,6 +382,10 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     // Whoever waits hears of it.
     promise.catch(() => {});
     this.works.add(promise);
+  }
+
+  get isEnforcing(): boolean {
+    return this.applier.isEnforcing;
   }
 
   async settled(): Promise<void> {
@@ -463,6 +468,10 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
 
   dueSchedules(nowHi: number, nowLo: number, max: number): readonly DueSchedule[] {
     return this.core.timed.schedules.due(nowHi, nowLo, max);
+  }
+
+  releaseSchedules(): void {
+    this.core.timed.schedules.release();
   }
 
   nextScheduleMs(): number {

@@ -72,6 +72,8 @@ export async function writeIndex(
     ...sideFiles(core),
     [storeNames.index, Buffer.concat(index)],
   ];
+  // It must not know more than the blocks.
+  await core.parts.committer.whenDurable?.();
   for (const [name, bytes] of files) {
     await replaceFile(core.parts.disk, path(core, name), bytes, filePermissions);
   }

@@ -25,7 +25,7 @@ export async function openFileStore(
 }
 
 /** What limits and age remove while a store is opened was removed before; only damage is told. */
-class QuietListener implements StoreListener {
+export class QuietListener implements StoreListener {
   private readonly owner: StoreListener;
 
   constructor(owner: StoreListener) {

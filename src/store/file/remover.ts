@@ -38,7 +38,12 @@ export class Remover {
     while (this.queue.length > 0) {
       const batch = [...this.left.splice(0), ...this.queue.splice(0)];
       const paths = batch.map(({ file }) => file.path);
-      await committer.remove(paths, () => this.unlink(batch));
+      await committer
+        .remove(paths, () => this.unlink(batch))
+        .catch((error: unknown) => {
+          this.left.push(...batch);
+          throw error;
+        });
       // Later: a block that came back without its key would look damaged.
       for (const block of batch) await this.removeKey(block);
     }

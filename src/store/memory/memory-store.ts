@@ -58,6 +58,7 @@ export function openMemoryStore(
 
 export class MemoryStreamStore implements StreamStore, CommitParticipant, ExpiryTarget, PurgeHost {
   readonly storage = 'memory';
+  readonly isEnforcing = false;
   listener: StoreListener;
   private readonly committer: Committer;
   private config: StoreConfig;
@@ -265,6 +266,10 @@ export class MemoryStreamStore implements StreamStore, CommitParticipant, Expiry
 
   dueSchedules(nowHi: number, nowLo: number, max: number): readonly DueSchedule[] {
     return this.schedules.due(nowHi, nowLo, max);
+  }
+
+  releaseSchedules(): void {
+    this.schedules.release();
   }
 
   nextScheduleMs(): number {

@@ -213,7 +213,7 @@ export class RaftLog {
     const found = await this.readWritten(index);
     if (found !== undefined || !isBusy) return found;
     // It may be on its way to the file.
-    await new Promise<void>((resolve) => writes.whenStored(resolve));
+    await writes.settled();
     return this.readWritten(index);
   }
 

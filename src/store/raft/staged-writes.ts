@@ -26,6 +26,7 @@ export class StagedWrites implements CommitParticipant {
   private waitingNow: (() => void)[] = [];
   /** To be called back. */
   private readonly stored: (() => void)[] = [];
+  private isClosed = false;
   private retry: Timer | undefined;
 
   constructor(committer: Committer, timers: Timers) {
@@ -42,6 +43,12 @@ export class StagedWrites implements CommitParticipant {
   whenStored(done: () => void): void {
     this.waiting.push(done);
     this.enlist();
+  }
+
+  /** The same as a promise, which rejects when the disk refuses. */
+  async settled(): Promise<void> {
+    if (this.retry === undefined) await this.committer.settled().catch(() => {});
+    if (this.problem !== undefined) throw this.problem;
   }
 
   /** Something that was added is not durable yet. */
@@ -75,6 +82,7 @@ export class StagedWrites implements CommitParticipant {
 
   onFailed(error: Error): void {
     this.problem = error;
+    if (this.isClosed) return;
     this.writes = [...this.writesNow, ...this.writes];
     this.waiting = [...this.waitingNow, ...this.waiting];
     this.writesNow = [];
@@ -87,6 +95,9 @@ export class StagedWrites implements CommitParticipant {
 
   /** Nothing is tried again. */
   close(): void {
+    this.isClosed = true;
+    this.writes = [];
+    this.writesNow = [];
     this.retry?.clear();
     this.retry = undefined;
   }

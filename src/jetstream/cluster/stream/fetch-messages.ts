@@ -1,0 +1,154 @@
+/**
+ * A member's side of `$JSC.SYNC`: gets the messages that a snapshot speaks of from the leader. They must come without a
+ * hole, so that one which the network lost is not taken for a deleted one. After anything else it asks again from where
+ * it is, for as long as it takes.
+ */
+import { FewAtATime } from '../../../base/few-at-a-time.ts';
+import type { InternalClient } from '../../../deliver/internal-client.ts';
+import type { DeferredCommitter } from '../../../store/raft/deferred-committer.ts';
+import type { RaftGroup } from '../../groups/raft-group.ts';
+import type { RaftGroups } from '../../groups/raft-groups.ts';
+import { emptyPayload } from '../../stream/candidate.ts';
+import type { Stream } from '../../stream/stream.ts';
+import type { ReplicatedStore } from './replicated-store.ts';
+import type { StreamApplier } from './stream-applier.ts';
+import { decodeGap, MessageOp, streamOps } from './stream-op.ts';
+import { Wakeup } from './wakeup.ts';
+
+export interface SyncRequest {
+  readonly peer: string;
+  readonly first_seq: number;
+  readonly last_seq: number;
+  readonly delete_ranges: boolean;
+  readonly min_applied: number;
+}
+
+export interface FetchHost {
+  readonly stream: Stream;
+  readonly store: ReplicatedStore;
+  readonly committer: DeferredCommitter;
+  readonly applier: StreamApplier;
+  readonly group: RaftGroup;
+  readonly parts: {
+    readonly groups: RaftGroups;
+    readonly system: InternalClient;
+    readonly syncSubject: string;
+  };
+}
+
+/** Either side gives up after so long without a word. */
+export const syncSilenceMs = 5000;
+const retryMs = 250;
+/** Streams of a server that fetch at a time. */
+const fetchingMax = 8;
+const fetching = new WeakMap<RaftGroups, FewAtATime>();
+
+export class MessageFetch {
+  readonly through: number;
+  private readonly host: FetchHost;
+  private readonly index: number;
+  private readonly wakeup: Wakeup;
+  private readonly op = new MessageOp();
+  private isCancelled = false;
+  private onCancel = (): void => {};
+
+  constructor(host: FetchHost, through: number, index: number) {
+    this.host = host;
+    this.through = through;
+    this.index = index;
+    this.wakeup = new Wakeup(host.stream.account.js.host.timers);
+  }
+
+  get lacks(): number {
+    return Math.max(0, this.through - this.host.store.local.tailSequence);
+  }
+
+  cancel(): void {
+    this.isCancelled = true;
+    this.wakeup.wake();
+    this.onCancel();
+  }
+
+  /** Rejects when it is cancelled. */
+  async run(): Promise<void> {
+    const { parts, store, committer } = this.host;
+    let turns = fetching.get(parts.groups);
+    if (turns === undefined) fetching.set(parts.groups, (turns = new FewAtATime(fetchingMax)));
+    while (this.lacks > 0) {
+      await new Promise<void>((resolve, reject) => {
+        this.onCancel = resolve;
+        if (committer.isCrowded) resolve();
+        else turns.run(() => this.ask()).then(resolve, reject);
+      });
+      if (this.lacks > 0 && !this.isCancelled) await this.wakeup.within(retryMs);
+      if (this.isCancelled) throw new Error('the stream was closed');
+    }
+    await store.local.settled();
+  }
+
+  private async ask(): Promise<void> {
+    const { stream, store, group, parts } = this.host;
+    const { system, syncSubject, groups } = parts;
+    if (this.isCancelled || group.core.leader === '') return;
+    const reply = `$JSC.R.${stream.account.ids.next()}`;
+    let heard = -1;
+    let count = 0;
+    const sub = system.subscribe(reply, (_subject, confirm, _header, bytes) => {
+      if (sub.closed || this.isCancelled) return;
+      count++;
+      if (this.take(bytes)) this.confirm(confirm);
+      else {
+        system.unsubscribe(sub);
+        this.wakeup.wake();
+      }
+    });
+    const request: SyncRequest = {
+      ...{ peer: groups.self, first_seq: store.local.tailSequence + 1, last_seq: this.through },
+      ...{ delete_ranges: true, min_applied: this.index },
+    };
+    const isHeard =
+      system.publish(syncSubject, Buffer.from(JSON.stringify(request)), { reply }) > 0;
+    while (isHeard && heard < count && !sub.closed && !this.isCancelled) {
+      heard = count;
+      await this.wakeup.within(syncSilenceMs);
+    }
+    system.unsubscribe(sub);
+  }
+
+  /** The leader sends no faster than the disk takes it. */
+  private confirm(subject: string): void {
+    if (subject === '') return;
+    const { committer, parts } = this.host;
+    const send = (): void => void parts.system.publish(subject, emptyPayload);
+    if (committer.isCrowded) committer.whenDurable().then(send, () => {});
+    else send();
+  }
+
+  /** False: this round is over. */
+  private take(bytes: Buffer): boolean {
+    const { store, applier } = this.host;
+    const { local } = store;
+    const range = this.decode(bytes);
+    if (range === undefined || range.first > local.tailSequence + 1) return false;
+    if (range.last <= local.tailSequence) return true;
+    if (range.isMessage) applier.stageFetched(this.op);
+    else
+      local.stageSkip(
+        Math.min(range.last, this.through),
+        local.stagedLastTimeHi,
+        local.stagedLastTimeLo,
+      );
+    return this.lacks > 0;
+  }
+
+  /** Undefined: the end, or nothing that is understood. */
+  private decode(bytes: Buffer): { first: number; last: number; isMessage: boolean } | undefined {
+    try {
+      if (bytes[0] === streamOps.gap) return { ...decodeGap(bytes), isMessage: false };
+      const { number, subject } = this.op.decode(bytes);
+      return { first: number, last: number, isMessage: subject !== '' };
+    } catch {
+      return undefined;
+    }
+  }
+}

@@ -1,0 +1,99 @@
+/**
+ * Hot: reads of a replicated stream. They go to the local store, unless that has holes which other members have not.
+ * Then everything is cold until it is repaired, so that no consumer passes over a message. Budget: one test per read.
+ */
+import type { StoredMsg } from '../../../store/stored-msg.ts';
+import type {
+  MatchCount,
+  ReadResult,
+  StoreState,
+  StreamStore,
+} from '../../../store/stream-store.ts';
+import type { SubjectPage } from '../../../store/subject-pages.ts';
+
+export class GuardedReads {
+  /** Another one after a repair. */
+  local: StreamStore;
+  /** The state when the damage was found, and the end of the repair. */
+  private closure: { readonly state: StoreState; readonly over: Promise<void> } | undefined;
+
+  constructor(local: StreamStore) {
+    this.local = local;
+  }
+
+  /** Nothing is read until the function returned is called. */
+  holdReads(): () => void {
+    let end = (): void => {};
+    const over = new Promise<void>((resolve) => (end = resolve));
+    this.closure = { state: this.local.state(), over };
+    return () => {
+      this.closure = undefined;
+      end();
+    };
+  }
+
+  private whenWhole<T>(ask: (store: StreamStore) => Promise<T>): Promise<T> {
+    return this.closure?.over.then(() => ask(this.local)) ?? ask(this.local);
+  }
+
+  /** Whoever comes upon the damage looks again, and waits then. */
+  private load(warm: (store: StreamStore) => Promise<void>): Promise<void> {
+    return this.whenWhole(warm).catch((error: unknown) => {
+      if (this.closure === undefined) throw error;
+    });
+  }
+
+  state(): StoreState {
+    return this.closure?.state ?? this.local.state();
+  }
+
+  read(sequence: number, into: StoredMsg): ReadResult {
+    return this.closure === undefined ? this.local.read(sequence, into) : 'cold';
+  }
+
+  readNext(from: number, filters: readonly string[], into: StoredMsg): ReadResult {
+    return this.closure === undefined ? this.local.readNext(from, filters, into) : 'cold';
+  }
+
+  readLast(filter: string, into: StoredMsg): ReadResult {
+    return this.closure === undefined ? this.local.readLast(filter, into) : 'cold';
+  }
+
+  warm(sequence: number): Promise<void> {
+    return this.load((store) => store.warm(sequence));
+  }
+
+  warmNext(from: number, filters: readonly string[]): Promise<void> {
+    return this.load((store) => store.warmNext(from, filters));
+  }
+
+  warmLast(filter: string): Promise<void> {
+    return this.load((store) => store.warmLast(filter));
+  }
+
+  multiLast(filters: readonly string[], upTo: number, max: number): Promise<Float64Array> {
+    return this.whenWhole((store) => store.multiLast(filters, upTo, max));
+  }
+
+  sequenceFromTime(timeHi: number, timeLo: number): Promise<number> {
+    return this.whenWhole((store) => store.sequenceFromTime(timeHi, timeLo));
+  }
+
+  subjects(filter: string, page: SubjectPage): Promise<number> {
+    return this.local.subjects(filter, page);
+  }
+
+  /** Consumers count again after a repair. */
+  numPending(
+    from: number,
+    filters: readonly string[],
+    lastPerSubject: boolean,
+    tell: (count: MatchCount) => void,
+  ): Promise<void> {
+    return this.local.numPending(from, filters, lastPerSubject, tell);
+  }
+
+  deletedRanges(visit: (first: number, last: number) => boolean, from?: number): void {
+    this.local.deletedRanges(visit, from);
+  }
+}

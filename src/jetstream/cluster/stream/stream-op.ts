@@ -1,0 +1,203 @@
+/**
+ * Hot: the entries of a stream's group, as nats-server writes them. The first byte says what it is. Budget: one buffer
+ * to encode a message, one view to decode it. Guarded by the bench rows `js-r3`.
+ *
+ *     message: u64 sequence before it, i64 time, u16 + subject, u16 + reply, u16 + header, u32 + payload, uvarint flags
+ *     in a batch: u16 + id, uvarint place, then a message with its first byte
+ *     purge, removal, gap: JSON and a line feed
+ */
+import { utf8FromLatin1 } from '../../../base/go-json.ts';
+import { decodeS2Block } from '../../../codec/s2-block.ts';
+import { readCount, writeCount } from '../../../raft/words.ts';
+import { ByteReader } from '../../../store/format/byte-reader.ts';
+import { ByteWriter } from '../../../store/format/byte-writer.ts';
+import type { BatchPlace, NewMsg, PurgeRequest } from '../../../store/stream-store.ts';
+import { wireSubject } from '../../../subject/tokens.ts';
+import { emptyPayload } from '../../stream/candidate.ts';
+
+export const streamOps = {
+  message: 4,
+  purge: 5,
+  remove: 6,
+  compressed: 14,
+  gap: 15,
+  inBatch: 16,
+  batchEnd: 17,
+} as const;
+
+/** Above what a server takes as a message. */
+const decodedBytesMax = 80 << 20;
+const subjectAt = 19;
+/** All of a message that is no text or payload. */
+const frameBytes = 28;
+
+type Content = Pick<NewMsg, 'header' | 'payload' | 'timeHi' | 'timeLo' | 'sourced'>;
+
+export function encodeMessage(number: number, subject: string, msg: Content, reply = ''): Buffer {
+  const { header, payload } = msg;
+  const headerSize = header === undefined ? 0 : header.length;
+  const to = Buffer.allocUnsafe(
+    frameBytes + subject.length + reply.length + headerSize + payload.length,
+  );
+  to[0] = streamOps.message;
+  writeCount(to, 1, number);
+  to.writeUInt32LE(msg.timeLo, 9);
+  to.writeUInt32LE(msg.timeHi, 13);
+  let at = writeText(to, writeText(to, subjectAt - 2, subject), reply);
+  at = to.writeUInt16LE(headerSize, at);
+  if (header !== undefined) to.set(header, at);
+  at = to.writeUInt32LE(payload.length, at + headerSize);
+  to.set(payload, at);
+  to[at + payload.length] = msg.sourced === true ? 1 : 0;
+  return to;
+}
+
+function writeText(to: Buffer, start: number, text: string): number {
+  const at = to.writeUInt16LE(text.length, start);
+  for (let i = 0; i < text.length; i++) to[at + i] = text.charCodeAt(i);
+  return at + text.length;
+}
+
+const nothing: Content = { header: undefined, payload: emptyPayload, timeHi: 0, timeLo: 0 };
+
+/** One sequence without a message. */
+export function encodeSkip(number: number): Buffer {
+  return encodeMessage(number, '', nothing);
+}
+
+/** A message as it was decoded last. */
+export class MessageOp {
+  /** In the log the sequence before it, plus the ops that failed; in a catch-up its own. */
+  number = 0;
+  timeHi = 0;
+  timeLo = 0;
+  subject = '';
+  header: Buffer | undefined = undefined;
+  payload: Buffer = emptyPayload;
+  private bytes: Buffer = emptyPayload;
+  private replyAt = 0;
+  private replyEnd = 0;
+
+  /** Plain or compressed, with its first byte. Throws when it is cut off. */
+  decode(op: Buffer): this {
+    const from = op[0] === streamOps.compressed ? decompressed(op) : op;
+    const subjectEnd = subjectAt + from.readUInt16LE(subjectAt - 2);
+    this.bytes = from;
+    this.replyAt = subjectEnd + 2;
+    this.replyEnd = this.replyAt + from.readUInt16LE(subjectEnd);
+    const headerAt = this.replyEnd + 2;
+    const headerEnd = headerAt + from.readUInt16LE(this.replyEnd);
+    const end = headerEnd + 4 + from.readUInt32LE(headerEnd);
+    if (end > from.length) throw new RangeError('a replicated message is cut off');
+    this.number = readCount(from, 1, 'the sequence of a message');
+    this.timeLo = from.readUInt32LE(9);
+    this.timeHi = from.readUInt32LE(13);
+    if (!isSubject(from, subjectEnd, this.subject)) {
+      this.subject = from.latin1Slice(subjectAt, subjectEnd);
+    }
+    this.header = headerEnd > headerAt ? from.subarray(headerAt, headerEnd) : undefined;
+    this.payload = from.subarray(headerEnd + 4, end);
+    return this;
+  }
+
+  get reply(): string {
+    return this.bytes.latin1Slice(this.replyAt, this.replyEnd);
+  }
+}
+
+function isSubject(from: Buffer, end: number, subject: string): boolean {
+  if (end - subjectAt !== subject.length) return false;
+  for (let i = subject.length - 1; i >= 0; i--) {
+    if (from[subjectAt + i] !== subject.charCodeAt(i)) return false;
+  }
+  return true;
+}
+
+function decompressed(op: Buffer): Buffer {
+  return Buffer.concat([op.subarray(0, 1), decodeS2Block(op.subarray(1), decodedBytesMax)]);
+}
+
+export function encodeInBatch({ id, place, isLast }: BatchPlace, message: Buffer): Buffer {
+  const head = new ByteWriter(128);
+  head.u8(isLast ? streamOps.batchEnd : streamOps.inBatch);
+  head.u16(id.length);
+  head.latin1(id);
+  head.uvarint(place);
+  return Buffer.concat([head.finish(), message]);
+}
+
+export function decodeInBatch(op: Buffer): BatchPlace & { readonly message: Buffer } {
+  const from = new ByteReader(op, 'a message of a batch');
+  const isLast = from.u8() === streamOps.batchEnd;
+  const id = from.latin1(from.u16());
+  const place = from.uvarint();
+  return { id, place, isLast, message: op.subarray(op.length - from.left) };
+}
+
+function encodeJson(op: number, body: object): Buffer {
+  return Buffer.from(`${String.fromCharCode(op)}${JSON.stringify(body)}\n`);
+}
+
+const decodeJson = (op: Buffer): unknown => JSON.parse(op.toString('utf8', 1));
+
+/** The leader answers from its memory. */
+const unanswered = { subject: '', reply: '' } as const;
+
+export interface PurgeOp extends PurgeRequest {
+  /** The last sequence when it was asked for. */
+  readonly last: number;
+}
+
+export function encodePurge(stream: string, { filter, below, keep, last }: PurgeOp): Buffer {
+  const request = {
+    seq: Math.min(below, Number.MAX_SAFE_INTEGER) || undefined,
+    filter: utf8FromLatin1(filter) || undefined,
+    keep: Math.min(keep, Number.MAX_SAFE_INTEGER) || undefined,
+  };
+  return encodeJson(streamOps.purge, {
+    client: {},
+    stream,
+    last_seq: last,
+    ...unanswered,
+    request,
+  });
+}
+
+export function decodePurge(op: Buffer): PurgeOp {
+  const { last_seq: last = 0, request } = decodeJson(op) as {
+    last_seq?: number;
+    request?: { seq?: number; filter?: string; keep?: number } | null;
+  };
+  const { seq = 0, filter = '', keep = 0 } = request ?? {};
+  return { filter: wireSubject(filter), below: seq, keep, last };
+}
+
+export interface RemoveOp {
+  readonly sequence: number;
+  readonly erase: boolean;
+  /** By a client. */
+  readonly isAsked: boolean;
+}
+
+export function encodeRemove(stream: string, { sequence, erase, isAsked }: RemoveOp): Buffer {
+  const client = isAsked ? {} : undefined;
+  const no_erase = erase ? undefined : true;
+  const body = { client, stream, seq: sequence, no_erase, subject: '', reply: '' };
+  return encodeJson(streamOps.remove, body);
+}
+
+export function decodeRemove(op: Buffer): RemoveOp {
+  const { client, seq, no_erase } = decodeJson(op) as Record<string, unknown>;
+  if (typeof seq !== 'number') throw new TypeError('a removal names no sequence');
+  return { sequence: seq, erase: no_erase !== true, isAsked: client !== undefined };
+}
+
+/** Sequences without messages. */
+export function encodeGap(first: number, last: number): Buffer {
+  return encodeJson(streamOps.gap, { First: first, Num: last - first + 1 });
+}
+
+export function decodeGap(op: Buffer): { readonly first: number; readonly last: number } {
+  const { First = 0, Num = 0 } = decodeJson(op) as { First?: number; Num?: number };
+  return { first: First, last: First + Num - 1 };
+}

@@ -1,0 +1,235 @@
+/**
+ * The committer of one stream in a cluster. What a replicated stream stores is durable already, in the log of its
+ * group. So its store is told at once that a change is committed, and the bytes go to the server's committer later, in
+ * large pieces. A crash takes the store back to an earlier moment, whole, and the log brings it forward again.
+ *
+ * For that nothing may overtake the bytes that are held: whoever reads, replaces or removes a file waits for them.
+ * While the stream is not replicated everything is passed on as it comes.
+ */
+import type { Scheduler, Timer, Timers } from '../../platform/clock.ts';
+import type { CommitFile, CommitGroup, CommitParticipant, Committer } from '../committer.ts';
+import { type StagedWrite, StagedWrites } from './staged-writes.ts';
+
+/** Enough to go to its file directly, without a copy in the journal. */
+const heldBytesMax = 2 << 20;
+const heldMsMax = 250;
+/** With so much not durable the owner waits. */
+const crowdedBytes = 32 << 20;
+
+interface HeldWrite {
+  readonly file: CommitFile;
+  readonly position: number;
+  bytes: Buffer;
+}
+
+export class DeferredCommitter implements Committer, CommitGroup {
+  readonly mode: Committer['mode'];
+  readonly afterCrash: boolean;
+  private readonly real: Committer;
+  private readonly time: { readonly timers: Timers; readonly scheduler: Scheduler };
+  private readonly writes: StagedWrites;
+  private state: 'passing' | 'deferring' | 'discarding' = 'passing';
+  private readonly enlisted = new Set<CommitParticipant>();
+  private isScheduled = false;
+  private isCommitting = false;
+  private held: StagedWrite[] = [];
+  private heldBytes = 0;
+  private lastWrite: HeldWrite | undefined;
+  /** Files with bytes that are not durable, and the last hand-over that has some. */
+  private readonly files = new Map<CommitFile, number>();
+  private handOvers = 0;
+  private handedBytes = 0;
+  private timer: Timer | undefined;
+
+  constructor(real: Committer, time: { readonly timers: Timers; readonly scheduler: Scheduler }) {
+    this.real = real;
+    this.mode = real.mode;
+    this.afterCrash = real.afterCrash;
+    this.time = time;
+    this.writes = new StagedWrites(real, time.timers);
+  }
+
+  /** Nobody may have anything staged. */
+  defer(): void {
+    this.state = 'deferring';
+  }
+
+  /** Ends that. Rejects with the error of the disk; then it goes on. */
+  async pass(): Promise<void> {
+    while (this.enlisted.size + this.held.length > 0 || this.writes.isBusy) await this.settled();
+    this.state = 'passing';
+  }
+
+  /** The store is closed, or about to be removed: what the disk has not taken is left to the log. */
+  discard(): void {
+    if (this.state !== 'passing') this.state = 'discarding';
+    this.timer?.clear();
+    this.held = [];
+    this.writes.close();
+    this.release(Number.POSITIVE_INFINITY);
+  }
+
+  get isCrowded(): boolean {
+    return this.handedBytes > crowdedBytes;
+  }
+
+  // ---- groups ----
+
+  enlist(participant: CommitParticipant): void {
+    if (this.state === 'passing') {
+      this.real.enlist(participant);
+      return;
+    }
+    this.enlisted.add(participant);
+    if (this.isScheduled) return;
+    this.isScheduled = true;
+    this.time.scheduler.endOfTurn(() => {
+      this.isScheduled = false;
+      this.commitNow();
+    });
+  }
+
+  /** What is staged becomes visible. False: there was nothing. */
+  commitNow(): boolean {
+    if (this.isCommitting || this.enlisted.size === 0) return false;
+    const participants = [...this.enlisted];
+    this.enlisted.clear();
+    this.isCommitting = true;
+    try {
+      for (const participant of participants) participant.collect(this);
+      for (const participant of participants) participant.onCommitted();
+      for (const participant of participants) participant.announce?.();
+    } finally {
+      this.isCommitting = false;
+    }
+    if (this.heldBytes >= heldBytesMax) this.handOver();
+    return true;
+  }
+
+  write(file: CommitFile, position: number, bytes: Buffer): void {
+    if (this.state === 'discarding') return;
+    const last = this.lastWrite;
+    this.heldBytes += bytes.length;
+    if (last?.file === file && continues(last, position, bytes)) {
+      const length = last.bytes.length + bytes.length;
+      last.bytes = Buffer.from(bytes.buffer, last.bytes.byteOffset, length);
+      return;
+    }
+    const write = { file, position, bytes };
+    this.hold((group) => group.write(file, position, write.bytes));
+    this.lastWrite = write;
+    this.files.set(file, this.handOvers + 1);
+    file.heldBy = this;
+  }
+
+  cut(file: CommitFile, end: number): void {
+    this.hold((group) => group.cut(file, end));
+  }
+
+  replace(path: string, bytes: Buffer): void {
+    this.hold((group) => group.replace(path, bytes));
+  }
+
+  note(key: string, bytes: Buffer): void {
+    this.hold((group) => group.note(key, bytes));
+  }
+
+  private hold(write: StagedWrite): void {
+    if (this.state === 'discarding') return;
+    this.held.push(write);
+    this.lastWrite = undefined;
+    this.timer ??= this.time.timers.after(heldMsMax, () => this.handOver());
+  }
+
+  private handOver(): void {
+    const { held, heldBytes, writes } = this;
+    if (held.length === 0) return;
+    const number = ++this.handOvers;
+    this.timer?.clear();
+    this.timer = undefined;
+    this.held = [];
+    this.heldBytes = 0;
+    this.lastWrite = undefined;
+    this.handedBytes += heldBytes;
+    for (const write of held) writes.add(write);
+    writes.whenStored(() => {
+      this.handedBytes -= heldBytes;
+      this.release(number);
+    });
+  }
+
+  private release(through: number): void {
+    for (const [file, number] of this.files) {
+      if (number > through) continue;
+      file.heldBy = undefined;
+      this.files.delete(file);
+    }
+  }
+
+  async whenDurable(): Promise<void> {
+    this.handOver();
+    if (this.writes.isBusy) await this.writes.settled();
+  }
+
+  async settled(): Promise<void> {
+    if (this.state === 'passing') return this.real.settled();
+    await new Promise<void>((resolve) => this.time.scheduler.endOfTurn(resolve));
+    this.commitNow();
+    return this.whenDurable();
+  }
+
+  close(): Promise<void> {
+    return this.settled().finally(() => this.discard());
+  }
+
+  // ---- what is passed on ----
+
+  async retire(path: string): Promise<void> {
+    await this.whenDurable();
+    await this.real.retire(path);
+  }
+
+  async remove(paths: readonly string[], leave: () => Promise<void>): Promise<void> {
+    await this.whenDurable();
+    await this.real.remove(paths, leave);
+  }
+
+  file(path: string): CommitFile {
+    return this.real.file(path);
+  }
+
+  syncLater(path: string): void {
+    this.real.syncLater?.(path);
+  }
+
+  makeDirectory(path: string): Promise<boolean> {
+    return this.real.makeDirectory(path);
+  }
+
+  takeNotes(key: string): readonly Buffer[] {
+    return this.real.takeNotes(key);
+  }
+
+  dropNotes(key: string): void {
+    this.real.dropNotes(key);
+  }
+
+  get pendingBytes(): number {
+    return this.real.pendingBytes + this.heldBytes;
+  }
+
+  get refusal(): Error | undefined {
+    return this.real.refusal;
+  }
+
+  get problem(): string | undefined {
+    return this.real.problem;
+  }
+}
+
+/** In the file and in memory. */
+function continues({ position, bytes }: HeldWrite, at: number, next: Buffer): boolean {
+  const follows =
+    next.buffer === bytes.buffer && next.byteOffset === bytes.byteOffset + bytes.length;
+  return follows && at === position + bytes.length;
+}

@@ -100,8 +100,8 @@ export class AckInbox {
     if (mode === '' && consumer.settings.sampling > 0) this.sample();
     const { maxAckPending } = consumer.settings;
     const wasFull = maxAckPending > 0 && state.pending.count >= maxAckPending;
-    if (state.policy === 'explicit') consumer.acked(sequence, reply);
-    else consumer.ackedAll(sequence, subject.delivery, reply);
+    if (state.policy === 'explicit') consumer.acks.one(sequence, reply);
+    else consumer.acks.all(sequence, subject.delivery, reply);
     consumer.lastAckedMs = consumer.nowMs;
     if (wasFull) consumer.signal();
     return true;
@@ -132,7 +132,7 @@ export class AckInbox {
       const { nowMs } = consumer;
       state.touch(sequence, nowMs - consumer.settings.ackWaitMs + Number(delayNs) / 1e6);
       consumer.lastDeliveredMs = nowMs;
-      consumer.armAckTimer(lookAgainMs);
+      consumer.ackWait.arm(lookAgainMs);
     }
     consumer.changed();
     consumer.signal();

@@ -4,25 +4,23 @@
  * acknowledgement, no object per message. Guarded by the bench rows of consumers.
  *
  * Its parts: `state` (delivery-state.ts) knows sequences, floors and pending entries; `finder` finds the next
- * message; `pull` or `push` knows who gets it; `inbox` reads acknowledgements; `count` is num_pending; `life` ends
- * a consumer nobody uses.
+ * message; `deliveries` hands it to `pull` or `push`, which knows who gets it; `inbox` reads acknowledgements, `acks`
+ * keeps them and `ackWait` misses them; `count` is num_pending; `life` ends a consumer nobody uses.
  *
  * Nothing runs by itself: `signal` puts the consumer into the queue of the server (delivery-turns.ts), which
  * calls `takeTurn`. A turn ends after a number of messages, at the end of the stream, when nobody
  * can take more, or when a read has to wait for the disk; whoever changes one of these signals again.
- *
- * A message counts as delivered only when somebody got it: sequences move after the delivery, in the
- * same turn.
  */
+
 import { errorText } from '../../base/error-text.ts';
-import { NumberedReply } from '../../deliver/numbered-reply.ts';
-import type { Shown } from '../../deliver/stored-delivery.ts';
 import type { Timer } from '../../platform/clock.ts';
-import type { ConsumerDelta, ConsumerStore } from '../../store/consumer-store.ts';
+import type { ConsumerStore } from '../../store/consumer-store.ts';
 import type { ConsumerState } from '../../store/format/consumer-state.ts';
 import type { JsAccount } from '../js-account.ts';
 import type { Stream } from '../stream/stream.ts';
 import { AckInbox } from './ack-inbox.ts';
+import { AckWait } from './ack-wait.ts';
+import { Acknowledgements } from './acknowledgements.ts';
 import type { ConsumerConfig } from './consumer-config.ts';
 import { toldConfig, toldUpdate } from './consumer-definition.ts';
 import { ConsumerEvents } from './consumer-events.ts';
@@ -30,7 +28,8 @@ import { type ConsumerInfo, consumerInfo } from './consumer-info.ts';
 import { ConsumerLife } from './consumer-life.ts';
 import { resetConsumer } from './consumer-reset.ts';
 import { type ConsumerSettings, settingsOf } from './consumer-settings.ts';
-import { ackWaitDelayMs, DeliveryState, type ExpiryRules } from './delivery-state.ts';
+import { Deliveries } from './deliveries.ts';
+import { DeliveryState } from './delivery-state.ts';
 import { type DeliveryTurns, deliveryTurns, type TurnTaker } from './delivery-turns.ts';
 import { type Found, MessageFinder } from './message-finder.ts';
 import { PendingCount } from './pending-count.ts';
@@ -39,13 +38,9 @@ import { PushTarget } from './push-target.ts';
 import { encodedState } from './recovered-state.ts';
 import { ResetRequests } from './reset-requests.ts';
 import type { Retention } from './retention.ts';
-import { headersOnly, withPinId } from './shown-header.ts';
 import type { StartPosition } from './start-position.ts';
-import { subjectNames } from './subject-names.ts';
 
-const noPayload = Buffer.alloc(0);
-
-export class Consumer implements TurnTaker, ExpiryRules {
+export class Consumer implements TurnTaker {
   readonly stream: Stream;
   readonly account: JsAccount;
   readonly name: string;
@@ -59,6 +54,9 @@ export class Consumer implements TurnTaker, ExpiryRules {
   readonly store: ConsumerStore | undefined;
   readonly pull: PullTarget | null;
   readonly push: PushTarget | null;
+  readonly deliveries: Deliveries;
+  readonly acks: Acknowledgements;
+  readonly ackWait: AckWait;
   readonly events: ConsumerEvents;
   readonly life: ConsumerLife;
   readonly retention: Retention;
@@ -77,10 +75,6 @@ export class Consumer implements TurnTaker, ExpiryRules {
   private readonly turns: DeliveryTurns;
   private readonly inbox: AckInbox;
   private readonly resets: ResetRequests;
-  /** Acknowledges the message at hand. */
-  private readonly reply: NumberedReply;
-  private ackTimer: Timer | null = null;
-  private ackTimerAtMs = 0;
   private waitTimer: Timer | null = null;
 
   constructor(parts: ConsumerParts) {
@@ -102,7 +96,9 @@ export class Consumer implements TurnTaker, ExpiryRules {
     this.inbox = new AckInbox(this);
     this.resets = new ResetRequests(this);
     this.life = new ConsumerLife(this, () => parts.onUnused(this));
-    this.reply = new NumberedReply(`$JS.ACK.${subjectNames(this)}.`);
+    this.deliveries = new Deliveries(this);
+    this.acks = new Acknowledgements(this);
+    this.ackWait = new AckWait(this);
   }
 
   /** The wall clock, which may jump: for times that are shown or stored. */
@@ -136,14 +132,8 @@ export class Consumer implements TurnTaker, ExpiryRules {
     this.pull?.open();
     this.resets.open();
     this.life.open();
-    if (this.state.pending.count > 0) this.armAckTimer(this.firstLookMs());
+    this.ackWait.open();
     this.signal();
-  }
-
-  /** After a restart pending messages are looked at soon. */
-  private firstLookMs(): number {
-    const spread = 500 + this.account.js.host.random.below(1000);
-    return Math.min(spread, this.settings.ackWaitMs + ackWaitDelayMs);
   }
 
   /** Ends everything but the state; `deleted`: whoever waits is told. */
@@ -155,7 +145,7 @@ export class Consumer implements TurnTaker, ExpiryRules {
     this.inbox.close();
     this.resets.close();
     this.life.close();
-    this.ackTimer?.clear();
+    this.ackWait.close();
     this.waitTimer?.clear();
   }
 
@@ -228,7 +218,7 @@ export class Consumer implements TurnTaker, ExpiryRules {
       let left = messages;
       while (left > 0 && this.somebodyWaits()) {
         found = this.finder.next();
-        if (found !== 'ok' || !this.deliverNext(nowMs, steadyMs)) break;
+        if (found !== 'ok' || !this.deliveries.next(nowMs, steadyMs)) break;
         left--;
       }
       if (left === 0) return true;
@@ -241,156 +231,9 @@ export class Consumer implements TurnTaker, ExpiryRules {
     return this.push !== null ? this.push.mayDeliver : this.pull!.waiting.size > 0;
   }
 
-  // ---- delivery ----
-
-  /** False: nobody can take it now. */
-  private deliverNext(nowMs: number, steadyMs: number): boolean {
-    const { state, finder } = this;
-    const { msg, again } = finder;
-    const { sequence } = msg;
-    const deliveries = state.deliveriesWithNext(sequence, again);
-    this.setReply(deliveries);
-    const shown = this.settings.headersOnly ? headersOnly(msg) : undefined;
-    const delivered =
-      this.push !== null
-        ? this.push.deliver(msg, this.reply, shown, steadyMs)
-        : this.pull!.deliver(msg, this.reply, shown, steadyMs);
-    if (!delivered) return false;
-    state.deliver(sequence, deliveries, nowMs);
-    if (again) state.queue.delete(sequence);
-    else {
-      this.count.value--;
-      finder.passed(sequence);
-    }
-    this.lastDeliveredMs = nowMs;
-    this.store?.markDirty();
-    if (state.policy !== 'none') this.armAckTimer(this.waitFor(sequence));
-    else if (this.retention.active) this.commit('delivered', sequence, '');
-    this.push?.afterDelivery();
-    return this.push === null || !this.push.crowded;
-  }
-
-  private setReply(deliveries: number): void {
-    const { state, count } = this;
-    const { msg, again } = this.finder;
-    const left = Math.max(0, again ? count.value : count.value - 1);
-    this.reply.set(deliveries, msg.sequence, state.deliveredConsumer + 1, left, msg);
-  }
-
-  /** What the receiver gets to see instead of the header, when the consumer pins clients. */
-  shownTo(shown: Shown | undefined, pinId: string): Shown {
-    const header = shown?.header ?? this.finder.msg.header();
-    const pinned = withPinId(header, pinId);
-    return shown === undefined ? { header: pinned } : { ...shown, header: pinned };
-  }
-
-  // ---- acknowledgements that are due ----
-
-  get ackWaitMs(): number {
-    return this.settings.ackWaitMs;
-  }
-
-  get backoffMs(): readonly number[] {
-    return this.settings.backoffMs;
-  }
-
-  get maxDeliver(): number {
-    return this.settings.maxDeliver;
-  }
-
-  get firstSequence(): number {
-    return this.stream.store.state().firstSequence;
-  }
-
-  onExceeded(sequence: number, deliveries: number): void {
-    this.events.exceeded(sequence, deliveries);
-    this.signalIfRoom();
-  }
-
-  private waitFor(sequence: number): number {
-    const { backoffMs, ackWaitMs } = this.settings;
-    if (backoffMs.length === 0) return ackWaitMs + ackWaitDelayMs;
-    const done = this.state.redeliveries.get(sequence) ?? 0;
-    return backoffMs[Math.min(done, backoffMs.length - 1)]! + ackWaitDelayMs;
-  }
-
-  /** Looks at what is pending at the latest after `ms`. */
-  armAckTimer(ms: number): void {
-    if (this.settings.ackWaitMs === 0 || this.closed) return;
-    const { clock, timers } = this.account.js.host;
-    const atMs = clock.monotonicMs() + ms;
-    if (this.ackTimer !== null) {
-      if (this.ackTimerAtMs <= atMs) return;
-      this.ackTimer.clear();
-    }
-    this.ackTimerAtMs = atMs;
-    this.ackTimer = timers.after(ms, this.onAckTimer);
-  }
-
-  private readonly onAckTimer = (): void => {
-    this.ackTimer = null;
-    if (this.closed || this.stream.closed) return;
-    const queued = this.state.queue.size;
-    const nextMs = this.state.expire(this.nowMs, this);
-    this.changed();
-    if (this.state.queue.size > queued) this.signal();
-    if (nextMs > 0) this.armAckTimer(nextMs);
-  };
-
   /** The state is other than what is on disk. */
   changed(): void {
     this.store?.markDirty();
-  }
-
-  // ---- acknowledgements ----
-
-  /** One message is acknowledged; `reply` is answered once that is durable. */
-  acked(sequence: number, reply: string): void {
-    this.state.ack(sequence);
-    if (reply === '' && !this.retention.active) this.changed();
-    else this.commit('ack', sequence, reply);
-  }
-
-  /** A message and all before it are acknowledged. */
-  ackedAll(sequence: number, delivery: number, reply: string): void {
-    const before: number[] = [];
-    const { retention } = this;
-    const onAcked = retention.active ? (acked: number) => before.push(acked) : undefined;
-    if (!this.state.ackAll(sequence, delivery, onAcked) || !retention.active) {
-      if (reply === '') this.changed();
-      else this.commit('ackAll', sequence, reply);
-      return;
-    }
-    this.commit('ackAll', sequence, reply);
-    for (const acked of before) if (acked !== sequence) retention.onAcked(acked);
-  }
-
-  /** Makes a change durable, answers then, and removes what nobody needs any more. */
-  private commit(kind: ConsumerDelta['kind'], sequence: number, reply: string): void {
-    const { store, account, state, retention } = this;
-    if (store === undefined) this.answerSoon(reply);
-    else {
-      const answer = (error?: Error): void => {
-        if (error === undefined && reply !== '') account.publish(reply, noPayload);
-      };
-      const delta: ConsumerDelta = {
-        kind,
-        streamSequence: sequence,
-        consumerSequence: kind === 'delivered' ? state.deliveredConsumer : state.floorConsumer,
-        deliveries: 1,
-        timeHi: 0,
-        timeLo: 0,
-      };
-      store.commit(delta, answer);
-    }
-    if (retention.active) retention.onAcked(sequence);
-  }
-
-  /** Without a store nothing has to become durable. */
-  private answerSoon(reply: string): void {
-    if (reply === '') return;
-    const { deliverer } = this.account.js.host;
-    deliverer.afterwards(() => this.account.publish(reply, noPayload));
   }
 
   /** `+NXT`: an acknowledgement that asks for more. */
@@ -440,7 +283,7 @@ export class Consumer implements TurnTaker, ExpiryRules {
     const oldConfig = this.config;
     this.config = toldUpdate(config, oldConfig);
     this.settings = settingsOf(config);
-    if (old.ackWaitMs !== this.settings.ackWaitMs && this.ackTimer !== null) this.armAckTimer(100);
+    if (old.ackWaitMs !== this.settings.ackWaitMs) this.ackWait.onChanged();
     this.push?.useSettings(old);
     this.life.useConfig(oldConfig);
     this.signal();
@@ -448,14 +291,6 @@ export class Consumer implements TurnTaker, ExpiryRules {
     this.retention.consumers.refile(this);
     await this.retention.onFilters(this, old.filters);
     await this.count.recount();
-  }
-
-  /** Deliveries of what is pending begin anew: the receiver is another one. */
-  redeliverAll(): void {
-    if (this.state.pending.count === 0) return;
-    this.state.expireAll(this.nowMs, this);
-    this.armAckTimer(this.settings.ackWaitMs + ackWaitDelayMs);
-    this.signal();
   }
 }
 

@@ -165,7 +165,7 @@ export class PullTarget {
     for (;;) {
       const request = this.choose(size, nowMs);
       if (request === null) return false;
-      const seen = pinned ? consumer.shownTo(shown, this.pin.id) : shown;
+      const seen = pinned ? consumer.deliveries.shownTo(shown, this.pin.id) : shown;
       const listened = this.isListened(request);
       const receivers = listened ? delivery.deliver(request.reply, msg, reply, seen) : 0;
       if (receivers > 0) {

@@ -112,7 +112,7 @@ export class PushTarget {
     const { settings, account } = this.consumer;
     if (old.bytesPerSecond !== settings.bytesPerSecond) this.useRate(settings);
     if (old.deliverSubject === settings.deliverSubject) return;
-    this.consumer.redeliverAll();
+    this.consumer.ackWait.redeliverAll();
     account.interest.unwatch(this.subject, this.onInterest, this.group);
     this.subject = settings.deliverSubject;
     this.onInterest(account.interest.watch(this.subject, this.onInterest, this.group));
@@ -220,7 +220,7 @@ export class PushTarget {
       const sequence = Number(headerValue(header, 'Nats-Last-Stream') ?? 0);
       const delivery = Number(headerValue(header, 'Nats-Last-Consumer') ?? 0);
       if (sequence > 0) {
-        consumer.ackedAll(sequence, Math.max(0, delivery || 0), '');
+        consumer.acks.all(sequence, Math.max(0, delivery || 0), '');
         consumer.lastAckedMs = consumer.nowMs;
       }
     }

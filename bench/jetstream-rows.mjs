@@ -31,9 +31,17 @@ const variants = {
 export function jetStreamArms(row, arms) {
   const known = Object.fromEntries(arms.map((arm) => [arm.id, arm]));
   known.floor = { label: 'one fdatasync per round trip', floor: true };
-  const made = ['reference', 'tested', 'interval', ...(row.more ?? [])].map((id) => {
+  // In a cluster tnatsd always syncs.
+  const third = row.flags.replicas ? 'always' : 'interval';
+  const made = ['reference', 'tested', third, ...(row.more ?? [])].map((id) => {
     const { of, label, config, share = 1 } = variants[id];
-    return { ...known[of], id, label: label(known[of].label), config, share };
+    return {
+      ...known[of],
+      id,
+      label: label(known[of].label),
+      config,
+      share: row.shares?.[id] ?? share,
+    };
   });
   // Further servers that were named, durable like the first.
   const others = arms.filter((arm) => /^tested\d/.test(arm.id));
@@ -177,4 +185,45 @@ export const jetStreamRows = [
       quick: { consumers: 20 },
     },
   ),
+];
+
+/** Three servers. The client's own leads the stream; CPU time per message is that of all three. */
+const replicated = (name, title, load, flags, guess, more = {}) =>
+  row(`js-r3-${name}`, `R3, ${title}`, load, { ...small, replicas: 3, ...flags }, guess, {
+    group: 'js-r3',
+    goals: [goal('tested', 'always', 1)],
+    // A cluster of nats-servers syncs many messages at once.
+    shares: { always: 1 / 2 },
+    smoke: false,
+    ...more,
+  });
+
+const idle = (name, title, metric, unit) =>
+  replicated(
+    name,
+    `1,000 idle streams, ${title}`,
+    'js-idle',
+    { streams: 1000, requesters: 8, seconds: 10 },
+    0,
+    {
+      metric,
+      unit,
+      lower: true,
+      rounds: 1,
+      quick: { streams: 10, seconds: 0.2 },
+      goals: [goal('tested', 'reference', 1)],
+    },
+  );
+
+export const replicatedRows = [
+  replicated('async', 'async, 4 publishers, 128 B', 'js-async', { publishers: 4 }, 30_000, {
+    smoke: true,
+  }),
+  replicated('sync', 'one publisher awaits each acknowledgement, 128 B', 'js-sync', {}, 1_000),
+  replicated('consume', 'pull consumer, consume, 128 B', 'js-consume', read, 30_000, {
+    quick: readQuick,
+  }),
+  replicated('work', 'work queue, each acknowledged, 128 B', 'js-work', {}, 10_000),
+  idle('idle-cpu', 'share of a core per server', 'cores', 'percent'),
+  idle('idle-memory', 'memory per server', 'rss', 'mebibytes'),
 ];

@@ -2,6 +2,7 @@
 // round, each round in another order. All arms do exactly the same work, and each measurement is
 // one run of the generator with its own warm-up.
 import { spawn } from 'node:child_process';
+import { join } from 'node:path';
 import { jetStreamArms } from './jetstream-rows.mjs';
 import { answersJetStream, freshStore, own, startCluster, startServer } from './servers.mjs';
 import { measureStart } from './start-time.mjs';
@@ -16,6 +17,7 @@ export function runGenerator(context, server, row, work) {
   const flags = { ...row.flags, ...(context.quick ? row.quick : {}), ...work };
   const args = [row.load, '-url', server.url, '-pid', String(server.pid)];
   if (server.far) args.push('-far', server.far.join(','));
+  if (flags.replicas) args.push(...server.peers.map((pid) => `-peer=${pid}`));
   if (row.tls) args.push('-ca', `${context.certs}/ca.pem`);
   for (const [name, value] of Object.entries(flags)) args.push(`-${name}=${value}`);
   const child = own(spawn(context.generator, args, { stdio: ['ignore', 'pipe', 'pipe'] }));
@@ -46,7 +48,7 @@ export async function startFor(context, row, arm) {
   if (!row.jetstream) return startServer(arm, row.server?.(context));
   const store = freshStore(context.storeParent);
   try {
-    const server = await startServer(arm, { config: arm.config({ store: store.path }) });
+    const server = await startWithStore(arm, row.flags.replicas, store.path);
     const stop = async () => {
       await server.stop();
       store.remove();
@@ -56,6 +58,12 @@ export async function startFor(context, row, arm) {
     store.remove();
     throw error;
   }
+}
+
+function startWithStore(arm, nodes, store) {
+  if (nodes === undefined) return startServer(arm, { config: arm.config({ store }) });
+  const more = (i) => `server_name: n${i}\n${arm.config({ store: join(store, `n${i}`) })}`;
+  return startCluster(arm, { nodes, more });
 }
 
 /** The disk alone, without a server. */
@@ -167,7 +175,8 @@ async function withoutJetStream(context, row, arms) {
   for (const arm of arms.filter(({ floor }) => !floor)) {
     const key = arm.command.join(' ');
     if (!context.jetStreamKnown.has(key)) {
-      const server = await startFor(context, row, arm);
+      // Alone: a cluster would need time to answer.
+      const server = await startFor(context, { ...row, flags: {} }, arm);
       context.jetStreamKnown.set(key, await answersJetStream(server.port));
       await server.stop();
     }

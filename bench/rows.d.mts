@@ -7,12 +7,13 @@ export interface Row {
   guess?: number;
   quick?: Record<string, number | boolean>;
   metric: string;
-  unit: 'perSecond' | 'microseconds' | 'milliseconds' | 'mebibytes';
+  unit: 'perSecond' | 'microseconds' | 'milliseconds' | 'mebibytes' | 'percent';
   lower?: boolean;
   target?: number;
   limit?: number;
   limitOverBare?: number;
   rounds?: number;
+  smoke?: boolean;
   jetstream?: boolean;
   goals?: Goal[];
 }

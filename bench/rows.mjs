@@ -9,6 +9,7 @@
 //         a guess run for `flags.seconds` instead
 // longer  so many times `--seconds` (1)
 // quick   flags that replace others in the smoke run
+// smoke   false: the smoke run leaves it out unless it is named
 // server  (context) → { flags, config, websocket } for the server: context has { certs }, a folder;
 //         `websocket: true` opens a WebSocket port and the load goes there
 // cluster { nodes, mixed }: a cluster instead of one server. Publishers are on the first, subscribers on the others
@@ -21,7 +22,7 @@
 //
 // Rows of JetStream (jetstream-rows.mjs) have arms of their own, `goals` between these arms instead of a
 // target, and may fix the amount of work (`work`, `quickWork`) instead of having it calibrated.
-import { jetStreamRows } from './jetstream-rows.mjs';
+import { jetStreamRows, replicatedRows } from './jetstream-rows.mjs';
 
 const MiB = 1024 * 1024;
 
@@ -265,6 +266,7 @@ export const rows = [
   ...memory,
   ...start,
   ...jetStreamRows,
+  ...replicatedRows,
 ];
 
 /** The rows of these names or groups, in the table's order; all of the core when none is named. */
@@ -276,6 +278,6 @@ export function selectRows(names, all = false) {
     }
   }
   // JetStream takes most of an hour: only when it is asked for, or in a smoke run.
-  if (names.length === 0) return all ? rows : rows.filter((row) => !row.jetstream);
+  if (names.length === 0) return rows.filter((row) => (all ? row.smoke !== false : !row.jetstream));
   return rows.filter((row) => names.includes(row.name) || names.includes(row.group));
 }

@@ -175,9 +175,10 @@ async function startOnce(arm, setup) {
 
 /**
  * Starts a cluster; the load goes to the first server, its subscribers to `far`, one after the other.
- * @param cluster { nodes, others }: how many, and the arm that all but the first are of, if another
+ * @param cluster { nodes, others, more }: how many; the arm that all but the first are of, if another; more
+ *   configuration, by index
  */
-export async function startCluster(arm, { nodes, others = arm }) {
+export async function startCluster(arm, { nodes, others = arm, more = () => '' }) {
   const ports = [];
   for (let i = 0; i < nodes; i++) ports.push(await freePort());
   const routes = ports.map((port) => `nats://127.0.0.1:${port}`).join(', ');
@@ -188,7 +189,7 @@ export async function startCluster(arm, { nodes, others = arm }) {
   try {
     for (const [i, port] of ports.entries()) {
       const config = `cluster { name: bench, listen: "127.0.0.1:${port}", routes: [${routes}] }`;
-      servers.push(await startServer(i === 0 ? arm : others, { config }));
+      servers.push(await startServer(i === 0 ? arm : others, { config: more(i) + config }));
     }
   } catch (error) {
     await stop();
@@ -196,7 +197,8 @@ export async function startCluster(arm, { nodes, others = arm }) {
   }
   const log = () => servers.map((server) => server.log()).join('\n');
   const [first, ...rest] = servers;
-  return { ...first, far: [...rest, first].map(({ url }) => url), log, stop };
+  const peers = rest.map(({ pid }) => pid);
+  return { ...first, peers, far: [...rest, first].map(({ url }) => url), log, stop };
 }
 
 /** What a log says last, warnings and errors first of all; a few lines. */

@@ -27,8 +27,9 @@ func background() (context.Context, context.CancelFunc) {
 
 // jsClient is a connection and what speaks JetStream over it.
 type jsClient struct {
-	nc *nats.Conn
-	js jetstream.JetStream
+	nc       *nats.Conn
+	js       jetstream.JetStream
+	replicas int
 }
 
 func (l *load) openJetStream(name string) (*jsClient, error) {
@@ -42,7 +43,7 @@ func (l *load) openJetStream(name string) (*jsClient, error) {
 		jetstream.WithPublishAsyncErrHandler(func(_ jetstream.JetStream, _ *nats.Msg, err error) {
 			report(fmt.Errorf("publish: %w", err))
 		}))
-	return &jsClient{nc, js}, err
+	return &jsClient{nc, js, l.replicas}, err
 }
 
 func (l *load) openJetStreams(n int, name string) ([]*jsClient, error) {
@@ -62,6 +63,12 @@ func (c *jsClient) create(config jetstream.StreamConfig) error {
 	if config.Name == "" {
 		config.Name = benchStream
 		config.Subjects = []string{benchSubject, benchSubject + ".>"}
+	}
+	if c.replicas > 1 {
+		if err := c.place(config); err != nil {
+			return err
+		}
+		return c.leadHere(config.Name)
 	}
 	_, err := c.js.CreateStream(ctx, config)
 	return err

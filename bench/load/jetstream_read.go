@@ -81,7 +81,7 @@ func consumeAll(consumer jetstream.Consumer, count int) error {
 }
 
 func pullConsumer(ctx context.Context, c *jsClient) (jetstream.Consumer, error) {
-	return c.js.CreateConsumer(ctx, benchStream, jetstream.ConsumerConfig{AckPolicy: jetstream.AckNonePolicy})
+	return c.js.CreateConsumer(ctx, benchStream, jetstream.ConsumerConfig{AckPolicy: jetstream.AckNonePolicy, Replicas: c.replicas})
 }
 
 func readConsume(ctx context.Context, c *jsClient, count int) error {
@@ -168,7 +168,8 @@ func runJsWork(l *load) (result, error) {
 		return result{}, err
 	}
 	r := w.close(int64(l.count))
-	return r, c.expect(benchStream, 0)
+	// In a cluster the stream removes a message after its acknowledgement was answered.
+	return r, retry(func(context.Context) error { return c.expect(benchStream, 0) })
 }
 
 // workOff fetches and acknowledges; the last one is acknowledged with an answer.

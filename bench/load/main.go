@@ -15,6 +15,7 @@ import (
 	"os"
 	"runtime/debug"
 	"sort"
+	"strconv"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -41,6 +42,7 @@ type load struct {
 	seconds       float64
 	seed          int64
 	streams       int
+	replicas      int
 	consumers     int
 	inflight      int
 	stored        int
@@ -73,6 +75,7 @@ var kinds = map[string]func(*load) (result, error){
 	"js-purge":     runJsPurge,
 	"js-subjects":  runJsManySubjects,
 	"js-consumers": runJsConsumers,
+	"js-idle":      runJsIdle,
 	"sync-floor":   runSyncFloor,
 }
 
@@ -133,6 +136,12 @@ func parseFlags(args []string) *load {
 	f.Float64Var(&l.seconds, "seconds", 5, "length of paced, stall and soak; settling time of hold")
 	f.Int64Var(&l.seed, "seed", 1, "seed of soak")
 	f.IntVar(&l.streams, "streams", 1, "streams that are published to in turn")
+	f.IntVar(&l.replicas, "replicas", 1, "of each stream, and of pull consumers")
+	f.Func("peer", "process of another server whose CPU time counts, too; may be repeated", func(text string) error {
+		pid, err := strconv.Atoi(text)
+		peerPids = append(peerPids, pid)
+		return err
+	})
 	f.IntVar(&l.consumers, "consumers", 1, "consumers of a stream")
 	f.IntVar(&l.inflight, "inflight", 500, "unacknowledged messages of each publisher")
 	f.IntVar(&l.stored, "stored", 100_000, "messages of the stream that is read")

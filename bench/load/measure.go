@@ -18,6 +18,8 @@ type result struct {
 	ClientCPU float64 `json:"client_cpu_ns,omitempty"`
 	// OthersCPU is how many cores neither the server nor the generator used: the disturbance.
 	OthersCPU float64 `json:"others_cpu"`
+	// Cores is what each server used while it had nothing to do.
+	Cores float64 `json:"cores,omitempty"`
 	// Resident memory of the server, bytes; the peak is that of its whole life.
 	RSS     int64 `json:"rss,omitempty"`
 	PeakRSS int64 `json:"peak_rss,omitempty"`
@@ -30,6 +32,17 @@ type result struct {
 	StalledClosed *bool   `json:"stalled_closed,omitempty"`
 	OthersClosed  *int    `json:"others_closed,omitempty"`
 	SlowestSecond float64 `json:"slowest_second,omitempty"`
+}
+
+// peerPids are the other servers that hold replicas.
+var peerPids []int
+
+func serversCPU(pid int) time.Duration {
+	total := processCPU(pid)
+	for _, peer := range peerPids {
+		total += processCPU(peer)
+	}
+	return total
 }
 
 // window is a measurement under way.
@@ -45,7 +58,7 @@ type window struct {
 func openWindow(pid int) window {
 	runtime.GC()
 	time.Sleep(20 * time.Millisecond)
-	w := window{pid: pid, server: processCPU(pid), client: ownCPU(), all: machineCPU()}
+	w := window{pid: pid, server: serversCPU(pid), client: ownCPU(), all: machineCPU()}
 	w.start = time.Now()
 	return w
 }
@@ -56,7 +69,7 @@ func (w window) close(messages int64) result {
 	r := result{Messages: messages, Seconds: elapsed.Seconds()}
 	r.Rate = float64(messages) / r.Seconds
 	per := float64(max(messages, 1))
-	server, client := processCPU(w.pid)-w.server, ownCPU()-w.client
+	server, client := serversCPU(w.pid)-w.server, ownCPU()-w.client
 	r.ServerCPU, r.ClientCPU = float64(server)/per, float64(client)/per
 	r.OthersCPU = max((machineCPU()-w.all-server-client).Seconds()/r.Seconds, 0)
 	r.RSS, r.PeakRSS = processMemory(w.pid)

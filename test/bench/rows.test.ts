@@ -7,7 +7,10 @@ test('rows are chosen by name and by group, in the order of the table', () => {
   const names = (chosen: Row[]) => chosen.map((row) => row.name);
   assert.deepEqual(names(selectRows(['4:4', 'pub16'])), ['pub16', '4:4']);
   assert.ok(names(selectRows(['memory'])).every((name) => name.startsWith('mem-')));
-  assert.deepEqual(selectRows([], true), rows);
+  assert.deepEqual(
+    selectRows([], true),
+    rows.filter((row) => row.smoke !== false),
+  );
   assert.deepEqual(
     selectRows([]),
     rows.filter((row) => !row.jetstream),

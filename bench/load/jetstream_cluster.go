@@ -1,0 +1,84 @@
+// What JetStream's loads need on a cluster, and streams that do nothing.
+package main
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+const clusterPatience = 30 * time.Second
+
+// retry repeats short attempts until one succeeds: without a leader nobody answers.
+func retry(attempt func(context.Context) error) error {
+	for end := time.Now().Add(clusterPatience); ; time.Sleep(50 * time.Millisecond) {
+		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+		err := attempt(ctx)
+		cancel()
+		if err == nil || time.Now().After(end) {
+			return err
+		}
+	}
+}
+
+// place makes a replicated stream as soon as the cluster can.
+func (c *jsClient) place(config jetstream.StreamConfig) error {
+	config.Replicas = c.replicas
+	return retry(func(ctx context.Context) error {
+		_, err := c.js.CreateStream(ctx, config)
+		return err
+	})
+}
+
+// leadHere has the client's own server lead, so that messages take the same way in every run.
+func (c *jsClient) leadHere(stream string) error {
+	own := c.nc.ConnectedServerName()
+	return retry(func(ctx context.Context) error {
+		s, err := c.js.Stream(ctx, stream)
+		if err != nil || s.CachedInfo().Cluster.Leader == own {
+			return err
+		}
+		wish := fmt.Appendf(nil, `{"placement":{"preferred":%q}}`, own)
+		if _, err := c.nc.RequestWithContext(ctx, "$JS.API.STREAM.LEADER.STEPDOWN."+stream, wish); err != nil {
+			return err
+		}
+		return fmt.Errorf("%s does not lead stream %s", own, stream)
+	})
+}
+
+// runJsIdle measures what a server spends on replicated streams with one message each.
+func runJsIdle(l *load) (result, error) {
+	c, err := l.openJetStream("maker")
+	if err != nil {
+		return result{}, err
+	}
+	err = l.askConcurrently(l.streams, func(n int) error {
+		name := fmt.Sprintf("%s%d", benchStream, n)
+		if err := c.place(jetstream.StreamConfig{Name: name}); err != nil {
+			return err
+		}
+		return retry(func(ctx context.Context) error {
+			_, err := c.js.Publish(ctx, name, payloadOf(l.size))
+			return err
+		})
+	})
+	if err != nil {
+		return result{}, err
+	}
+	rest := time.Duration(l.seconds * float64(time.Second))
+	time.Sleep(2 * rest)
+	w := openWindow(l.pid)
+	time.Sleep(rest)
+	r := w.close(0)
+	for _, pid := range peerPids {
+		rss, _ := processMemory(pid)
+		r.RSS += rss
+	}
+	servers := 1 + len(peerPids)
+	r.RSS /= int64(servers)
+	r.Cores = r.ServerCPU / 1e9 / r.Seconds / float64(servers)
+	r.ServerCPU, r.ClientCPU = 0, 0
+	return r, troubled()
+}

@@ -4,7 +4,7 @@
  *
  * The stream gets each message while it is being delivered. A plain message (no header, or only `Nats-Msg-Id`, and a
  * stream without rare options) is checked and staged at once. Its acknowledgement is queued and leaves when the
- * message is on disk. Every other message is copied into a Candidate and goes through publish-checks.ts, batches
+ * message is on disk. Every other message is copied into a Candidate and goes through judge.ts, batches
  * through atomic-batches.ts and fast-batches.ts, all in the order of arrival. stager.ts stages those that pass.
  *
  * What must stay true:
@@ -15,34 +15,28 @@
  * - If many messages of a publisher wait for the disk, its socket is not read until the next commit. Above the limits
  *   (max_buffered_msgs and max_buffered_size) messages are refused with 429.
  */
-import { utf8FromLatin1 } from '../../base/go-json.ts';
+
 import type { Connection } from '../../connection/connection.ts';
 import type { Deliverer } from '../../deliver/deliver.ts';
-import {
-  type JetStreamEvent,
-  traceDestHeader,
-  traceDisabled,
-} from '../../deliver/message-trace.ts';
+import { traceDestHeader, traceDisabled } from '../../deliver/message-trace.ts';
 import type { StreamStore } from '../../store/stream-store.ts';
 import type { Subscription } from '../../subject/subscription.ts';
-import { isLiteral, wireSubject } from '../../subject/tokens.ts';
+import { isLiteral } from '../../subject/tokens.ts';
 import type { InboundMsg } from '../../wire/inbound-msg.ts';
 import type { ApiError } from '../api-error.ts';
 import { Answers } from './answers.ts';
-import { AtomicBatches } from './atomic-batches.ts';
 import { BackPressure } from './back-pressure.ts';
 import type { BatchRoom } from './batch-checks.ts';
-import { Candidate, emptyPayload } from './candidate.ts';
+import { type Candidate, emptyPayload } from './candidate.ts';
 import { DedupeWindow } from './dedupe-window.ts';
-import { FastBatches } from './fast-batches.ts';
-import { FastReplies } from './fast-reply.ts';
-import { withHeaderSet, withoutHeader, withoutStatus } from './header-edit.ts';
-import { HeaderScan, headerNames, headers } from './header-scan.ts';
+import { withHeaderSet } from './header-edit.ts';
+import { HeaderScan, headers } from './header-scan.ts';
 import { IngestClock, nextPlace } from './ingest-clock.ts';
-import { headerMax, IngestRules, recordMax, recordSize, transformed } from './ingest-rules.ts';
+import { headerMax, IngestRules, recordMax, recordSize } from './ingest-rules.ts';
+import { headerOf, Judge } from './judge.ts';
 import { LastSubject } from './last-subject.ts';
-import { type LateHost, type LateMsg, LateMsgs } from './late-msgs.ts';
-import { ColdRead, checkSingle, checkTtl, type LastMessage, type Tail } from './publish-checks.ts';
+import { LateMsgs } from './late-msgs.ts';
+import { ColdRead, checkTtl, type LastMessage, type Tail } from './publish-checks.ts';
 import { commitFailed, publishErrors, refusalTexts, storeFailed } from './publish-errors.ts';
 import { recoverMsgIds, saveMsgIds } from './recover-msg-ids.ts';
 import { replyKinds } from './reply-queue.ts';
@@ -50,7 +44,6 @@ import { Stager } from './stager.ts';
 import type { Stream, StreamPart } from './stream.ts';
 import { StreamClockwork } from './stream-clockwork.ts';
 import type { StreamConfig } from './stream-config.ts';
-import { traceError } from './trace-error.ts';
 
 /** Where messages of another stream come from, in an order in which none may be missing. */
 export interface Inflow {
@@ -80,7 +73,7 @@ const msgIdOnly = 1 << headers.msgId;
 /** Old message ids forgotten per commit. */
 const dedupeSweep = 256;
 
-export class StreamIngest implements StreamPart, Tail, LateHost {
+export class StreamIngest implements StreamPart, Tail {
   readonly stream: Stream;
   rules: IngestRules;
   readonly dedupe: DedupeWindow;
@@ -89,16 +82,13 @@ export class StreamIngest implements StreamPart, Tail, LateHost {
   /** Of the last message, staged ones included; '' when it had none. */
   lastMsgId = '';
   private readonly clockwork: StreamClockwork;
-  private readonly stager: Stager;
-  private readonly atomic: AtomicBatches;
-  private readonly fast: FastBatches;
+  readonly stager: Stager;
+  private readonly judge: Judge;
   private readonly late: LateMsgs;
   private readonly pressure: BackPressure;
-  private readonly deliverer: Deliverer;
+  readonly deliverer: Deliverer;
   private readonly scan = new HeaderScan();
   private readonly subjects = new LastSubject();
-  private readonly fastReplies = new FastReplies();
-  private readonly candidate = new Candidate();
   private listens = false;
   private readonly subs = new Map<string, Subscription>();
 
@@ -112,9 +102,8 @@ export class StreamIngest implements StreamPart, Tail, LateHost {
     this.clock = new IngestClock(host.clock, host.scheduler);
     this.clockwork = new StreamClockwork(stream);
     this.stager = new Stager(this);
-    this.atomic = new AtomicBatches(this);
-    this.fast = new FastBatches(this);
-    this.late = new LateMsgs(this);
+    this.judge = new Judge(this);
+    this.late = new LateMsgs(this.judge);
     this.pressure = new BackPressure(host.options);
     this.deliverer = host.deliverer;
   }
@@ -157,8 +146,8 @@ export class StreamIngest implements StreamPart, Tail, LateHost {
 
   /** Another leader decides what becomes of the messages that were proposed: their publishers hear nothing. */
   abandon(): void {
-    this.atomic.clear();
-    this.fast.clear();
+    this.judge.atomic.clear();
+    this.judge.fast.clear();
     this.late.clear();
     this.answers.queue.clear();
     this.forgetAfter(this.store.tailSequence);
@@ -179,7 +168,7 @@ export class StreamIngest implements StreamPart, Tail, LateHost {
         subject,
         (from, msg) => this.takeOrRefuse(from, msg),
         '',
-        (_from, msg) => this.judgeOnly(msg),
+        (_from, msg) => this.judge.judgeOnly(msg),
       );
       this.subs.set(subject, sub);
     }
@@ -193,16 +182,16 @@ export class StreamIngest implements StreamPart, Tail, LateHost {
     if (rules.windowMs <= 0) this.dedupe.clear();
     this.subscribe();
     this.clockwork.onConfig();
-    if (!rules.allowAtomic) this.atomic.clear();
-    if (!rules.allowFast) this.fast.clear();
+    if (!rules.allowAtomic) this.judge.atomic.clear();
+    if (!rules.allowFast) this.judge.fast.clear();
   }
 
   /** Whoever published before gets an answer: what is staged comes to its end first. */
   async stop(deleted: boolean): Promise<void> {
     this.unsubscribe();
     this.clockwork.stop();
-    this.atomic.clear();
-    this.fast.clear();
+    this.judge.atomic.clear();
+    this.judge.fast.clear();
     for (const { reply } of this.late.clear()) this.answers.error(reply, publishErrors.closed);
     this.pressure.release();
     await this.store.settled().catch(() => {});
@@ -217,7 +206,7 @@ export class StreamIngest implements StreamPart, Tail, LateHost {
     try {
       return this.take(from, msg);
     } catch (error) {
-      this.tellBroken(error as Error);
+      this.judge.tellBroken(error as Error);
       this.answers.error(msg.reply(), commitFailed(error as Error));
       return true;
     }
@@ -268,15 +257,7 @@ export class StreamIngest implements StreamPart, Tail, LateHost {
   /** A message of a fast batch. False: it has to wait for something. */
   private takeFast(msg: InboundMsg): boolean {
     if (this.isFull()) return false;
-    const c = this.candidate.use(this.subjects.of(msg), msg.reply(), undefined, msg.payload());
-    this.clock.read();
-    try {
-      this.fast.process(c, this.fastReplies.parse(c.reply) ?? null);
-    } catch (error) {
-      if (error instanceof ColdRead) return false;
-      throw error;
-    }
-    return true;
+    return this.judge.processFast(this.subjects.of(msg), msg);
   }
 
   private stagePlain(msg: InboundMsg, subject: string, headerSize: number, msgId: string): number {
@@ -316,12 +297,7 @@ export class StreamIngest implements StreamPart, Tail, LateHost {
     return this.rules.discardNew && config.max_msgs_per_subject > 0n && store.stagedCount > 0;
   }
 
-  private refusal(
-    subject: string,
-    header: number,
-    payload: number,
-    rollup: boolean,
-  ): ApiError | undefined {
+  refusal(subject: string, header: number, payload: number, rollup: boolean): ApiError | undefined {
     const refusal = this.stream.store.refusal(subject, header, payload, rollup);
     return refusal === undefined ? undefined : storeFailed(refusalTexts[refusal]);
   }
@@ -355,39 +331,6 @@ export class StreamIngest implements StreamPart, Tail, LateHost {
     this.late.add({ subject, reply, header, payload, internal: false, traced, ...nextPlace });
   }
 
-  /** The message is only traced: what would become of it? */
-  private judgeOnly(inbound: InboundMsg): boolean {
-    const traced = this.deliverer.trace?.addJetStream(this.stream.name);
-    if (this.stream.closed || traced === undefined) return true;
-    const reply = inbound.reply();
-    const c = new Candidate().use(inbound.subject(), reply, headerOf(inbound), inbound.payload());
-    this.transform(c);
-    this.clock.read();
-    try {
-      const problem = checkSingle(c, this.rules, this);
-      this.note(traced, c, problem);
-      if (problem !== undefined) this.answers.error(reply, problem);
-    } catch (error) {
-      if (!(error instanceof ColdRead)) throw error;
-    }
-    return true;
-  }
-
-  private note(traced: JetStreamEvent, c: Candidate, problem: ApiError | undefined): void {
-    const error = traceError(c, problem);
-    if (error !== undefined) {
-      traced.error = error;
-      return;
-    }
-    traced.subject = utf8FromLatin1(c.subject);
-    if (!this.isWanted(c.subject)) traced.nointerest = true;
-  }
-
-  private transform(c: Candidate): void {
-    const { transform } = this.rules;
-    if (transform !== undefined) c.subject = transformed(transform, c.subject) ?? c.subject;
-  }
-
   /** Takes a message of the server's own, perhaps later: its inflow hears of it. */
   publishInternal(msg: InternalMsg): void {
     if (this.stream.closed || this.stream.replica?.group.leads === false) return;
@@ -411,90 +354,9 @@ export class StreamIngest implements StreamPart, Tail, LateHost {
     return this.stream.store;
   }
 
-  get closed(): boolean {
-    return this.stream.closed;
-  }
-
-  /** Judges and stages a message, and tells its inflow. Throws ColdRead. */
-  process(msg: LateMsg): void {
-    const { inflow, sequence } = msg;
-    const { store } = this;
-    if (inflow === undefined) {
-      this.judge(msg);
-      return;
-    }
-    if (!inflow.open) return;
-    // A purge may have gone beyond it.
-    const before = store.tailSequence;
-    const isPast = sequence > 0 && sequence <= before;
-    const problem = isPast ? undefined : this.judge(msg);
-    if (problem !== undefined) inflow.onRefused(msg, problem);
-    else inflow.onTaken(msg, store.tailSequence > before ? store.tailSequence : 0);
-  }
-
-  private judge(msg: LateMsg): ApiError | undefined {
-    const c = this.candidate.use(msg.subject, msg.reply, msg.header, msg.payload);
-    c.sourced = msg.internal;
-    this.clock.read();
-    const fast = msg.internal ? undefined : this.fastReplies.parse(sentReply(c));
-    if (c.scan.has(headers.requestInfo)) {
-      c.useHeader(withoutHeader(c.header!, headerNames[headers.requestInfo]!));
-    }
-    if (fast === undefined && !msg.internal && c.scan.length(headers.batchId) > 0) {
-      this.atomic.process(c);
-      return undefined;
-    }
-    this.transform(c);
-    if (fast === undefined) return this.processSingle(c, msg);
-    this.fast.process(c, fast);
-    return undefined;
-  }
-
-  /** Why it was not taken. */
-  private processSingle(c: Candidate, place: LateMsg): ApiError | undefined {
-    const { rules, answers, stager } = this;
-    const { traced } = place;
-    let problem = checkSingle(c, rules, this);
-    if (traced !== undefined) this.note(traced, c, problem);
-    if (problem === undefined && c.duplicateOf > 0) {
-      answers.ack(c, replyKinds.duplicate, c.duplicateOf);
-      return undefined;
-    }
-    if (problem === undefined && !this.isWanted(c.subject)) {
-      stager.skip(c, place);
-      return undefined;
-    }
-    problem ??= this.checkLast(c);
-    if (problem === undefined && rules.discardNew) {
-      problem = this.refusal(c.subject, c.headerSize, c.payload.length, c.rollup !== '');
-      if (problem !== undefined && this.mayMakeRoom) throw new ColdRead(0);
-    }
-    if (problem === undefined) stager.stage(c, place);
-    else answers.error(c.reply, problem);
-    return problem;
-  }
-
   /** Retention by interest stores nothing that nobody wants. */
-  private isWanted(subject: string): boolean {
+  isWanted(subject: string): boolean {
     return !this.rules.interest || this.stream.consumers.isInterested(subject);
-  }
-
-  onLost(msg: LateMsg, error: Error): void {
-    this.atomic.onLost();
-    this.answers.error(msg.reply, commitFailed(error));
-    if (msg.inflow?.open) msg.inflow.onRefused(msg, error);
-  }
-
-  onBroken(msg: LateMsg, error: Error): void {
-    this.tellBroken(error);
-    this.onLost(msg, error);
-  }
-
-  private tellBroken({ stack }: Error): void {
-    const { account, name } = this.stream;
-    account.js.host.logger.error(
-      `JetStream stream '${account.name} > ${name}' could not judge a message: ${stack}`,
-    );
   }
 
   // ---- for batches ----
@@ -591,26 +453,9 @@ export class StreamIngest implements StreamPart, Tail, LateHost {
   onFailed(error: Error): void {
     const { lastSequence } = this.stream.store.state();
     this.forgetAfter(lastSequence);
-    this.fast.onFailed(error, lastSequence);
+    this.judge.fast.onFailed(error, lastSequence);
     this.answers.onFailed(error, lastSequence);
     this.clockwork.onFailed();
-  }
-}
-
-function headerOf(inbound: InboundMsg): Buffer | undefined {
-  const written = inbound.header();
-  return written && withoutStatus(Buffer.from(written));
-}
-
-/** The reply subject as the publisher wrote it: a service import on the way replaces it. */
-function sentReply(c: Candidate): string {
-  if (!c.reply.startsWith('_R_.') || !c.scan.has(headers.requestInfo)) return c.reply;
-  try {
-    const json = Buffer.from(c.scan.text(headers.requestInfo), 'latin1').toString();
-    const { reply } = JSON.parse(json) as { reply?: unknown };
-    return typeof reply === 'string' ? wireSubject(reply) : c.reply;
-  } catch {
-    return c.reply;
   }
 }
 

@@ -1,0 +1,185 @@
+/**
+ * Decides about every message that is not plain, in the order of arrival: passes it to its batch, or checks it
+ * (publish-checks.ts) and has it staged. Nothing is changed before all checks have passed.
+ */
+import { utf8FromLatin1 } from '../../base/go-json.ts';
+import type { JetStreamEvent } from '../../deliver/message-trace.ts';
+import type { StreamStore } from '../../store/stream-store.ts';
+import { wireSubject } from '../../subject/tokens.ts';
+import type { InboundMsg } from '../../wire/inbound-msg.ts';
+import type { ApiError } from '../api-error.ts';
+import { AtomicBatches } from './atomic-batches.ts';
+import { Candidate } from './candidate.ts';
+import { FastBatches } from './fast-batches.ts';
+import { FastReplies } from './fast-reply.ts';
+import { withoutHeader, withoutStatus } from './header-edit.ts';
+import { headerNames, headers } from './header-scan.ts';
+import type { StreamIngest } from './ingest.ts';
+import { transformed } from './ingest-rules.ts';
+import type { LateHost, LateMsg } from './late-msgs.ts';
+import { ColdRead, checkSingle } from './publish-checks.ts';
+import { commitFailed } from './publish-errors.ts';
+import { replyKinds } from './reply-queue.ts';
+import { traceError } from './trace-error.ts';
+
+export class Judge implements LateHost {
+  readonly atomic: AtomicBatches;
+  readonly fast: FastBatches;
+  private readonly ingest: StreamIngest;
+  private readonly fastReplies = new FastReplies();
+  private readonly candidate = new Candidate();
+
+  constructor(ingest: StreamIngest) {
+    this.ingest = ingest;
+    this.atomic = new AtomicBatches(ingest);
+    this.fast = new FastBatches(ingest);
+  }
+
+  get store(): StreamStore {
+    return this.ingest.store;
+  }
+
+  get closed(): boolean {
+    return this.ingest.stream.closed;
+  }
+
+  /** Judges and stages a message, and tells its inflow. Throws ColdRead. */
+  process(msg: LateMsg): void {
+    const { inflow, sequence } = msg;
+    const { store } = this;
+    if (inflow === undefined) {
+      this.judge(msg);
+      return;
+    }
+    if (!inflow.open) return;
+    // A purge may have gone beyond it.
+    const before = store.tailSequence;
+    const isPast = sequence > 0 && sequence <= before;
+    const problem = isPast ? undefined : this.judge(msg);
+    if (problem !== undefined) inflow.onRefused(msg, problem);
+    else inflow.onTaken(msg, store.tailSequence > before ? store.tailSequence : 0);
+  }
+
+  private judge(msg: LateMsg): ApiError | undefined {
+    const c = this.candidate.use(msg.subject, msg.reply, msg.header, msg.payload);
+    c.sourced = msg.internal;
+    this.ingest.clock.read();
+    const fast = msg.internal ? undefined : this.fastReplies.parse(sentReply(c));
+    if (c.scan.has(headers.requestInfo)) {
+      c.useHeader(withoutHeader(c.header!, headerNames[headers.requestInfo]!));
+    }
+    if (fast === undefined && !msg.internal && c.scan.length(headers.batchId) > 0) {
+      this.atomic.process(c);
+      return undefined;
+    }
+    this.transform(c);
+    if (fast === undefined) return this.processSingle(c, msg);
+    this.fast.process(c, fast);
+    return undefined;
+  }
+
+  /** Why it was not taken. */
+  private processSingle(c: Candidate, place: LateMsg): ApiError | undefined {
+    const { rules, answers, stager } = this.ingest;
+    const { traced } = place;
+    let problem = checkSingle(c, rules, this.ingest);
+    if (traced !== undefined) this.note(traced, c, problem);
+    if (problem === undefined && c.duplicateOf > 0) {
+      answers.ack(c, replyKinds.duplicate, c.duplicateOf);
+      return undefined;
+    }
+    if (problem === undefined && !this.ingest.isWanted(c.subject)) {
+      stager.skip(c, place);
+      return undefined;
+    }
+    problem ??= this.ingest.checkLast(c);
+    if (problem === undefined && rules.discardNew) {
+      problem = this.ingest.refusal(c.subject, c.headerSize, c.payload.length, c.rollup !== '');
+      if (problem !== undefined && this.ingest.mayMakeRoom) throw new ColdRead(0);
+    }
+    if (problem === undefined) stager.stage(c, place);
+    else answers.error(c.reply, problem);
+    return problem;
+  }
+
+  /** A message of a fast batch, without a header and without a copy. False: it has to wait for something. */
+  processFast(subject: string, msg: InboundMsg): boolean {
+    const c = this.candidate.use(subject, msg.reply(), undefined, msg.payload());
+    this.ingest.clock.read();
+    try {
+      this.fast.process(c, this.fastReplies.parse(c.reply) ?? null);
+    } catch (error) {
+      if (error instanceof ColdRead) return false;
+      throw error;
+    }
+    return true;
+  }
+
+  /** The message is only traced: what would become of it? */
+  judgeOnly(inbound: InboundMsg): boolean {
+    const traced = this.ingest.deliverer.trace?.addJetStream(this.ingest.stream.name);
+    if (this.ingest.stream.closed || traced === undefined) return true;
+    const reply = inbound.reply();
+    const c = new Candidate().use(inbound.subject(), reply, headerOf(inbound), inbound.payload());
+    this.transform(c);
+    this.ingest.clock.read();
+    try {
+      const problem = checkSingle(c, this.ingest.rules, this.ingest);
+      this.note(traced, c, problem);
+      if (problem !== undefined) this.ingest.answers.error(reply, problem);
+    } catch (error) {
+      if (!(error instanceof ColdRead)) throw error;
+    }
+    return true;
+  }
+
+  private note(traced: JetStreamEvent, c: Candidate, problem: ApiError | undefined): void {
+    const error = traceError(c, problem);
+    if (error !== undefined) {
+      traced.error = error;
+      return;
+    }
+    traced.subject = utf8FromLatin1(c.subject);
+    if (!this.ingest.isWanted(c.subject)) traced.nointerest = true;
+  }
+
+  private transform(c: Candidate): void {
+    const { transform } = this.ingest.rules;
+    if (transform !== undefined) c.subject = transformed(transform, c.subject) ?? c.subject;
+  }
+
+  onLost(msg: LateMsg, error: Error): void {
+    this.atomic.onLost();
+    this.ingest.answers.error(msg.reply, commitFailed(error));
+    if (msg.inflow?.open) msg.inflow.onRefused(msg, error);
+  }
+
+  onBroken(msg: LateMsg, error: Error): void {
+    this.tellBroken(error);
+    this.onLost(msg, error);
+  }
+
+  tellBroken({ stack }: Error): void {
+    const { account, name } = this.ingest.stream;
+    account.js.host.logger.error(
+      `JetStream stream '${account.name} > ${name}' could not judge a message: ${stack}`,
+    );
+  }
+}
+
+export function headerOf(inbound: InboundMsg): Buffer | undefined {
+  const written = inbound.header();
+  return written && withoutStatus(Buffer.from(written));
+}
+
+/** The reply subject as the publisher wrote it: a service import on the way replaces it. */
+function sentReply(c: Candidate): string {
+  if (!c.reply.startsWith('_R_.') || !c.scan.has(headers.requestInfo)) return c.reply;
+  try {
+    const json = Buffer.from(c.scan.text(headers.requestInfo), 'latin1').toString();
+    const { reply } = JSON.parse(json) as { reply?: unknown };
+    return typeof reply === 'string' ? wireSubject(reply) : c.reply;
+  } catch {
+    return c.reply;
+  }
+}

@@ -5,6 +5,7 @@
  * `close` stops the streams, writes their state and empties the journal, so that nats-server can open the
  * directory next.
  */
+
 import type { Account } from '../account/account.ts';
 import { Nuid } from '../base/nuid.ts';
 import { rfc3339 } from '../base/rfc3339.ts';
@@ -13,6 +14,7 @@ import type { Committer } from '../store/committer.ts';
 import { BlockCache } from '../store/file/block-cache.ts';
 import type { FileStoreParts, StoreEncryption } from '../store/file/store-parts.ts';
 import { ApiListener, type ApiRequest } from './api-listener.ts';
+import type { ConsumerCluster } from './consumer/consumer-cluster.ts';
 import type { JetStreamHost } from './jetstream-host.ts';
 import { JsAccount } from './js-account.ts';
 import { Upstreams } from './sourcing/upstreams.ts';
@@ -41,6 +43,8 @@ export class JetStream {
   /** By name: what was there before, or was removed, still has files. Never rejects. */
   private readonly leaving = new Map<string, Promise<void>>();
   readonly turns = new StreamTurns();
+  /** In a cluster; set before streams are recovered. */
+  consumerCluster: ConsumerCluster | undefined;
   readonly upstreams = new Upstreams();
   /** What lies in the store directory of accounts without JetStream. */
   unserved: readonly UnservedStream[] = [];

@@ -86,7 +86,7 @@ export class AckInbox {
 
   private afterwards(action: () => void): void {
     this.consumer.account.js.host.deliverer.afterwards(() => {
-      if (!this.consumer.closed) action();
+      if (this.consumer.leads) action();
     });
   }
 

@@ -66,7 +66,7 @@ export class AckWait implements ExpiryRules {
 
   /** Looks at what is pending at the latest after `ms`. */
   arm(ms: number): void {
-    if (this.consumer.settings.ackWaitMs === 0 || this.consumer.closed) return;
+    if (this.consumer.settings.ackWaitMs === 0 || !this.consumer.leads) return;
     const { clock, timers } = this.consumer.account.js.host;
     const atMs = clock.monotonicMs() + ms;
     if (this.timer !== null) {

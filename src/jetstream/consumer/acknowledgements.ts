@@ -24,9 +24,10 @@ export class Acknowledgements {
   /** A message and all before it are acknowledged. */
   all(sequence: number, delivery: number, reply: string): void {
     const before: number[] = [];
-    const { retention } = this.consumer;
-    const onAcked = retention.active ? (acked: number) => before.push(acked) : undefined;
-    if (!this.consumer.state.ackAll(sequence, delivery, onAcked) || !retention.active) {
+    const { retention, leadership } = this.consumer;
+    const removes = retention.active && leadership === undefined;
+    const onAcked = removes ? (acked: number) => before.push(acked) : undefined;
+    if (!this.consumer.state.ackAll(sequence, delivery, onAcked) || !removes) {
       if (reply === '') this.consumer.changed();
       else this.commit('ackAll', sequence, reply);
       return;
@@ -37,7 +38,11 @@ export class Acknowledgements {
 
   /** Makes a change durable, answers then, and removes what nobody needs any more. */
   commit(kind: ConsumerDelta['kind'], sequence: number, reply: string): void {
-    const { store, account, state, retention } = this.consumer;
+    const { store, account, state, retention, leadership } = this.consumer;
+    if (leadership !== undefined) {
+      leadership.onDone(sequence, reply);
+      return;
+    }
     if (store === undefined) this.answerSoon(reply);
     else {
       const answer = (error?: Error): void => {

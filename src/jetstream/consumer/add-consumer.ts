@@ -8,10 +8,14 @@ import { wireSubject } from '../../subject/tokens.ts';
 import { ApiError } from '../api-error.ts';
 import { byteLength, nameMax } from '../config/asset-names.ts';
 import { checkConsumerConfig } from '../config/check-consumer-config.ts';
-import { checkConsumerRoom, isFilterUnique } from '../config/check-consumer-room.ts';
+import {
+  checkConsumerRoom,
+  isFilterUnique,
+  type Neighbour,
+} from '../config/check-consumer-room.ts';
 import { checkConsumerUpdate, sameConsumerConfig } from '../config/check-consumer-update.ts';
 import { setConsumerDefaults } from '../config/consumer-defaults.ts';
-import { consumerRules } from '../config/consumer-rules.ts';
+import { type ConsumerRules, consumerRules } from '../config/consumer-rules.ts';
 import { consumerConfigOf } from '../config/decode-config.ts';
 import { apiError } from '../error-table.ts';
 import type { Stream } from '../stream/stream.ts';
@@ -29,37 +33,67 @@ export interface ConsumerWish {
   readonly restored?: { readonly name: string; readonly state: ConsumerState };
 }
 
-/** Durable when it resolves. Throws ApiError. */
-export async function addConsumer(stream: Stream, wish: ConsumerWish): Promise<Consumer> {
-  if (stream.closed) throw apiError('JSStreamInvalid');
-  const rules = consumerRules(stream, wish.config);
+/** What the checks need to know of a stream, which may be on other servers. */
+export interface ConsumerSurroundings {
+  readonly rules: ConsumerRules;
+  known(name: string): ConsumerConfig | undefined;
+  neighbours(): readonly Neighbour[];
+  /** The subject is as on the wire. */
+  isHeard(deliverSubject: string): boolean;
+}
+
+/** Returns the complete configuration. Throws ApiError. */
+export function checkConsumerWish(
+  wish: ConsumerWish,
+  around: ConsumerSurroundings,
+): ConsumerConfig {
+  const { rules } = around;
   const config = consumerConfigOf(wish.config);
   setConsumerDefaults(config, rules, wish.pedantic);
   checkConsumerConfig(config, rules);
   const complete = consumerConfigOf(config);
   const name = complete.durable_name ?? complete.name;
-  const known = name === undefined ? undefined : stream.consumers.get(name);
-  if (known !== undefined) return changeConsumer(known, complete, wish.action);
+  const known = name === undefined ? undefined : around.known(name);
+  if (known !== undefined) {
+    checkChange(known, complete, wish.action, around);
+    return complete;
+  }
   if (wish.action === 'update') throw apiError('JSConsumerDoesNotExist');
-  checkConsumerRoom(complete, rules, [...stream.consumers.neighbours()]);
+  checkConsumerRoom(complete, rules, around.neighbours());
   if (byteLength(complete.durable_name) > nameMax) throw apiError('JSConsumerNameTooLong', nameMax);
-  return makeConsumer(stream, complete, wish.restored);
+  return complete;
 }
 
-async function changeConsumer(
-  consumer: Consumer,
+function checkChange(
+  old: ConsumerConfig,
   config: ConsumerConfig,
   action: ConsumerAction,
-): Promise<Consumer> {
-  const { stream, account } = consumer;
-  const same = sameConsumerConfig(config, consumer.config);
-  if (action === 'create' && !same) throw apiError('JSConsumerAlreadyExists');
-  if (stream.config.retention === 'workqueue') {
-    const others = [...stream.consumers.neighbours()];
-    if (!isFilterUnique(config, others)) throw apiError('JSConsumerWQConsumerNotUnique');
+  around: ConsumerSurroundings,
+): void {
+  if (action === 'create' && !sameConsumerConfig(config, old)) {
+    throw apiError('JSConsumerAlreadyExists');
   }
-  const heard = account.client.hasInterest(wireSubject(consumer.config.deliver_subject ?? ''));
-  checkConsumerUpdate(consumer.config, config, heard);
+  if (
+    around.rules.stream.retention === 'workqueue' &&
+    !isFilterUnique(config, around.neighbours())
+  ) {
+    throw apiError('JSConsumerWQConsumerNotUnique');
+  }
+  checkConsumerUpdate(old, config, around.isHeard(wireSubject(old.deliver_subject ?? '')));
+}
+
+/** Durable when it resolves. Throws ApiError. */
+export async function addConsumer(stream: Stream, wish: ConsumerWish): Promise<Consumer> {
+  if (stream.closed) throw apiError('JSStreamInvalid');
+  const { consumers, account } = stream;
+  const config = checkConsumerWish(wish, {
+    rules: consumerRules(stream, wish.config),
+    known: (name) => consumers.get(name)?.config,
+    neighbours: () => [...consumers.neighbours()],
+    isHeard: (subject) => account.client.hasInterest(subject),
+  });
+  const consumer = consumers.get(config.durable_name ?? config.name ?? '');
+  if (consumer === undefined) return makeConsumer(stream, config, wish.restored);
   await updateConsumer(consumer, config);
   if (config.sourcing) await consumer.reset(0n);
   return consumer;
@@ -82,7 +116,7 @@ async function makeConsumer(
 ): Promise<Consumer> {
   try {
     const consumer = await stream.consumers.create(config, restored);
-    if (config.sourcing) await consumer.reset(0n);
+    if (config.sourcing && consumer.decides) await consumer.reset(0n);
     return consumer;
   } catch (error) {
     if (error instanceof ApiError) throw error;

@@ -114,7 +114,7 @@ export class ConsumerEvents {
 
   private publish(subject: string, type: string, build: () => object, withDomain = false): void {
     const { account } = this.consumer;
-    if (!account.client.hasInterest(subject)) return;
+    if (!this.consumer.decides || !account.client.hasInterest(subject)) return;
     const { host } = account.js;
     const timestamp = rfc3339(host.clock.nowNs());
     const document = { type, id: account.ids.next(), timestamp, ...build() };

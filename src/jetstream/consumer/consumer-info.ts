@@ -28,6 +28,7 @@ export interface ConsumerInfo {
   num_redelivered: number;
   num_waiting: number;
   num_pending: number;
+  cluster?: object | undefined;
   push_bound?: boolean | undefined;
   paused?: boolean | undefined;
   pause_remaining?: bigint | undefined;
@@ -60,7 +61,8 @@ export function consumerInfo(consumer: Consumer): ConsumerInfo {
     // With one delivery there are no redeliveries to tell of.
     num_redelivered: settings.maxDeliver === 1 ? 0 : state.redeliveries.size,
     num_waiting: pull?.waiting.size ?? 0,
-    num_pending: pendingOf(consumer),
+    num_pending: consumer.decides ? pendingOf(consumer) : 0,
+    cluster: consumer.clusterInfo?.(),
     push_bound: omitEmpty(push?.active ?? false),
     paused: omitEmpty(paused),
     pause_remaining: paused ? BigInt(Math.max(0, Math.round(leftMs * 1e6))) : undefined,

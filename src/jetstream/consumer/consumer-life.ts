@@ -12,12 +12,14 @@ const ephemeralMs = 5000;
 /** Pull consumers and those with the default live this much longer, by lot. */
 const spreadFromMs = 100;
 const spreadMs = 900;
+const askAgainMs = { first: 30_000, most: 300_000 };
 
 export class ConsumerLife {
   private readonly consumer: Consumer;
   private readonly onUnused: () => void;
   /** 0: for ever. */
   private thresholdMs = 0;
+  private askAgainMs = askAgainMs.first;
   private timer: Timer | null = null;
   private pauseTimer: Timer | null = null;
 
@@ -35,6 +37,7 @@ export class ConsumerLife {
 
   close(): void {
     this.timer?.clear();
+    this.timer = null;
     this.pauseTimer?.clear();
   }
 
@@ -113,7 +116,16 @@ export class ConsumerLife {
     if (consumer.push?.active === true) return;
     const moreMs = consumer.pull === null ? 0 : this.pullMoreMs();
     if (moreMs > 0) this.arm(moreMs);
-    else this.onUnused();
+    else this.end();
+  }
+
+  /** In a cluster that is a request, which may get lost. */
+  private end(): void {
+    if (this.consumer.isAssigned) {
+      this.arm(this.askAgainMs);
+      this.askAgainMs = Math.min(2 * this.askAgainMs, askAgainMs.most);
+    }
+    this.onUnused();
   }
 
   /** How much longer a pull consumer lives; 0: it ends. */

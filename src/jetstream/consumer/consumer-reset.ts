@@ -1,4 +1,5 @@
 /** A consumer begins anew (CONSUMER.RESET): from its ack floor, or where its deliver policy allows. */
+import { LeadershipLost } from '../groups/leadership-lost.ts';
 import type { Consumer } from './consumer.ts';
 import { DeliveryState } from './delivery-state.ts';
 import { sequenceFromTime } from './start-position.ts';
@@ -11,6 +12,7 @@ import { sequenceFromTime } from './start-position.ts';
 export async function resetConsumer(consumer: Consumer, sequence: bigint): Promise<bigint> {
   if (sequence !== 0n) await check(consumer, sequence);
   if (consumer.closed) throw new Error('consumer closed');
+  if (!consumer.decides) throw new LeadershipLost();
   const release = consumer.hold();
   try {
     const start = sequence || BigInt(Math.max(1, consumer.state.resetFloor + 1));
@@ -32,8 +34,9 @@ export async function resetConsumer(consumer: Consumer, sequence: bigint): Promi
 
 /** What is written is where the consumer will begin; it does so in the moment when that is durable. */
 async function whenWritten(consumer: Consumer, first: number, begin: () => void): Promise<void> {
-  if (consumer.store === undefined) {
+  if (consumer.store === undefined || consumer.leadership !== undefined) {
     begin();
+    await consumer.leadership?.settled();
     return;
   }
   const next = new DeliveryState(consumer.state.policy);

@@ -10,17 +10,21 @@
  * Nothing runs by itself: `signal` puts the consumer into the queue of the server (delivery-turns.ts), which
  * calls `takeTurn`. A turn ends after a number of messages, at the end of the stream, when nobody
  * can take more, or when a read has to wait for the disk; whoever changes one of these signals again.
+ *
+ * In a cluster it does nothing until it begins alone or leads its group (cluster/consumer/).
  */
 
 import { errorText } from '../../base/error-text.ts';
 import type { Timer } from '../../platform/clock.ts';
 import type { ConsumerStore } from '../../store/consumer-store.ts';
 import type { ConsumerState } from '../../store/format/consumer-state.ts';
+import type { Replica } from '../groups/replica.ts';
 import type { JsAccount } from '../js-account.ts';
 import type { Stream } from '../stream/stream.ts';
 import { AckInbox } from './ack-inbox.ts';
 import { AckWait } from './ack-wait.ts';
 import { Acknowledgements } from './acknowledgements.ts';
+import type { ConsumerLeadership, Outlet } from './consumer-cluster.ts';
 import type { ConsumerConfig } from './consumer-config.ts';
 import { toldConfig, toldUpdate } from './consumer-definition.ts';
 import { ConsumerEvents } from './consumer-events.ts';
@@ -35,10 +39,12 @@ import { type Found, MessageFinder } from './message-finder.ts';
 import { PendingCount } from './pending-count.ts';
 import { PullTarget } from './pull-target.ts';
 import { PushTarget } from './push-target.ts';
-import { encodedState } from './recovered-state.ts';
+import { encodedState, recoveredStart } from './recovered-state.ts';
 import { ResetRequests } from './reset-requests.ts';
 import type { Retention } from './retention.ts';
 import type { StartPosition } from './start-position.ts';
+
+const noPayload = Buffer.alloc(0);
 
 export class Consumer implements TurnTaker {
   readonly stream: Stream;
@@ -47,7 +53,19 @@ export class Consumer implements TurnTaker {
   readonly createdNs: bigint;
   config: ConsumerConfig;
   settings: ConsumerSettings;
-  readonly state: DeliveryState;
+  /** What it works with. Only on the leader of a group that is not `kept`, but ahead of it. */
+  state: DeliveryState;
+  /** What is written, and what the stream's retention goes by. */
+  readonly kept: DeliveryState;
+  /** Its state changes by what happens on this server, and not by what another one tells. */
+  decides: boolean;
+  /** It serves clients. */
+  leads = false;
+  replica: Replica | undefined = undefined;
+  leadership: ConsumerLeadership | undefined = undefined;
+  outlet: Outlet;
+  /** `cluster` of its info. */
+  clusterInfo: (() => object | undefined) | undefined = undefined;
   /** Where a reset leads to that is not durable yet. */
   nextState: DeliveryState | undefined = undefined;
   /** Undefined for a consumer of a mirror or source: its state is not kept. */
@@ -87,6 +105,9 @@ export class Consumer implements TurnTaker {
     this.retention = parts.retention;
     this.settings = settingsOf(parts.config);
     this.state = new DeliveryState(parts.config.ack_policy);
+    this.kept = this.state;
+    this.decides = !this.isAssigned;
+    this.outlet = this.account.delivery;
     this.turns = deliveryTurns(this.account.js.host);
     this.events = new ConsumerEvents(this);
     this.finder = new MessageFinder(this);
@@ -116,6 +137,11 @@ export class Consumer implements TurnTaker {
     return (this.config.durable_name ?? '') !== '';
   }
 
+  /** The meta group of a cluster knows it, and decides where it lives and when it ends. */
+  get isAssigned(): boolean {
+    return this.account.js.consumerCluster !== undefined && this.config.direct !== true;
+  }
+
   // ---- life ----
 
   /** The sequence where a new consumer begins, with the sequences it delivers before. */
@@ -127,6 +153,8 @@ export class Consumer implements TurnTaker {
 
   /** Everything is known: listens, and delivers from now on. */
   start(): void {
+    if (this.leads || this.closed || !this.decides) return;
+    this.leads = true;
     this.inbox.open();
     this.push?.open();
     this.pull?.open();
@@ -136,10 +164,25 @@ export class Consumer implements TurnTaker {
     this.signal();
   }
 
-  /** Ends everything but the state; `deleted`: whoever waits is told. */
-  stop(deleted: boolean): void {
-    if (this.closed) return;
-    this.closed = true;
+  /** In a cluster: it has no group. Serves as soon as its stream has begun. */
+  beginAlone(): void {
+    if (!this.decides) {
+      this.decides = true;
+      const { store, replica, config } = this.stream;
+      // A replica of a stream may be behind; only the one copy can have lost its tail.
+      const restart =
+        replica === undefined && config.num_replicas <= 1 && this.state.deliveredConsumer > 0;
+      if (!recoveredStart(this.state, store, { restart, removesAcked: true })) {
+        this.store?.flush().catch((error) => this.complain(error));
+      }
+      this.retention.onSettled(this);
+    }
+    if (this.retention.consumers.started) this.start();
+  }
+
+  /** Serves nobody until it is started again; `deleted`: whoever waits is told. */
+  rest(deleted: boolean): void {
+    this.leads = false;
     this.pull?.close(deleted);
     this.push?.close();
     this.inbox.close();
@@ -147,6 +190,20 @@ export class Consumer implements TurnTaker {
     this.life.close();
     this.ackWait.close();
     this.waitTimer?.clear();
+    this.waitTimer = null;
+  }
+
+  /** Ends everything but the state and the group; `deleted`: whoever waits is told. */
+  stop(deleted: boolean): void {
+    if (this.closed) return;
+    this.closed = true;
+    this.rest(deleted);
+  }
+
+  /** Sends a status, in its place among the messages. */
+  tell(to: string, header: Buffer): void {
+    if (this.leadership === undefined || this.closed) this.account.publish(to, noPayload, header);
+    else this.leadership.tell(to, header);
   }
 
   /** Holds deliveries back until the function returned is called. */
@@ -173,6 +230,7 @@ export class Consumer implements TurnTaker {
   onRemoved(sequence: number, quietly: boolean): void {
     const { state } = this;
     if (this.finder.isToCome(sequence)) this.count.value--;
+    if (!this.decides) return;
     const deliveries = (state.redeliveries.get(sequence) ?? 0) || 1;
     const delivery = state.remove(sequence, !quietly);
     if (delivery === 0) return;
@@ -187,7 +245,7 @@ export class Consumer implements TurnTaker {
   // ---- turns ----
 
   signal(): void {
-    if (!this.closed) this.turns.add(this);
+    if (this.leads) this.turns.add(this);
   }
 
   /** A place became free under max_ack_pending. */
@@ -198,7 +256,7 @@ export class Consumer implements TurnTaker {
 
   /** Tries again in a while. */
   signalAfter(ms: number): void {
-    if (this.waitTimer !== null || this.closed) return;
+    if (this.waitTimer !== null || !this.leads) return;
     this.waitTimer = this.account.js.host.timers.after(ms, () => {
       this.waitTimer = null;
       this.signal();
@@ -211,12 +269,19 @@ export class Consumer implements TurnTaker {
   }
 
   takeTurn(messages: number): boolean {
-    if (this.closed || this.held > 0 || this.stream.closed) return false;
+    if (!this.leads || this.stream.closed) return false;
+    const hasMore = this.held === 0 && this.deliverSome(messages);
+    if (!hasMore) this.leadership?.proposeWaiting();
+    return hasMore;
+  }
+
+  private deliverSome(messages: number): boolean {
     let found: Found = 'ok';
     if (!this.isPaused) {
       const { nowMs, steadyMs } = this;
       let left = messages;
       while (left > 0 && this.somebodyWaits()) {
+        if (this.leadership?.isFull === true) return false;
         found = this.finder.next();
         if (found !== 'ok' || !this.deliveries.next(nowMs, steadyMs)) break;
         left--;
@@ -246,7 +311,7 @@ export class Consumer implements TurnTaker {
 
   /** What is to be written of it. */
   encodeState(): ConsumerState {
-    return encodedState(this.nextState ?? this.state);
+    return encodedState(this.nextState ?? this.kept);
   }
 
   /** What follows from a change that is durable already did not work out: counts and retention may be behind. */
@@ -259,6 +324,7 @@ export class Consumer implements TurnTaker {
 
   /** The stream was purged, and nothing before `first` is left for this consumer. */
   onPurged(first: number): void {
+    if (!this.decides) return;
     // A stream that was emptied at once does not tell of each message.
     if (this.state.dropBefore(first)) {
       this.lastAckedMs = this.nowMs;
@@ -284,8 +350,10 @@ export class Consumer implements TurnTaker {
     this.config = toldUpdate(config, oldConfig);
     this.settings = settingsOf(config);
     if (old.ackWaitMs !== this.settings.ackWaitMs) this.ackWait.onChanged();
-    this.push?.useSettings(old);
-    this.life.useConfig(oldConfig);
+    if (this.leads) {
+      this.push?.useSettings(old);
+      this.life.useConfig(oldConfig);
+    }
     this.signal();
     if (old.filters.join(' ') === this.settings.filters.join(' ')) return;
     this.retention.consumers.refile(this);

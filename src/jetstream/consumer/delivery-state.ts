@@ -286,6 +286,11 @@ export class DeliveryState {
     this.deliveredStream = Math.max(this.deliveredStream, this.nextSequence - 1);
   }
 
+  /** Nothing more up to `last`, the end of the stream, is for this consumer. */
+  passTo(last: number): void {
+    if (this.nextSequence <= last) this.nextSequence = last + 1;
+  }
+
   /** Nothing before `first` is in the stream any more, so none of it is pending. False: none was. */
   dropBefore(first: number): boolean {
     const { pending } = this;

@@ -74,11 +74,18 @@ export class MessageFinder {
         this.again = true;
         return 'ok';
       }
-      state.remove(sequence, true);
+      // What has not arrived yet stays pending, and comes due again.
+      if (!this.isAhead(sequence)) state.remove(sequence, true);
       state.queue.delete(sequence);
       consumer.changed();
     }
     return 'end';
+  }
+
+  /** This server's replica of the stream does not reach so far. */
+  private isAhead(sequence: number): boolean {
+    const { replica, store } = this.consumer.stream;
+    return replica !== undefined && sequence > store.state().lastSequence;
   }
 
   private nextOfSkipList(): Found {
@@ -89,6 +96,7 @@ export class MessageFinder {
       const read = stream.store.read(sequence, this.msg);
       if (read === 'cold') return this.warm(stream.store.warm(sequence));
       if (read === 'ok') return 'ok';
+      if (this.isAhead(sequence)) return 'end';
       this.passed(sequence);
     }
     return this.nextOfStream();
@@ -105,7 +113,7 @@ export class MessageFinder {
     }
     if (read === 'cold') return this.warm(store.warmNext(state.nextSequence, settings.filters));
     const { lastSequence } = store.state();
-    if (state.nextSequence <= lastSequence) state.nextSequence = lastSequence + 1;
+    state.passTo(lastSequence);
     count.nothingUpTo(lastSequence);
     return 'end';
   }

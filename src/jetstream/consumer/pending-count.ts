@@ -57,6 +57,10 @@ export class PendingCount {
     await stream.store.numPending(state.nextSequence, settings.filters, last, (counted) => {
       this.value = counted.total;
       this.through = counted.through;
+      // A replica of a stream may still get messages that were delivered from another one.
+      if (this.consumer.isAssigned && state.deliveredConsumer > 0) {
+        this.through = Math.max(this.through, state.deliveredStream);
+      }
       isExact = counted.isGuess !== true;
     });
     return isExact;

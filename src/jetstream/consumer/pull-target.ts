@@ -33,7 +33,6 @@ import { hasReplyInterest } from './reply-interest.ts';
 import { shownSize } from './shown-header.ts';
 import { WaitingRequest, WaitQueue } from './wait-queue.ts';
 
-const noPayload = Buffer.alloc(0);
 const defaultMaxWaiting = 512;
 /** A full queue is swept for dead requests at most this often. */
 const sweepMs = 1000;
@@ -51,16 +50,20 @@ export class PullTarget {
 
   constructor(consumer: Consumer) {
     this.consumer = consumer;
-    this.waiting = new WaitQueue(Number(consumer.config.max_waiting ?? defaultMaxWaiting));
+    this.waiting = new WaitQueue(
+      Number(consumer.config.max_waiting ?? defaultMaxWaiting),
+      (reply, by) => consumer.leadership?.onWaiting(reply, by),
+    );
     this.pin = new PinnedClient(consumer);
     this.lastActivityMs = consumer.steadyMs;
   }
 
   open(): void {
+    this.lastActivityMs = this.consumer.steadyMs;
     const { account, stream, name } = this.consumer;
     const subject = `$JS.API.CONSUMER.MSG.NEXT.${wireSubject(stream.name)}.${wireSubject(name)}`;
     this.sub = account.client.subscribe(subject, (_subject, reply, header, payload) => {
-      if (reply === '') return;
+      if (reply === '' || !this.consumer.leads) return;
       if (requiresHigherApiLevel(header)) this.status(reply, 412, 'Required Api Level');
       else this.request(reply, payload);
     });
@@ -69,8 +72,10 @@ export class PullTarget {
   /** `deleted`: those who wait are told. */
   close(deleted: boolean): void {
     if (this.sub !== undefined) this.consumer.account.client.unsubscribe(this.sub);
+    this.sub = undefined;
     this.timer?.clear();
-    this.pin.close();
+    this.timer = null;
+    this.pin.release();
     for (let request = this.waiting.head; deleted && request !== null; request = request.next) {
       this.status(request.reply, 409, 'Consumer Deleted');
     }
@@ -86,12 +91,12 @@ export class PullTarget {
   }
 
   private status(reply: string, code: number, text: string): void {
-    this.consumer.account.publish(reply, noPayload, statusHeader(code, text));
+    this.consumer.tell(reply, statusHeader(code, text));
   }
 
   private tellLeft(request: WaitingRequest, code: number, text: string): void {
     const left = { messages: request.left, bytes: request.bytesLeft };
-    this.consumer.account.publish(request.reply, noPayload, pendingStatus(code, text, left));
+    this.consumer.tell(request.reply, pendingStatus(code, text, left));
   }
 
   // ---- requests ----
@@ -159,7 +164,7 @@ export class PullTarget {
   /** Gives the message to whose turn it is. False: to nobody. */
   deliver(msg: StoredMsg, reply: NumberedReply, shown: Shown | undefined, nowMs: number): boolean {
     const { consumer } = this;
-    const { delivery } = consumer.account;
+    const { outlet } = consumer;
     const pinned = consumer.settings.priority === 'pinned_client';
     const size = shownSize(msg, shown) + reply.size;
     for (;;) {
@@ -167,9 +172,9 @@ export class PullTarget {
       if (request === null) return false;
       const seen = pinned ? consumer.deliveries.shownTo(shown, this.pin.id) : shown;
       const listened = this.isListened(request);
-      const receivers = listened ? delivery.deliver(request.reply, msg, reply, seen) : 0;
+      const receivers = listened ? outlet.deliver(request.reply, msg, reply, seen) : 0;
       if (receivers > 0) {
-        if (delivery.crowded) request.crowdedUntilMs = nowMs + crowdedMs;
+        if (outlet.crowded) request.crowdedUntilMs = nowMs + crowdedMs;
         this.served(request, size, nowMs);
         return true;
       }
@@ -180,7 +185,7 @@ export class PullTarget {
 
   /** A reply that leads to another account has an interest that a delivery does not tell of. */
   private isListened({ reply }: WaitingRequest): boolean {
-    return !reply.startsWith('_R_.') || hasReplyInterest(this.consumer.account.account, reply);
+    return !reply.startsWith('_R_.') || hasReplyInterest(this.consumer.account, reply);
   }
 
   /** The request at the head that may have a message of this size; it is the head then. */
@@ -290,6 +295,7 @@ export class PullTarget {
       request = next;
     }
     if (dueAtMs < Number.POSITIVE_INFINITY) this.armTimer(dueAtMs, nowMs);
+    consumer.leadership?.proposeWaiting();
     return wanted;
   }
 
@@ -304,12 +310,12 @@ export class PullTarget {
       this.lastActivityMs = Math.max(this.lastActivityMs, nowMs);
       return true;
     }
-    return !hasReplyInterest(this.consumer.account.account, request.reply);
+    return !hasReplyInterest(this.consumer.account, request.reply);
   }
 
   private beat(request: WaitingRequest, nowMs: number): void {
     const header = heartbeatHeader(this.consumer, '');
-    this.consumer.account.publish(request.reply, noPayload, header);
+    this.consumer.tell(request.reply, header);
     request.nextHeartbeatMs = nowMs + request.heartbeatMs;
   }
 

@@ -63,6 +63,7 @@ export class PushTarget {
   open(): void {
     const { consumer } = this;
     const { account, settings, stream } = consumer;
+    this.subject = settings.deliverSubject;
     this.useRate(settings);
     if (settings.replayOriginal) this.replayThrough = stream.store.state().lastSequence;
     if (settings.flowControl) {
@@ -83,6 +84,9 @@ export class PushTarget {
     this.subs = [];
     this.active = false;
     this.beatTimer?.clear();
+    this.unanswered = 0;
+    this.asked = '';
+    this.lastTimeMs = 0;
   }
 
   private listen(subject: string): void {
@@ -133,18 +137,18 @@ export class PushTarget {
 
   /** False: nobody is there, or it is not yet time. */
   deliver(msg: StoredMsg, reply: NumberedReply, shown: Shown | undefined, nowMs: number): boolean {
-    const { delivery } = this.consumer.account;
+    const { outlet } = this.consumer;
     const size = shownSize(msg, shown) + reply.size;
     const pauseMs = this.pauseBefore(msg, size, nowMs);
     if (pauseMs > 0) {
       this.consumer.signalAfter(pauseMs);
       return false;
     }
-    if (delivery.deliver(this.subject, msg, reply, shown) === 0) {
+    if (outlet.deliver(this.subject, msg, reply, shown) === 0) {
       this.active = false;
       return false;
     }
-    this.crowded = delivery.crowded;
+    this.crowded = outlet.crowded;
     this.lastSentMs = nowMs;
     if (this.crowded) this.consumer.signalAfter(crowdedMs);
     if (this.window > 0) {
@@ -247,7 +251,7 @@ export class PushTarget {
     this.lastSentMs = nowMs;
     if (this.active) {
       const header = heartbeatHeader(consumer, this.asked);
-      consumer.account.publish(this.subject, noPayload, header);
+      consumer.tell(this.subject, header);
       const { policy, pending } = consumer.state;
       if (policy === 'flow_control' && pending.count > 0 && this.asked === '') this.askForAnswer();
     }

@@ -62,7 +62,7 @@ export function recoveredStart(
   const ahead = restart && lastSequence > 0 && state.deliveredStream > lastSequence;
   if (ahead) backTo(state, lastSequence);
   for (const sequence of [...state.redeliveries.keys()]) {
-    if (sequence < firstSequence) state.redeliveries.delete(sequence);
+    if (sequence < firstSequence && state.pending.find(sequence) < 0) state.ack(sequence);
   }
   for (const sequence of goneAmong(livePending(state), store, removesAcked)) {
     state.ack(sequence);

@@ -1,9 +1,9 @@
 /** Does anybody still listen on a reply subject, also when it belongs to a requester in another account? */
-import type { Account } from '../../account/account.ts';
+import type { JsAccount } from '../js-account.ts';
 
 const hopsMax = 10;
 
-export function hasReplyInterest(account: Account, reply: string): boolean {
+export function hasReplyInterest({ account, js }: JsAccount, reply: string): boolean {
   let where = account;
   let subject = reply;
   for (let hops = 0; subject.startsWith('_R_.') && hops < hopsMax; hops++) {
@@ -12,6 +12,8 @@ export function hasReplyInterest(account: Account, reply: string): boolean {
     where = response.account;
     subject = response.to;
   }
-  if (subject.startsWith('_R_.')) return false;
+  // Who listens in other clusters shows only when a message is sent there.
+  if (js.host.deliverer.beyond !== null) return true;
+  if (subject.startsWith('_R_.')) return where.sublist.matchString(subject).remoteCount > 0;
   return where.sublist.hasInterest(subject);
 }

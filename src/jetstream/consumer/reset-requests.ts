@@ -2,6 +2,7 @@
  * CONSUMER.RESET.<stream>.<consumer>: `{"seq":n}`, or nothing for its ack floor → where the consumer begins anew, and
  * its info. The consumer itself takes the request, so that one that is not there does not answer.
  */
+
 import { Buffer } from 'node:buffer';
 import { goJson } from '../../base/go-json.ts';
 import { GoDecodeError } from '../../base/go-json-decode.ts';
@@ -11,6 +12,7 @@ import type { Subscription } from '../../subject/subscription.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import { ApiError } from '../api-error.ts';
 import { apiError } from '../error-table.ts';
+import { LeadershipLost } from '../groups/leadership-lost.ts';
 import { requiresHigherApiLevel } from '../required-api-level.ts';
 import { identityBlock, identityHeader } from '../stream/stream-identity.ts';
 import type { Consumer } from './consumer.ts';
@@ -66,6 +68,7 @@ export class ResetRequests {
       members = { ...toldInfo(consumer), reset_seq: sequence };
       if (asksIdentity) header = identityBlock(consumer.stream);
     } catch (error) {
+      if (error instanceof LeadershipLost) return;
       const { message } = error as Error;
       const told = error instanceof ApiError ? error : apiError('JSConsumerInvalidReset', message);
       members = { error: told.body(), reset_seq: 0 };
@@ -76,6 +79,7 @@ export class ResetRequests {
 }
 
 function refuse(error: Error): never {
+  if (error instanceof LeadershipLost) throw error;
   throw apiError('JSConsumerInvalidReset', error.message);
 }
 

@@ -1,11 +1,13 @@
 /**
  * Streams that keep messages only while a consumer needs them (retention interest and work queue): messages that all
  * consumers have acknowledged are removed. The acknowledgement goes to the committer before the removal that it
- * causes. So it is on disk when the message is gone.
+ * causes. So it is on disk when the message is gone. Of a replicated consumer only committed acknowledgements count.
  */
+
 import { StoredMsg } from '../../store/stored-msg.ts';
 import type { Stream } from '../stream/stream.ts';
 import type { Consumer } from './consumer.ts';
+import { OwedSweeps, type SweepKind } from './owed-sweeps.ts';
 import type { StreamConsumers } from './stream-consumers.ts';
 
 /** Up to so many consumers are asked before the subject of a message is looked up. */
@@ -15,12 +17,16 @@ const sliceMax = 256;
 
 export class Retention {
   readonly consumers: StreamConsumers;
+  /** In a cluster. */
+  readonly sweeps: OwedSweeps | undefined;
   private readonly stream: Stream;
   private readonly msg = new StoredMsg();
 
   constructor(stream: Stream, consumers: StreamConsumers) {
     this.stream = stream;
     this.consumers = consumers;
+    const cluster = stream.account.js.consumerCluster;
+    this.sweeps = cluster && new OwedSweeps(stream, cluster, (kind) => this.makeUpFor(kind));
   }
 
   /** Acknowledgements remove messages. */
@@ -31,11 +37,12 @@ export class Retention {
   /** A consumer is done with a message: remove it when nobody else needs it. */
   onAcked(sequence: number): void {
     if (!this.active || this.stream.closed) return;
+    if (this.sweeps?.allows(sequence) === false) return;
     const { all } = this.consumers;
     if (all.size <= askedMax) {
       let perhaps = false;
       for (const consumer of all) {
-        if (!consumer.state.needs(sequence)) continue;
+        if (!consumer.kept.needs(sequence)) continue;
         if (!consumer.settings.filtered) return;
         perhaps = true;
       }
@@ -65,10 +72,11 @@ export class Retention {
    * once: a consumer that goes, other filters, a restart.
    */
   async sweep(from: number, filters: readonly string[], through: number): Promise<void> {
-    const { store } = this.stream;
     const msg = new StoredMsg();
     let sequence = from;
     for (let looked = 1; sequence <= through && !this.stream.closed; looked++) {
+      const { store, replica } = this.stream;
+      if (this.sweeps?.allows(0) === false) return;
       const read = store.readNext(sequence, filters, msg);
       if (read === 'cold') await store.warmNext(sequence, filters);
       else if (read !== 'ok') return;
@@ -79,7 +87,9 @@ export class Retention {
         }
         sequence = msg.sequence + 1;
       }
-      if (looked % sliceMax === 0) await this.yield();
+      if (looked % sliceMax !== 0) continue;
+      if (replica !== undefined) await store.settled();
+      await this.yield();
     }
   }
 
@@ -88,10 +98,40 @@ export class Retention {
     return new Promise((resolve) => scheduler.yieldThen(resolve));
   }
 
+  /** After a change of interest. Nobody waits for what needs a quorum, or may not be done yet. */
+  private sweepsNow(kind: SweepKind): boolean {
+    const { stream, sweeps } = this;
+    if (stream.config.retention !== 'interest' || stream.closed) return false;
+    if (sweeps === undefined || (stream.replica === undefined && sweeps.mayRemove)) return true;
+    sweeps.ask(kind);
+    return false;
+  }
+
+  private async makeUpFor(kind: SweepKind): Promise<void> {
+    const { stream } = this;
+    const { all } = this.consumers;
+    const { firstSequence, lastSequence, msgs } = stream.store.state();
+    if (msgs === 0) return;
+    if (kind === 'acked' || stream.config.retention !== 'interest') await this.onRecovered();
+    else if (all.size === 0) await stream.purge({ filter: '', below: lastSequence + 1, keep: 0 });
+    else {
+      let through = lastSequence;
+      for (const { settings, kept } of all) {
+        if (!settings.filtered) through = Math.min(through, kept.deliveredStream);
+      }
+      await this.sweep(firstSequence, ['>'], through);
+    }
+    await stream.store.settled();
+  }
+
+  /** Where a consumer of a cluster stands is no guess any more, or does not matter. */
+  onSettled(consumer: Consumer): void {
+    if (this.sweeps?.unsettled.delete(consumer) === true) this.sweeps.resume();
+  }
+
   /** A consumer was deleted: messages that only it needed go. */
   async onDeleted(consumer: Consumer): Promise<void> {
-    const { config } = this.stream;
-    if (config.retention !== 'interest' || this.stream.closed) return;
+    if (!this.sweepsNow('unwanted')) return;
     if (this.consumers.all.size === 0) {
       await this.stream.purge({ filter: '', below: 0, keep: 0 });
       this.stream.beginsGiven = true;
@@ -102,28 +142,28 @@ export class Retention {
 
   /** A consumer has other filters now; `old` are those before. */
   async onFilters(consumer: Consumer, old: readonly string[]): Promise<void> {
-    if (this.stream.config.retention !== 'interest' || this.stream.closed) return;
+    if (!this.sweepsNow('unwanted')) return;
     await this.sweepFor(consumer, old);
   }
 
   private async sweepFor(consumer: Consumer, filters: readonly string[]): Promise<void> {
     const { firstSequence, lastSequence } = this.stream.store.state();
-    const from = Math.max(1, firstSequence, consumer.state.floorStream);
+    const from = Math.max(1, firstSequence, consumer.kept.floorStream);
     await this.sweep(from, filters, lastSequence);
     await this.stream.store.settled();
   }
 
   /** The consumer begins elsewhere: what it passed over is done with. */
   async onReset(consumer: Consumer): Promise<void> {
-    if (this.stream.config.retention !== 'interest' || this.stream.closed) return;
+    if (!this.sweepsNow('acked')) return;
     const { firstSequence } = this.stream.store.state();
-    const through = consumer.state.floorStream;
+    const through = consumer.kept.floorStream;
     await this.sweep(Math.max(1, firstSequence), consumer.settings.filters, through);
   }
 
   /** The stream is kept by interest from now on: what nobody is interested in goes. */
   async onChanged(): Promise<void> {
-    if (this.stream.config.retention !== 'interest' || this.stream.closed) return;
+    if (!this.sweepsNow('unwanted')) return;
     if (this.consumers.all.size > 0) {
       await this.onRecovered();
       await this.stream.store.settled();
@@ -136,9 +176,9 @@ export class Retention {
   async onRecovered(): Promise<void> {
     if (!this.active) return;
     for (const consumer of [...this.consumers.all]) {
-      const { state, settings } = consumer;
+      const { kept, settings } = consumer;
       const { firstSequence } = this.stream.store.state();
-      const through = state.pending.count > 0 ? state.deliveredStream : state.floorStream;
+      const through = kept.pending.count > 0 ? kept.deliveredStream : kept.floorStream;
       await this.sweep(Math.max(1, firstSequence), settings.filters, through);
     }
   }

@@ -19,6 +19,7 @@ import { Sublist } from '../../subject/sublist.ts';
 import { Subscription } from '../../subject/subscription.ts';
 import type { Stream, StreamPart } from '../stream/stream.ts';
 import { Consumer } from './consumer.ts';
+import { streamCaughtUp } from './consumer-cluster.ts';
 import type { ConsumerConfig } from './consumer-config.ts';
 import { definitionJson } from './consumer-definition.ts';
 import { deliveryTurns } from './delivery-turns.ts';
@@ -57,7 +58,7 @@ export class StreamConsumers implements StreamPart {
   /** Messages that were removed, ever. */
   removals = 0;
   /** The stream takes messages: before it nobody is given any. */
-  private started = false;
+  started = false;
 
   constructor(stream: Stream) {
     this.stream = stream;
@@ -68,7 +69,23 @@ export class StreamConsumers implements StreamPart {
   /** The stream begins, and with it the consumers that it has. */
   start(): void {
     this.started = true;
-    for (const consumer of this.all) if (!consumer.closed) consumer.start();
+    for (const consumer of this.all) if (consumer.leadership === undefined) consumer.start();
+    this.onKnown();
+  }
+
+  /** In a cluster: this server may have come to know all consumers of the stream. */
+  onKnown(): void {
+    this.retention.sweeps?.resume();
+  }
+
+  /** The stream has another store, or messages came or went of which nobody was told. */
+  onStoreChanged(): void {
+    this.removals++;
+    this.retention.sweeps?.ask('acked');
+    for (const consumer of this.all) {
+      if (consumer.replica !== undefined && !consumer.decides) continue;
+      consumer.count.recount().catch((error) => consumer.complain(error));
+    }
   }
 
   get size(): number {
@@ -140,7 +157,7 @@ export class StreamConsumers implements StreamPart {
       ...parts,
       store,
       retention: this.retention,
-      onUnused: (unused) => void this.delete(unused).catch(() => {}),
+      onUnused: (unused) => this.onUnused(unused),
     });
     if (store !== undefined) store.encode = () => consumer.encodeState();
     const release = consumer.hold();
@@ -158,6 +175,11 @@ export class StreamConsumers implements StreamPart {
     const isNew = options.recovering !== true && options.state === undefined;
     if (isNew) consumer.events.created();
     return consumer;
+  }
+
+  private onUnused(consumer: Consumer): void {
+    if (consumer.isAssigned) consumer.account.js.consumerCluster?.onUnused(consumer);
+    else void this.delete(consumer).catch(() => {});
   }
 
   /** Undefined for a consumer of a mirror or source, which keeps nothing. */
@@ -181,19 +203,14 @@ export class StreamConsumers implements StreamPart {
   }
 
   private async prepare(consumer: Consumer, options: ConsumerOptions): Promise<void> {
-    const { store } = this.stream;
     const { store: kept } = consumer;
     const recovered = options.state ?? kept?.recovered;
     if (recovered !== undefined && !startsAnew(consumer.config, recovered)) {
       useState(consumer.state, recovered);
-      const fits = recoveredStart(consumer.state, store, {
-        restart: options.recovering === true,
-        removesAcked: this.retention.active && this.stream.account.js.committer.afterCrash,
-      });
-      // Or the next start would find it ahead of messages that come now.
-      if (!fits) await kept?.flush().catch(() => kept.markDirty());
-      if (consumer.config.sourcing === true) consumer.state.start(consumer.state.floorStream + 1);
+      if (consumer.decides) await this.fit(consumer, options);
     } else {
+      if (this.stream.replica !== undefined) await streamCaughtUp(this.stream);
+      const { store } = this.stream;
       const { config, settings } = consumer;
       const maxMsgsPerSubject = Number(this.stream.config.max_msgs_per_subject);
       consumer.startAt(await startPosition({ store, config, settings, maxMsgsPerSubject }));
@@ -205,12 +222,23 @@ export class StreamConsumers implements StreamPart {
     if (this.stream.closed || consumer.closed) throw new Error('stream closed');
   }
 
+  /** Fits a state that was found to the stream. */
+  private async fit({ state, store, config }: Consumer, options: ConsumerOptions): Promise<void> {
+    const fits = recoveredStart(state, this.stream.store, {
+      restart: options.recovering === true,
+      removesAcked: this.retention.active && this.stream.account.js.committer.afterCrash,
+    });
+    // Or the next start would find it ahead of messages that come now.
+    if (!fits) await store?.flush().catch(() => store.markDirty());
+    if (config.sourcing === true) state.start(state.floorStream + 1);
+  }
+
   /** All consumers that were found after a restart are there. */
   recovered(): Promise<void> {
     return this.retention.onRecovered();
   }
 
-  /** Ends a consumer for good. `quietly`: no advisory. */
+  /** Ends a consumer for good. `quietly`: no advisory; in a cluster it only leaves this server. */
   async delete(consumer: Consumer, quietly = false): Promise<void> {
     const { name } = consumer;
     if (consumer.closed) {
@@ -219,15 +247,17 @@ export class StreamConsumers implements StreamPart {
     }
     if (!quietly) consumer.events.deleted();
     this.forget(consumer);
-    consumer.stop(true);
-    const ended = this.remove(consumer);
+    const livesOn = quietly && consumer.isAssigned;
+    consumer.stop(!livesOn);
+    const ended = this.remove(consumer, livesOn);
     const settled = ended.catch(() => {});
     this.ending.set(name, settled);
     await ended.finally(() => this.ending.delete(name));
   }
 
-  private async remove(consumer: Consumer): Promise<void> {
-    await this.retention.onDeleted(consumer);
+  private async remove(consumer: Consumer, livesOn: boolean): Promise<void> {
+    if (consumer.replica !== undefined) await consumer.replica.group.destroy();
+    if (!livesOn) await this.retention.onDeleted(consumer);
     await consumer.store?.destroy();
   }
 
@@ -249,12 +279,14 @@ export class StreamConsumers implements StreamPart {
   private add(consumer: Consumer): void {
     this.byName.set(consumer.name, consumer);
     this.all.add(consumer);
+    if (!consumer.decides) this.retention.sweeps?.unsettled.add(consumer);
     this.enterIndex(consumer);
   }
 
   private forget(consumer: Consumer): void {
     if (this.byName.get(consumer.name) === consumer) this.byName.delete(consumer.name);
     this.all.delete(consumer);
+    this.retention.onSettled(consumer);
     this.leaveIndex(consumer);
   }
 
@@ -280,15 +312,16 @@ export class StreamConsumers implements StreamPart {
   /** Retention by interest: would a consumer get a message on this subject? */
   isInterested(subject: string): boolean {
     if (this.unfiltered.length > 0) return true;
-    return this.filtered.count > 0 && !this.filtered.matchString(subject).isEmpty;
+    if (this.filtered.count > 0 && !this.filtered.matchString(subject).isEmpty) return true;
+    return this.retention.sweeps?.keepsUnwanted() === true;
   }
 
   /** Does a consumer that gets this subject still need the message? */
   anyNeeds(sequence: number, subject: string): boolean {
-    for (const consumer of this.unfiltered) if (consumer.state.needs(sequence)) return true;
+    for (const consumer of this.unfiltered) if (consumer.kept.needs(sequence)) return true;
     if (this.filtered.count === 0) return false;
     for (const { owner } of this.filtered.matchString(subject).plain.subs) {
-      if ((owner as Consumer).state.needs(sequence)) return true;
+      if ((owner as Consumer).kept.needs(sequence)) return true;
     }
     return false;
   }
@@ -324,7 +357,12 @@ export class StreamConsumers implements StreamPart {
     for (const consumer of this.all) consumer.count.nothingUpTo(through);
   }
 
+  onLeader(leads: boolean): void {
+    if (leads) this.retention.sweeps?.ask('acked');
+  }
+
   onCommitted(): void {
+    this.retention.sweeps?.onCommitted();
     deliveryTurns(this.stream.account.js.host).run();
   }
 
@@ -338,7 +376,7 @@ export class StreamConsumers implements StreamPart {
     const matters = filter !== '' && [...this.all].some(isInside);
     const left = matters ? await firstMatch(store, first, [filter]) : first;
     if (this.stream.closed) return;
-    const { firstSequence, lastSequence } = store.state();
+    const { firstSequence, lastSequence } = this.stream.store.state();
     for (const consumer of this.all) {
       const { filters } = consumer.settings;
       if (filter === '') consumer.onPurged(firstSequence);
@@ -357,6 +395,8 @@ export class StreamConsumers implements StreamPart {
   async stop(deleted: boolean): Promise<void> {
     // Their files are being removed: nobody else may have them before.
     await Promise.all(this.ending.values());
+    const groups = [...this.all].flatMap(({ replica }) => replica?.group ?? []);
+    if (!deleted && groups.length > 0) await Promise.all(groups.map((group) => group.close()));
     const consumers = [...this.all];
     for (const consumer of consumers) {
       this.forget(consumer);
@@ -364,6 +404,7 @@ export class StreamConsumers implements StreamPart {
       else if (this.stream.account.life.isClosed) consumer.pull?.sayShutdown();
       consumer.stop(deleted);
     }
+    if (deleted) await Promise.allSettled(groups.map((group) => group.destroy()));
     // Of a stream that is deleted the files go with its directory, all or none.
     const closing = runAll(consumers.map((consumer) => () => consumer.store?.close()));
     await (deleted ? closing.catch(() => {}) : closing);

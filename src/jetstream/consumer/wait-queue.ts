@@ -61,6 +61,9 @@ export interface WaitingFields {
   readonly priority: number;
 }
 
+/** A request has entered or left the queue. */
+type OnCount = (reply: string, by: 1 | -1) => void;
+
 export class WaitQueue {
   readonly max: number;
   size = 0;
@@ -69,7 +72,10 @@ export class WaitQueue {
   /** Requests among them that do not wait. */
   impatient = 0;
 
-  constructor(max: number) {
+  private readonly onCount: OnCount;
+
+  constructor(max: number, onCount: OnCount) {
+    this.onCount = onCount;
     this.max = max;
   }
 
@@ -114,18 +120,22 @@ export class WaitQueue {
   cycle(): void {
     const { head } = this;
     if (head === null || head.next === null) return;
-    this.remove(null, head);
-    this.add(head);
+    this.head = head.next;
+    head.next = null;
+    this.tail!.next = head;
+    this.tail = head;
+  }
+
+  *replies(): IterableIterator<string> {
+    for (let request = this.head; request !== null; request = request.next) yield request.reply;
   }
 
   clear(): void {
-    this.head = null;
-    this.tail = null;
-    this.size = 0;
-    this.impatient = 0;
+    while (this.head !== null) this.remove(null, this.head);
   }
 
-  private count(request: WaitingRequest, by: number): void {
+  private count(request: WaitingRequest, by: 1 | -1): void {
+    this.onCount(request.reply, by);
     this.size += by;
     if (request.noWait) this.impatient += by;
   }

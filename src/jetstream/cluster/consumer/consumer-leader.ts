@@ -1,0 +1,120 @@
+/**
+ * Hot: a consumer while this server leads its group; there is one of these for each term. It counts the ops that were
+ * proposed and applied, and lets out what waited for them.
+ *
+ * Pull requests are told to the group at the end of a turn, so one that is served at once costs no op.
+ */
+import { entryTypes } from '../../../raft/append-entry.ts';
+import type { Consumer } from '../../consumer/consumer.ts';
+import type { ConsumerLeadership } from '../../consumer/consumer-cluster.ts';
+import { LeadershipLost } from '../../groups/leadership-lost.ts';
+import type { RaftGroup } from '../../groups/raft-group.ts';
+import { encodeAcked, encodeRequest } from './consumer-ops.ts';
+import { HeldDeliveries } from './held-deliveries.ts';
+import type { Proposer } from './proposing-state.ts';
+
+/** Ops in flight. Beyond them only acknowledgements are proposed, of which there is one for each delivery. */
+export const opsInFlightMax = 32_768;
+
+interface Waiter {
+  readonly after: number;
+  resolve(): void;
+  reject(error: Error): void;
+}
+
+export class ConsumerLeader implements ConsumerLeadership, Proposer {
+  readonly held: HeldDeliveries;
+  proposed = 0;
+  private applied = 0;
+  private readonly consumer: Consumer;
+  private readonly group: RaftGroup;
+  private readonly waiters: Waiter[] = [];
+  /** How many pull requests wait, by reply subject. */
+  private readonly requests = new Map<string, number>();
+  /** Reply subjects that the group was told of, and those for which that may not be right any more. */
+  private readonly told: Set<string>;
+  private readonly changed: Set<string>;
+  private isEnded = false;
+
+  /** `inherited`: the pull requests that waited at the last leader. */
+  constructor(consumer: Consumer, group: RaftGroup, inherited: Iterable<string>) {
+    this.consumer = consumer;
+    this.group = group;
+    this.held = new HeldDeliveries(consumer.account, this);
+    this.told = new Set(inherited);
+    this.changed = new Set(inherited);
+  }
+
+  get isOverrun(): boolean {
+    return this.proposed - this.applied >= opsInFlightMax;
+  }
+
+  get isFull(): boolean {
+    return this.isOverrun || this.held.isFull;
+  }
+
+  get isIdle(): boolean {
+    return this.applied >= this.proposed;
+  }
+
+  propose(op: Buffer, type: number = entryTypes.normal): void {
+    this.proposed++;
+    this.group.propose(op, type);
+  }
+
+  /** So many more of its ops are applied. */
+  onApplied(count: number): void {
+    const { waiters, isFull } = this;
+    this.applied += count;
+    this.held.release(this.applied);
+    while (waiters.length > 0 && waiters[0]!.after <= this.applied) waiters.shift()!.resolve();
+    if (isFull) this.consumer.signal();
+  }
+
+  settled(): Promise<void> {
+    if (this.isEnded) return Promise.reject(new LeadershipLost());
+    if (this.isIdle) return Promise.resolve();
+    return new Promise((resolve, reject) =>
+      this.waiters.push({ after: this.proposed, resolve, reject }),
+    );
+  }
+
+  tell(to: string, header: Buffer): void {
+    this.held.tell(to, header);
+  }
+
+  onDone(sequence: number, reply: string): void {
+    const { state, account } = this.consumer;
+    // Members remove by acknowledgements, also where clients send none.
+    if (state.policy === 'none') this.propose(encodeAcked(state.deliveredConsumer, sequence));
+    if (reply === '') return;
+    this.held.answer(reply);
+    if (this.isIdle) account.js.host.deliverer.afterwards(() => this.held.release(this.applied));
+  }
+
+  onWaiting(reply: string, by: 1 | -1): void {
+    const count = (this.requests.get(reply) ?? 0) + by;
+    if (count > 0) this.requests.set(reply, count);
+    else this.requests.delete(reply);
+    if (count > 0 === this.told.has(reply)) this.changed.delete(reply);
+    else this.changed.add(reply);
+  }
+
+  proposeWaiting(): void {
+    if (this.changed.size === 0 || this.isOverrun) return;
+    for (const reply of this.changed) {
+      const waits = !this.told.delete(reply);
+      if (waits) this.told.add(reply);
+      this.propose(encodeRequest(waits ? 'waits' : 'waitsNoMore', reply));
+    }
+    this.changed.clear();
+  }
+
+  /** Returns the reply subjects of the pull requests that still expect something. */
+  end(): Set<string> {
+    this.isEnded = true;
+    for (const waiter of this.waiters.splice(0)) waiter.reject(new LeadershipLost());
+    if (this.consumer.pull === null) return new Set();
+    return new Set([...this.held.receivers(), ...this.requests.keys()]);
+  }
+}

@@ -1,0 +1,118 @@
+/**
+ * Hot: applies the log of a consumer's group to `consumer.kept`, on every member.
+ *
+ * Each member has made the consumer from its own replica of the stream, so they may differ in where it begins. The
+ * first op of the group settles that: where the first leader begins, or its whole state if it has delivered before.
+ */
+import { type AppendEntry, entryTypes } from '../../../raft/append-entry.ts';
+import {
+  type ConsumerState,
+  decodeConsumerState,
+  encodeConsumerState,
+} from '../../../store/format/consumer-state.ts';
+import type { Consumer } from '../../consumer/consumer.ts';
+import { encodedState, useState } from '../../consumer/recovered-state.ts';
+import { applyAcked, applyDelivered, applySkip } from './committed-state.ts';
+import { ConsumerOp, consumerOps } from './consumer-ops.ts';
+
+/** Pull requests that are remembered; then the oldest is forgotten. */
+export const waitingMax = 65_536;
+const reader = new ConsumerOp();
+
+export class ConsumerMachine {
+  /** The state is the group's, and no longer this member's guess. */
+  isAgreed = false;
+  /** Reply subjects of the pull requests that wait at the leader. */
+  readonly waiting = new Set<string>();
+  private readonly consumer: Consumer;
+
+  constructor(consumer: Consumer) {
+    this.consumer = consumer;
+  }
+
+  /** Returns how many of the entries were proposed by a consumer. */
+  apply({ entries }: AppendEntry): number {
+    const { retention, store, nowMs } = this.consumer;
+    const done: number[] | undefined = retention.active ? [] : undefined;
+    let count = 0;
+    for (const { type, data } of entries) {
+      if (type === entryTypes.normal) this.applyOp(reader.read(data), done, nowMs);
+      else if (type === entryTypes.snapshot) this.applyState(decodeConsumerState(data));
+      else continue;
+      count++;
+    }
+    if (count > 0) store?.markDirty();
+    for (const sequence of done ?? []) retention.onAcked(sequence);
+    return count;
+  }
+
+  private applyOp(op: ConsumerOp, done: number[] | undefined, nowMs: number): void {
+    const { consumer, waiting } = this;
+    const { kept } = consumer;
+    switch (op.kind) {
+      case consumerOps.delivered:
+        if (!this.isAgreed) this.beginAt(op.sequence);
+        applyDelivered(kept, op, consumer.settings.maxDeliver);
+        if (!consumer.decides) consumer.lastDeliveredMs = nowMs;
+        break;
+      case consumerOps.acked:
+        if (!this.isAgreed && kept.deliveredConsumer > 0) this.agree();
+        applyAcked(kept, op, done);
+        if (!consumer.decides) consumer.lastAckedMs = nowMs;
+        break;
+      case consumerOps.skip:
+        if (!this.isAgreed) this.beginAt(op.sequence);
+        applySkip(kept, op.sequence);
+        break;
+      case consumerOps.reset:
+        this.applyReset(op.sequence);
+        break;
+      case consumerOps.waits:
+        if (waiting.size >= waitingMax) waiting.delete(waiting.values().next().value!);
+        waiting.add(op.reply);
+        break;
+      default:
+        waiting.delete(op.reply);
+    }
+  }
+
+  private beginAt(sequence: number): void {
+    const { kept } = this.consumer;
+    if (kept.deliveredConsumer === 0) kept.start(sequence);
+    this.agree();
+  }
+
+  private agree(): void {
+    this.isAgreed = true;
+    this.consumer.retention.onSettled(this.consumer);
+  }
+
+  private applyReset(sequence: number): void {
+    const { consumer } = this;
+    consumer.kept.start(sequence);
+    consumer.lastDeliveredMs = 0;
+    consumer.lastAckedMs = 0;
+    this.agree();
+    if (consumer.stream.config.retention === 'interest') consumer.retention.sweeps?.ask('acked');
+  }
+
+  /** nats-server may send a state that is older than ops before it. */
+  private applyState(state: ConsumerState): void {
+    const { deliveredConsumer, floorConsumer } = this.consumer.kept;
+    const isOlder =
+      state.deliveredConsumer < deliveredConsumer || state.ackFloorConsumer < floorConsumer;
+    if (!this.isAgreed || !isOlder) this.useState(state);
+  }
+
+  useState(state: ConsumerState): void {
+    const { kept, store, retention } = this.consumer;
+    useState(kept, state);
+    store?.markDirty();
+    this.agree();
+    retention.sweeps?.ask('acked');
+  }
+
+  encodeState(): Buffer {
+    return encodeConsumerState(encodedState(this.consumer.kept), this.consumer.nowMs);
+  }
+}

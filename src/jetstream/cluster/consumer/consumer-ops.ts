@@ -1,0 +1,134 @@
+/**
+ * Hot: the entries of a consumer's Raft log, as nats-server writes them. Budget: one small buffer for an op that is
+ * encoded, none for one that is read. The first byte names the op.
+ *
+ * | Op | Behind it |
+ * | --- | --- |
+ * | delivered | uvarints: consumer sequence, stream sequence, deliveries; varint: nanoseconds since 1970 |
+ * | acked | uvarints: consumer sequence, stream sequence |
+ * | skip | 64 bits: the next stream sequence |
+ * | waits, waitsNoMore | the reply subject of a pull request |
+ * | reset | 64 bits: the next stream sequence; perhaps a reply subject, which only its proposer answers |
+ */
+export const consumerOps = {
+  delivered: 7,
+  acked: 8,
+  skip: 10,
+  waits: 12,
+  waitsNoMore: 13,
+  reset: 18,
+} as const;
+
+const scratch = Buffer.alloc(40);
+const nanosMax = 9.2e18;
+/** Deliveries of one turn have the same time. */
+const lastTime = { ms: 0, bytes: Buffer.alloc(10), size: 1 };
+
+/** Exact for every whole number that a double holds. Returns the position behind. */
+function writeUvarint(to: Buffer, start: number, value: number): number {
+  let at = start;
+  let rest = value;
+  for (; rest >= 2 ** 31; rest = Math.floor(rest / 128)) to[at++] = (rest % 128) | 0x80;
+  for (; rest >= 0x80; rest >>>= 7) to[at++] = (rest & 0x7f) | 0x80;
+  to[at++] = rest;
+  return at;
+}
+
+function writeSequences(op: number, delivery: number, sequence: number): number {
+  scratch[0] = op;
+  return writeUvarint(scratch, writeUvarint(scratch, 1, delivery), sequence);
+}
+
+function written(size: number): Buffer {
+  const op = Buffer.allocUnsafe(size);
+  for (let i = 0; i < size; i++) op[i] = scratch[i]!;
+  return op;
+}
+
+export function encodeDelivered(
+  delivery: number,
+  sequence: number,
+  deliveries: number,
+  timeMs: number,
+): Buffer {
+  if (timeMs !== lastTime.ms) {
+    const nanos = Math.min(nanosMax, Math.max(0, Math.round(timeMs * 1e6)));
+    lastTime.ms = timeMs;
+    lastTime.size = writeUvarint(lastTime.bytes, 0, 2 * nanos);
+  }
+  let at = writeSequences(consumerOps.delivered, delivery, sequence);
+  at = writeUvarint(scratch, at, deliveries);
+  for (let i = 0; i < lastTime.size; i++) scratch[at++] = lastTime.bytes[i]!;
+  return written(at);
+}
+
+export function encodeAcked(delivery: number, sequence: number): Buffer {
+  return written(writeSequences(consumerOps.acked, delivery, sequence));
+}
+
+export function encodePosition(op: 'skip' | 'reset', next: number): Buffer {
+  scratch[0] = consumerOps[op];
+  return written(scratch.writeBigUInt64LE(BigInt(next), 1));
+}
+
+export function encodeRequest(op: 'waits' | 'waitsNoMore', reply: string): Buffer {
+  return Buffer.from(String.fromCharCode(consumerOps[op]) + reply, 'latin1');
+}
+
+/** One of these is reused. Fields that an op does not have keep their values. */
+export class ConsumerOp {
+  kind = 0;
+  delivery = 0;
+  sequence = 0;
+  deliveries = 0;
+  timeMs = 0;
+  reply = '';
+  private at = 0;
+
+  /** Throws for an op that is cut off or unknown. */
+  read(op: Buffer): this {
+    this.kind = op[0] ?? -1;
+    this.at = 1;
+    switch (this.kind) {
+      case consumerOps.delivered:
+      case consumerOps.acked:
+        this.delivery = safe(this.uvarint(op));
+        this.sequence = safe(this.uvarint(op));
+        if (this.kind === consumerOps.acked) break;
+        this.deliveries = safe(this.uvarint(op));
+        this.timeMs = (op[this.at]! & 1 ? -1 : 1) * (this.uvarint(op) / 2e6);
+        break;
+      case consumerOps.skip:
+      case consumerOps.reset:
+        if (op.length < 9) throw this.cutOff();
+        this.sequence = Math.max(1, safe(Number(op.readBigUInt64LE(1))));
+        break;
+      case consumerOps.waits:
+      case consumerOps.waitsNoMore:
+        this.reply = op.latin1Slice(1);
+        break;
+      default:
+        throw new Error(`unknown consumer entry op type: ${this.kind}`);
+    }
+    return this;
+  }
+
+  private uvarint(op: Buffer): number {
+    const end = Math.min(op.length, this.at + 10);
+    for (let value = 0, unit = 1; this.at < end; unit *= 128) {
+      const byte = op[this.at++]!;
+      value += (byte & 0x7f) * unit;
+      if (byte < 0x80) return value;
+    }
+    throw this.cutOff();
+  }
+
+  private cutOff(): Error {
+    return new Error(`consumer entry of op type ${this.kind} is cut off`);
+  }
+}
+
+/** nats-server passes on whatever number a client has put into an acknowledgement or a reset. */
+function safe(value: number): number {
+  return Math.min(value, Number.MAX_SAFE_INTEGER);
+}

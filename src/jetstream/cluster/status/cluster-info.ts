@@ -1,0 +1,160 @@
+/** The `cluster` block of infos and monitoring: who leads a group, and how far the others are. Keys and order of nats-server. */
+import { timeText } from '../../../base/go-time.ts';
+import { omitEmpty } from '../../../base/omit-empty.ts';
+import { raftTimes } from '../../../raft/rules.ts';
+import type { PeerId } from '../../../raft/words.ts';
+import type { RaftGroup } from '../../groups/raft-group.ts';
+import {
+  type Assignment,
+  accountOf,
+  type DesiredGroup,
+  isReplicated,
+  type Requester,
+  type StreamAssignment,
+} from '../meta/assignment.ts';
+import type { PeersHost } from '../peers/peers-host.ts';
+import { among, involvedPeers, type Peers, union, without } from '../place/peer-sets.ts';
+import type { PeerTable } from '../place/peer-table.ts';
+
+export interface PeerInfo {
+  name: string;
+  current: boolean;
+  offline: boolean | undefined;
+  /** Nanoseconds since it was heard; 0: never. */
+  active: number;
+  lag: number | undefined;
+  peer: PeerId;
+  /** Assigned, and no member of the Raft group. */
+  pending: boolean | undefined;
+}
+
+export interface ClusterInfo {
+  name: string | undefined;
+  raft_group?: string;
+  leader?: string | undefined;
+  leader_since?: string | undefined;
+  system_account?: boolean;
+  traffic_account?: string;
+  replicas?: PeerInfo[] | undefined;
+  desired?: object | undefined;
+}
+
+export class ClusterInfos {
+  private readonly host: PeersHost;
+  private readonly table: PeerTable;
+  private readonly elected = new WeakMap<RaftGroup, { electedMs: number; text: string }>();
+
+  constructor(host: PeersHost, table: PeerTable) {
+    this.host = host;
+    this.table = table;
+  }
+
+  /** `status`: what its change of peers waits for. */
+  of(assignment: Assignment, status?: object): ClusterInfo {
+    const { assets, js, self } = this.host;
+    const { group } = assignment;
+    const name = omitEmpty(this.host.name);
+    if (!isReplicated(group) && group.peers[0] === self)
+      return { name, leader: js.host.serverName };
+    const asset = assets.of(assignment);
+    const raft = asset?.replica?.group;
+    const desired = group.desired && this.desiredInfo(group.desired, status);
+    if (raft === undefined)
+      return {
+        name,
+        raft_group: group.name,
+        replicas: this.replicas(undefined, group.peers),
+        desired,
+      };
+    const { leader, members, electedMs } = raft.core;
+    const peers = union(group.peers, among(members.peers, involvedPeers(group)));
+    const replicas = this.replicas(raft, leader === '' ? peers : without(peers, [self]));
+    return {
+      name,
+      raft_group: group.name,
+      leader: omitEmpty(this.table.nameOf(leader)),
+      leader_since: electedMs === undefined ? undefined : this.since(raft, electedMs),
+      system_account: true,
+      traffic_account: js.host.systemAccount.name,
+      replicas: omitEmpty(replicas),
+      desired,
+    };
+  }
+
+  /** The same text each time, although the two clocks drift. */
+  private since(raft: RaftGroup, electedMs: number): string {
+    const known = this.elected.get(raft);
+    if (known?.electedMs === electedMs) return known.text;
+    const { clock } = this.host.js.host;
+    const text = timeText(Math.floor(clock.nowMs() - (clock.monotonicMs() - electedMs)));
+    this.elected.set(raft, { electedMs, text });
+    return text;
+  }
+
+  /** By name. A leader knows how far they are, a follower only whether it hears the leader. */
+  replicas(raft: RaftGroup | undefined, peers: Peers): PeerInfo[] {
+    return peers
+      .map((peer) => this.peerInfo(raft, peer))
+      .sort((a, b) => (a.name < b.name ? -1 : 1));
+  }
+
+  private peerInfo(raft: RaftGroup | undefined, peer: PeerId): PeerInfo {
+    const { name, offline } = this.named(peer);
+    const isSelf = peer === this.host.self;
+    const pending = omitEmpty(raft?.core.members.peers.includes(peer) === false);
+    const info = {
+      name,
+      current: isSelf && !pending,
+      offline,
+      active: 0,
+      lag: undefined,
+      peer,
+      pending,
+    };
+    if (raft === undefined || isSelf || pending) return info;
+    const { core } = raft;
+    const progress = core.progressOf(peer);
+    const lag = omitEmpty(
+      core.role === 'leader' ? Math.max(0, core.commit - (progress?.index ?? 0)) : 0,
+    );
+    const heardMs = peer === core.leader ? raft.heardMs : progress?.heardMs;
+    if (heardMs === undefined) return { ...info, lag };
+    const silentMs = this.host.js.host.clock.monotonicMs() - heardMs;
+    const current = !lag && !offline && silentMs <= raftTimes.live;
+    return { ...info, current, active: Math.max(1, Math.round(silentMs * 1e6)), lag };
+  }
+
+  private named(peer: PeerId): Pick<PeerInfo, 'name' | 'offline' | 'peer'> {
+    const name = this.table.nameOf(peer) || `Server name unknown at this time (peerID: ${peer})`;
+    return { name, offline: omitEmpty(!this.table.isOnline(peer)), peer };
+  }
+
+  private desiredInfo(desired: DesiredGroup, status: object | undefined): object {
+    const { created, cluster, peers, origin } = desired;
+    return {
+      created,
+      name: cluster || undefined,
+      replicas: desired.scale_down ? undefined : peers.map((peer) => this.named(peer)),
+      origin: origin && {
+        replicas: origin.replicas,
+        placement: origin.placement,
+        retention: origin.retention,
+      },
+      status,
+    };
+  }
+
+  /** The stream and its mirrors, those near the client first; undefined if it has none. */
+  alternates(origin: StreamAssignment, client: Requester['client']): object[] | undefined {
+    const { meta, js } = this.host;
+    const found = [];
+    for (const { stream, config, group, unsupported } of meta.applied.streams(accountOf(origin))) {
+      if (unsupported !== undefined) continue;
+      if (stream !== origin.stream && config.mirror?.name !== origin.stream) continue;
+      found.push({ name: stream, domain: omitEmpty(js.domain), cluster: group.cluster ?? '' });
+    }
+    if (found.length < 2) return undefined;
+    const farFirst = [client.cluster, ...(client.alts ?? [])].reverse();
+    return found.sort((a, b) => farFirst.indexOf(b.cluster) - farFirst.indexOf(a.cluster));
+  }
+}

@@ -1,4 +1,5 @@
 import * as fs from 'node:fs';
+import { promisify } from 'node:util';
 import type { Disk, FileHandle } from './disk.ts';
 import { hasDurableWrites, onceClosed, syncIfPossible } from './disk-differences.ts';
 import { hold, isGone, isHeld, openAlone, scopeOf } from './node-held-file.ts';
@@ -93,16 +94,19 @@ function isMissing(error: unknown): boolean {
   return code === 'ENOENT' || code === 'ENOTDIR';
 }
 
+const openDescriptor = promisify(fs.open);
+const syncDescriptor = promisify(fs.fsync);
+
 async function syncDirectory(path: string): Promise<boolean> {
   // Windows can neither open nor sync a directory; NTFS journals its entries.
   if (process.platform === 'win32') return true;
   return syncIfPossible(async () => {
-    const handle = await fs.promises.open(path, 'r');
+    const fd = await openDescriptor(path, 'r');
     try {
-      await handle.sync();
+      await syncDescriptor(fd);
     } finally {
-      // Nobody has to wait for that.
-      handle.close().catch(() => {});
+      // Nothing is left to write, so this costs less than waking another thread for it.
+      fs.closeSync(fd);
     }
   });
 }

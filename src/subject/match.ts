@@ -41,6 +41,7 @@ export function isSubsetMatchTokens(tokens: readonly string[], test: readonly st
 /** Could one literal subject match both? */
 export function subjectsCollide(a: string, b: string): boolean {
   if (a === b) return true;
+  if (differBeforeWildcards(a, b)) return false;
   if (isLiteral(a)) return hasWildcard(b) && isSubsetMatch(a, b);
   if (isLiteral(b)) return isSubsetMatch(b, a);
   const left = splitTokens(a);
@@ -52,6 +53,18 @@ export function subjectsCollide(a: string, b: string): boolean {
   if (left.length === right.length) return true;
   const shorter = left.length < right.length ? left : right;
   return shorter[shorter.length - 1] === '>';
+}
+
+/** Decides most pairs without splitting them: a new stream is compared with every other one. */
+function differBeforeWildcards(a: string, b: string): boolean {
+  const shared = Math.min(a.length, b.length);
+  for (let i = 0; i < shared; i++) {
+    const left = a[i];
+    const right = b[i];
+    if (left === '*' || left === '>' || right === '*' || right === '>') return false;
+    if (left !== right) return true;
+  }
+  return false;
 }
 
 function tokensCanMatch(a: string, b: string): boolean {

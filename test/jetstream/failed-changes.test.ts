@@ -64,6 +64,8 @@ test('a change of a stream is there as a whole or not at all, whenever the power
       const config = { name: 'S', subjects: ['s'] };
       await world.ask('STREAM.CREATE.S', config);
       for (let i = 0; i < 10; i++) await world.publish('s');
+      // Slow enough for the power to go before the write, too.
+      world.platform.disk.latencyMs = 4;
       void world.ask('STREAM.UPDATE.S', { ...config, max_msgs: 3 }).catch(() => {});
       await world.sleep(1 + (seed % 8) / 2);
       await world.crash();
@@ -199,6 +201,8 @@ test('a stream whose name differs from that of another one in capitals only does
     const { disk } = world.platform;
     const stat = disk.stat.bind(disk);
     disk.stat = (path) => stat(path.replace('/foo', '/Foo'));
+    const mkdir = disk.mkdir.bind(disk);
+    disk.mkdir = (path, options) => mkdir(path.replace('/foo', '/Foo'), options);
     const { error } = await world.ask('STREAM.CREATE.foo', { name: 'foo', subjects: ['b'] });
     assert.equal(error?.err_code, 10077);
     await world.restart();

@@ -50,12 +50,14 @@ async function makeStream(
   birth: StreamBirth,
 ): Promise<Stream> {
   const { createdNs = account.js.host.clock.nowNs(), begins = true } = birth;
-  await clearPlace(account, config);
-  const stream = await openStream(account, config, createdNs).catch(async (error: unknown) => {
-    // What is left when this fails as well is no stream, and goes before the next one of the name.
-    await clearPlace(account, config).catch(() => {});
-    throw error;
-  });
+  const clear = () => clearPlace(account, config);
+  const stream = await openStream(account, config, createdNs, clear).catch(
+    async (error: unknown) => {
+      // What is left when this fails as well is no stream, and goes before the next one of the name.
+      await clear().catch(() => {});
+      throw error;
+    },
+  );
   try {
     await prepareStream(stream);
     if (config.storage === 'file') {
@@ -103,9 +105,10 @@ export async function openStream(
   account: JsAccount,
   config: StreamConfig,
   createdNs: bigint,
+  clear?: () => Promise<void>,
 ): Promise<Stream> {
   const stream = new Stream(account, config, createdNs);
-  stream.store = await openStore(stream);
+  stream.store = await openStore(stream, clear);
   try {
     stream.countUsage();
     stream.ingest = stream.add(new StreamIngest(stream));
@@ -145,7 +148,7 @@ function followMirror(stream: Stream): void {
   }
 }
 
-export function openStore(stream: Stream): Promise<StreamStore> {
+export function openStore(stream: Stream, clear?: () => Promise<void>): Promise<StreamStore> {
   const { account, config, committer } = stream;
   const { host } = account.js;
   if (config.storage === 'memory') {
@@ -153,7 +156,7 @@ export function openStore(stream: Stream): Promise<StreamStore> {
     return openMemoryStore({ committer, clock, scheduler }, storeConfigOf(config), stream);
   }
   const parts = { ...account.js.storeParts(account, config.name), committer };
-  return openFileStore(parts, storeConfigOf(config), stream);
+  return openFileStore(parts, storeConfigOf(config), stream, clear);
 }
 
 /** What `meta.inf` says of it; `config`: what it is to be. */

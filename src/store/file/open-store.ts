@@ -6,13 +6,21 @@ import { StoreCore } from './store-core.ts';
 import { StoreKeys } from './store-keys.ts';
 import type { FileStoreParts } from './store-parts.ts';
 
-/** Opens the store in a directory that has one, or makes one. Rejects when the disk fails. */
+/**
+ * Opens the store in a directory that has one, or makes one. Rejects when the disk fails. `clear` is for a store that
+ * must be new: it is called if the directory exists, and removes it or rejects.
+ */
 export async function openFileStore(
   parts: FileStoreParts,
   config: StoreConfig,
   listener: StoreListener,
+  clear?: () => Promise<void>,
 ): Promise<FileStreamStore> {
   const isNew = await parts.committer.makeDirectory(parts.path);
+  if (!isNew && clear !== undefined) {
+    await clear();
+    return openFileStore(parts, config, listener);
+  }
   await parts.committer.makeDirectory(`${parts.path}/msgs`);
   const core = new StoreCore(parts, config, new QuietListener(listener));
   const keys = new StoreKeys(parts);

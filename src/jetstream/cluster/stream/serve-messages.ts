@@ -2,11 +2,13 @@
  * The leader's side of `$JSC.SYNC`: sends a member the messages that it lacks, as the store has them now, with gaps for
  * what is gone, and an empty message at the end. The member answers each one that has a reply subject.
  */
+
 import type { InternalClient } from '../../../deliver/internal-client.ts';
 import { StoredMsg } from '../../../store/stored-msg.ts';
 import { everything } from '../../../store/stream-store.ts';
 import type { Subscription } from '../../../subject/subscription.ts';
 import type { RaftGroup } from '../../groups/raft-group.ts';
+import type { JetStream } from '../../jetstream.ts';
 import { emptyPayload } from '../../stream/candidate.ts';
 import type { Stream } from '../../stream/stream.ts';
 import { type SyncRequest, syncSilenceMs } from './fetch-messages.ts';
@@ -14,9 +16,11 @@ import { encodeGap, encodeMessage, encodeSkip } from './stream-op.ts';
 import { Wakeup } from './wakeup.ts';
 
 /** Sent and not confirmed. Append entries wait behind it on the same connection. */
-const windowBytes = 1 << 20;
-/** A confirmation is asked for after so much. */
-const confirmBytes = 128 << 10;
+const windowBytesMax = 1 << 20;
+/** The same for all runs of a server, unless `max_outstanding_catchup` says otherwise. */
+const outstandingBytesMax = 64 << 20;
+const confirmationsPerWindow = 8;
+const runCounts = new WeakMap<JetStream, number>();
 
 interface Run {
   readonly to: string;
@@ -71,12 +75,22 @@ export class MessageServer {
       run.isOver ||= complaint.length > 0;
       wakeup.wake();
     });
+    const { js } = stream.account;
+    runCounts.set(js, (runCounts.get(js) ?? 0) + 1);
     try {
       await this.sendAll(run, inbox);
     } finally {
+      runCounts.set(js, runCounts.get(js)! - 1);
       system.unsubscribe(sub);
       if (runs.get(peer) === run) runs.delete(peer);
     }
+  }
+
+  private get windowBytes(): number {
+    const { js } = this.stream.account;
+    const { maxCatchup } = js.host.options.jetstream;
+    const total = maxCatchup > 0 ? Number(maxCatchup) : outstandingBytesMax;
+    return Math.min(windowBytesMax, total / runCounts.get(js)!);
   }
 
   private async sendAll(run: Run, inbox: string): Promise<void> {
@@ -84,7 +98,7 @@ export class MessageServer {
     const msg = new StoredMsg();
     let unasked = 0;
     while (run.next <= run.last) {
-      while (run.unconfirmed >= windowBytes && !run.isOver) {
+      while (run.unconfirmed >= this.windowBytes && !run.isOver) {
         if (!(await run.wakeup.within(syncSilenceMs))) return;
       }
       if (run.isOver) return;
@@ -98,10 +112,11 @@ export class MessageServer {
         const op = encodeMessage(sequence, msg.subject(), content);
         this.sendGap(run, sequence - 1);
         run.next++;
-        run.unconfirmed += op.length;
         unasked += op.length;
-        const reply = unasked >= confirmBytes ? `${inbox}${unasked}` : '';
-        if (reply !== '') unasked = 0;
+        const asked = unasked * confirmationsPerWindow >= this.windowBytes ? unasked : 0;
+        run.unconfirmed += asked;
+        unasked -= asked;
+        const reply = asked > 0 ? `${inbox}${asked}` : '';
         this.system.publish(run.to, op, { reply });
       }
     }

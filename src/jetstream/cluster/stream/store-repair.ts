@@ -135,7 +135,6 @@ export class StoreRepair {
     host.onRepair();
     stream.onCommitted();
     js.host.logger.notice(`JetStream stream ${stream.label} was repaired from its peers`);
-    for (const consumer of [...stream.consumers.all]) await consumer.count.recount();
   }
 
   /** An empty store takes the place of the damaged one. That it lacks messages a start sees by itself. */

@@ -215,6 +215,7 @@ export class StreamReplica implements Replica, StateMachine {
   onRepair(): void {
     const isLacking = this.lacks > 0;
     void this.group.abstain('lacks messages', isLacking);
+    this.stream.consumers.onStoreChanged();
     if (isLacking) this.stream.directGet.stop();
     else this.joinReadsSoon();
   }

@@ -13,6 +13,11 @@ export class Pings {
   /** Long ago: the first round trip is always due. */
   private sentMs = Number.NEGATIVE_INFINITY;
   private unanswered = 0;
+  /** PONGs that are still to come. */
+  private due = 0;
+  /** Ends with so many more PONGs. */
+  private trip: { left: number; readonly ended: Promise<void>; end(): void } | null = null;
+  private nextTrip: Promise<void> | null = null;
 
   constructor(connection: Connection) {
     this.connection = connection;
@@ -40,14 +45,44 @@ export class Pings {
   stop(): void {
     this.timer?.clear();
     this.timer = null;
+    this.endTrip();
+  }
+
+  /** Resolves when the other side has processed all that was sent so far, or the connection has ended. One PING at a time. */
+  roundTrip(): Promise<void> {
+    if (this.connection.closed) return Promise.resolve();
+    if (this.trip !== null) {
+      this.nextTrip ??= this.trip.ended.then(() => {
+        this.nextTrip = null;
+        return this.roundTrip();
+      });
+      return this.nextTrip;
+    }
+    this.connection.sendPing();
+    // It does not make the connection stale sooner.
+    this.unanswered--;
+    let end = (): void => {};
+    const ended = new Promise<void>((resolve) => {
+      end = resolve;
+    });
+    this.trip = { left: this.due, ended, end };
+    return ended;
+  }
+
+  private endTrip(): void {
+    this.trip?.end();
+    this.trip = null;
   }
 
   onSent(): void {
     this.sentMs = this.connection.host.clock.monotonicMs();
     this.unanswered++;
+    this.due++;
   }
 
   onPong(): void {
+    if (this.due > 0) this.due--;
+    if (this.trip !== null && --this.trip.left === 0) this.endTrip();
     this.unanswered = 0;
     if (this.sentMs === Number.NEGATIVE_INFINITY) return;
     const { connection } = this;

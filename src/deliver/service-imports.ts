@@ -5,9 +5,11 @@
  * requester's account, under the requester's reply subject. Imports may be chained. Behaviour of nats-server's
  * processServiceImport.
  */
+
 import type { Account } from '../account/account.ts';
 import { ServiceImport } from '../account/imports.ts';
 import { ServiceResponse, ServiceResponses } from '../account/service-responses.ts';
+import { jetstreamExport } from '../account/system-services.ts';
 import type { ClientInfo } from '../connection/client-info.ts';
 import { clientInfoOf, encodeClientInfo } from '../connection/client-info.ts';
 import { type Connection, connectionKinds } from '../connection/connection.ts';
@@ -23,6 +25,8 @@ import type { ServiceLatencies } from './service-latency.ts';
 import { hopsOf, TracedHops } from './traced-hops.ts';
 
 export const requestInfoHeader = 'Nats-Request-Info';
+
+const forAssets = /^\$JS\.API\.(?:CONSUMER\.MSG\.NEXT|DIRECT\.GET)\./;
 
 export interface ServiceImportsHost {
   readonly random: Random;
@@ -78,7 +82,7 @@ export class ServiceImports implements ServiceBorder {
     service: ServiceImport,
     msg: InboundMsg,
   ): boolean {
-    if (this.turnsBack(service)) return false;
+    if (this.turnsBack(service) || this.staysInAccount(service, msg)) return false;
     const { latency } = service.export ?? {};
     const header = msg.header();
     const sampled = sampleRequest(latency, header, this.host.random);
@@ -101,6 +105,15 @@ export class ServiceImports implements ServiceBorder {
     if (trace?.only && response !== undefined) response.owner.remove(response);
     if (!delivered && response !== undefined) response.owner.giveUp(response, 'noDelivery');
     return delivered;
+  }
+
+  /** Pull requests and direct gets are heard by consumers and streams themselves, or by nobody. */
+  private staysInAccount({ account, to }: ServiceImport, msg: InboundMsg): boolean {
+    return (
+      account === this.host.systemAccount &&
+      to === jetstreamExport.subject &&
+      forAssets.test(msg.subject())
+    );
   }
 
   /** Traces beyond the border only where the export allows it. */

@@ -35,7 +35,8 @@ export interface AccountInfo extends TierInfo {
 }
 
 export function accountInfo(account: JsAccount): AccountInfo {
-  const { usage, apiTotal, apiErrors, js } = account;
+  const { usage, js } = account;
+  const { apiTotal, apiErrors } = usage.ofCluster?.requests() ?? account;
   const { spec } = account.account;
   const tiers = spec?.jetstreamTiers;
   const whole = tiers === undefined ? (spec?.jetstream ?? unlimitedAccountJetStream()) : undefined;

@@ -2,8 +2,10 @@
  * What an account and the server allow their streams: limits (by tier, where an account has tiers) and what
  * max_bytes of streams reserve of them.
  */
+
 import { unlimitedAccountJetStream } from '../options/account-jetstream-block.ts';
 import type { AccountJetStreamOptions } from '../options/types.ts';
+import type { ApiError } from './api-error.ts';
 import { apiError } from './error-table.ts';
 import type { JetStream } from './jetstream.ts';
 import type { JsAccount } from './js-account.ts';
@@ -67,7 +69,7 @@ export function reservedOfServer(js: JetStream, storage: StorageType): bigint {
     if (config.storage === storage && config.max_bytes > 0n) reserved += config.max_bytes;
   };
   for (const account of js.accounts.values()) {
-    for (const config of account.configs()) count(config);
+    for (const config of account.configsHere()) count(config);
     account.expected.forEach(count);
   }
   return reserved;
@@ -115,17 +117,31 @@ export function checkLimits(
 ): void {
   checkMaxConsumers(selected, config);
   const { limits, tier } = selected;
-  const { js } = account;
   const inMemory = config.storage === 'memory';
   const ofAccount = inMemory ? limits.maxMemory : limits.maxStore;
+  const counted = reservationOf(tier, config.num_replicas, wantedBytes(config));
+  if (ofAccount >= 0n && reserved + counted > ofAccount) throw noRoomFor(config);
+  // In a cluster the servers that get the stream look for themselves.
+  if (account.js.cluster === undefined) checkServerRoom(account.js, config);
+}
+
+/** Whether this server can reserve max_bytes for one more stream. Throws ApiError. */
+export function checkServerRoom(js: JetStream, config: StreamConfig): void {
+  const inMemory = config.storage === 'memory';
   const ofServer = () => BigInt(inMemory ? js.maxMemory : js.maxStore);
-  const bytes = config.max_bytes < 0n ? 1n : config.max_bytes;
-  const counted = reservationOf(tier, config.num_replicas, bytes);
-  const wanted = reservedOfServer(js, config.storage) + bytes;
+  const wanted = reservedOfServer(js, config.storage) + wantedBytes(config);
   if (wanted > ofServer() && !inMemory) js.findsMoreRoom();
-  if ((ofAccount >= 0n && reserved + counted > ofAccount) || wanted > ofServer()) {
-    throw apiError(inMemory ? 'JSMemoryResourcesExceeded' : 'JSStorageResourcesExceeded');
-  }
+  if (wanted > ofServer()) throw noRoomFor(config);
+}
+
+function wantedBytes({ max_bytes }: StreamConfig): bigint {
+  return max_bytes < 0n ? 1n : max_bytes;
+}
+
+export function noRoomFor({ storage }: StreamConfig): ApiError {
+  return apiError(
+    storage === 'memory' ? 'JSMemoryResourcesExceeded' : 'JSStorageResourcesExceeded',
+  );
 }
 
 /** Whether a stream must state max_bytes, and the most it may; 0: no limit. */

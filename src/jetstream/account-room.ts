@@ -7,7 +7,8 @@ import type { JetStream } from './jetstream.ts';
 
 /** Throws JSMemoryResourcesExceeded or JSStorageResourcesExceeded. */
 export function checkAccountRoom(js: JetStream, account: Account): void {
-  if (!hasPromises(account)) return;
+  // In a cluster the promise is kept by all servers together.
+  if (!hasPromises(account) || js.cluster !== undefined) return;
   const promised = promisedTo(account.spec);
   let [memory, store] = [0n, 0n];
   for (const other of js.accounts.values()) {

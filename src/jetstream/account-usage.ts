@@ -6,7 +6,7 @@ import { apiError } from './error-table.ts';
 import type { JsAccount } from './js-account.ts';
 import { commitFailed } from './stream/publish-errors.ts';
 import type { Stream } from './stream/stream.ts';
-import type { StorageType } from './stream/stream-config.ts';
+import type { StorageType, StreamConfig } from './stream/stream-config.ts';
 
 /** Bytes and counts of streams and consumers. */
 export interface Usage {
@@ -18,10 +18,19 @@ export interface Usage {
   consumers: number;
 }
 
+/** What the account uses on all servers of a cluster. */
+export interface UsageOfCluster {
+  /** Hot. Whether each copy of the stream may grow by so much; undefined: no limits are for it. */
+  fits(config: StreamConfig, bytes: number): boolean | undefined;
+  of(tier: string): Usage;
+  requests(): { apiTotal: number; apiErrors: number };
+}
+
 export class AccountUsage {
   /** Bytes that the streams hold, as nats-server counts. */
   memory = 0;
   store = 0;
+  ofCluster: UsageOfCluster | undefined = undefined;
   private readonly account: JsAccount;
   private knownSpec: AccountSpec | undefined | null = null;
   private memoryMax: number | undefined;
@@ -64,10 +73,9 @@ export class AccountUsage {
   ): ApiError | undefined {
     const { js } = this.account;
     const inMemory = config.storage === 'memory';
-    const limit = this.limit(inMemory);
-    if (limit === undefined) return apiError('JSNoLimits');
-    const used = inMemory ? this.memory : this.store;
-    if (limit >= 0 && used + staged + ofAccount > limit) {
+    const fits = this.fits(config, staged + ofAccount);
+    if (fits === undefined) return apiError('JSNoLimits');
+    if (!fits) {
       const { name } = this.account;
       js.warnOfLimits(
         `JetStream ${config.storage} resource limits exceeded for account: "${name}"`,
@@ -84,6 +92,14 @@ export class AccountUsage {
     return apiError('JSInsufficientResources');
   }
 
+  private fits(config: StreamConfig, bytes: number): boolean | undefined {
+    if (this.ofCluster !== undefined) return this.ofCluster.fits(config, bytes);
+    const inMemory = config.storage === 'memory';
+    const limit = this.limit(inMemory);
+    if (limit === undefined) return undefined;
+    return limit < 0 || (inMemory ? this.memory : this.store) + bytes <= limit;
+  }
+
   /** As a number, kept while the account's specification is the same. One server knows R1 only. */
   private limit(inMemory: boolean): number | undefined {
     const { spec } = this.account.account;
@@ -98,6 +114,11 @@ export class AccountUsage {
 
   /** Of one tier, or of everything. */
   of(tier = ''): Usage {
+    return this.ofCluster?.of(tier) ?? this.here(tier);
+  }
+
+  /** The same on this server. */
+  here(tier: string): Usage {
     const usage = emptyUsage();
     for (const { config, store, consumers } of this.account.streams.values()) {
       if (tier !== '' && tierName(config.num_replicas) !== tier) continue;
@@ -117,7 +138,7 @@ export class AccountUsage {
   }
 }
 
-function emptyUsage(): Usage {
+export function emptyUsage(): Usage {
   return {
     ...{ memory: 0, store: 0, reservedMemory: 0n, reservedStore: 0n },
     ...{ streams: 0, consumers: 0 },

@@ -2,10 +2,12 @@
  * Receives API requests: `$JS.API.>` in every account. nats-server sends them to the system account by a service
  * import. Here a request stays in its account, which is also the account that is meant if another one imports the API
  * from it. An account that imports the API from another one has no listener. Requests to a domain come here too,
- * because the server maps their subjects.
+ * because the server maps their subjects. In a cluster all accounts import it, and only the system account listens.
  */
+
 import { Buffer } from 'node:buffer';
 import type { Account } from '../account/account.ts';
+import type { ClientInfo } from '../connection/client-info.ts';
 import type { Connection } from '../connection/connection.ts';
 import type { Deliverer } from '../deliver/deliver.ts';
 import { InternalClient } from '../deliver/internal-client.ts';
@@ -20,6 +22,8 @@ export interface ApiRequest {
   readonly payload: Buffer;
   /** Undefined: the server itself. */
   readonly from: Connection | undefined;
+  /** In a cluster: who asks. The request came through the system account, and is answered there. */
+  readonly client?: ClientInfo;
 }
 
 export const apiPrefix = '$JS.API.';

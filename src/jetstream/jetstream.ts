@@ -14,6 +14,7 @@ import type { Committer } from '../store/committer.ts';
 import { BlockCache } from '../store/file/block-cache.ts';
 import type { FileStoreParts, StoreEncryption } from '../store/file/store-parts.ts';
 import { ApiListener, type ApiRequest } from './api-listener.ts';
+import type { JetStreamCluster } from './cluster/jetstream-cluster.ts';
 import type { ConsumerCluster } from './consumer/consumer-cluster.ts';
 import type { JetStreamHost } from './jetstream-host.ts';
 import { JsAccount } from './js-account.ts';
@@ -43,7 +44,8 @@ export class JetStream {
   /** By name: what was there before, or was removed, still has files. Never rejects. */
   private readonly leaving = new Map<string, Promise<void>>();
   readonly turns = new StreamTurns();
-  /** In a cluster; set before streams are recovered. */
+  /** These two in a cluster; set before streams are recovered. */
+  cluster: JetStreamCluster | undefined;
   consumerCluster: ConsumerCluster | undefined;
   readonly upstreams = new Upstreams();
   /** What lies in the store directory of accounts without JetStream. */
@@ -139,6 +141,7 @@ export class JetStream {
     if (this.closing) throw new Error('JetStream is being closed');
     const added = new JsAccount(this, account);
     this.accounts.set(account.name, added);
+    this.cluster?.usage.follow(account.name);
     return added;
   }
 
@@ -148,6 +151,7 @@ export class JetStream {
     if (account === undefined) return this.left(name);
     this.accounts.delete(name);
     const closed = account.close();
+    this.cluster?.usage.follow(name);
     return this.afterLeft(name, () => closed);
   }
 
@@ -182,11 +186,6 @@ export class JetStream {
     if (this.warnings.size >= warningsMax) this.warnings.clear();
     this.warnings.set(text, nowMs);
     logger[level](text);
-  }
-
-  /** For answers in an account without JetStream. */
-  outsider(account: Account): JsAccount {
-    return new JsAccount(this, account);
   }
 
   /** API requests come from these accounts; those without JetStream are told so. */
@@ -230,8 +229,10 @@ export class JetStream {
     this.closing = true;
     this.sweeping.clear();
     this.listener.close();
+    if (this.cluster !== undefined) await this.cluster.stop();
     for (const name of [...this.accounts.keys()]) void this.removeAccount(name);
     while (this.leaving.size > 0) await Promise.all(this.leaving.values());
+    if (this.cluster !== undefined) await this.cluster.close();
     await this.committer.close();
   }
 }

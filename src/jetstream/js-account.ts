@@ -81,13 +81,25 @@ export class JsAccount {
     return {
       random: this.js.host.random,
       duplicatesMaxNs: this.js.host.options.jetstream.limits.duplicatesNs,
-      stream: (name) => this.making.get(name) ?? this.streams.get(name)?.config,
+      stream: (name) => this.configOf(name),
       maxBytes: (config) => maxBytesOf(this, config),
     };
   }
 
-  /** Of its streams, and of those that are being made. */
+  private configOf(name: string): StreamConfig | undefined {
+    const { cluster } = this.js;
+    if (cluster !== undefined) return cluster.meta.proposed.stream(this.name, name)?.config;
+    return this.making.get(name) ?? this.streams.get(name)?.config;
+  }
+
+  /** Of its streams, and of those that are being made, on whatever server. */
   *configs(): Generator<StreamConfig> {
+    const { cluster } = this.js;
+    if (cluster === undefined) yield* this.configsHere();
+    else for (const { config } of cluster.meta.proposed.streams(this.name)) yield config;
+  }
+
+  *configsHere(): Generator<StreamConfig> {
     for (const { config } of this.streams.values()) yield config;
     yield* this.making.values();
   }

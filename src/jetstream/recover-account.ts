@@ -123,6 +123,8 @@ async function giveUp(stream: Stream, error: Error): Promise<void> {
 }
 
 function beginOrNot(stream: Stream): void {
+  // In a cluster its assignment says whether it serves.
+  if (stream.account.js.cluster !== undefined) return;
   try {
     begin(stream);
   } catch (error) {

@@ -12,23 +12,12 @@ interface Unsupported {
   readonly option: string;
   /** Where it is configured, or undefined when it is not. */
   readonly placeOf: (options: Options) => string | undefined;
-  /** Why the server must not start with it; default: it protects or restricts. */
-  readonly reason?: string;
 }
 
 const protects = 'it protects or restricts, so the server does not start without honouring it';
 
-/** Options that protect or restrict, and those that would promise replication. */
+/** Options that protect or restrict. */
 const refused: readonly Unsupported[] = [
-  {
-    option: 'jetstream in a cluster',
-    placeOf: ({ jetstream, cluster, gateway }) => {
-      if (!jetstream.enabled) return undefined;
-      const port = portPlace(cluster.port)?.replace('port', 'cluster port');
-      return port ?? portPlace(gateway.port)?.replace('port', 'gateway port');
-    },
-    reason: 'streams are not replicated yet; leave out `cluster` and `gateway`, or `jetstream`',
-  },
   { option: 'tpm', placeOf: ({ jetstream }) => jetstream.tpm && 'jetstream' },
 ];
 
@@ -47,9 +36,9 @@ export class UnsupportedOptionError extends Error {
   readonly code = 'OPTION_UNSUPPORTED';
   readonly option: string;
 
-  constructor(option: string, place: string, configFile: string, reason = protects) {
+  constructor(option: string, place: string, configFile: string) {
     const file = configFile === '' ? '' : ` in ${configFile}`;
-    super(`option ${goQuote(option)} (${place})${file} is not supported yet: ${reason}`);
+    super(`option ${goQuote(option)} (${place})${file} is not supported yet: ${protects}`);
     this.name = 'UnsupportedOptionError';
     this.option = option;
   }
@@ -60,9 +49,9 @@ export class UnsupportedOptionError extends Error {
  * Returns a line for the log for each one that only adds.
  */
 export function refuseUnsupported(options: Options): string[] {
-  for (const { option, placeOf, reason } of refused) {
+  for (const { option, placeOf } of refused) {
     const place = placeOf(options);
-    if (place) throw new UnsupportedOptionError(option, place, options.configFile, reason);
+    if (place) throw new UnsupportedOptionError(option, place, options.configFile);
   }
   return inactive.flatMap(({ option, placeOf }) => {
     const place = placeOf(options);

@@ -131,6 +131,7 @@ export class JetStreamAccounts {
   private async recover(shown: JsAccount): Promise<string | undefined> {
     const { logger } = this.server;
     const { name, account, life } = shown;
+    void life.settled.then(() => life.isClosed || shown.js.cluster?.onAccount(name));
     if (life.isBegun || life.isClosed) return life.settled.then(() => undefined);
     const { spec } = account;
     logger.debug(`Enabled JetStream for account ${goQuote(name)}`);

@@ -1,4 +1,5 @@
 /** What comes before JetStream runs: where its files are, what it may hold, what the log says of it. */
+
 import { friendlyBytes } from '../base/friendly-bytes.ts';
 import { apiLevel } from '../base/version.ts';
 import type { Options } from '../options/types.ts';
@@ -8,6 +9,7 @@ import type { Platform } from '../platform/platform.ts';
 import { makeDirectory } from '../platform/replace-file.ts';
 import { lockStore, type StoreLock } from '../store/lock/store-lock.ts';
 import { StoreTakenError } from '../store/lock/take-store.ts';
+import { isOneOfMany, systemAccountOf } from './account-rules.ts';
 import { JetStreamStartError } from './jetstream-start-error.ts';
 
 const maxMemoryWhenUnknown = 256 * 1024 * 1024;
@@ -128,8 +130,9 @@ export function logJetStreamBanner(
 }
 
 /** Is everything on disk before it is acknowledged? */
-export function syncsAlways({ jetstream }: Options): boolean {
-  return jetstream.syncAlways || !jetstream.syncSet;
+export function syncsAlways(options: Options): boolean {
+  const { syncAlways, syncSet } = options.jetstream;
+  return syncAlways || !syncSet || isOneOfMany(options);
 }
 
 /** Which promise an acknowledgement makes. */
@@ -148,3 +151,28 @@ const banner = [
   '         https://docs.nats.io/jetstream',
   '',
 ];
+
+/** Throws JetStreamStartError where no cluster can come of the options; warns of those that it does not follow. */
+export function checkClustering(options: Options, logger: Logger): void {
+  const { cluster, gateway, routes, jetstream, leafNode } = options;
+  const sharesSystem = leafNode.remotes.some(
+    ({ localAccount }) => localAccount === systemAccountOf(options),
+  );
+  const hint = jetstream.extensionHint.toLowerCase();
+  if (sharesSystem && (isOneOfMany(options) ? hint !== 'no_extend' : hint === 'will_extend')) {
+    logger.warn(
+      "JetStream does not extend that of a hub over leaf node connections: it runs by itself. Give it a domain of its own, and set 'extension_hint: no_extend'",
+    );
+  }
+  if (!isOneOfMany(options)) return;
+  if (cluster.name === '' && gateway.name === '')
+    throw new JetStreamStartError('JetStream cluster requires cluster name');
+  if (routes.length === 0) {
+    const instead = sharesSystem ? '' : ' or solicited leafnode for the system account';
+    throw new JetStreamStartError(`JetStream cluster requires configured routes${instead}`);
+  }
+  if (jetstream.syncSet && !jetstream.syncAlways)
+    logger.warn(
+      'Option "sync_interval" has no effect in a cluster: everything is synced before it is acknowledged',
+    );
+}

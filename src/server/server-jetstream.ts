@@ -7,6 +7,7 @@
  * The store is locked (store/lock) before anything of it is read, until everything is closed. Whoever loses it, because its machine slept for too long, for
  * example, serves no stream any more.
  */
+
 import type { Account } from '../account/account.ts';
 import { friendlyBytes } from '../base/friendly-bytes.ts';
 import { timeText } from '../base/go-time.ts';
@@ -14,6 +15,7 @@ import { clientInfoOf } from '../connection/client-info.ts';
 import type { Connection } from '../connection/connection.ts';
 import { ApiDispatch } from '../jetstream/api/dispatch.ts';
 import { SystemApi } from '../jetstream/api/system-api.ts';
+import type { JetStreamClusterHost } from '../jetstream/cluster/cluster-host.ts';
 import { JetStream } from '../jetstream/jetstream.ts';
 import type { JetStreamHost } from '../jetstream/jetstream-host.ts';
 import { formatDuration } from '../options/duration.ts';
@@ -24,9 +26,11 @@ import { makeTempDirectory, removeTempDirectory } from '../platform/temp-directo
 import { openCommitter } from '../store/commit/open-committer.ts';
 import type { StoreLock } from '../store/lock/store-lock.ts';
 import { wireSubject } from '../subject/tokens.ts';
+import { isOneOfMany } from './account-rules.ts';
 import { JetStreamAccounts } from './jetstream-accounts.ts';
 import { hasJetStream } from './jetstream-domains.ts';
 import {
+  checkClustering,
   jetStreamLimits,
   lockStoreOf,
   logJetStreamBanner,
@@ -100,6 +104,7 @@ export class ServerJetStream {
   private async openNow(): Promise<void> {
     const { server, platform } = this;
     const { logger, options } = server;
+    checkClustering(options, logger);
     const storeDir = this.storeDirectory();
     if (options.storeDir === '') {
       logger.warn('Temporary storage directory used, data could be lost on system reboot');
@@ -131,12 +136,8 @@ export class ServerJetStream {
     const jetstream = new JetStream(this.host(committer.disk ?? disk), {
       ...{ committer, storeDir, maxMemory, maxStore, syncsAlways: syncsAlways(options) },
     });
-    const dispatch = new ApiDispatch(jetstream);
-    const system = new SystemApi(jetstream, dispatch);
-    jetstream.processRequest = (request) =>
-      request.account === server.systemAccount
-        ? system.process(request)
-        : dispatch.process(request);
+    if (isOneOfMany(options)) await this.openCluster(jetstream);
+    else serveAlone(jetstream);
     this.watch = new JetStreamStorageWatch(jetstream);
     jetstream.dynamicStore = dynamicStore;
     this.jetstream = jetstream;
@@ -150,11 +151,22 @@ export class ServerJetStream {
       throw new Error(accountsProblem(problem));
     }
     jetstream.dynamicStore = false;
+    jetstream.cluster?.start();
     if (!dynamicStore) return;
     const ofUsed = () => Math.floor(jetstream.usedStore / 4) * 3;
     jetstream.maxStore += ofUsed();
     jetstream.measureMaxStore = () =>
       jetStreamLimits(options, platform, storeDir).maxStore + ofUsed();
+  }
+
+  private async openCluster(jetstream: JetStream): Promise<void> {
+    try {
+      const { JetStreamCluster } = await import('../jetstream/cluster/jetstream-cluster.ts');
+      await JetStreamCluster.open(jetstream, this.clusterHost());
+    } catch (error) {
+      await jetstream.close();
+      throw error;
+    }
   }
 
   private storeDirectory(): string {
@@ -272,6 +284,23 @@ export class ServerJetStream {
     return done;
   }
 
+  private clusterHost(): JetStreamClusterHost {
+    const { server } = this;
+    const { links, accounts } = server;
+    return {
+      get clusterName() {
+        return server.clusterName;
+      },
+      routedServers: () =>
+        [...links.routeConnections()].flatMap(({ link }) => link?.remoteName || []),
+      otherClusters: () => server.otherClusters ?? [],
+      routesOf: (account) =>
+        [...(links.routes?.table.carriers(account) ?? [])].map(({ connection }) => connection),
+      lookUpAccount: async (name) => accounts.lookup(name),
+      disable: () => void this.loseStore(new Error('this server was removed from its cluster')),
+    };
+  }
+
   /** `disk` knows what is committed. */
   private host(disk: Disk): JetStreamHost {
     const { server, platform } = this;
@@ -299,6 +328,15 @@ export class ServerJetStream {
           : { ...clientInfoOf(connection, true), jwt: undefined },
     };
   }
+}
+
+function serveAlone(jetstream: JetStream): void {
+  const dispatch = new ApiDispatch(jetstream);
+  const system = new SystemApi(jetstream, dispatch);
+  jetstream.processRequest = (request) =>
+    request.account === jetstream.host.systemAccount
+      ? system.process(request)
+      : dispatch.process(request);
 }
 
 function accountsProblem(problem: string): string {

@@ -8,6 +8,7 @@ import { GoDecodeError } from '../../base/go-json-decode.ts';
 import { decodeRequest, type GoShape, type GoStructValue } from '../../base/go-struct-decode.ts';
 import { headerValue } from '../../deliver/message-header.ts';
 import type { ApiRequest } from '../api-listener.ts';
+import type { Requester } from '../cluster/meta/assignment.ts';
 import { apiError } from '../error-table.ts';
 import type { JetStream } from '../jetstream.ts';
 import type { JsAccount } from '../js-account.ts';
@@ -20,6 +21,8 @@ export interface ApiHandler {
   readonly subjects: readonly string[];
   /** `type` of the answer, without `io.nats.jetstream.api.v1.`. */
   readonly type: string;
+  /** In a cluster: whose leader; the subject ends with the names of stream and consumer. Default: the meta leader. */
+  readonly answeredBy?: 'meta' | 'stream' | 'consumer';
   /** Reads only: need not wait for changes that were asked for before. */
   readonly reads?: boolean;
   /** What stands behind the error when the request fails: Go prints empty fields that are not omitted. */
@@ -61,6 +64,12 @@ export class ApiCall {
   get account(): JsAccount {
     if (this.asking === undefined) throw apiError('JSNotEnabledForAccount');
     return this.asking;
+  }
+
+  /** For whoever answers instead of this server. */
+  get requester(): Requester {
+    const { account, client = { acc: account.name }, subject, reply } = this.request;
+    return { client, subject: utf8FromLatin1(subject), reply: utf8FromLatin1(reply) };
   }
 
   /** The token behind the words of the pattern: `token(2)` of STREAM.INFO.X is X. */
@@ -110,4 +119,14 @@ export class ApiCall {
     if (stream === undefined || stream.closed) throw apiError('JSStreamNotFound');
     return stream;
   }
+}
+
+/** Who asks, as advisories name it. */
+export function advisedClient(
+  { host }: JetStream,
+  { client, from, account }: ApiRequest,
+): object | undefined {
+  return client === undefined
+    ? host.clientInfo(from, account)
+    : { ...client, jwt: undefined, alts: undefined };
 }

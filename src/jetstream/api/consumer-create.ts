@@ -8,8 +8,7 @@ import type { GoStructValue } from '../../base/go-struct-decode.ts';
 import { setConsumerLevel } from '../config/asset-metadata.ts';
 import { consumerRequestShape } from '../config/config-shapes.ts';
 import { consumerConfigOf } from '../config/decode-config.ts';
-import { addConsumer, type ConsumerAction } from '../consumer/add-consumer.ts';
-import type { Consumer } from '../consumer/consumer.ts';
+import { addConsumer, type ConsumerAction, type ConsumerWish } from '../consumer/add-consumer.ts';
 import type { ConsumerConfig } from '../consumer/consumer-config.ts';
 import { toldInfo } from '../consumer/told-info.ts';
 import { apiError } from '../error-table.ts';
@@ -33,18 +32,14 @@ export const consumerCreate: ApiHandler = {
     call.decode(consumerRequestShape);
   },
   async handle(call) {
-    const request = call.decode(consumerRequestShape) as CreateRequest;
-    const config = consumerConfigOf(request.config ?? {});
-    const asked = placeOf(call, config);
-    checkPlace(asked, config, request.stream_name ?? '');
+    const { place: asked, config, action, pedantic } = askedCreate(call);
     if (config.num_replicas > 1) throw apiError('JSStreamReplicasNotSupported');
     const stream = call.stream(asked.stream);
     const name = upgradeSourcing(stream, config, asked.consumer);
-    checkIdentity(call, stream, config);
+    checkIdentity(call, streamIdentity(stream), config);
     refuseOffline(stream.consumers.offline, config.durable_name ?? name);
-    checkKnown(stream.consumers.get(name), config);
+    keepUnchangeable(stream.consumers.get(name)?.config, config);
     setConsumerLevel(config);
-    const { action = '', pedantic = false } = request;
     const consumer = await addConsumer(stream, { config, action, pedantic });
     if (consumer.closed) throw apiError('JSConsumerCreate', 'consumer closed');
     if (config.direct || config.sourcing) call.answerHeader = identityBlock(stream);
@@ -54,6 +49,16 @@ export const consumerCreate: ApiHandler = {
     return { ...toldInfo(consumer) };
   },
 };
+
+/** Throws ApiError for what is wrong with the request itself. */
+export function askedCreate(call: ApiCall): ConsumerWish & { readonly place: Place } {
+  const request = call.decode(consumerRequestShape) as CreateRequest;
+  const { action = '', pedantic = false } = request;
+  const config = consumerConfigOf(request.config ?? {});
+  const place = placeOf(call, config);
+  checkPlace(place, config, request.stream_name ?? '');
+  return { place, config, action, pedantic };
+}
 
 /** What the subject says. */
 interface Place {
@@ -105,19 +110,22 @@ function upgradeSourcing(stream: Stream, config: ConsumerConfig, name: string): 
     config.name = `${config.name}-${stream.consumers.newName()}`;
     return config.name;
   }
+  makeSourcingDurable(config);
+  return name;
+}
+
+export function makeSourcingDurable(config: ConsumerConfig): void {
   config.direct = undefined;
   config.durable_name = config.name;
   config.ack_policy = 'flow_control';
   config.ack_wait = undefined;
   config.max_deliver = undefined;
   config.inactive_threshold = undefined;
-  return name;
 }
 
 /** Throws JSConsumerStreamIdentityMismatch when the request is about an earlier stream of the name. */
-function checkIdentity(call: ApiCall, stream: Stream, config: ConsumerConfig): void {
+export function checkIdentity(call: ApiCall, identity: string, config: ConsumerConfig): void {
   if (!config.direct && !config.sourcing) return;
-  const identity = streamIdentity(stream);
   const expected = call.header(identityHeader) ?? '';
   if (expected !== '' && expected !== identity) {
     throw apiError('JSConsumerStreamIdentityMismatch', identity);
@@ -125,10 +133,10 @@ function checkIdentity(call: ApiCall, stream: Stream, config: ConsumerConfig): v
 }
 
 /** What a request can not change of a consumer that is there. */
-function checkKnown(known: Consumer | undefined, config: ConsumerConfig): void {
+export function keepUnchangeable(known: ConsumerConfig | undefined, config: ConsumerConfig): void {
   if (known === undefined) return;
-  config.pause_until = known.config.pause_until;
+  config.pause_until = known.pause_until;
   if (!config.sourcing || config.durable_name === undefined) return;
-  const { deliver_policy, opt_start_seq, opt_start_time } = known.config;
+  const { deliver_policy, opt_start_seq, opt_start_time } = known;
   Object.assign(config, { deliver_policy, opt_start_seq, opt_start_time });
 }

@@ -8,6 +8,7 @@ import { caughtUpStream } from './caught-up.ts';
 export const consumerInfoApi: ApiHandler = {
   subjects: ['CONSUMER.INFO.*.*'],
   type: 'consumer_info_response',
+  answeredBy: 'consumer',
   reads: true,
   before(call) {
     if (!call.isEmpty) throw apiError('JSNotEmptyRequest');

@@ -5,10 +5,8 @@ import { listedInfo } from '../consumer/told-info.ts';
 import type { ApiHandler } from './api-call.ts';
 import { caughtUpStream } from './caught-up.ts';
 import { consumerPage } from './consumer-names.ts';
-import { namesRequest } from './paged.ts';
+import { listLimit, namesRequest } from './paged.ts';
 import { shapes } from './request-shapes.ts';
-
-const listLimit = 256;
 
 export const consumerList: ApiHandler = {
   subjects: ['CONSUMER.LIST.*'],

@@ -2,10 +2,8 @@
 import type { Consumer } from '../consumer/consumer.ts';
 import type { Stream } from '../stream/stream.ts';
 import type { ApiCall, ApiHandler } from './api-call.ts';
-import { byName, namesRequest, type Page, pageOf } from './paged.ts';
+import { byName, namesLimit, namesRequest, type Page, pageOf } from './paged.ts';
 import { shapes } from './request-shapes.ts';
-
-const namesLimit = 1024;
 
 export const consumerNames: ApiHandler = {
   subjects: ['CONSUMER.NAMES.*'],

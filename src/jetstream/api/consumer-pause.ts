@@ -2,10 +2,12 @@
  * CONSUMER.PAUSE.<stream>.<consumer>: `{"pause_until":time}` → whether it is paused now, until when, and for how
  * long. Nothing, no time or a time that is over resumes it.
  */
+
 import { parseRfc3339, rfc3339, zeroTimeText } from '../../base/rfc3339.ts';
 import { setConsumerLevel } from '../config/asset-metadata.ts';
 import { consumerConfigOf } from '../config/decode-config.ts';
 import { updateConsumer } from '../consumer/add-consumer.ts';
+import type { ConsumerConfig } from '../consumer/consumer-config.ts';
 import { apiError } from '../error-table.ts';
 import type { ApiAnswer, ApiCall, ApiHandler } from './api-call.ts';
 import { askedConsumer, besideOthers } from './consumer-info.ts';
@@ -18,19 +20,27 @@ export const consumerPause: ApiHandler = {
   whenFailed: { paused: false, pause_until: zeroTimeText },
   before: askedTime,
   async handle(call) {
-    const until = askedTime(call);
     const consumer = askedConsumer(call);
-    const pause_until = until === zeroTimeText ? undefined : until;
-    const config = consumerConfigOf({ ...consumer.config, pause_until });
-    setConsumerLevel(config);
+    const config = pausedConfig(call, consumer.config);
     try {
       await updateConsumer(consumer, config);
     } catch (error) {
       throw apiError('JSConsumerStoreFailed', (error as Error).message);
     }
-    return answer(until, call.js.host.clock.nowNs());
+    return pauseAnswer(config, call.js.host.clock.nowNs());
   },
 };
+
+/** `known` with the time that the request asks for. */
+export function pausedConfig(call: ApiCall, known: ConsumerConfig): ConsumerConfig {
+  const until = askedTime(call);
+  const config = consumerConfigOf({
+    ...known,
+    pause_until: until === zeroTimeText ? undefined : until,
+  });
+  setConsumerLevel(config);
+  return config;
+}
 
 /** In UTC. */
 function askedTime(call: ApiCall): string {
@@ -39,7 +49,10 @@ function askedTime(call: ApiCall): string {
   return ns === undefined ? zeroTimeText : rfc3339(ns);
 }
 
-function answer(until: string, nowNs: bigint): ApiAnswer {
+export function pauseAnswer(
+  { pause_until: until = zeroTimeText }: ConsumerConfig,
+  nowNs: bigint,
+): ApiAnswer {
   const leftNs = (parseRfc3339(until) ?? 0n) - nowNs;
   const paused = leftNs > 0n;
   return { paused, pause_until: until, pause_remaining: paused ? leftNs : undefined };

@@ -13,6 +13,7 @@ import { shapes } from './request-shapes.ts';
 export const consumerUnpin: ApiHandler = {
   subjects: ['CONSUMER.UNPIN.*.*'],
   type: 'consumer_unpin_response',
+  answeredBy: 'consumer',
   alongside: besideOthers,
   handle(call) {
     const group = askedGroup(call.request.payload);

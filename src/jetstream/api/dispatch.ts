@@ -7,20 +7,23 @@
  * requests are dropped, and LIMIT_REACHED says how many, as in nats-server. A request that finds no room to wait for
  * the streams is told to try again.
  */
+
 import { Buffer } from 'node:buffer';
 import { goJson, utf8FromLatin1 } from '../../base/go-json.ts';
 import { matchesSubject } from '../../subject/match.ts';
+import { isValidLiteralSubject } from '../../subject/validate.ts';
 import { Advisories, advisoryTypes } from '../advisories.ts';
 import { ApiError } from '../api-error.ts';
 import { type ApiRequest, apiPrefix } from '../api-listener.ts';
 import { apiError } from '../error-table.ts';
+import { LeadershipLost } from '../groups/leadership-lost.ts';
 import type { JetStream } from '../jetstream.ts';
 import type { JsAccount } from '../js-account.ts';
 import { requiresHigherApiLevel } from '../required-api-level.ts';
-import { ApiCall, type ApiHandler } from './api-call.ts';
+import { ApiCall, type ApiHandler, advisedClient } from './api-call.ts';
 import { apiHandlers } from './api-table.ts';
 
-const typePrefix = 'io.nats.jetstream.api.v1.';
+export const typePrefix = 'io.nats.jetstream.api.v1.';
 const defaultQueueLimit = 10_000;
 const noPayload = Buffer.alloc(0);
 
@@ -39,10 +42,12 @@ export class ApiDispatch {
   private readsUnderWay = 0;
   private dropped = 0;
 
-  constructor(js: JetStream) {
+  /** Of two handlers for one subject the first counts. */
+  constructor(js: JetStream, handlers = apiHandlers) {
     this.js = js;
-    for (const handler of apiHandlers) {
+    for (const handler of handlers) {
       for (const subject of handler.subjects) {
+        if (this.literal.has(subject)) continue;
         if (!/[*>]/.test(subject)) this.literal.set(subject, handler);
         else this.patterns.push({ pattern: subject, words: subject.split('.').length, handler });
       }
@@ -52,11 +57,20 @@ export class ApiDispatch {
   process(request: ApiRequest): void {
     const handler = this.find(request.subject.slice(apiPrefix.length));
     const account = this.js.of(request.account);
-    if (handler === undefined) {
-      // What is no API of ours belongs to somebody else: pull requests, direct gets.
-      if (account?.life.isComing) this.passOn(account, request);
-      return;
-    }
+    if (handler !== undefined) this.start(handler, request);
+    // What is no API of ours belongs to somebody else: pull requests, direct gets.
+    else if (account?.life.isComing) this.passOn(account, request);
+  }
+
+  /** Answers as the handler would if it threw the error. */
+  refuse(handler: ApiHandler, request: ApiRequest, error: ApiError): void {
+    const account = this.js.of(request.account);
+    this.js.apiInflight++;
+    void this.run({ handler, request, account }, this.refusalOf(account) ?? error);
+  }
+
+  start(handler: ApiHandler, request: ApiRequest): void {
+    const account = this.js.of(request.account);
     this.js.apiInflight++;
     const task = { handler, request, account };
     if (account === undefined || account.life.isClosed) void this.run(task);
@@ -65,7 +79,8 @@ export class ApiDispatch {
     else this.enqueue(account, task);
   }
 
-  private find(subject: string): ApiHandler | undefined {
+  /** `subject`: below `$JS.API.`. */
+  find(subject: string): ApiHandler | undefined {
     const literal = this.literal.get(subject);
     if (literal !== undefined) return literal;
     return this.patterns.find(({ pattern }) => matchesSubject(pattern, subject))?.handler;
@@ -175,6 +190,7 @@ export class ApiDispatch {
       begun = true;
       members = await handler.handle(call);
     } catch (error) {
+      if (error instanceof LeadershipLost) return;
       failed = true;
       // Streams that go with their account are not missing.
       const ended = begun && handler.reads === true ? this.refusalOf(account) : undefined;
@@ -187,9 +203,7 @@ export class ApiDispatch {
     const unseen = !failed && call.unseen;
     if (!unseen) this.count(account, failed);
     const json = goJson({ type: typePrefix + (call.type ?? handler.type), ...members });
-    const payload = Buffer.from(json, 'utf8');
-    const publisher = account ?? js.outsider(request.account);
-    if (request.reply !== '') publisher.publish(request.reply, payload, call.answerHeader);
+    this.send(request, json, call.answerHeader);
     if (!unseen) this.audit(request, json);
     call.afterwards?.();
   }
@@ -204,15 +218,25 @@ export class ApiDispatch {
   }
 
   /** An answer that no handler gives; `type` without what all types begin with. */
-  reply(request: ApiRequest, type: string, members: object): void {
+  reply(request: ApiRequest, type: string, members: object, header?: Buffer): void {
     const json = goJson({ type: typePrefix + type, ...members });
-    const publisher = this.js.outsider(request.account);
-    if (request.reply !== '') publisher.publish(request.reply, Buffer.from(json, 'utf8'));
+    this.send(request, json, header);
     this.audit(request, json);
   }
 
+  private send(
+    { account, client, reply }: ApiRequest,
+    json: string,
+    header: Buffer | undefined,
+  ): void {
+    const { deliverer, systemAccount } = this.js.host;
+    if (!isValidLiteralSubject(reply)) return;
+    const where = client === undefined ? account : systemAccount;
+    deliverer.publish(where, reply, '', Buffer.from(json, 'utf8'), header);
+  }
+
   /** Nothing is counted in an account without JetStream. */
-  private count(account: JsAccount | undefined, failed: boolean): void {
+  count(account: JsAccount | undefined, failed: boolean): void {
     if (account === undefined) return;
     for (const counted of [this.js, account]) {
       counted.apiTotal++;
@@ -229,9 +253,10 @@ export class ApiDispatch {
   }
 
   /** nats-server knows nothing of who asks in the system account; that is `null` or empty. */
-  private toldClient({ from, account }: ApiRequest, response: string): object | null | undefined {
-    const { host } = this.js;
-    if (account !== host.systemAccount) return host.clientInfo(from, account);
+  private toldClient(request: ApiRequest, response: string): object | null | undefined {
+    const { js } = this;
+    if (request.account !== js.host.systemAccount || request.client !== undefined)
+      return advisedClient(js, request);
     return response.startsWith(`{"type":"${typePrefix}system_response"`) ? null : {};
   }
 

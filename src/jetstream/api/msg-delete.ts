@@ -11,6 +11,7 @@ import { type MsgDeleteBody, shapes } from './request-shapes.ts';
 export const msgDelete: ApiHandler = {
   subjects: ['STREAM.MSG.DELETE.*'],
   type: 'stream_msg_delete_response',
+  answeredBy: 'stream',
   async handle(call) {
     if (call.isEmpty) throw apiError('JSBadRequest');
     const { seq = 0n, no_erase = false } = call.decode(shapes.msgDelete) as MsgDeleteBody;

@@ -16,6 +16,7 @@ import { type MsgGetBody, shapes } from './request-shapes.ts';
 export const msgGet: ApiHandler = {
   subjects: ['STREAM.MSG.GET.*'],
   type: 'stream_msg_get_response',
+  answeredBy: 'stream',
   reads: true,
   async handle(call) {
     if (call.isEmpty) throw apiError('JSBadRequest');

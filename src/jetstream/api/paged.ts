@@ -3,6 +3,10 @@ import type { GoInt } from '../../base/go-struct-decode.ts';
 import type { ApiCall } from './api-call.ts';
 import { type NamesRequest, shapes } from './request-shapes.ts';
 
+/** Of one page. */
+export const namesLimit = 1024;
+export const listLimit = 256;
+
 /** `total`, `offset` and `limit` as every page has them. */
 export interface Page<Item> {
   readonly total: number;

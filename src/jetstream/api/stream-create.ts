@@ -16,7 +16,7 @@ import { checkStreamCreate } from '../stream/stream-changes.ts';
 import type { Placement, StreamConfig } from '../stream/stream-config.ts';
 import { streamInfo } from '../stream/stream-info.ts';
 import { createStream } from '../stream/stream-life.ts';
-import type { ApiAnswer, ApiHandler } from './api-call.ts';
+import type { ApiAnswer, ApiCall, ApiHandler } from './api-call.ts';
 
 export const streamCreate: ApiHandler = {
   subjects: ['STREAM.CREATE.*'],
@@ -24,21 +24,27 @@ export const streamCreate: ApiHandler = {
   alongside: (tokens) => tokens[2],
   async handle(call) {
     const asked = call.decode(streamConfigRequestShape);
-    const { config, pedantic } = askedConfig(asked);
-    setStreamLevel(config);
-    const name = call.token(2);
-    if (name !== config.name) throw apiError('JSStreamMismatch');
-    if (/[\\/]/.test(name)) throw apiError('JSStreamNameContainsPathSeparators');
-    if (config.sealed) throw invalidConfig('stream configuration for create can not be sealed');
-    if (config.mirror_direct && config.mirror === undefined) {
-      throw invalidConfig('stream has no mirror but does have mirror direct');
-    }
+    const { config, pedantic } = askedStream(call);
     const { account } = call;
     checkNewStreamLimits(account, config, asked.storage !== undefined);
     const stream = await addStream(account, config, pedantic);
     return createdAnswer(stream);
   },
 };
+
+/** Throws ApiError for what is wrong with the request itself. */
+export function askedStream(call: ApiCall): { config: StreamConfig; pedantic: boolean } {
+  const { config, pedantic } = askedConfig(call.decode(streamConfigRequestShape));
+  setStreamLevel(config);
+  const name = call.token(2);
+  if (name !== config.name) throw apiError('JSStreamMismatch');
+  if (/[\\/]/.test(name)) throw apiError('JSStreamNameContainsPathSeparators');
+  if (config.sealed) throw invalidConfig('stream configuration for create can not be sealed');
+  if (config.mirror_direct && config.mirror === undefined) {
+    throw invalidConfig('stream has no mirror but does have mirror direct');
+  }
+  return { config, pedantic };
+}
 
 export function createdAnswer(stream: Stream): ApiAnswer {
   const info = streamInfo(stream, told(stream.config));

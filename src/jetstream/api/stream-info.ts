@@ -16,6 +16,7 @@ const subjectsLimit = 100_000;
 export const streamInfoApi: ApiHandler = {
   subjects: ['STREAM.INFO.*'],
   type: 'stream_info_response',
+  answeredBy: 'stream',
   reads: true,
   whenFailed: { total: 0, offset: 0, limit: 0 },
   async handle(call) {
@@ -35,7 +36,10 @@ export const streamInfoApi: ApiHandler = {
     }
     // It may be gone meanwhile.
     call.stream(call.token(2));
-    info.cluster = { leader: call.js.host.serverName };
+    const { cluster, host } = call.js;
+    const assignment = cluster?.meta.applied.stream(call.account.name, stream.name);
+    info.alternates = assignment && cluster?.peers.alternates(assignment, call.requester.client);
+    info.cluster ??= { leader: host.serverName };
     return { ...page, ...info };
   },
 };

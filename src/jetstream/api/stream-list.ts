@@ -1,11 +1,9 @@
 /** STREAM.LIST: as STREAM.NAMES, with the info of each stream, 256 at a time. */
 import { streamInfo } from '../stream/stream-info.ts';
 import type { ApiHandler } from './api-call.ts';
-import { namesRequest, pageOf } from './paged.ts';
+import { listLimit, namesRequest, pageOf } from './paged.ts';
 import { shapes } from './request-shapes.ts';
 import { streamsOf } from './stream-names.ts';
-
-const listLimit = 256;
 
 export const streamList: ApiHandler = {
   subjects: ['STREAM.LIST'],

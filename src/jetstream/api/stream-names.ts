@@ -2,14 +2,14 @@
  * STREAM.NAMES: `{"offset":n,"subject":"filter"}` or nothing → names of streams, sorted, 1024 at a time; with a
  * subject those that capture something of it.
  */
+
 import { subjectsCollide } from '../../subject/match.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import type { JsAccount } from '../js-account.ts';
 import type { Stream } from '../stream/stream.ts';
+import type { StreamConfig } from '../stream/stream-config.ts';
 import type { ApiHandler } from './api-call.ts';
-import { byName, namesRequest, pageOf } from './paged.ts';
-
-const namesLimit = 1024;
+import { byName, namesLimit, namesRequest, pageOf } from './paged.ts';
 
 export const streamNames: ApiHandler = {
   subjects: ['STREAM.NAMES'],
@@ -28,11 +28,12 @@ export const streamNames: ApiHandler = {
 
 /** Streams that capture something of the subject (all without one), by name. */
 export function streamsOf(account: JsAccount, subject: string): Stream[] {
-  const filter = wireSubject(subject);
   return [...account.streams.values()]
-    .filter(({ config }) => {
-      if (filter === '') return true;
-      return (config.subjects ?? []).some((one) => subjectsCollide(wireSubject(one), filter));
-    })
+    .filter(({ config }) => captures(config, subject))
     .sort(byName);
+}
+
+export function captures({ subjects = [] }: StreamConfig, subject: string): boolean {
+  const filter = wireSubject(subject);
+  return filter === '' || subjects.some((one) => subjectsCollide(wireSubject(one), filter));
 }

@@ -2,6 +2,7 @@
  * STREAM.RESTORE.<stream>: `{"config","state"}` → the subject that takes the backup in chunks. The answer to the
  * last, empty chunk is that of STREAM.CREATE. The state is not looked at: the backup has it.
  */
+
 import { formatDuration } from '../../base/duration.ts';
 import { friendlyBytes } from '../../base/friendly-bytes.ts';
 import { utf8FromLatin1 } from '../../base/go-json.ts';
@@ -10,14 +11,15 @@ import { rfc3339 } from '../../base/rfc3339.ts';
 import { checkNewStreamLimits } from '../account-limits.ts';
 import { Advisories, advisoryTypes } from '../advisories.ts';
 import { RestoreSession } from '../backup/restore-session.ts';
-import { StreamRestore } from '../backup/stream-restore.ts';
+import { type RestoreInCluster, StreamRestore } from '../backup/stream-restore.ts';
 import { checkStreamConfig } from '../config/check-stream-config.ts';
 import { streamConfigShape } from '../config/config-shapes.ts';
 import { streamConfigOf } from '../config/decode-config.ts';
 import { apiError } from '../error-table.ts';
+import type { JsAccount } from '../js-account.ts';
 import { checkStreamCreate } from '../stream/stream-changes.ts';
 import type { StreamConfig } from '../stream/stream-config.ts';
-import type { ApiCall, ApiHandler } from './api-call.ts';
+import { type ApiCall, type ApiHandler, advisedClient } from './api-call.ts';
 
 const restoresMax = 64;
 
@@ -26,19 +28,31 @@ export const streamRestore: ApiHandler = {
   type: 'stream_restore_response',
   whenFailed: { deliver_subject: '' },
   handle(call) {
-    if (call.isEmpty) throw apiError('JSBadRequest');
-    const config = askedConfig(call);
-    const { account } = call;
-    if (account.restores.size >= restoresMax)
-      throw apiError('JSStreamRestore', 'too many restores');
-    const end = tellRestore(call, config.name);
-    const session = new RestoreSession(account, config.name, {
-      open: () => StreamRestore.open(account, config),
-      onEnd: () => end(session.total),
-    });
+    const { account, js, request } = call;
+    const config = checkRestore(account, askedRestore(call).config);
+    const session = beginRestore(account, config, advisedClient(js, request));
     return { deliver_subject: utf8FromLatin1(session.subject) };
   },
 };
+
+/** `config` passed every check; `client`: for advisories. Throws ApiError. */
+export function beginRestore(
+  account: JsAccount,
+  config: StreamConfig,
+  client: object | undefined,
+  inCluster?: RestoreInCluster,
+): RestoreSession {
+  if (account.restores.size >= restoresMax) throw apiError('JSStreamRestore', 'too many restores');
+  const end = tellRestore(account, client, config.name);
+  const session = new RestoreSession(account, config.name, {
+    open: () => StreamRestore.open(account, config, inCluster),
+    onEnd() {
+      end(session.total);
+      inCluster?.onEnd();
+    },
+  });
+  return session;
+}
 
 const anything = { custom: (): undefined => undefined };
 
@@ -68,14 +82,23 @@ const requestShape = {
   ],
 } as const;
 
-/** Checked. Throws ApiError. */
-function askedConfig(call: ApiCall): StreamConfig {
-  const { config: given = {} } = call.decode(requestShape) as { config?: GoStructValue };
+/** Throws ApiError for what is wrong with the request itself. */
+export function askedRestore(call: ApiCall): { config: StreamConfig; state: GoStructValue } {
+  if (call.isEmpty) throw apiError('JSBadRequest');
+  const { config: given = {}, state = {} } = call.decode(requestShape) as {
+    config?: GoStructValue;
+    state?: GoStructValue;
+  };
   const name = call.token(2);
   const asked = streamConfigOf({ ...given, name: (given as { name?: string }).name || name });
   if (asked.name !== name) throw apiError('JSStreamMismatch');
   if (/[\\/]/.test(name)) throw apiError('JSStreamNameContainsPathSeparators');
-  const { account } = call;
+  return { config: asked, state };
+}
+
+/** Throws ApiError. */
+function checkRestore(account: JsAccount, asked: StreamConfig): StreamConfig {
+  const { name } = asked;
   const { streams, offline } = account;
   checkNewStreamLimits(account, checkStreamConfig(asked, account.checkContext()));
   if (streams.has(name) || offline.has(name)) {
@@ -85,11 +108,14 @@ function askedConfig(call: ApiCall): StreamConfig {
 }
 
 /** Tells that it begins; the function returned tells that it ended. */
-function tellRestore(call: ApiCall, stream: string): (bytes: number) => void {
-  const { account, js, request } = call;
+function tellRestore(
+  account: JsAccount,
+  client: object | undefined,
+  stream: string,
+): (bytes: number) => void {
+  const { js } = account;
   const { clock, logger } = js.host;
   const advisories = new Advisories(js, account.account);
-  const client = js.host.clientInfo(request.from, account.account);
   const startNs = clock.nowNs();
   const label = `'${account.name} > ${stream}'`;
   logger.notice(`Starting restore for stream ${label}`);

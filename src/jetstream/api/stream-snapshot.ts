@@ -13,13 +13,14 @@ import { type SnapshotRequest, sendSnapshot } from '../backup/send-snapshot.ts';
 import { apiError } from '../error-table.ts';
 import type { Stream } from '../stream/stream.ts';
 import { type StreamStateInfo, streamState } from '../stream/stream-info.ts';
-import type { ApiCall, ApiHandler } from './api-call.ts';
+import { type ApiCall, type ApiHandler, advisedClient } from './api-call.ts';
 
 const snapshotsMax = 64;
 
 export const streamSnapshot: ApiHandler = {
   subjects: ['STREAM.SNAPSHOT.*'],
   type: 'stream_snapshot_response',
+  answeredBy: 'stream',
   handle(call) {
     if (call.isEmpty) throw apiError('JSBadRequest');
     const stream = call.stream(call.token(2));
@@ -89,7 +90,7 @@ function tellSnapshot(
   const { account, js, request } = call;
   const { clock, logger } = js.host;
   const advisories = new Advisories(js, account.account);
-  const client = js.host.clientInfo(request.from, account.account);
+  const client = advisedClient(js, request);
   const startNs = clock.nowNs();
   const label = `'${account.name} > ${stream}'`;
   const domain = js.domain === '' ? undefined : js.domain;

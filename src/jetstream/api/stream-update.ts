@@ -1,13 +1,15 @@
 /** STREAM.UPDATE.<stream>: a StreamConfig → the info of the changed stream. */
+
 import { Advisories } from '../advisories.ts';
 import { setStreamLevel, told } from '../config/asset-metadata.ts';
 import { checkStreamConfig } from '../config/check-stream-config.ts';
 import { streamConfigRequestShape } from '../config/config-shapes.ts';
 import { apiError } from '../error-table.ts';
 import { checkStreamUpdate } from '../stream/stream-changes.ts';
+import type { StreamConfig } from '../stream/stream-config.ts';
 import { streamInfo } from '../stream/stream-info.ts';
 import { updateStream } from '../stream/stream-life.ts';
-import type { ApiHandler } from './api-call.ts';
+import type { ApiCall, ApiHandler } from './api-call.ts';
 import { askedConfig } from './stream-create.ts';
 
 export const streamUpdate: ApiHandler = {
@@ -15,14 +17,19 @@ export const streamUpdate: ApiHandler = {
   type: 'stream_update_response',
   async handle(call) {
     const { account } = call;
-    const { config: given, pedantic } = askedConfig(call.decode(streamConfigRequestShape));
-    const checked = checkStreamConfig(given, account.checkContext(), pedantic);
-    const name = call.token(2);
-    if (name !== checked.name) throw apiError('JSStreamMismatch');
-    const stream = call.stream(name);
-    setStreamLevel(checked);
-    await updateStream(stream, checkStreamUpdate(stream, checked, pedantic));
-    new Advisories(account.js, account.account).stream('UPDATED', name);
+    const { config, pedantic } = askedUpdate(call);
+    const stream = call.stream(config.name);
+    await updateStream(stream, checkStreamUpdate(stream, config, pedantic));
+    new Advisories(account.js, account.account).stream('UPDATED', config.name);
     return { ...streamInfo(stream, told(stream.config)) };
   },
 };
+
+/** Checked by itself, not against what the stream is. Throws ApiError. */
+export function askedUpdate(call: ApiCall): { config: StreamConfig; pedantic: boolean } {
+  const { config: given, pedantic } = askedConfig(call.decode(streamConfigRequestShape));
+  const config = checkStreamConfig(given, call.account.checkContext(), pedantic);
+  if (call.token(2) !== config.name) throw apiError('JSStreamMismatch');
+  setStreamLevel(config);
+  return { config, pedantic };
+}

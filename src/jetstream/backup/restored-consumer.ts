@@ -33,10 +33,14 @@ export function restoredConsumer(
   const value = decodeLeniently(json, shape) as { config?: GoStructValue; state?: StateJson };
   if (value.config === undefined) throw new Error(`consumer "${name}" is missing config`);
   if (!value.state) throw new Error(`consumer "${name}" is missing state`);
-  return { config: consumerConfigOf({ ...value.config, name }), state: stateOf(value.state) };
+  return {
+    config: consumerConfigOf({ ...value.config, name }),
+    state: consumerStateOf(value.state),
+  };
 }
 
-function stateOf({
+/** Throws for what is no state. */
+export function consumerStateOf({
   delivered,
   ack_floor,
   pending = {},

@@ -109,7 +109,7 @@ function addJson(writer: SnapshotWriter, name: string, document: object, timeNs:
 }
 
 /** As nats-server's SnapshotConsumerState; stream sequences do not pass the end of the backup. */
-function consumerEntry(consumer: Consumer, lastSequence: number): object {
+export function consumerEntry(consumer: Consumer, lastSequence: number): object {
   const state = consumer.encodeState();
   const within = (sequence: number): number => Math.min(sequence, lastSequence);
   return {

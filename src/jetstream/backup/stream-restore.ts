@@ -17,8 +17,8 @@ import { makeDirectory, replaceFile } from '../../platform/replace-file.ts';
 import { writeStreamMeta } from '../../store/file/file-store.ts';
 import { directoryPermissions, filePermissions } from '../../store/file/store-parts.ts';
 import { storeNames } from '../../store/format/meta-files.ts';
+import { noRoomFor } from '../account-limits.ts';
 import { Advisories } from '../advisories.ts';
-import type { ApiError } from '../api-error.ts';
 import { told } from '../config/asset-metadata.ts';
 import { streamConfigShape } from '../config/config-shapes.ts';
 import { addConsumer } from '../consumer/add-consumer.ts';
@@ -52,18 +52,30 @@ const definitionShape: GoShape = {
   fields: [{ key: 'Created', type: goTime }, ...streamConfigShape.fields],
 };
 
+/** Of a stream that a cluster has assigned to this server. */
+export interface RestoreInCluster {
+  readonly createdNs: bigint;
+  /** The stream is complete, and one of the account's. Resolves when it serves. */
+  spread(stream: Stream): Promise<void>;
+  onEnd(): void;
+}
+
 export class StreamRestore implements RestorePlan {
   readonly target: RestoreTarget;
   private readonly account: JsAccount;
   private readonly config: StreamConfig;
   private readonly files: ArchiveFiles;
+  private readonly inCluster: RestoreInCluster | undefined;
   private stream: Stream;
+  /** It belongs to its assignment now. */
+  private isHandedOver = false;
 
-  private constructor(account: JsAccount, stream: Stream) {
+  private constructor(account: JsAccount, stream: Stream, inCluster: RestoreInCluster | undefined) {
     const { js } = account;
     const { host } = js;
     this.account = account;
     this.stream = stream;
+    this.inCluster = inCluster;
     this.config = stream.config;
     const streams = `${js.storeDir}/${account.directory}/${storeNames.streams}`;
     this.files = new ArchiveFiles(host.disk, streams, account.ids.next());
@@ -76,11 +88,21 @@ export class StreamRestore implements RestorePlan {
   }
 
   /** `config` passed every check. Rejects when the name was taken since, or the disk fails. */
-  static open(account: JsAccount, config: StreamConfig): Promise<StreamRestore> {
-    return account.life.change(undefined, () => StreamRestore.openNow(account, config));
+  static open(
+    account: JsAccount,
+    config: StreamConfig,
+    inCluster?: RestoreInCluster,
+  ): Promise<StreamRestore> {
+    return account.life.change(inCluster && config.name, () =>
+      StreamRestore.openNow(account, config, inCluster),
+    );
   }
 
-  private static async openNow(account: JsAccount, config: StreamConfig): Promise<StreamRestore> {
+  private static async openNow(
+    account: JsAccount,
+    config: StreamConfig,
+    inCluster: RestoreInCluster | undefined,
+  ): Promise<StreamRestore> {
     const { streams, offline, restoring } = account;
     if ([streams, offline, restoring].some((taken) => taken.has(config.name))) {
       throw apiError('JSStreamNameExistRestoreFailed');
@@ -89,8 +111,8 @@ export class StreamRestore implements RestorePlan {
     try {
       await clearPlace(account, config);
       if (config.storage === 'file') await markUnfinished(account, config.name);
-      const stream = await openStream(account, config, account.js.host.clock.nowNs());
-      return new StreamRestore(account, stream);
+      const createdNs = inCluster?.createdNs ?? account.js.host.clock.nowNs();
+      return new StreamRestore(account, await openStream(account, config, createdNs), inCluster);
     } catch (error) {
       restoring.delete(config.name);
       throw error;
@@ -105,22 +127,28 @@ export class StreamRestore implements RestorePlan {
       await files.write(file);
     }
     const refused = account.usage.mayRestore(this.stream, files.bytes);
-    if (refused !== undefined) throw this.exceeded();
+    if (refused !== undefined) throw noRoomFor(this.config);
     if (store.stagedBytes > stagedBytesMax || store.stagedCount > stagedCountMax) {
       await store.settled();
     }
   }
 
-  private exceeded(): ApiError {
-    const memory = this.config.storage === 'memory';
-    return apiError(memory ? 'JSMemoryResourcesExceeded' : 'JSStorageResourcesExceeded');
-  }
-
   async complete(): Promise<object> {
-    const { account } = this;
+    const { account, inCluster } = this;
     if (this.target.state === undefined) await this.openFiles();
     else await this.completeStream();
-    return account.life.change(undefined, () => this.show());
+    if (inCluster === undefined) return account.life.change(undefined, () => this.show());
+    await account.life.change(this.config.name, () => this.handOver());
+    await inCluster.spread(this.stream);
+    return this.tellCreated();
+  }
+
+  private async handOver(): Promise<void> {
+    const { account, config } = this;
+    await this.finish();
+    account.restoring.delete(config.name);
+    account.streams.set(config.name, this.stream);
+    this.isHandedOver = true;
   }
 
   /** Until here nobody could see it. */
@@ -131,13 +159,22 @@ export class StreamRestore implements RestorePlan {
     try {
       // What came to be meanwhile may stand in its way.
       checkStreamCreate(account, config, false);
-      await prepareStream(this.stream);
-      if (config.storage === 'file') await markFinished(account, config.name);
+      await this.finish();
       begin(this.stream);
     } catch (error) {
       restoring.add(config.name);
       throw error;
     }
+    return this.tellCreated();
+  }
+
+  private async finish(): Promise<void> {
+    await prepareStream(this.stream);
+    if (this.config.storage === 'file') await markFinished(this.account, this.config.name);
+  }
+
+  private tellCreated(): object {
+    const { account, config } = this;
     new Advisories(account.js, account.account).stream('CREATED', config.name);
     return { type: createdType, ...streamInfo(this.stream, told(config)) };
   }
@@ -170,7 +207,8 @@ export class StreamRestore implements RestorePlan {
     await this.stream.stop(true);
     await files.write({ path: storeNames.unfinished, bytes: unfinished });
     await files.take(config.name);
-    const createdNs = parseRfc3339(definition.Created ?? '') ?? this.stream.createdNs;
+    const createdNs =
+      this.inCluster?.createdNs ?? parseRfc3339(definition.Created ?? '') ?? this.stream.createdNs;
     this.stream = await openStream(account, config, createdNs);
     await recoverConsumers(this.stream);
     for (const [name, reason] of this.stream.consumers.offline) {
@@ -181,6 +219,7 @@ export class StreamRestore implements RestorePlan {
 
   async abort(): Promise<void> {
     const { account, stream, config } = this;
+    if (this.isHandedOver) return;
     if (account.streams.get(config.name) === stream) account.streams.delete(config.name);
     account.offlineConsumers.delete(config.name);
     const label = `'${account.name} > ${config.name}'`;

@@ -18,7 +18,10 @@ export interface ConsumerRules {
 }
 
 /** Throws JSNoLimits. */
-export function consumerRules(stream: Stream, config: ConsumerConfig): ConsumerRules {
+export function consumerRules(
+  stream: Pick<Stream, 'account' | 'config'>,
+  config: ConsumerConfig,
+): ConsumerRules {
   const { account } = stream;
   const { limits } = limitsFor(account, replicasOf(config, stream.config));
   const server = account.js.host.options.jetstream.limits;
@@ -32,7 +35,7 @@ export function consumerRules(stream: Stream, config: ConsumerConfig): ConsumerR
 }
 
 /** As many as the stream has, unless it says otherwise; an ephemeral of old has one. */
-function replicasOf(config: ConsumerConfig, stream: StreamConfig): number {
+export function replicasOf(config: ConsumerConfig, stream: StreamConfig): number {
   const { num_replicas, durable_name } = config;
   if (num_replicas !== 0 && num_replicas <= stream.num_replicas) return num_replicas;
   const single = !durable_name && stream.retention === 'limits' && num_replicas === 0;

@@ -23,7 +23,7 @@ export class Upstreams {
   }
 
   /** The stream is there, perhaps anew. An external API may lead to any account. */
-  onStream({ name, account }: Stream): void {
+  onStream({ name, account }: Pick<Stream, 'name' | 'account'>): void {
     for (const upstream of this.byName.get(name) ?? []) {
       const { external } = upstream.rules.source;
       if (external !== undefined || upstream.stream.account === account) upstream.hurry();

@@ -2,6 +2,7 @@
  * Whether a stream may be made or changed as somebody asks: the rules of configurations, the limits of account
  * and server, and the other streams. Order of checks, errors and texts are nats-server's.
  */
+
 import { goJson } from '../../base/go-json.ts';
 import { subjectsCollide } from '../../subject/match.ts';
 import { wireSubject } from '../../subject/tokens.ts';
@@ -15,6 +16,7 @@ import {
   selectLimits,
 } from '../account-limits.ts';
 import { copyLevel } from '../config/asset-metadata.ts';
+import type { Neighbour } from '../config/check-consumer-room.ts';
 import {
   checkDiscardPerSubject,
   checkFirstSequence,
@@ -46,10 +48,15 @@ export function checkStreamCreate(
   }
   const selected = limitsFor(account, config.num_replicas);
   checkLimits(account, selected, config, reservedByOthers(account, selected.tier, config));
+  checkAmongStreams(account, config);
+  return config;
+}
+
+/** Of a new stream: what it takes from others, and where it begins. Throws ApiError. */
+export function checkAmongStreams(account: JsAccount, config: StreamConfig): void {
   checkFilters(account, config);
   checkOverlap(account, config, undefined);
   checkFirstSequence(config);
-  return config;
 }
 
 /** Levels that a server writes into the metadata do not count. */
@@ -90,7 +97,7 @@ function checkFilter(account: JsAccount, source: StreamSource, kind: 'mirror' | 
 function checkOverlap(
   account: JsAccount,
   { subjects }: StreamConfig,
-  self: Stream | undefined,
+  self: StreamConfig | undefined,
 ): void {
   for (const other of account.configs()) {
     if (other.name === self?.name) continue;
@@ -102,29 +109,37 @@ function checkOverlap(
   }
 }
 
+/** A stream of this server, or an assigned one. */
+interface KnownStream {
+  readonly account: JsAccount;
+  readonly config: StreamConfig;
+  readonly consumers: Iterable<Neighbour>;
+}
+
 /** The configuration that the stream is to have. Throws ApiError. */
 export function checkStreamUpdate(
-  stream: Stream,
+  stream: KnownStream,
   given: StreamConfig,
   pedantic: boolean,
 ): StreamConfig {
   const { account, config: old } = stream;
   const config = checkStreamConfig(given, account.checkContext(), pedantic);
-  checkWhatMayChange(old, config);
+  checkWhatMayChange(stream, config);
   if (config.sealed) seal(config);
   checkUpdateLimits(account, old, config);
   checkConsumerLimits(stream, config);
-  checkOverlap(account, config, stream);
+  checkOverlap(account, config, old);
   checkFirstSequence(config);
   return streamConfigOf(config);
 }
 
-function checkWhatMayChange(old: StreamConfig, config: StreamConfig): void {
+function checkWhatMayChange({ account, config: old }: KnownStream, config: StreamConfig): void {
   const no = (what: string) => invalidConfig(`stream configuration update can not ${what}`);
   if (config.name !== old.name) {
     throw invalidConfig('stream configuration name must match original');
   }
-  if (config.num_replicas > 1) throw apiError('JSStreamReplicasNotSupported');
+  if (config.num_replicas > 1 && account.js.cluster === undefined)
+    throw apiError('JSStreamReplicasNotSupported');
   if (config.storage !== old.storage) throw no('change storage type');
   const ofQueue = config.retention === 'workqueue' || old.retention === 'workqueue';
   if (config.retention !== old.retention && ofQueue) {
@@ -169,7 +184,7 @@ function checkUpdateLimits(account: JsAccount, old: StreamConfig, config: Stream
   checkLimits(account, selected, { ...config, max_bytes: more }, others + rest);
 }
 
-function checkConsumerLimits(stream: Stream, config: StreamConfig): void {
+function checkConsumerLimits(stream: KnownStream, config: StreamConfig): void {
   const limit = config.consumer_limits;
   const before = stream.config.consumer_limits;
   const threshold = limit.inactive_threshold ?? 0n;

@@ -28,9 +28,10 @@ export interface StreamInfo {
   created: string;
   state: StreamStateInfo;
   domain: string | undefined;
-  cluster: { leader: string } | undefined;
+  cluster: object | undefined;
   mirror: StreamSourceInfo | undefined;
   sources: StreamSourceInfo[] | undefined;
+  alternates: object[] | undefined;
   ts: string;
 }
 
@@ -54,7 +55,7 @@ export function streamState(stream: Stream): StreamStateInfo {
 
 /** `config`: as it is told, which may be more than what is stored. */
 export function streamInfo(stream: Stream, config: StreamConfig): StreamInfo {
-  return {
+  const info: StreamInfo = {
     config,
     created: rfc3339(stream.createdNs),
     state: streamState(stream),
@@ -62,8 +63,10 @@ export function streamInfo(stream: Stream, config: StreamConfig): StreamInfo {
     cluster: undefined,
     mirror: stream.mirror?.info(),
     sources: omitEmpty(stream.sources.infos()),
+    alternates: undefined,
     ts: rfc3339(stream.account.js.host.clock.nowNs()),
   };
+  return stream.account.js.cluster?.infos.complete(stream, info) ?? info;
 }
 
 function timeOf(hi: number, lo: number): string {

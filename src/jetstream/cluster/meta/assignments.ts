@@ -42,6 +42,10 @@ export class Assignments {
     return this.entry(account, stream)?.consumers.values() ?? [];
   }
 
+  consumerCount(account: string, stream: string): number {
+    return this.entry(account, stream)?.consumers.size ?? 0;
+  }
+
   /** Of all accounts; each stream before its consumers. */
   *all(): Generator<Assignment> {
     for (const streams of this.accounts.values()) {

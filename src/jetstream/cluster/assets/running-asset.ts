@@ -1,0 +1,119 @@
+/** A stream or consumer that follows its assignment: alone, or as a member of the group that it names. */
+import type { Consumer } from '../../consumer/consumer.ts';
+import type { RaftGroupRules } from '../../groups/raft-group.ts';
+import type { Replica, ReplicaParts } from '../../groups/replica.ts';
+import type { Stream } from '../../stream/stream.ts';
+import { begin } from '../../stream/stream-life.ts';
+import type { LocalAsset } from '../cluster-part.ts';
+import { ConsumerReplica } from '../consumer/consumer-replica.ts';
+import { type Assignment, accountOf, isReplicated } from '../meta/assignment.ts';
+import { StreamReplica } from '../stream/stream-replica.ts';
+import type { AssetSlot } from './asset-slot.ts';
+
+export class RunningAsset implements LocalAsset {
+  assignment: Assignment;
+  readonly stream: Stream;
+  readonly consumer: Consumer | undefined;
+  private readonly slot: AssetSlot;
+  /** It was not made empty for this assignment. */
+  private readonly wasThere: boolean;
+
+  constructor(
+    slot: AssetSlot,
+    assignment: Assignment,
+    what: { stream: Stream; consumer?: Consumer; wasThere: boolean },
+  ) {
+    this.slot = slot;
+    this.assignment = assignment;
+    this.stream = what.stream;
+    this.consumer = what.consumer;
+    this.wasThere = what.wasThere;
+  }
+
+  get replica(): Replica | undefined {
+    return (this.consumer ?? this.stream).replica;
+  }
+
+  get leads(): boolean {
+    return (this.consumer ?? this.stream).leads;
+  }
+
+  /** Leaves a group that is not its own any more, and joins the one that is. */
+  async follow(assignment: Assignment): Promise<void> {
+    const { group } = assignment;
+    const name = isReplicated(group) ? group.name : undefined;
+    this.assignment = assignment;
+    if (this.replica?.group.name !== name) await this.replica?.dissolve();
+    if (name === undefined) this.beginAlone();
+    else if (this.replica === undefined) await this.join();
+    if (this.slot.newGroup === group.name) this.slot.newGroup = undefined;
+    this.onChange();
+  }
+
+  private beginAlone(): void {
+    if (this.leads) return;
+    if (this.consumer === undefined) begin(this.stream);
+    else this.consumer.beginAlone();
+    this.onLeader(true);
+  }
+
+  private async join(): Promise<void> {
+    const { assignment, consumer, stream } = this;
+    const { groups, system, assets } = this.slot.cluster;
+    const rules = this.rules();
+    const parts: ReplicaParts = {
+      groups,
+      system,
+      rules,
+      onLeader: (leads) => this.onLeader(leads),
+      onChange: () => this.onChange(),
+    };
+    await assets.strays.claimGroup(rules.name);
+    if (assignment.kind === 'stream')
+      await StreamReplica.open(stream, { ...parts, syncSubject: assignment.sync });
+    else if (consumer !== undefined) await ConsumerReplica.open(consumer, parts);
+    // A campaign in the first term deposes nobody.
+    this.replica?.group.act((core, nowMs) => {
+      if (rules.isPreferred && !rules.isNew && core.term === 0) core.campaignSoon(nowMs);
+    });
+  }
+
+  private rules(): RaftGroupRules {
+    const { self, transports } = this.slot.cluster;
+    const { name, store, preferred, desired } = this.assignment.group;
+    const peers = this.firstMembers();
+    const isMember = peers.includes(self);
+    const isOnly = isMember && peers.length === 1;
+    return {
+      name,
+      isManaged: true,
+      isNew: isMember && (this.slot.newGroup === name || (isOnly && this.leads)),
+      peers: { size: peers.length, peers, extension: 0 },
+      isPreferred: isOnly || (isMember && (desired?.preferred ?? preferred) === self),
+      inMemory: store === 'memory',
+      transport: transports.of(accountOf(this.assignment)),
+    };
+  }
+
+  /** Those that hold the data. The others begin as learners, or they could elect one of them with nothing. */
+  private firstMembers(): readonly string[] {
+    const { assignment } = this;
+    const { peers, preferred, desired } = assignment.group;
+    if (desired?.members !== undefined) return desired.members;
+    if (assignment.kind !== 'stream' || !assignment.restore_state || preferred === undefined)
+      return peers;
+    return preferred !== this.slot.cluster.self || this.wasThere ? [preferred] : peers;
+  }
+
+  private onLeader(leads: boolean): void {
+    if (this.slot.running !== this) return;
+    this.slot.cluster.tell((part) => part.onAssetLeader?.(this, leads));
+    this.slot.answers.settle(this);
+  }
+
+  private onChange(): void {
+    if (this.slot.running !== this) return;
+    this.slot.cluster.tell((part) => part.onAssetChange?.(this));
+    this.slot.answers.settle(this);
+  }
+}

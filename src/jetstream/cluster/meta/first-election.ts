@@ -1,0 +1,58 @@
+/**
+ * A server that starts does not wait for a whole election timeout. It campaigns as soon as enough servers are there to
+ * elect it, unless it hears of a leader. Not earlier: each campaign raises its term, which would depose a leader later.
+ */
+import type { Options } from '../../../options/types.ts';
+import type { Timer } from '../../../platform/clock.ts';
+import { raftTimes } from '../../../raft/rules.ts';
+import type { ClusterPart } from '../cluster-part.ts';
+import type { JetStreamCluster } from '../jetstream-cluster.ts';
+
+const lookEveryMs = 50;
+const campaignsMax = 4;
+
+/** How many servers a new cluster has, as nats-server guesses it. */
+export function expectedServers({ routes, gateway, cluster }: Options): number {
+  const others = gateway.gateways.filter(({ name }) => name !== cluster.name);
+  return Math.max(2, routes.length + others.flatMap(({ urls }) => urls).length);
+}
+
+export class FirstElection implements ClusterPart {
+  private readonly cluster: JetStreamCluster;
+  private readonly timer: Timer;
+  private dueMs: number | undefined;
+  private campaigns = 0;
+
+  constructor(cluster: JetStreamCluster) {
+    this.cluster = cluster;
+    this.timer = cluster.js.host.timers.every(lookEveryMs, () => this.look());
+  }
+
+  private look(): void {
+    const { group } = this.cluster.meta;
+    if (group.hadLeader || this.campaigns >= campaignsMax) {
+      this.stop();
+      return;
+    }
+    const { lastIndex, members } = group.core;
+    const isNew = lastIndex === 0;
+    if (!this.reaches(isNew ? members.size : Math.floor(members.size / 2) + 1)) return;
+    const nowMs = this.cluster.js.host.clock.monotonicMs();
+    const patienceMs = raftTimes.heartbeat * 1.5;
+    this.dueMs ??= isNew ? nowMs : nowMs + patienceMs;
+    if (nowMs < this.dueMs) return;
+    this.dueMs = nowMs + patienceMs;
+    this.campaigns++;
+    group.act((core) => core.campaignSoon(nowMs));
+  }
+
+  /** How many are behind a gateway is not known. */
+  private reaches(servers: number): boolean {
+    const { host } = this.cluster;
+    return new Set(host.routedServers()).size + 1 >= servers || host.otherClusters().length > 0;
+  }
+
+  stop(): void {
+    this.timer.clear();
+  }
+}

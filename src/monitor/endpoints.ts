@@ -77,7 +77,11 @@ export const endpoints: readonly Endpoint[] = [
     query.bool('all');
     return documentAnswer('{}');
   }),
-  endpoint('/raftz', () => textAnswer(404, 'No Raft nodes registered')),
+  endpoint('/raftz', (context, query) => {
+    const status = context.jetstream?.()?.cluster?.peers.status;
+    if (status === undefined) return textAnswer(404, 'No Raft nodes registered');
+    return jsonAnswer(status.buildRaftz(query.text('acc'), query.text('group')));
+  }),
   endpoint('/debug/vars', (context) => ({
     status: 200,
     headers: [['Content-Type', 'application/json; charset=utf-8']],

@@ -26,7 +26,7 @@ export function jetStreamFindings(js: JetStream, options: HealthzOptions): Findi
   }
   const unserved = js.unserved.filter((one) => one.account === name);
   if (name !== '' && account === undefined && unserved.length === 0) {
-    return [missing('ACCOUNT', options, `JetStream account "${name}" not found`)];
+    return [missing('ACCOUNT', options)];
   }
   const findings: Finding[] = [...serverFindings(js), ...unservedFindings(js, name, streamName)];
   for (const account of js.accounts.values()) {
@@ -38,20 +38,21 @@ export function jetStreamFindings(js: JetStream, options: HealthzOptions): Findi
   if (stream === undefined) {
     const isThere = unserved.some(({ stream }) => stream === undefined || stream === streamName);
     if (isThere || account?.offline.has(streamName)) return findings;
-    const text = `JetStream stream "${streamName}" not found on account "${name}"`;
-    return [missing('STREAM', options, text)];
+    return [missing('STREAM', options)];
   }
   if (consumerName !== '' && stream.consumers.get(consumerName) === undefined) {
-    const where = `for stream "${streamName}" on account "${name}"`;
-    return [
-      missing('CONSUMER', options, `JetStream consumer "${consumerName}" not found ${where}`),
-    ];
+    return [missing('CONSUMER', options)];
   }
   return findings;
 }
 
-function missing(type: HealthzError['type'], options: HealthzOptions, error: string): Finding {
+export function missing(type: 'ACCOUNT' | 'STREAM' | 'CONSUMER', options: HealthzOptions): Finding {
   const { account, stream, consumer } = options;
+  const error = {
+    ACCOUNT: `JetStream account "${account}" not found`,
+    STREAM: `JetStream stream "${stream}" not found on account "${account}"`,
+    CONSUMER: `JetStream consumer "${consumer}" not found for stream "${stream}" on account "${account}"`,
+  }[type];
   return {
     code: 404,
     error: {
@@ -64,14 +65,14 @@ function missing(type: HealthzError['type'], options: HealthzOptions, error: str
   };
 }
 
-function* serverFindings(js: JetStream): Generator<Finding> {
+export function* serverFindings(js: JetStream): Generator<Finding> {
   const { problem } = js.committer;
-  if (problem === undefined) return;
+  if (problem !== undefined) yield serverFinding(`JetStream write error: ${problem}`);
+}
+
+export function serverFinding(error: string): Finding {
   const none = { account: undefined, stream: undefined, consumer: undefined };
-  yield {
-    code: 503,
-    error: { type: 'JETSTREAM', ...none, error: `JetStream write error: ${problem}` },
-  };
+  return { code: 503, error: { type: 'JETSTREAM', ...none, error } };
 }
 
 /** Streams on disk that no account serves. */
@@ -88,11 +89,11 @@ function* unservedFindings(js: JetStream, name: string, wanted: string): Generat
   }
 }
 
-function accountError(account: string): HealthzError {
+export function accountError(account: string): HealthzError {
   return { type: 'ACCOUNT', account, stream: undefined, consumer: undefined, error: undefined };
 }
 
-function* accountFindings(account: JsAccount, wanted: string): Generator<Finding> {
+export function* accountFindings(account: JsAccount, wanted: string): Generator<Finding> {
   const finding = (stream: string, what: string): Finding => {
     const error = `JetStream stream '${account.name} > ${stream}' ${what}`;
     const place = { account: account.name, stream, consumer: undefined };

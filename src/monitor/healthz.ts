@@ -1,6 +1,8 @@
 /** /healthz: whether the server can be used. The status code tells as much as the document. */
+
 import type { MonitorContext } from './context.ts';
-import { type Finding, jetStreamFindings } from './healthz-jetstream.ts';
+import { clusterFindings } from './healthz-cluster.ts';
+import { type Finding, jetStreamFindings, serverFinding } from './healthz-jetstream.ts';
 import type { Query } from './query.ts';
 
 export interface HealthzOptions {
@@ -61,17 +63,13 @@ export function buildHealthz(context: MonitorContext, options: HealthzOptions): 
   if (options.jsServerOnly || !context.options.jetstream.enabled) return good;
   if (js === undefined) return unavailable(options, [notEnabled]);
   if (options.jsEnabledOnly || options.jsEnabled) return good;
-  const findings = jetStreamFindings(js, options);
+  const findings = js.cluster
+    ? clusterFindings(js.cluster, options)
+    : jetStreamFindings(js, options);
   return findings.length === 0 ? good : unavailable(options, findings);
 }
 
-const notEnabled: Finding = {
-  code: 503,
-  error: {
-    ...{ type: 'JETSTREAM', account: undefined, stream: undefined, consumer: undefined },
-    error: 'JetStream not enabled (10076)',
-  },
-};
+const notEnabled = serverFinding('JetStream not enabled (10076)');
 
 function unavailable({ details }: HealthzOptions, findings: Finding[]): Healthz {
   const [first] = findings;

@@ -4,7 +4,9 @@
  * there is only `jetstream_server_jetstream_disabled`. At most so many streams and consumers are told, by account and
  * in the order in which they were made: a scrape must stay small.
  */
+
 import { consumerInfo } from '../jetstream/consumer/consumer-info.ts';
+import type { Replica } from '../jetstream/groups/replica.ts';
 import type { JetStream } from '../jetstream/jetstream.ts';
 import type { JsAccount } from '../jetstream/js-account.ts';
 import type { Stream } from '../jetstream/stream/stream.ts';
@@ -22,23 +24,27 @@ type Add = (name: string, help: string, value: number | bigint, labels?: Labels)
 /** Yields nothing now and then, so that others have their turn. */
 export function* addJetStream(text: MetricsText, context: MonitorContext): Generator<string> {
   const js = context.jetstream?.();
+  const cluster = js?.cluster;
   const info = context.info();
   const labels: Labels = [
     ...([['server_id', info.server_id]] as const),
     ...([['server_name', info.server_name]] as const),
-    ...([['cluster', '']] as const),
+    ...([['cluster', cluster?.name ?? '']] as const),
     ...([['domain', info.domain ?? '']] as const),
-    ...([['meta_leader', '']] as const),
-    ...([['is_meta_leader', 'true']] as const),
+    ...([
+      ['meta_leader', cluster?.peers.table.nameOf(cluster.meta.group.core.leader) ?? ''],
+    ] as const),
+    ...([['is_meta_leader', String(cluster?.meta.leads ?? true)]] as const),
   ];
   const add: Add = (name, help, value, own = labels) =>
     text.add(`jetstream_${name}`, 'gauge', help, value, own);
   add('server_jetstream_disabled', 'JetStream disabled or not', js === undefined ? 1 : 0);
   if (js === undefined) return;
   addServer(add, js);
+  if (cluster !== undefined) addGroup(add, 'meta', cluster.meta.group, labels);
   const room = { streams: streamsMax, consumers: consumersMax };
   for (const account of js.accounts.values()) {
-    yield* addAccount(add, account, [labels, info.server_name], room);
+    yield* addAccount(add, account, labels, room);
   }
 }
 
@@ -55,7 +61,7 @@ function addServer(add: Add, js: JetStream): void {
 function* addAccount(
   add: Add,
   account: JsAccount,
-  [server, leader]: readonly [Labels, string],
+  server: Labels,
   room: { streams: number; consumers: number },
 ): Generator<string> {
   const name = account.account.spec?.nameTag || account.name;
@@ -85,23 +91,63 @@ function* addAccount(
     const named: Labels = [
       ...labels,
       ['stream_name', stream.name],
-      ['stream_leader', leader],
-      ['is_stream_leader', 'true'],
+      ['stream_leader', leaderOf(account.js, stream.replica)],
+      ['is_stream_leader', String(stream.leads)],
     ];
     addStream(add, stream, named);
+    if (stream.replica !== undefined) {
+      addGroup(add, 'stream', stream.replica.group, named);
+      add(
+        'stream_missing_messages',
+        'Messages that this replica has yet to fetch',
+        stream.replica.lacks,
+        named,
+      );
+    }
     if (room.streams % perPiece === 0) yield '';
     for (const consumer of stream.consumers.listed()) {
       if (--room.consumers < 0) break;
       addConsumer(add, consumerInfo(consumer), [
         ...named,
         ['consumer_name', consumer.name],
-        ['consumer_leader', leader],
-        ['is_consumer_leader', 'true'],
+        ['consumer_leader', leaderOf(account.js, consumer.replica)],
+        ['is_consumer_leader', String(consumer.leads)],
         ['consumer_desc', consumer.config.description ?? ''],
       ]);
       if (room.consumers % perPiece === 0) yield '';
     }
   }
+}
+
+/** Empty: there is none. */
+function leaderOf({ cluster, host }: JetStream, replica: Replica | undefined): string {
+  return cluster && replica
+    ? cluster.peers.table.nameOf(replica.group.core.leader)
+    : host.serverName;
+}
+
+/** Ours: the exporter has nothing about Raft. */
+function addGroup(
+  add: Add,
+  kind: 'meta' | 'stream',
+  group: Replica['group'],
+  labels: Labels,
+): void {
+  const { core, isCurrent, applied } = group;
+  add(
+    `${kind}_raft_current`,
+    'Whether this member leads, or keeps up with a leader',
+    Number(isCurrent),
+    labels,
+  );
+  add(`${kind}_raft_members`, 'Number of members of the Raft group', core.members.size, labels);
+  add(`${kind}_raft_term`, 'Raft term, which rises with each election', core.term, labels);
+  add(
+    `${kind}_raft_unapplied`,
+    'Entries of the Raft log that are not applied here',
+    Math.max(0, core.lastIndex - applied),
+    labels,
+  );
 }
 
 function addStream(add: Add, { store, consumers }: Stream, labels: Labels): void {

@@ -49,7 +49,7 @@ export function jetStreamStats(js: JetStream): JetStreamStats {
     reserved_memory: reservedOfServer(js, 'memory'),
     reserved_storage: reservedOfServer(js, 'file'),
     accounts: js.accounts.size,
-    ha_assets: 0,
+    ha_assets: js.cluster?.groups.all.size ?? 0,
     api: {
       level: apiLevel,
       total: js.apiTotal,
@@ -61,21 +61,35 @@ export function jetStreamStats(js: JetStream): JetStreamStats {
 
 /** Of all streams of all accounts. */
 export function jetStreamTotals(js: JetStream) {
-  const totals = { streams: 0, consumers: 0, messages: 0, bytes: 0 };
+  const totals = {
+    streams: 0,
+    consumers: 0,
+    messages: 0,
+    bytes: 0,
+    streamsLed: 0,
+    consumersLed: 0,
+  };
   for (const account of js.accounts.values()) {
-    for (const { store, consumers } of account.streams.values()) {
+    for (const { store, consumers, leads } of account.streams.values()) {
       const { msgs, bytes } = store.state();
       totals.streams++;
       totals.messages += msgs;
       totals.bytes += bytes;
-      for (const _ of consumers.listed()) totals.consumers++;
+      if (leads) totals.streamsLed++;
+      for (const consumer of consumers.listed()) {
+        totals.consumers++;
+        if (consumer.leads) totals.consumersLed++;
+      }
     }
   }
   return totals;
 }
 
 /** Of one account: "reserved" is what it may use; the largest number stands for no limit. */
-export function accountStats({ usage, account, apiTotal, apiErrors }: JsAccount): JetStreamStats {
+export function accountStats(owner: JsAccount): JetStreamStats {
+  const { account } = owner;
+  const usage = owner.usage.ofCluster?.of('') ?? owner.usage;
+  const { apiTotal, apiErrors } = owner.usage.ofCluster?.requests() ?? owner;
   const { spec } = account;
   const limits = spec?.jetstream;
   const tiered = spec?.jetstreamTiers !== undefined;
@@ -109,6 +123,7 @@ export function jetStreamLimits({ host }: JetStream): object {
 export interface JetStreamVarz {
   config?: JetStreamConfigDocument;
   stats?: JetStreamStats;
+  meta?: object | undefined;
   limits?: object;
   /** Ours: what an acknowledgement of a message in a file stream means. */
   durability?: Durability;
@@ -129,6 +144,7 @@ export function buildJetStreamVarz(js: JetStream | undefined): JetStreamVarz {
   return {
     config: jetStreamConfig(js),
     stats: jetStreamStats(js),
+    meta: js.cluster?.peers.status.buildMeta(),
     limits: jetStreamLimits(js),
     durability: {
       acknowledged: syncsAlways ? 'after sync' : 'before sync',
@@ -143,6 +159,7 @@ export function buildJetStreamStatsz(js: JetStream | undefined): JetStreamVarz |
   return {
     config: { ...jetStreamConfig(js), store_dir: undefined },
     stats: jetStreamStats(js),
+    meta: js.cluster?.peers.status.buildMeta({ forStatsz: true }),
     limits: jetStreamLimits(js),
   };
 }

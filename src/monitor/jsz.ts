@@ -35,12 +35,13 @@ export interface JszOptions {
   readonly offset: number;
   readonly limit: number;
   readonly raft: boolean;
+  readonly streamLeaderOnly: boolean;
 }
 
 interface StreamDetail {
   name: string;
   created: string;
-  cluster: { leader: string };
+  cluster: object | undefined;
   config: StreamConfig | undefined;
   state: StreamStateInfo;
   /** Of ConsumerInfo. */
@@ -48,6 +49,8 @@ interface StreamDetail {
   direct_consumer_detail: JsonList | undefined;
   mirror: StreamSourceInfo | undefined;
   sources: StreamSourceInfo[] | undefined;
+  stream_raft_group: string | undefined;
+  consumer_raft_groups: object[] | undefined;
 }
 
 interface AccountDetail extends JetStreamStats {
@@ -68,20 +71,24 @@ export function jszOptions(query: Query): JszOptions {
   const limit = query.int('limit');
   const leaderOnly = query.bool('leader-only');
   const raft = query.bool('raft');
-  query.bool('stream-leader-only');
+  const streamLeaderOnly = query.bool('stream-leader-only');
   return {
     ...{ account: query.text('acc'), accounts, streams, consumers, directConsumers, config },
-    ...{ offset: Number(offset), limit: Number(limit), leaderOnly, raft },
+    ...{ offset: Number(offset), limit: Number(limit), leaderOnly, raft, streamLeaderOnly },
   };
 }
 
-/** A server without JetStream leads nothing. */
+/** A single server leads itself, and one without JetStream nothing. */
+export function isMetaLeader(js: JetStream | undefined): boolean {
+  return js !== undefined && (js.cluster?.meta.leads ?? true);
+}
+
 export const notLeader = 'filtered response: not leader';
 
 /** Throws BadArgumentError. */
 export function buildJsz(context: MonitorContext, options: JszOptions): object {
   const js = context.jetstream?.();
-  if (js === undefined && options.leaderOnly) throw new BadArgumentError(notLeader);
+  if (options.leaderOnly && !isMetaLeader(js)) throw new BadArgumentError(notLeader);
   return js === undefined ? disabledDocument(context) : enabledDocument(context, js, options);
 }
 
@@ -107,11 +114,12 @@ function enabledDocument(context: MonitorContext, js: JetStream, options: JszOpt
     config: jetStreamConfig(js),
     limits: jetStreamLimits(js),
     streams: totals.streams,
-    streams_leader: options.raft ? omitEmpty(totals.streams) : undefined,
+    streams_leader: options.raft ? omitEmpty(totals.streamsLed) : undefined,
     consumers: totals.consumers,
-    consumers_leader: options.raft ? omitEmpty(totals.consumers) : undefined,
+    consumers_leader: options.raft ? omitEmpty(totals.consumersLed) : undefined,
     messages: totals.messages,
     bytes: totals.bytes,
+    meta_cluster: js.cluster?.peers.status.buildMeta(),
     account_details: jsonList(accounts, (account) => accountDetail(account, options)),
     total: js.accounts.size,
   };
@@ -135,7 +143,8 @@ function chosenAccounts(js: JetStream, options: JszOptions): JsAccount[] {
 
 function accountDetail(account: JsAccount, options: JszOptions): AccountDetail {
   const withStreams = options.streams || options.consumers;
-  const streams = withStreams ? [...account.streams.values()] : [];
+  const all = withStreams ? [...account.streams.values()] : [];
+  const streams = options.streamLeaderOnly ? all.filter(({ leads }) => leads) : all;
   const { spec } = account.account;
   return {
     name: spec?.nameTag || account.name,
@@ -160,19 +169,32 @@ export function jszOfAccount(context: MonitorContext, options: JszOptions): obje
 }
 
 function streamDetail(stream: Stream, options: JszOptions): StreamDetail {
-  const { config, consumers } = stream;
+  const { config, consumers, account } = stream;
+  const { cluster, host } = account.js;
+  const assignment = cluster?.meta.applied.stream(account.name, stream.name);
   const direct = options.directConsumers ? [...consumers].filter((one) => one.config.direct) : [];
   return {
     name: stream.name,
     created: rfc3339(stream.createdNs),
-    cluster: { leader: stream.account.js.host.serverName },
-    config: options.config ? config : undefined,
+    cluster: cluster
+      ? assignment && cluster.peers.clusterInfo(assignment)
+      : { leader: host.serverName },
+    config: options.config ? (assignment?.config ?? config) : undefined,
     state: streamState(stream),
     consumer_detail: consumerDetails([...consumers.listed()], options),
     direct_consumer_detail: consumerDetails(direct, options),
     mirror: stream.mirror?.info(),
     sources: omitEmpty(stream.sources.infos()),
+    stream_raft_group: options.raft ? assignment?.group.name : undefined,
+    consumer_raft_groups:
+      options.raft && options.consumers ? omitEmpty(consumerGroups(stream)) : undefined,
   };
+}
+
+function consumerGroups({ account, name: stream, consumers }: Stream): object[] {
+  return [...(account.js.cluster?.meta.applied.consumers(account.name, stream) ?? [])]
+    .filter(({ name }) => consumers.get(name) !== undefined)
+    .map(({ name, group }) => ({ name, raft_group: group.name }));
 }
 
 function consumerDetails(consumers: Consumer[], options: JszOptions): JsonList | undefined {

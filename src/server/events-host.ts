@@ -24,7 +24,7 @@ import { mergedFeatureFlags } from '../monitor/feature-flags.ts';
 import { buildGatewayz } from '../monitor/gatewayz.ts';
 import { buildHealthz } from '../monitor/healthz.ts';
 import { buildJetStreamStatsz } from '../monitor/jetstream-numbers.ts';
-import { buildJsz, type JszOptions, jszOfAccount } from '../monitor/jsz.ts';
+import { buildJsz, isMetaLeader, type JszOptions, jszOfAccount } from '../monitor/jsz.ts';
 import { buildLeafz } from '../monitor/leafz.ts';
 import { BadArgumentError, type StateChoice } from '../monitor/query.ts';
 import { buildRoutez } from '../monitor/routez.ts';
@@ -213,7 +213,7 @@ const documents: Record<DocumentName, Build> = {
   ACCOUNTINFO: (context, options) => buildAccountDetail(context, options.text('account')),
   JSZ: (context, options) => {
     if (options.bool('of_account')) return jszOfAccount(context, jszOptionsOf(options));
-    if (options.bool('leader_only') && context.jetstream?.() === undefined) return noAnswer;
+    if (options.bool('leader_only') && !isMetaLeader(context.jetstream?.())) return noAnswer;
     return buildJsz(context, jszOptionsOf(options));
   },
   HEALTHZ: (context, options) =>
@@ -229,7 +229,10 @@ const documents: Record<DocumentName, Build> = {
     }),
   EXPVARZ: (context) => expvarDocument(context.process),
   IPQUEUESZ: () => ({}),
-  RAFTZ: () => ({}),
+  RAFTZ: (context, options) =>
+    context
+      .jetstream?.()
+      ?.cluster?.peers.status.buildRaftz(options.text('account'), options.text('group')) ?? {},
 };
 
 function jszOptionsOf(options: GoRecord): JszOptions {
@@ -244,6 +247,7 @@ function jszOptionsOf(options: GoRecord): JszOptions {
     offset: Number(options.int('offset')),
     limit: Number(options.int('limit')),
     raft: options.bool('raft'),
+    streamLeaderOnly: options.bool('stream_leader_only'),
   };
 }
 

@@ -380,6 +380,8 @@ export class Server implements ClusterHost, ClientListenerHost {
     this.logger.notice('Entering lame duck mode, stop accepting new clients');
     this.lameDuck = true;
     this.events?.onLameDuck();
+    // Long before the first client is closed; without clients the shutdown waits for it.
+    void this.jetstream?.current?.cluster?.groups.handOver();
     const { routes, gateways, leafNodes } = this.links;
     this.listeners.close([routes?.listener, gateways?.listener]);
     this.websocketListener.close();

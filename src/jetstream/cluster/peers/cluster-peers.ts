@@ -1,8 +1,10 @@
 /** Which servers there are, and which of them run what: placement, its changes, and what is told of it. */
+
 import type { PeerId } from '../../../raft/words.ts';
 import type { ApiHandler } from '../../api/api-call.ts';
 import type { ConsumerConfig } from '../../consumer/consumer-config.ts';
 import type { StreamConfig } from '../../stream/stream-config.ts';
+import type { JetStreamCluster } from '../jetstream-cluster.ts';
 import type {
   AssignedGroup,
   Assignment,
@@ -12,26 +14,53 @@ import type {
 } from '../meta/assignment.ts';
 import { PeerTable } from '../place/peer-table.ts';
 import { placeConsumer, placeStream } from '../place/place-group.ts';
+import { ClusterAdvisories } from '../status/cluster-advisories.ts';
 import { type ClusterInfo, ClusterInfos } from '../status/cluster-info.ts';
+import { ClusterStatus } from '../status/cluster-status.ts';
+import { LeaderBalance } from './leader-balance.ts';
+import { LeaderlessWatch } from './leaderless-watch.ts';
 import { MetaPlanner } from './meta-planner.ts';
-import type { PeersHost } from './peers-host.ts';
+import { Migrations } from './migrations.ts';
+import { operatorApis } from './operator-apis.ts';
+import { OperatorRequests } from './operator-requests.ts';
+import { peerApis } from './peer-apis.ts';
+import { Reassignments } from './reassignments.ts';
 import { regroupConsumer, regroupStream } from './regroup.ts';
+import { ServerRemoval } from './server-removal.ts';
 
 export class ClusterPeers {
   readonly table: PeerTable;
   readonly infos: ClusterInfos;
+  readonly status: ClusterStatus;
   /** They take the place of those with which a single server refuses. */
-  readonly handlers: readonly ApiHandler[] = [];
+  readonly handlers: readonly ApiHandler[];
+  private readonly cluster: JetStreamCluster;
+  private readonly migrations: Migrations;
   private readonly planner: MetaPlanner;
 
-  constructor(host: PeersHost) {
-    const table = new PeerTable(host.js);
-    const planner = new MetaPlanner(host, table);
+  constructor(cluster: JetStreamCluster) {
+    const table = new PeerTable(cluster.js);
+    const planner = cluster.add(new MetaPlanner(cluster, table));
+    const parts = { cluster, table, planner };
+    const reassignments = cluster.add(new Reassignments(cluster, planner));
+    const removal = cluster.add(new ServerRemoval(cluster, planner, reassignments));
+    const balance = cluster.add(new LeaderBalance(cluster, table));
+    this.cluster = cluster;
     this.table = table;
     this.planner = planner;
-    this.infos = new ClusterInfos(host, table);
-    host.add(planner);
-    host.add({
+    this.infos = new ClusterInfos(cluster, table);
+    this.status = new ClusterStatus(cluster, table, this.infos);
+    this.handlers = peerApis(parts);
+    this.migrations = cluster.add(new Migrations(cluster, table));
+    table.onArrived = (peer, isRestart) => {
+      reassignments.healSoon();
+      if (isRestart) balance.onRestarted(peer);
+    };
+    cluster.add(new OperatorRequests(cluster, operatorApis(parts, reassignments, removal)));
+    cluster.add(
+      new LeaderlessWatch(cluster, cluster.add(new ClusterAdvisories(cluster, this.infos))),
+    );
+    cluster.add({
       onMetaChange: () => {
         if (planner.members.some((id) => table.get(id)?.free === undefined)) table.ask();
       },
@@ -69,7 +98,7 @@ export class ClusterPeers {
   }
 
   clusterInfo(assignment: Assignment): ClusterInfo {
-    return this.infos.of(assignment);
+    return this.infos.of(assignment, this.migrations.statusOf(this.cluster.assets.of(assignment)));
   }
 
   alternates(stream: StreamAssignment, client: Requester['client']): object[] | undefined {

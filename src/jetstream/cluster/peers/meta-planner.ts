@@ -4,6 +4,7 @@ import { Nuid } from '../../../base/nuid.ts';
 import type { Random } from '../../../platform/clock.ts';
 import type { PeerId } from '../../../raft/words.ts';
 import type { ClusterPart } from '../cluster-part.ts';
+import type { JetStreamCluster } from '../jetstream-cluster.ts';
 import {
   accountOf,
   type ConsumerAssignment,
@@ -15,36 +16,35 @@ import type { Peer } from '../place/peer.ts';
 import { PeerLoads } from '../place/peer-loads.ts';
 import type { PeerTable } from '../place/peer-table.ts';
 import type { Planner } from '../place/place-group.ts';
-import type { PeersHost } from './peers-host.ts';
 
 export class MetaPlanner implements Planner, ClusterPart {
   readonly random: Random;
-  private readonly host: PeersHost;
+  private readonly cluster: JetStreamCluster;
   private readonly table: PeerTable;
   private readonly ids: Nuid;
   private loads: PeerLoads | undefined;
 
-  constructor(host: PeersHost, table: PeerTable) {
-    this.host = host;
+  constructor(cluster: JetStreamCluster, table: PeerTable) {
+    this.cluster = cluster;
     this.table = table;
-    this.random = host.js.host.random;
+    this.random = cluster.js.host.random;
     this.ids = new Nuid(this.random);
   }
 
-  get cluster(): string {
-    return this.host.name;
+  get clusterName(): string {
+    return this.cluster.name;
   }
 
   get members(): readonly PeerId[] {
-    return this.host.meta.group.core.members.peers;
+    return this.cluster.meta.group.core.members.peers;
   }
 
   get uniqueTag(): string {
-    return this.host.js.host.options.jetstream.uniqueTag;
+    return this.cluster.js.host.options.jetstream.uniqueTag;
   }
 
   get maxHaAssets(): number {
-    return this.host.js.host.options.jetstream.limits.maxHaAssets;
+    return this.cluster.js.host.options.jetstream.limits.maxHaAssets;
   }
 
   peer(id: PeerId): Peer | undefined {
@@ -56,16 +56,16 @@ export class MetaPlanner implements Planner, ClusterPart {
   }
 
   isCaughtUp(id: PeerId): boolean {
-    return this.host.meta.group.core.isCaughtUp(id, this.host.js.host.clock.monotonicMs());
+    return this.cluster.meta.group.core.isCaughtUp(id, this.cluster.js.host.clock.monotonicMs());
   }
 
   loadOf(id: PeerId): Load {
-    this.loads ??= new PeerLoads(this.host.meta.proposed);
+    this.loads ??= new PeerLoads(this.cluster.meta.proposed);
     return this.loads.of(id);
   }
 
   consumersOf(stream: StreamAssignment): ConsumerAssignment[] {
-    return [...this.host.meta.proposed.consumers(accountOf(stream), stream.stream)];
+    return [...this.cluster.meta.proposed.consumers(accountOf(stream), stream.stream)];
   }
 
   newId(): string {
@@ -73,7 +73,7 @@ export class MetaPlanner implements Planner, ClusterPart {
   }
 
   now(): string {
-    return timeText(this.host.js.host.clock.nowMs());
+    return timeText(this.cluster.js.host.clock.nowMs());
   }
 
   onMetaLeader(): void {

@@ -17,7 +17,7 @@ export interface Load {
 export interface Site {
   /** Of the meta group. */
   readonly members: readonly PeerId[];
-  readonly random: Random;
+  readonly random: Pick<Random, 'below'>;
   /** Prefix; empty: none. */
   readonly uniqueTag: string;
   /** 0 or less: no limit. */

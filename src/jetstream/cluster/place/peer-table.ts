@@ -24,7 +24,7 @@ interface HeardPeer extends ToldPeer {
 export class PeerTable {
   readonly self: PeerId;
   /** A server with JetStream is there that was unknown, offline, or another process. */
-  onArrived: ((id: PeerId) => void) | undefined;
+  onArrived: ((id: PeerId, isRestart: boolean) => void) | undefined;
   private readonly js: JetStream;
   private readonly client: InternalClient;
   private readonly own: Peer;
@@ -93,7 +93,8 @@ export class PeerTable {
     this.heard.delete(id);
     if (this.heard.size >= peersMax) this.heard.delete(this.heard.keys().next().value!);
     this.heard.set(id, { ...told, heardMs: host.clock.monotonicMs(), isLeaving });
-    if (!wasThere && !isLeaving && told.free !== undefined) this.onArrived?.(id);
+    if (!wasThere && !isLeaving && told.free !== undefined)
+      this.onArrived?.(id, before !== undefined && (!isSame || before.free === undefined));
   }
 
   private processLeaving(serverId: string): void {
@@ -108,8 +109,7 @@ function ownPeer(js: JetStream): Peer {
     name: host.serverName,
     domain: js.domain,
     get cluster() {
-      const { gateway, cluster } = host.options;
-      return cluster.name || gateway.name;
+      return js.cluster?.name ?? '';
     },
     get tags() {
       return host.options.tags;

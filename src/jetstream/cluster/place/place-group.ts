@@ -35,7 +35,7 @@ import { Refusals } from './refusals.ts';
 /** All that it takes to write assignments. */
 export interface Planner extends Site {
   /** Of this server. */
-  readonly cluster: string;
+  readonly clusterName: string;
   /** With those that are only proposed. */
   consumersOf(stream: StreamAssignment): ConsumerAssignment[];
   newId(): string;
@@ -85,7 +85,7 @@ export function clustersFor(
 ): string[] {
   return placement?.cluster
     ? [placement.cluster]
-    : [client.cluster || planner.cluster, ...(client.alts ?? [])];
+    : [client.cluster || planner.clusterName, ...(client.alts ?? [])];
 }
 
 /** Throws JSClusterNoPeers. */

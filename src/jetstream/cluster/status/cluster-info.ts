@@ -4,6 +4,7 @@ import { omitEmpty } from '../../../base/omit-empty.ts';
 import { raftTimes } from '../../../raft/rules.ts';
 import type { PeerId } from '../../../raft/words.ts';
 import type { RaftGroup } from '../../groups/raft-group.ts';
+import type { JetStreamCluster } from '../jetstream-cluster.ts';
 import {
   type Assignment,
   accountOf,
@@ -12,7 +13,6 @@ import {
   type Requester,
   type StreamAssignment,
 } from '../meta/assignment.ts';
-import type { PeersHost } from '../peers/peers-host.ts';
 import { among, involvedPeers, type Peers, union, without } from '../place/peer-sets.ts';
 import type { PeerTable } from '../place/peer-table.ts';
 
@@ -33,27 +33,27 @@ export interface ClusterInfo {
   raft_group?: string;
   leader?: string | undefined;
   leader_since?: string | undefined;
-  system_account?: boolean;
+  system_account?: boolean | undefined;
   traffic_account?: string;
   replicas?: PeerInfo[] | undefined;
   desired?: object | undefined;
 }
 
 export class ClusterInfos {
-  private readonly host: PeersHost;
+  private readonly cluster: JetStreamCluster;
   private readonly table: PeerTable;
   private readonly elected = new WeakMap<RaftGroup, { electedMs: number; text: string }>();
 
-  constructor(host: PeersHost, table: PeerTable) {
-    this.host = host;
+  constructor(cluster: JetStreamCluster, table: PeerTable) {
+    this.cluster = cluster;
     this.table = table;
   }
 
   /** `status`: what its change of peers waits for. */
   of(assignment: Assignment, status?: object): ClusterInfo {
-    const { assets, js, self } = this.host;
+    const { assets, js, self } = this.cluster;
     const { group } = assignment;
-    const name = omitEmpty(this.host.name);
+    const name = omitEmpty(this.cluster.name);
     if (!isReplicated(group) && group.peers[0] === self)
       return { name, leader: js.host.serverName };
     const asset = assets.of(assignment);
@@ -66,26 +66,40 @@ export class ClusterInfos {
         replicas: this.replicas(undefined, group.peers),
         desired,
       };
-    const { leader, members, electedMs } = raft.core;
+    const { leader, members } = raft.core;
     const peers = union(group.peers, among(members.peers, involvedPeers(group)));
     const replicas = this.replicas(raft, leader === '' ? peers : without(peers, [self]));
+    for (const one of assignment.kind === 'stream' ? replicas : []) {
+      const lag = asset?.stream.replica?.lagOf(one.peer);
+      if (lag) Object.assign(one, { current: false, lag });
+    }
+    const traffic = this.trafficOf(accountOf(assignment));
     return {
       name,
       raft_group: group.name,
       leader: omitEmpty(this.table.nameOf(leader)),
-      leader_since: electedMs === undefined ? undefined : this.since(raft, electedMs),
-      system_account: true,
-      traffic_account: js.host.systemAccount.name,
+      leader_since: this.leaderSince(raft),
+      system_account: omitEmpty(traffic.system_account),
+      traffic_account: traffic.traffic_account,
       replicas: omitEmpty(replicas),
       desired,
     };
   }
 
-  /** The same text each time, although the two clocks drift. */
-  private since(raft: RaftGroup, electedMs: number): string {
+  /** Where the groups of an account talk. */
+  trafficOf(account: string): { system_account: boolean; traffic_account: string } {
+    const { host } = this.cluster.js;
+    const isOwn = host.account(account)?.spec?.clusterTrafficOwner === true;
+    return { system_account: !isOwn, traffic_account: isOwn ? account : host.systemAccount.name };
+  }
+
+  /** On a leader. The same text each time, although the two clocks drift. */
+  leaderSince(raft: RaftGroup): string | undefined {
+    const { electedMs } = raft.core;
+    if (electedMs === undefined) return undefined;
     const known = this.elected.get(raft);
     if (known?.electedMs === electedMs) return known.text;
-    const { clock } = this.host.js.host;
+    const { clock } = this.cluster.js.host;
     const text = timeText(Math.floor(clock.nowMs() - (clock.monotonicMs() - electedMs)));
     this.elected.set(raft, { electedMs, text });
     return text;
@@ -100,7 +114,7 @@ export class ClusterInfos {
 
   private peerInfo(raft: RaftGroup | undefined, peer: PeerId): PeerInfo {
     const { name, offline } = this.named(peer);
-    const isSelf = peer === this.host.self;
+    const isSelf = peer === this.cluster.self;
     const pending = omitEmpty(raft?.core.members.peers.includes(peer) === false);
     const info = {
       name,
@@ -119,7 +133,7 @@ export class ClusterInfos {
     );
     const heardMs = peer === core.leader ? raft.heardMs : progress?.heardMs;
     if (heardMs === undefined) return { ...info, lag };
-    const silentMs = this.host.js.host.clock.monotonicMs() - heardMs;
+    const silentMs = this.cluster.js.host.clock.monotonicMs() - heardMs;
     const current = !lag && !offline && silentMs <= raftTimes.live;
     return { ...info, current, active: Math.max(1, Math.round(silentMs * 1e6)), lag };
   }
@@ -146,7 +160,7 @@ export class ClusterInfos {
 
   /** The stream and its mirrors, those near the client first; undefined if it has none. */
   alternates(origin: StreamAssignment, client: Requester['client']): object[] | undefined {
-    const { meta, js } = this.host;
+    const { meta, js } = this.cluster;
     const found = [];
     for (const { stream, config, group, unsupported } of meta.applied.streams(accountOf(origin))) {
       if (unsupported !== undefined) continue;

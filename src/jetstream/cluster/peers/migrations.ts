@@ -1,0 +1,45 @@
+/** Keeps a `Migration` for each group that this server leads and whose peers change. */
+import type { ClusterPart, LocalAsset } from '../cluster-part.ts';
+import type { JetStreamCluster } from '../jetstream-cluster.ts';
+import type { PeerTable } from '../place/peer-table.ts';
+import { isChanging, Migration } from './migration.ts';
+import type { ChangeStatus } from './next-step.ts';
+
+export class Migrations implements ClusterPart {
+  private readonly cluster: JetStreamCluster;
+  private readonly table: PeerTable;
+  private readonly running = new Map<LocalAsset, Migration>();
+
+  constructor(cluster: JetStreamCluster, table: PeerTable) {
+    this.cluster = cluster;
+    this.table = table;
+  }
+
+  statusOf(asset: LocalAsset | undefined): ChangeStatus | undefined {
+    return asset && this.running.get(asset)?.status;
+  }
+
+  onAssetChange(asset: LocalAsset): void {
+    const raft = asset.replica?.group;
+    const isNeeded = raft?.leads === true && isChanging(asset.assignment, raft);
+    if (!isNeeded || this.running.get(asset)?.raft !== raft) this.onAssetGone(asset);
+    if (!isNeeded) return;
+    const migration =
+      this.running.get(asset) ?? new Migration(this.cluster, this.table, asset, raft);
+    this.running.set(asset, migration);
+    migration.lookSoon();
+  }
+
+  onAssetLeader(asset: LocalAsset): void {
+    this.onAssetChange(asset);
+  }
+
+  onAssetGone(asset: LocalAsset): void {
+    this.running.get(asset)?.stop();
+    this.running.delete(asset);
+  }
+
+  stop(): void {
+    for (const asset of this.running.keys()) this.onAssetGone(asset);
+  }
+}

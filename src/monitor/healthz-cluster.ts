@@ -1,0 +1,76 @@
+/** The part of /healthz that is about JetStream in a cluster: the meta group, then all that is assigned to this server. */
+import type { JetStreamCluster } from '../jetstream/cluster/jetstream-cluster.ts';
+import { type Assignment, accountOf, labelOf } from '../jetstream/cluster/meta/assignment.ts';
+import type { HealthzOptions } from './healthz.ts';
+import {
+  accountError,
+  accountFindings,
+  type Finding,
+  missing,
+  serverFinding,
+  serverFindings,
+} from './healthz-jetstream.ts';
+
+export function clusterFindings(cluster: JetStreamCluster, options: HealthzOptions): Finding[] {
+  const { js, meta, peers, self } = cluster;
+  const { metaProblem } = peers.status;
+  if (metaProblem !== undefined) return [serverFinding(metaProblem)];
+  if (options.jsMetaOnly) return [];
+  const { account, stream, consumer } = options;
+  const ofAccount = [...meta.applied.all()].filter(
+    (one) => account === '' || accountOf(one) === account,
+  );
+  const here = ofAccount.filter(
+    (one) => one.group.peers.includes(self) && isAskedFor(one, options),
+  );
+  if (account !== '' && ofAccount.length === 0) return [missing('ACCOUNT', options)];
+  if (stream !== '' && here.length === 0) return [missing('STREAM', options)];
+  if (consumer !== '' && here.length === 1) return [missing('CONSUMER', options)];
+  if (account !== '' && js.host.account(account)?.expired) {
+    return [
+      {
+        code: 503,
+        error: { ...accountError(account), error: `JetStream account "${account}" is expired` },
+      },
+    ];
+  }
+  return [...serverFindings(js), ...assetFindings(cluster, here)];
+}
+
+function isAskedFor(one: Assignment, { stream, consumer }: HealthzOptions): boolean {
+  if (stream !== '' && one.stream !== stream) return false;
+  return consumer === '' || one.kind === 'stream' || one.name === consumer;
+}
+
+/** Each stream stands before its consumers, which are not told of if it is unwell itself. */
+function* assetFindings(
+  { js, peers, assets }: JetStreamCluster,
+  assignments: Assignment[],
+): Generator<Finding> {
+  let isStreamWell = true;
+  for (const one of assignments) {
+    const account = accountOf(one);
+    if (js.host.account(account)?.expired || (one.kind === 'consumer' && !isStreamWell)) continue;
+    const problem = peers.status.problemOf(one);
+    if (one.kind === 'stream') {
+      isStreamWell = problem === undefined && one.unsupported === undefined;
+      const { stream, replica } = assets.of(one) ?? {};
+      // Nobody can repair one that is alone.
+      if (replica === undefined && stream?.damage.length)
+        yield* accountFindings(stream.account, stream.name);
+    }
+    if (problem === undefined) continue;
+    const consumer = one.kind === 'consumer' ? one.name : undefined;
+    const error = `JetStream ${one.kind} '${labelOf(one)}' is not current: ${problem}`;
+    yield {
+      code: 503,
+      error: {
+        type: consumer ? 'CONSUMER' : 'STREAM',
+        account,
+        stream: one.stream,
+        consumer,
+        error,
+      },
+    };
+  }
+}

@@ -1,0 +1,101 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { SimJsCluster } from './harness/sim-js-cluster.ts';
+import { errorOf, filled, monitor, tagged } from './peers-world.ts';
+
+const seed = Number(process.env.SEED ?? 1);
+
+async function started(streams: number) {
+  const cluster = await SimJsCluster.start({ seed, ...tagged });
+  const client = cluster.client();
+  for (let at = 0; at < streams; at++) await filled(client, { name: `S${at}`, num_replicas: 3 });
+  const led = async (kind: 'streams' | 'consumers'): Promise<number[]> => {
+    const all = await Promise.all(
+      cluster.nodes.map((node) => monitor(cluster, node, 'JSZ', { raft: true })),
+    );
+    return all.map((jsz) => jsz[`${kind}_leader`] ?? 0);
+  };
+  return { cluster, client, led };
+}
+
+test('leaders step down to the server that is named or fits, and that is told', async () => {
+  const { cluster, client } = await started(1);
+  const system = cluster.client(undefined, 'SYS');
+  const groups = [
+    [system, 'META.LEADER.STEPDOWN', 'DOMAIN.LEADER_ELECTED', () => cluster.metaLeader()],
+    [client, 'STREAM.LEADER.STEPDOWN.S0', 'STREAM.LEADER_ELECTED.S0', () => cluster.leaderOf('S0')],
+    [
+      client,
+      'CONSUMER.LEADER.STEPDOWN.S0.C',
+      'CONSUMER.LEADER_ELECTED.S0.C',
+      () => cluster.leaderOf('S0', 'C'),
+    ],
+  ] as const;
+  for (const [asking, subject, advisory, leader] of groups) {
+    const told = asking.collect(`$JS.EVENT.ADVISORY.${advisory}`);
+    const refusal = (placement: object) => errorOf(asking, subject, { placement });
+    const { name } = await leader();
+    assert.equal(
+      await refusal({ preferred: name }),
+      `10005 preferred server "${name}" is already leader`,
+    );
+    assert.equal(await refusal({ preferred: 'n9' }), '10005 preferred server "n9" not known');
+    assert.equal(await refusal({ cluster: 'other' }), '10005 no replacement peer connected');
+    for (let round = 0; round < 4; round++) {
+      const next = cluster.others(await leader())[round % 2]!.name;
+      await asking.api(subject, { placement: round < 2 ? { preferred: next } : { tags: [next] } });
+      await cluster.sleep(300);
+      assert.equal((await leader()).name, next);
+    }
+    assert.equal(told.length, 4);
+  }
+});
+
+test('lame duck mode hands over all leaders before a client is closed', async () => {
+  const { cluster } = await started(4);
+  const duck = await cluster.leaderOf('S0');
+  const client = await cluster.connect(duck);
+  duck.program!.server.enterLameDuck();
+  await cluster.sleep(500);
+  assert.ok([...duck.jetstream!.cluster!.groups.all.values()].every(({ leads }) => !leads));
+  for (let at = 0; at < 4; at++) await client.store(`S${at}`);
+  const pinned = { name: 'NEW', placement: { tags: [duck.name] } };
+  assert.match(await errorOf(client, 'STREAM.CREATE.NEW', pinned), /^10005 .*peer offline/);
+});
+
+test('a server that was restarted gets its share of leaders, and a step-down is not undone', async () => {
+  const { cluster, client, led } = await started(6);
+  await cluster.node('n3').stop();
+  await cluster.node('n3').start();
+  await cluster.sleep(10_000);
+  assert.equal((await led('streams'))[2], 0);
+  await cluster.sleep(40_000);
+  for (const kind of ['streams', 'consumers'] as const)
+    assert.ok([2, 3].includes((await led(kind))[2]!), kind);
+  for (let at = 0; at < 6; at++)
+    await client.tryApi(`STREAM.LEADER.STEPDOWN.S${at}`, { placement: { preferred: 'n1' } });
+  await cluster.sleep(60_000);
+  assert.deepEqual(await led('streams'), [6, 0, 0]);
+});
+
+test('health follows the meta group and each group of the server', async () => {
+  const { cluster, client } = await started(0);
+  await filled(client, { name: 'S', num_replicas: 2, placement: { tags: ['odd'] } });
+  const health = async (name: string, options = {}) =>
+    (await monitor(cluster, cluster.node(name), 'HEALTHZ', options)).error;
+  assert.equal(await health('n1', { account: 'A', stream: 'S', consumer: 'C' }), undefined);
+  assert.equal(
+    await health('n2', { account: 'A', stream: 'S' }),
+    'JetStream stream "S" not found on account "A"',
+  );
+  await cluster.node('n3').kill();
+  await cluster.sleep(25_000);
+  assert.equal(await health('n1'), "JetStream stream 'A > S' is not current: group node unhealthy");
+  assert.equal(await health('n1', { 'js-meta-only': true }), undefined);
+  assert.equal(await health('n2'), undefined);
+  await cluster.node('n2').kill();
+  await cluster.sleep(25_000);
+  assert.equal(await health('n1'), 'JetStream has not established contact with a meta leader');
+  await cluster.startAll();
+  await cluster.until('health', async () => (await health('n1')) === undefined);
+});

@@ -21,7 +21,9 @@ export async function compareScenario(
   kind: TargetKind,
   recorded: RecordedScenario,
 ): Promise<Difference[]> {
-  const outcomes = await new ScenarioRun(kind, recorded, recorded.outcomes).play(scenarioMs);
+  const outcomes = await new ScenarioRun(kind, recorded, recorded.outcomes).play(
+    scenarioMs * (recorded.isClustered ? 5 : 1),
+  );
   return recorded.steps.flatMap((step, number) => {
     const expected = recorded.outcomes[number];
     if (expected === undefined || (kind === 'tnatsd' && isDeliberate(step))) return [];

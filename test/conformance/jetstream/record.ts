@@ -2,14 +2,21 @@
  * Records JetStream of the real server; run by scripts/record-sessions.mjs. What two runs do not agree on is
  * not compared afterwards, and said.
  */
+
+import { inLanes } from '../../../src/base/in-lanes.ts';
 import { referenceVersion } from '../target.ts';
+import { clusterScenarios, writeClusterRecorded } from './cluster/recorded.ts';
 import { showDifference } from './compare.ts';
 import { writeRecorded } from './recorded.ts';
 import { ScenarioRun } from './run.ts';
 import { scenarios } from './scenarios/index.ts';
-import type { Scenario } from './step.ts';
+import type { RecordedScenario, Scenario } from './step.ts';
 
 const lanes = 4;
+/** Clusters wait most of the time. */
+const clusterLanes = 10;
+// Each server is ended with this process.
+process.setMaxListeners(4 * clusterLanes);
 
 type Outcome = string | undefined;
 
@@ -18,13 +25,13 @@ const play = (scenario: Scenario) => new ScenarioRun('nats-server', scenario).pl
 /** The outcomes that both runs gave. */
 function agreed(scenario: Scenario, first: Outcome[], second: Outcome[]): Outcome[] {
   return first.map((outcome, i) => {
-    const bad = outcome?.includes('<bad ') || outcome?.startsWith('failed: ');
+    const bad = /<bad |^failed: |^not played/.test(outcome ?? '');
     if (outcome === second[i] && !bad) return outcome;
     const [step, expected, got] = [scenario.steps[i]!, outcome ?? '', second[i] ?? ''];
     console.log(
       `  unsteady: ${scenario.name} ${showDifference({ number: i, step, expected, got })}`,
     );
-    process.exitCode = 1;
+    if (!scenario.isClustered) process.exitCode = 1;
     return undefined;
   });
 }
@@ -37,13 +44,26 @@ async function record(scenario: Scenario): Promise<void> {
   console.log(`jetstream ${scenario.name}: ${scenario.steps.length} steps, ${compared} compared`);
 }
 
+async function recordCluster(scenario: RecordedScenario): Promise<void> {
+  try {
+    writeClusterRecorded(scenario, agreed(scenario, await play(scenario), await play(scenario)));
+    console.log(`jetstream ${scenario.name}: ${scenario.steps.length} steps`);
+  } catch (error) {
+    console.error(`jetstream ${scenario.name} is not recorded: ${(error as Error).message}`);
+    process.exitCode = 1;
+  }
+}
+
 async function main(): Promise<void> {
   const only = process.env.CONFORMANCE_ONLY ?? '';
-  const left = scenarios.filter(({ name }) => name.includes(only));
-  const lane = async () => {
-    for (let next = left.shift(); next; next = left.shift()) await record(next);
-  };
-  await Promise.all(Array.from({ length: lanes }, lane));
+  if (process.env.CONFORMANCE_CLUSTER === '1')
+    await inLanes(clusterScenarios(only), clusterLanes, recordCluster);
+  else
+    await inLanes(
+      scenarios.filter(({ name }) => name.includes(only)),
+      lanes,
+      record,
+    );
 }
 
 main().catch((error: unknown) => {

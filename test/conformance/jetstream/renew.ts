@@ -2,14 +2,17 @@
  * Renews pending.json: plays every recorded scenario twice. Run by scripts/pending-jetstream.mjs; with
  * `--report <file>` the differences are written there by area.
  */
+
 import { writeFileSync } from 'node:fs';
+import { readClusterRecorded } from './cluster/recorded.ts';
 import { compareScenario, type Difference, showDifference } from './compare.ts';
 import { formatRanges, type PendingSteps, readPending, writePending } from './pending.ts';
 import { readRecorded } from './recorded.ts';
 import { isJetStreamActive } from './run.ts';
 import type { RecordedScenario } from './step.ts';
 
-const lanes = 2;
+const isClustered = process.env.CONFORMANCE_CLUSTER === '1';
+const lanes = isClustered ? 3 : 2;
 const shownPerScenario = 40;
 
 interface Result {
@@ -22,7 +25,7 @@ async function judge(scenario: RecordedScenario, runs: number): Promise<Result> 
   const differences = await compareScenario('tnatsd', scenario);
   const first = new Set(differences.map(({ number }) => number));
   const second =
-    runs > 1
+    runs > 1 && (first.size > 0 || !isClustered)
       ? new Set((await compareScenario('tnatsd', scenario)).map(({ number }) => number))
       : first;
   const all = [...new Set([...first, ...second])];
@@ -64,7 +67,7 @@ async function main(args: string[]): Promise<void> {
   const report = reportAt < 0 ? undefined : args[reportAt + 1];
   const once = args.includes('--once');
   if (!(await isJetStreamActive('tnatsd'))) throw new Error('JetStream is not active');
-  const left = readRecorded(process.env.CONFORMANCE_ONLY);
+  const left = (isClustered ? readClusterRecorded : readRecorded)(process.env.CONFORMANCE_ONLY);
   const results: Result[] = [];
   const lane = async () => {
     for (let next = left.shift(); next; next = left.shift())
@@ -74,7 +77,7 @@ async function main(args: string[]): Promise<void> {
   results.sort((a, b) => (a.scenario.name < b.scenario.name ? -1 : 1));
   if (report !== undefined) writeReport(report, results);
   if (args.includes('--dry')) return;
-  const renewed = process.env.CONFORMANCE_ONLY ? readPending() : {};
+  const renewed = readPending();
   for (const { scenario, steps } of results) {
     if (steps.failing === '' && steps.unsteady === undefined) delete renewed[scenario.name];
     else renewed[scenario.name] = steps;

@@ -5,12 +5,15 @@
  * outcome says how many messages are due, so that no time is lost; a little later nothing more may have come.
  * A server that leaves many requests unanswered is waited for less and less.
  */
+
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { foldStore } from '../../stores/fold.ts';
 import { startTarget, type Target, type TargetKind } from '../target.ts';
+import { maskCluster } from './cluster/masks.ts';
+import { startCluster } from './cluster/servers.ts';
 import { JetStreamClient } from './jetstream-client.ts';
 import { maskText } from './masks.ts';
 import type { Message, Scenario, Step } from './step.ts';
@@ -41,6 +44,11 @@ function between(message: Message, full: boolean): string {
   const head = full ? `${message.subject} ${message.reply}` : '';
   if (!full && message.header === '') return message.payload;
   return `${head}|${message.header}|${message.payload}`;
+}
+
+/** In a cluster: time for what the last step did to reach all servers, more before a look at it. */
+function spreadMs(step: Step): number {
+  return step.do !== 'ask' || /\.(INFO|GET|LIST)\b/.test(step.to) ? 30 : 3;
 }
 
 export const messageSeparator = '\n---\n';
@@ -75,7 +83,7 @@ export class ScenarioRun {
   private readonly clients = new Map<string, JetStreamClient>();
   private readonly heard = new Map<string, { sid: string; messages: Message[] }>();
   private readonly saved = new Map<string, string>();
-  private target: Target | undefined;
+  private readonly targets: Target[] = [];
   /** Plays the same steps at the same time: what has come there is waited for here. */
   peer: ScenarioRun | undefined;
   /** How many messages have come in this step. */
@@ -114,7 +122,7 @@ export class ScenarioRun {
 
   async stop(): Promise<void> {
     for (const client of this.clients.values()) void client.end();
-    await this.target?.stop();
+    await this.end('SIGKILL');
     rmSync(this.store, { recursive: true, force: true });
   }
 
@@ -123,13 +131,15 @@ export class ScenarioRun {
   }
 
   async start(): Promise<void> {
-    this.target = await startTarget(this.kind, { text: this.config });
+    const { kind, scenario, store, targets } = this;
+    if (scenario.isClustered) await startCluster(kind, scenario.config, store, targets);
+    else targets.push(await startTarget(kind, { text: this.config }));
     const main = await this.open('main', {});
     if (!main.hasJetStream) throw new NoJetStream('the server does not have JetStream');
   }
 
   private async open(name: string, options: object): Promise<JetStreamClient> {
-    const client = new JetStreamClient(this.target?.clientPort ?? 0);
+    const client = new JetStreamClient(this.targets[0]?.clientPort ?? 0);
     this.clients.set(name, client);
     await client.connect(options);
     return client;
@@ -138,6 +148,7 @@ export class ScenarioRun {
   async playStep(step: Step): Promise<Outcome> {
     let raw: Outcome;
     this.came = 0;
+    if (this.scenario.isClustered) await sleep(spreadMs(step));
     try {
       raw = await this.take(step);
     } catch (error) {
@@ -150,7 +161,8 @@ export class ScenarioRun {
   }
 
   private mask(raw: string): string {
-    return maskText(raw, [...this.saved, ['STORE', this.store]]);
+    const masked = maskText(raw, [...this.saved, ['STORE', this.store]]);
+    return this.scenario.isClustered ? maskCluster(masked) : masked;
   }
 
   private async take(step: Step): Promise<Outcome> {
@@ -278,7 +290,8 @@ export class ScenarioRun {
     const begin = Date.now();
     const known = this.due?.[this.number];
     // What nobody counted may come late.
-    const quietMs = known === undefined ? recordQuietMs : replayQuietMs;
+    const quietMs =
+      known === undefined ? recordQuietMs * (this.scenario.isClustered ? 2 : 1) : replayQuietMs;
     const due = countOf(known);
     const least = this.due && due > 0 ? 0 : leastMs;
     const latest = this.due ? leastMs + this.patience : answerMs + leastMs;
@@ -346,14 +359,14 @@ export class ScenarioRun {
   }
 
   private async get(path: string): Promise<string> {
-    const response = await fetch(`${this.target?.ports.monitoring?.[0]}${path}`);
+    const response = await fetch(`${this.targets[0]?.ports.monitoring?.[0]}${path}`);
     return `${response.status} ${await response.text()}`;
   }
 
   private async end(signal: NodeJS.Signals): Promise<void> {
-    this.target?.signal(signal);
-    await this.target?.exited;
-    await this.target?.stop();
+    const targets = this.targets.splice(0);
+    for (const target of targets) target.signal(signal);
+    await Promise.all(targets.map((target) => target.exited.then(() => target.stop())));
   }
 
   private async restart(killed: boolean): Promise<undefined> {

@@ -40,14 +40,13 @@ export interface Scenario {
   /** Configuration; `@STORE@` stands for the store's folder. */
   config: string;
   steps: Step[];
+  /** Three servers play it; clients connect to the first. */
+  isClustered?: boolean;
 }
 
 /** Two texts per line of the file: what was done, and what came of it (nothing when not compared). */
-export interface RecordedScenario {
+export interface RecordedScenario extends Scenario {
   reference: string;
-  name: string;
-  config: string;
-  steps: Step[];
   outcomes: (string | undefined)[];
 }
 

@@ -60,3 +60,8 @@ export function streamCaughtUp(stream: Stream): Promise<void> | undefined {
     stream.account.js.committer.settled(),
   );
 }
+
+/** A member whose replica of the stream is being filled leaves the lead to one that has the messages. */
+export function abstainWhileLacking({ replica, stream }: Consumer): void {
+  void replica?.group.abstain('lacks messages', (stream.replica?.lacks ?? 0) > 0);
+}

@@ -19,7 +19,7 @@ import { Sublist } from '../../subject/sublist.ts';
 import { Subscription } from '../../subject/subscription.ts';
 import type { Stream, StreamPart } from '../stream/stream.ts';
 import { Consumer } from './consumer.ts';
-import { streamCaughtUp } from './consumer-cluster.ts';
+import { abstainWhileLacking, streamCaughtUp } from './consumer-cluster.ts';
 import type { ConsumerConfig } from './consumer-config.ts';
 import { definitionJson } from './consumer-definition.ts';
 import { deliveryTurns } from './delivery-turns.ts';
@@ -83,6 +83,7 @@ export class StreamConsumers implements StreamPart {
     this.removals++;
     this.retention.sweeps?.ask('acked');
     for (const consumer of this.all) {
+      abstainWhileLacking(consumer);
       if (consumer.replica !== undefined && !consumer.decides) continue;
       consumer.count.recount().catch((error) => consumer.complain(error));
     }

@@ -6,11 +6,10 @@
  * A consumer that serves alone goes on while it gets a group, and so does the only member of a group that is
  * dissolved: clients notice nothing of either.
  */
-import type { Timer } from '../../../platform/clock.ts';
 import { type AppendEntry, entryTypes } from '../../../raft/append-entry.ts';
 import { decodeConsumerState } from '../../../store/format/consumer-state.ts';
 import type { Consumer } from '../../consumer/consumer.ts';
-import { waitBriefly } from '../../consumer/consumer-cluster.ts';
+import { abstainWhileLacking, waitBriefly } from '../../consumer/consumer-cluster.ts';
 import type { DeliveryState } from '../../consumer/delivery-state.ts';
 import { statusHeader } from '../../consumer/pull-request.ts';
 import { encodedState, recoveredStart, useState } from '../../consumer/recovered-state.ts';
@@ -27,8 +26,6 @@ const leadershipChange = statusHeader(409, 'Leadership Change');
 const drainMsMax = 500;
 /** How long a new consumer waits for the leader of its stream to know it. */
 const knownMsMax = 1000;
-/** A leader whose replica of the stream lacks messages at two looks in a row hands over. */
-const lookEveryMs = 3000;
 
 export class ConsumerReplica implements Replica, StateMachine {
   group!: RaftGroup;
@@ -38,7 +35,6 @@ export class ConsumerReplica implements Replica, StateMachine {
   private leader: ConsumerLeader | undefined;
   /** The cluster layer was told that it leads. */
   private isAnnounced = false;
-  private lookTimer: Timer | undefined;
 
   private constructor(consumer: Consumer, parts: ReplicaParts) {
     this.consumer = consumer;
@@ -59,6 +55,7 @@ export class ConsumerReplica implements Replica, StateMachine {
     consumer.replica = replica;
     if (!replica.isOnlyMember || group.core.lastIndex > 0) replica.follow();
     group.start();
+    abstainWhileLacking(consumer);
     return replica;
   }
 
@@ -118,7 +115,6 @@ export class ConsumerReplica implements Replica, StateMachine {
       consumer.start();
       for (const reply of machine.waiting) consumer.tell(reply, leadershipChange);
     }
-    this.watchStream(false);
     this.isAnnounced = true;
     this.parts.onLeader(true);
   }
@@ -156,16 +152,6 @@ export class ConsumerReplica implements Replica, StateMachine {
     });
   }
 
-  private watchStream(lacked: boolean): void {
-    const { stream, account } = this.consumer;
-    this.lookTimer = account.js.host.timers.after(lookEveryMs, () => {
-      const lacks = (stream.replica?.lacks ?? 0) > 0;
-      this.watchStream(lacks);
-      if (!lacked || !lacks || this.isOnlyMember) return;
-      void this.group.stepDown(stream.replica?.group.core.leader);
-    });
-  }
-
   /** What counts as delivered is sent before another server takes over. */
   private async drain(): Promise<void> {
     const { consumer, leader } = this;
@@ -193,7 +179,6 @@ export class ConsumerReplica implements Replica, StateMachine {
 
   private endTerm(): Set<string> | undefined {
     const { consumer, leader } = this;
-    this.lookTimer?.clear();
     this.leader = undefined;
     consumer.leadership = undefined;
     consumer.outlet = consumer.account.delivery;

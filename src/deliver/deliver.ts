@@ -56,6 +56,8 @@ export interface Beyond {
    * have it already. False: nobody there wants it.
    */
   send(passage: Passage, served: readonly string[]): boolean;
+  /** Would a message on this subject go to another cluster? With `queue`: to a member of that group. */
+  wants(account: Account, subject: string, queue?: string): boolean;
   /** Takes what another server sends to a subject that names the way back to this cluster. */
   receive(from: Connection, account: Account, msg: InboundMsg): boolean;
 }

@@ -8,6 +8,7 @@
  * buffer, and it is remembered until a subscription of the account comes or goes. Everything else (imports, services, queue groups, internal subscriptions) takes the general
  * way through an InboundMsg.
  */
+
 import type { Account } from '../account/account.ts';
 import type { Connection } from '../connection/connection.ts';
 import { earlyFlush } from '../connection/outbound.ts';
@@ -19,6 +20,7 @@ import { buildMsg } from './build-msg.ts';
 import { copyShort, shortCopyMax } from './copy.ts';
 import type { Deliverer } from './deliver.ts';
 import { type NumberedReply, writeDecimal } from './numbered-reply.ts';
+import { StoredAsInbound } from './stored-as-inbound.ts';
 
 /** Room for `HMSG `, blanks, sizes, line ends, and what short copies write past the end. */
 const lineSlack = 64;
@@ -49,6 +51,9 @@ export class StoredDelivery {
   /** Accounts that requests came from. */
   private readonly others = new Map<Account, StoredDelivery>();
   private depth = 0;
+  private last = { to: '', bytes: empty };
+  /** Undefined before its first use, and during each. */
+  private spare: StoredAsInbound | undefined;
   private readonly known = new Map<string, Subscription>();
   private knownInserts = -1;
   private knownRemoves = -1;
@@ -72,7 +77,9 @@ export class StoredDelivery {
   deliver(to: string, msg: StoredMsg, reply: string | NumberedReply, shown?: Shown): number {
     this.crowded = false;
     const { sublist } = this.account;
-    if (to.startsWith(wayBack)) return this.deliverBack(to, msg, reply, shown);
+    if (to.startsWith(wayBack) && !isOfOtherServer(this.deliverer, this.account, to)) {
+      return this.deliverBack(to, msg, reply, shown);
+    }
     const { waysBack } = this.account;
     if (waysBack !== null && !waysBack.isEmpty) {
       const way = waysBack.find(to, this.deliverer.nowMs);
@@ -82,7 +89,8 @@ export class StoredDelivery {
     if (known !== null && this.isPlain(known, msg, shown)) {
       return this.append(known, msg, reply, shown);
     }
-    const bytes = Buffer.from(to, 'latin1');
+    if (to !== this.last.to) this.last = { to, bytes: Buffer.from(to, 'latin1') };
+    const { bytes } = this.last;
     const route = sublist.matchAside(bytes, 0, bytes.length);
     let count = 0;
     if (this.deliverer.reaches(route)) {
@@ -90,7 +98,7 @@ export class StoredDelivery {
       if (single !== null && this.isPlain(single, msg, shown)) {
         this.remember(to, single);
         count = this.append(single, msg, reply, shown);
-      } else count = this.deliverGenerally(to, route, msg, String(reply), shown);
+      } else count = this.deliverGenerally(to, route, msg, reply, shown);
     }
     sublist.release(route);
     return count;
@@ -242,11 +250,18 @@ export class StoredDelivery {
     to: string,
     route: Route,
     msg: StoredMsg,
-    reply: string,
+    reply: string | NumberedReply,
     shown: Shown | undefined,
   ): number {
-    const inbound = messageOf(to, msg, reply, shown);
+    const spare = this.spare ?? new StoredAsInbound();
+    this.spare = undefined;
+    const plain = shown === undefined ? spare.of(to, msg, reply) : undefined;
+    const inbound = plain ?? messageOf(to, msg, String(reply), shown);
     const count = this.deliverer.deliver(null, this.account, route, inbound);
+    this.spare = spare;
+    for (const { owner } of route.remotes) {
+      if ((owner as Connection).outbound.crowded) this.crowded = true;
+    }
     for (const sub of route.plain.subs) {
       if (sub.role === roles.client && (sub.owner as Connection).outbound.crowded) {
         this.crowded = true;
@@ -254,6 +269,12 @@ export class StoredDelivery {
     }
     return count;
   }
+}
+
+/** The request has crossed the border of its account elsewhere, and the reply goes there like any message. */
+function isOfOtherServer({ beyond }: Deliverer, account: Account, reply: string): boolean {
+  if (account.responses.find(reply) !== undefined) return false;
+  return account.sublist.matchString(reply).remoteCount > 0 || beyond !== null;
 }
 
 function messageOf(

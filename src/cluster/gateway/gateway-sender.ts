@@ -79,6 +79,12 @@ export class GatewaySender implements Beyond {
     return sent;
   }
 
+  wants({ name }: Account, subject: string, queue = ''): boolean {
+    const route = this.parts.beyond.match(name, Buffer.from(subject, 'latin1'), 0, subject.length);
+    if (queue !== '') return route?.groups.some((group) => group.name === queue) === true;
+    return this.outbound.some(({ interest }) => interest.wantsPlain(name, route, () => subject));
+  }
+
   /** Groups with members there that nobody nearer serves. */
   private queuesOf(
     to: object,

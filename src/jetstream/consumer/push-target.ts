@@ -28,11 +28,16 @@ const noPayload = Buffer.alloc(0);
 /** Bytes that may be on the way to the receiver. */
 const windowMax = 32 * 1024 * 1024;
 const windowStart = windowMax / 16;
+/** How often it asks whether somebody listens behind a gateway, as in nats-server. */
+const lookBeyondMs = 1000;
 
 export class PushTarget {
   private readonly consumer: Consumer;
   /** Somebody listens. */
   active = false;
+  /** In this cluster, or on its leaf nodes. */
+  private isHeardHere = false;
+  private beyondTimer: Timer | null = null;
   /** The receiver of the last message has much unsent. */
   crowded = false;
   private subject: string;
@@ -72,7 +77,14 @@ export class PushTarget {
       this.listen(`$JS.FC.${newNames(consumer)}.*`);
     }
     this.listen(`$JS.API.CONSUMER.MSG.NEXT.${oldNames(consumer)}`);
-    this.active = account.interest.watch(this.subject, this.onInterest, this.group);
+    this.isHeardHere = account.interest.watch(this.subject, this.onInterest, this.group);
+    this.active = this.isHeard;
+    const { deliverer, timers } = account.js.host;
+    if (deliverer.beyond !== null) {
+      this.beyondTimer = timers.every(lookBeyondMs, () => {
+        if (this.isHeard !== this.active) this.onInterest(this.isHeardHere);
+      });
+    }
     this.lastSentMs = consumer.steadyMs;
     this.armBeat(settings.heartbeatMs);
   }
@@ -84,6 +96,7 @@ export class PushTarget {
     this.subs = [];
     this.active = false;
     this.beatTimer?.clear();
+    this.beyondTimer?.clear();
     this.unanswered = 0;
     this.asked = '';
     this.lastTimeMs = 0;
@@ -105,7 +118,17 @@ export class PushTarget {
     this.consumer.account.publish(reply, noPayload, header);
   }
 
-  private readonly onInterest = (interest: boolean): void => {
+  private get isHeard(): boolean {
+    const { account, js } = this.consumer.account;
+    return (
+      this.isHeardHere ||
+      js.host.deliverer.beyond?.wants(account, this.subject, this.group) === true
+    );
+  }
+
+  private readonly onInterest = (here: boolean): void => {
+    this.isHeardHere = here;
+    const interest = this.isHeard;
     this.active = interest;
     this.consumer.life.onInterest(interest);
     if (interest) this.consumer.signal();

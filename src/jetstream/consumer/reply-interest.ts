@@ -3,7 +3,7 @@ import type { JsAccount } from '../js-account.ts';
 
 const hopsMax = 10;
 
-export function hasReplyInterest({ account, js }: JsAccount, reply: string): boolean {
+export function hasReplyInterest({ account, js }: JsAccount, reply: string, queue = ''): boolean {
   let where = account;
   let subject = reply;
   for (let hops = 0; subject.startsWith('_R_.') && hops < hopsMax; hops++) {
@@ -12,8 +12,10 @@ export function hasReplyInterest({ account, js }: JsAccount, reply: string): boo
     where = response.account;
     subject = response.to;
   }
-  // Who listens in other clusters shows only when a message is sent there.
-  if (js.host.deliverer.beyond !== null) return true;
+  const { beyond, nowMs } = js.host.deliverer;
+  // A request from another cluster may be here before the subscription for its reply.
+  if (beyond?.wants(where, subject, queue) === true || where.waysBack?.find(subject, nowMs))
+    return true;
   if (subject.startsWith('_R_.')) return where.sublist.matchString(subject).remoteCount > 0;
   return where.sublist.hasInterest(subject);
 }

@@ -40,7 +40,7 @@ export class ConsumerLeader implements ConsumerLeadership, Proposer {
   constructor(consumer: Consumer, group: RaftGroup, inherited: Iterable<string>) {
     this.consumer = consumer;
     this.group = group;
-    this.held = new HeldDeliveries(consumer.account, this);
+    this.held = new HeldDeliveries(consumer, this);
     this.told = new Set(inherited);
     this.changed = new Set(inherited);
   }

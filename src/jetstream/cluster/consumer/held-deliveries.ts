@@ -5,9 +5,11 @@
  *
  * Ops are known by their number within the leader's term; they are applied in that order.
  */
+
 import type { NumberedReply } from '../../../deliver/numbered-reply.ts';
 import type { Shown } from '../../../deliver/stored-delivery.ts';
 import { StoredMsg } from '../../../store/stored-msg.ts';
+import type { Consumer } from '../../consumer/consumer.ts';
 import type { Outlet } from '../../consumer/consumer-cluster.ts';
 import { hasReplyInterest } from '../../consumer/reply-interest.ts';
 import type { JsAccount } from '../../js-account.ts';
@@ -34,6 +36,7 @@ export class HeldDeliveries implements Outlet {
   crowded = false;
   private readonly account: JsAccount;
   private readonly ops: { readonly proposed: number };
+  private readonly queue: string;
   private first: Held | undefined;
   private last: Held | undefined;
   private messages = 0;
@@ -45,9 +48,10 @@ export class HeldDeliveries implements Outlet {
   private heard = { to: '', removes: 0 };
   private readonly msg = new StoredMsg();
 
-  constructor(account: JsAccount, ops: { readonly proposed: number }) {
+  constructor({ account, settings }: Consumer, ops: { readonly proposed: number }) {
     this.account = account;
     this.ops = ops;
+    this.queue = settings.deliverGroup;
   }
 
   get isFull(): boolean {
@@ -83,7 +87,7 @@ export class HeldDeliveries implements Outlet {
     const { heard, account } = this;
     const { removes } = account.account.sublist;
     if (to === heard.to && removes === heard.removes) return true;
-    if (!hasReplyInterest(account, to)) return false;
+    if (!hasReplyInterest(account, to, this.queue)) return false;
     heard.to = to;
     heard.removes = removes;
     return true;
@@ -133,6 +137,8 @@ export class HeldDeliveries implements Outlet {
       }
     }
     this.msg.buffer = noPayload;
+    // Subscriptions in other clusters and accounts are not counted.
+    this.heard.to = '';
   }
 
   private send(held: Held, bytes: Buffer): void {

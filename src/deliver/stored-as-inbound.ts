@@ -1,0 +1,52 @@
+/**
+ * Hot: a stored message as if it had just arrived, for receivers on other servers and in queue groups. Budget: one
+ * copy, no allocation. It is what `buildMsg` makes, in memory that is reused as that of a read is.
+ */
+import type { StoredMsg } from '../store/stored-msg.ts';
+import { InboundMsg } from '../wire/inbound-msg.ts';
+import { type NumberedReply, writeDecimal } from './numbered-reply.ts';
+
+const bytesMax = 4096;
+/** Blanks, sizes, line ends, and what short copies read past the end. */
+const slack = 64;
+
+export class StoredAsInbound {
+  private readonly msg = new InboundMsg();
+  private to = '';
+
+  constructor() {
+    this.msg.buffer = Buffer.alloc(bytesMax);
+    this.msg.view = new DataView(this.msg.buffer.buffer, this.msg.buffer.byteOffset, bytesMax);
+    this.msg.tailStart = -1;
+  }
+
+  /** Valid until the next call. Undefined: it is too large. */
+  of(to: string, stored: StoredMsg, reply: string | NumberedReply): InboundMsg | undefined {
+    const { msg } = this;
+    const { buffer } = msg;
+    const { headerSize, subjectStart, payloadEnd } = stored;
+    const replySize = typeof reply === 'string' ? reply.length : reply.size;
+    if (to.length + payloadEnd - subjectStart + replySize + slack > bytesMax) return undefined;
+    if (to !== this.to) msg.toEnd = buffer.latin1Write(to, 0);
+    this.to = to;
+    let at = msg.toEnd;
+    msg.subjectStart = at;
+    for (let i = subjectStart; i < stored.subjectEnd; i++) buffer[at++] = stored.buffer[i]!;
+    msg.subjectEnd = at;
+    buffer[at++] = 0x20;
+    msg.replyStart = at;
+    if (typeof reply === 'string') at += buffer.latin1Write(reply, at);
+    else for (let i = 0; i < replySize; i++) buffer[at++] = reply.bytes[i]!;
+    msg.replyEnd = at;
+    if (replySize > 0) buffer[at++] = 0x20;
+    msg.sizesStart = at;
+    if (headerSize > 0) at = buffer.writeUInt8(0x20, writeDecimal(buffer, at, headerSize));
+    msg.headerSize = headerSize > 0 ? headerSize : -1;
+    msg.size = headerSize + stored.payloadSize;
+    msg.sizesEnd = writeDecimal(buffer, at, msg.size);
+    msg.payloadStart = buffer.writeUInt16BE(0x0d0a, msg.sizesEnd);
+    stored.buffer.copy(buffer, msg.payloadStart, payloadEnd - msg.size, payloadEnd);
+    msg.end = buffer.writeUInt16BE(0x0d0a, msg.payloadStart + msg.size);
+    return msg;
+  }
+}

@@ -77,19 +77,23 @@ const seededProperties = {
 };
 
 /**
- * What `src/**\/late-*.ts` load when they need it is there from the start in tests: simulated time does not wait for files.
+ * What `src/**\/late-*.ts` and `server-jetstream.ts` load when they need it is there from the start in tests:
+ * simulated time does not wait for files.
  */
 const nothingLate = {
   name: 'nothing-late',
   setup(build) {
-    build.onLoad({ filter: /[\\/]src[\\/].*[\\/]late-[\w-]+\.ts$/ }, async ({ path }) => {
-      const modules = [];
-      const text = readFileSync(path, 'utf8').replace(/\bimport\(('[^']+')\)/g, (_, from) => {
-        modules.push(`import * as late${modules.length} from ${from};`);
-        return `Promise.resolve(late${modules.length - 1})`;
-      });
-      return { contents: `${modules.join(' ')} ${text}`, loader: 'ts' };
-    });
+    build.onLoad(
+      { filter: /[\\/]src[\\/].*[\\/](late-[\w-]+|server-jetstream)\.ts$/ },
+      async ({ path }) => {
+        const modules = [];
+        const text = readFileSync(path, 'utf8').replace(/\bimport\(('[^']+')\)/g, (_, from) => {
+          modules.push(`import * as late${modules.length} from ${from};`);
+          return `Promise.resolve(late${modules.length - 1})`;
+        });
+        return { contents: `${modules.join(' ')} ${text}`, loader: 'ts' };
+      },
+    );
   },
 };
 

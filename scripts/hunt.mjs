@@ -1,4 +1,4 @@
-// npm run hunt -- [minutes] [tests|sim|fuzz…]: plays what is random in `npm test` and .ci/run with fresh seeds, for so
+// npm run hunt -- [minutes] [tests|sim|replication|fuzz…]: plays what is random in `npm test` and .ci/run with fresh seeds, for so
 // many minutes (10). Prints the command that repeats each failure, and ends with 1 if there was any.
 import { spawn } from 'node:child_process';
 import { randomInt } from 'node:crypto';
@@ -30,10 +30,17 @@ async function playTests(seed) {
 }
 
 /** A program that takes --seconds and --seed. */
-async function playProgram(script, seed) {
+async function playProgram(script, seed, ...more) {
   const left = Math.ceil((end - performance.now()) / 1000);
   const seconds = Math.max(1, Math.min(turnSeconds, left));
-  const command = [`scripts/${script}.mjs`, '--seconds', String(seconds), '--seed', String(seed)];
+  const command = [
+    `scripts/${script}.mjs`,
+    '--seconds',
+    String(seconds),
+    '--seed',
+    String(seed),
+    ...more,
+  ];
   const child = spawn(process.execPath, command, { cwd: root, stdio: 'inherit' });
   const code = await new Promise((done) => child.on('exit', done));
   return code === 0 ? [] : [`node ${command.join(' ')}`];
@@ -42,6 +49,7 @@ async function playProgram(script, seed) {
 const parts = {
   tests: playTests,
   sim: (seed) => playProgram('sim', seed),
+  replication: (seed) => playProgram('sim', seed, '--only', 'replication'),
   fuzz: (seed) => playProgram('fuzz', seed),
 };
 const unknown = args.find((name) => !Object.hasOwn(parts, name));

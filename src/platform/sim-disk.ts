@@ -251,6 +251,7 @@ export class SimDisk implements Disk {
 
   /** Throws ENOSPC when the file may not grow to `length`. */
   reserve(file: SimFile, length: number, path: string): void {
+    if (this.capacityBytes === Number.POSITIVE_INFINITY) return;
     const growth = length - file.content.length;
     if (growth > 0 && this.usedBytes + growth > this.capacityBytes) {
       throw diskError('ENOSPC', 'write', path);

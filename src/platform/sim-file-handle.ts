@@ -4,7 +4,11 @@ import type { SimDisk } from './sim-disk.ts';
 import type { SimFile } from './sim-file.ts';
 
 export function diskError(code: string, syscall: string, path: string): NodeJS.ErrnoException {
+  // Its stack would show only the simulator, and costs more than the operation.
+  const { stackTraceLimit } = Error;
+  Error.stackTraceLimit = 0;
   const error = new Error(`${code}: ${syscall} '${path}'`);
+  Error.stackTraceLimit = stackTraceLimit;
   return Object.assign(error, { code, syscall, path });
 }
 

@@ -125,6 +125,7 @@ export class SimFile {
 
   /** The power goes: what was not covered by a sync is kept, lost or torn, each by lot. */
   crash(random: SimRandom): void {
+    if (this.changes.length === 0 && this.seen.view.equals(this.durable.view)) return;
     this.leaveToChance(this.changes, random);
     this.changes = [];
     this.seen.set(this.durable.view);

@@ -22,6 +22,8 @@ export interface TargetConfig {
   files?: Record<string, string>;
   /** Environment variables beside ours. */
   env?: Record<string, string>;
+  /** A command that replaces itself by the server. */
+  under?: readonly string[];
 }
 
 export interface Ports {
@@ -133,7 +135,7 @@ export async function startTarget(kind: TargetKind, config: TargetConfig): Promi
   for (const [name, text] of Object.entries(config.files ?? {}))
     writeFileSync(join(dir, name), expand(text, dir));
   const flags = (config.flags ?? ['-a', '127.0.0.1', '-p', '-1']).map((f) => expand(f, dir));
-  const [command = '', ...first] = program(kind);
+  const [command = '', ...first] = [...(config.under ?? []), ...program(kind)];
   const args = [...first, '-c', configFile, '--ports_file_dir', dir, ...flags];
   const env = { ...process.env, ...config.env };
   const child = spawn(command, args, { stdio: ['ignore', 'ignore', 'pipe'], cwd: dir, env });

@@ -2,14 +2,15 @@
 import { randomInt } from 'node:crypto';
 import { type Topology, topologies } from './cluster/topology.ts';
 
-export const usage = `usage: node scripts/sim.mjs [--seconds 60] [--seed N] [--runs N] [--length ms] [--only server|cluster|disk|admin|raft] [--topology cluster|gateways|leafnodes|all] [--steps N,N…] [--luck N] [--shrink] [--spin N] [--go-on] [--verbose] [--log FILE]
+export const usage = `usage: node scripts/sim.mjs [--seconds 60] [--seed N] [--runs N] [--length ms] [--only server|cluster|disk|admin|raft|replication] [--topology cluster|gateways|leafnodes|all] [--steps N,N…] [--luck N] [--shrink] [--spin N] [--go-on] [--verbose] [--log FILE]
   --seconds  real time to spend (default 60)
   --seed     first seed; the next runs count up (default: a fresh one, printed)
   --runs     stop after so many runs
   --length   simulated milliseconds of traffic in each run (default 3000)
   --only     one server with hostile clients, many servers with faults between them, JetStream on a disk
              that fails, forgets and is damaged while the power is cut, streams that are administrated
-             under load, or the core of Raft groups with faults everywhere (default: in turns)
+             under load, the core of Raft groups with faults everywhere, or JetStream clusters of whole servers
+             with such faults (default: in turns)
   --topology of the clusters: a full mesh, several clusters, a hub with leaf nodes, or all of it (default: in turns)
   --steps    the only ones to do of an administration's plan, by number
   --luck     another course of the same plan (default 0)
@@ -19,7 +20,7 @@ export const usage = `usage: node scripts/sim.mjs [--seconds 60] [--seed N] [--r
   --verbose  print every run, and the last events of a failed one
   --log      write there all events of many servers, with what they tell each other, or what an administrated one logs`;
 
-export const kinds = ['server', 'cluster', 'disk', 'admin', 'raft'] as const;
+export const kinds = ['server', 'cluster', 'disk', 'admin', 'raft', 'replication'] as const;
 export type Kind = (typeof kinds)[number];
 
 export interface Arguments {

@@ -7,11 +7,12 @@ import { serveTries, shrinkPlan } from './admin/shrink-plan.ts';
 import { simulateCluster } from './cluster/cluster-simulation.ts';
 import { type Topology, topologies } from './cluster/topology.ts';
 import { playRaft } from './raft/play-raft.ts';
+import { simulateReplication } from './replication/replication-simulation.ts';
 import { type Arguments, type Kind, parseArguments, usage } from './run-arguments.ts';
 import { simulate } from './simulation.ts';
 
 /** Without `--only`. */
-const inTurns: readonly Kind[] = ['server', 'cluster', 'disk', 'admin', 'raft'];
+const inTurns: readonly Kind[] = ['server', 'cluster', 'disk', 'admin', 'raft', 'replication'];
 /** Rounds of faults and healing. */
 const clusterRounds = 2;
 
@@ -41,13 +42,13 @@ function play(seed: number, { kind, topology }: Scene, given: Arguments): Promis
   if (kind === 'disk') return liveOnDisk(seed).then((life) => ({ problems: [], ...life }));
   const log = given.log === undefined ? undefined : createWriteStream(given.log);
   const onLine = log && ((line: string): void => void log.write(`${line}\n`));
-  const played =
-    kind === 'admin'
-      ? playAdmin(seed, given, onLine)
-      : kind === 'raft'
-        ? playRaft(seed, given.verbose, onLine)
-        : simulateCluster(seed, clusterRounds, topology!, onLine);
-  return played.finally(() => log?.end());
+  const players: Record<typeof kind, () => Promise<Outcome>> = {
+    admin: () => playAdmin(seed, given, onLine),
+    raft: () => playRaft(seed, given.verbose, onLine),
+    cluster: () => simulateCluster(seed, clusterRounds, topology!, onLine),
+    replication: () => simulateReplication(seed, onLine),
+  };
+  return players[kind]().finally(() => log?.end());
 }
 
 /** The arguments that play the same again. */
@@ -61,6 +62,7 @@ function again(
     cluster: ` --topology ${topology}`,
     disk: '',
     raft: '',
+    replication: '',
     admin: `${steps === undefined ? '' : ` --steps ${steps}`}${luck === 0 ? '' : ` --luck ${luck}`}`,
   };
   return `--seed ${seed} --runs 1 --only ${kind}${more[kind]}`;

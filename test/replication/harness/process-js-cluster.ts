@@ -22,6 +22,9 @@ export class ProcessJsNode implements JsNode {
   readonly storeDir: string;
   kind: TargetKind;
   config = '';
+  /** Others for a server in a network namespace: its address, and the command that enters it. */
+  host = '127.0.0.1';
+  under: readonly string[] = [];
   isPaused = false;
   /** Undefined while it is down. */
   target: Target | undefined;
@@ -39,7 +42,7 @@ export class ProcessJsNode implements JsNode {
   }
 
   get url(): string {
-    return `nats://127.0.0.1:${this.ports.client}`;
+    return `nats://${this.host}:${this.ports.client}`;
   }
 
   get log(): string[] {
@@ -47,17 +50,17 @@ export class ProcessJsNode implements JsNode {
   }
 
   private get text(): string {
-    const { name, ports, config } = this;
-    return `server_name: ${name}\nlisten: "127.0.0.1:${ports.client}"\nhttp: "127.0.0.1:${ports.http}"\n${config}`;
+    const { name, host, ports, config } = this;
+    return `server_name: ${name}\nlisten: "${host}:${ports.client}"\nhttp: "${host}:${ports.http}"\n${config}`;
   }
 
   dial(handler: WireHandler): Wire {
-    return socketWire(this.ports.client, handler);
+    return socketWire(this.ports.client, handler, this.host);
   }
 
   async start(kind = this.kind): Promise<void> {
     this.kind = kind;
-    this.target = await startTarget(kind, { text: this.text, flags: [] });
+    this.target = await startTarget(kind, { text: this.text, flags: [], under: this.under });
   }
 
   async reload(): Promise<void> {

@@ -116,6 +116,13 @@ export class SimJsNode implements JsNode {
     this.disk = this.newDisk();
   }
 
+  /** Its disk is neither slow nor full any more, and does not fail. */
+  mendDisk(): void {
+    this.disk.clearFaults();
+    this.disk.latencyMs = 1;
+    this.disk.capacityBytes = Number.POSITIVE_INFINITY;
+  }
+
   pause(): void {
     this.isPaused = true;
     this.world.platform.network.pause(this.address);

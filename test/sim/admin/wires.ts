@@ -23,8 +23,8 @@ export function simWire(
   };
 }
 
-export function socketWire(port: number, handler: WireHandler): Wire {
-  const socket = connect(port, '127.0.0.1');
+export function socketWire(port: number, handler: WireHandler, host = '127.0.0.1'): Wire {
+  const socket = connect(port, host);
   socket.setNoDelay(true);
   socket.on('data', (bytes) => handler.onBytes(bytes));
   socket.on('close', () => handler.onClose());

@@ -1,0 +1,135 @@
+/**
+ * Replicated JetStream on three processes: `npm run soak -- <minutes> replication`. A stream, a work queue, a key-value
+ * bucket and consumers are in use while servers are killed, paused and cut off. After each fault all of them must work
+ * again; in the end every copy must have what the clients were promised.
+ * Options: --minutes N, --seed N, --server PATH, --node PATH. SOAK_PROXIES=1 does without network namespaces.
+ */
+import { cpSync, mkdtempSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { parseArgs } from 'node:util';
+import { SimRandom } from '../../src/platform/sim-random.ts';
+import type { Cleanup } from '../conformance/spawned-server.ts';
+import { ProcessJsCluster } from '../replication/harness/process-js-cluster.ts';
+import { judgeSoak } from '../replication/soak/judge-soak.ts';
+import {
+  isInOwnNamespace,
+  namespacePartitions,
+  runInOwnNamespace,
+} from '../replication/soak/namespaces.ts';
+import type { Partitions } from '../replication/soak/partitions.ts';
+import { proxyPartitions } from '../replication/soak/proxies.ts';
+import { SoakLoad } from '../replication/soak/soak-load.ts';
+
+const text = { type: 'string' } as const;
+const { values } = parseArgs({ options: { minutes: text, seed: text, server: text, node: text } });
+const random = new SimRandom(Number(values.seed ?? 1));
+const kind = /\.[cm]?js$/.test(values.server ?? '.js') ? 'tnatsd' : 'nats-server';
+if (values.server)
+  process.env[kind === 'tnatsd' ? 'TNATSD_PROGRAM' : 'NATS_SERVER'] = values.server;
+if (values.node) process.env.TNATSD_NODE = values.node;
+
+const say = (line: string): void =>
+  console.log(`  ${Math.round(performance.now() / 1000)} s: ${line}`);
+
+async function strike(cluster: ProcessJsCluster, partitions: Partitions): Promise<void> {
+  const node = random.pick(cluster.nodes);
+  const other = random.pick(cluster.others(node));
+  const isolate = (): void => {
+    for (const one of cluster.others(node)) {
+      partitions.block(node, one);
+      partitions.block(one, node);
+    }
+  };
+  const [what, fault] = random.pick<[string, () => unknown]>([
+    [`kill -9 ${node.name}`, () => node.kill()],
+    [
+      `kill -9 all but ${node.name}`,
+      () => Promise.all(cluster.others(node).map((one) => one.kill())),
+    ],
+    ['kill -9 all', () => Promise.all(cluster.nodes.map((one) => one.kill()))],
+    [`stop ${node.name}`, () => node.stop()],
+    [`SIGSTOP ${node.name}`, () => node.pause()],
+    [`cut off ${node.name}`, isolate],
+    [`nothing passes from ${node.name} to ${other.name}`, () => partitions.block(node, other)],
+  ]);
+  say(what);
+  await fault();
+  await cluster.sleep(random.pick([200, 2000, 6000, 13_000]));
+}
+
+async function recover(cluster: ProcessJsCluster, load: SoakLoad): Promise<void> {
+  for (const node of cluster.nodes) node.resume();
+  await cluster.startAll();
+  const before = Object.entries(load.counts);
+  for (const [name, count] of before)
+    await cluster.until(`${name} goes on`, () => load.counts[name]! > count + 20);
+  say(`all work: ${JSON.stringify(load.counts)}`);
+  await cluster.sleep(random.below(5000));
+}
+
+/** A server that ends by itself must not pass for one that was killed. */
+function watchExits({ nodes }: ProcessJsCluster, { findings }: SoakLoad): void {
+  for (const { name, target } of nodes) {
+    void target?.exited.then((how) => {
+      if (how !== 0 && how !== 'SIGKILL') findings.add('heals', `${name} ended with ${how}`);
+    });
+  }
+}
+
+async function keepEvidence({ nodes }: ProcessJsCluster): Promise<void> {
+  const folder = mkdtempSync(join(tmpdir(), 'tnatsd-soak-'));
+  for (const node of nodes) {
+    await node.kill();
+    writeFileSync(join(folder, `${node.name}.log`), node.log.join('\n'));
+    cpSync(node.storeDir, join(folder, node.name), {
+      recursive: true,
+      filter: (path) => !/lock/.test(path),
+    });
+  }
+  say(`logs and stores are kept in ${folder}`);
+}
+
+async function soak(t: Cleanup): Promise<number> {
+  const cluster = await ProcessJsCluster.prepare(t, [kind, kind, kind]);
+  const partitions = await (isInOwnNamespace() ? namespacePartitions : proxyPartitions)(
+    t,
+    cluster.nodes,
+  );
+  const load = new SoakLoad(random.fork('load'));
+  const { problems } = load.findings;
+  say(`partitions by ${isInOwnNamespace() ? 'network namespaces' : 'proxies'}`);
+  await cluster.startAll();
+  try {
+    await cluster.ready();
+    await load.start(cluster);
+    await recover(cluster, load);
+    while (performance.now() < Number(values.minutes ?? 1) * 60_000 && problems.length === 0) {
+      watchExits(cluster, load);
+      await strike(cluster, partitions);
+      if (random.chance(0.3)) await strike(cluster, partitions);
+      partitions.heal();
+      await recover(cluster, load);
+    }
+    await judgeSoak(cluster, load);
+  } catch (error) {
+    problems.push((error as Error).stack ?? String(error));
+  }
+  await load.close();
+  say(
+    problems.join('\n') ||
+      `all three copies have what was promised: ${JSON.stringify(load.counts)}`,
+  );
+  if (problems.length === 0) return 0;
+  await keepEvidence(cluster);
+  return 1;
+}
+
+const cleanups: (() => unknown)[] = [];
+const inner = isInOwnNamespace() || process.env.SOAK_PROXIES ? undefined : runInOwnNamespace();
+try {
+  process.exitCode = inner ?? (await soak({ after: (cleanup) => void cleanups.push(cleanup) }));
+} finally {
+  for (const cleanup of cleanups) await cleanup();
+}
+process.exit();

@@ -1,0 +1,72 @@
+/** The end of a soak: what each server holds is read as a client would, and held against the clients' history. */
+import { isDeepStrictEqual } from 'node:util';
+import { type Held, idOf, replacedIn } from '../../sim/replication/stream-history.ts';
+import type { JsCluster, JsNode } from '../harness/js-cluster.ts';
+import type { SoakLoad } from './soak-load.ts';
+
+/** A consumer reads from the copy of the server that leads it. */
+async function readCopy(cluster: JsCluster, node: JsNode, stream: string): Promise<Held[]> {
+  const client = cluster.client(node);
+  const { name } = node;
+  const config = { durable_name: name, ack_policy: 'none' };
+  await client.api(`CONSUMER.CREATE.${stream}.${name}`, { stream_name: stream, config });
+  await cluster.until(`${name} leads a consumer of ${stream}`, async () => {
+    if ((await cluster.leaderOf(stream, name)) === node) return true;
+    await client.tryApi(`CONSUMER.LEADER.STEPDOWN.${stream}.${name}`, {
+      placement: { preferred: name },
+    });
+    await cluster.sleep(500);
+    return false;
+  });
+  const held: Held[] = [];
+  await cluster.until(`${name} delivers all of ${stream}`, async () => {
+    const { num_pending } = await client.api(`CONSUMER.INFO.${stream}.${name}`);
+    if (num_pending === 0) return true;
+    for (const { reply, subject, payload } of await client.fetch(
+      stream,
+      name,
+      Math.min(num_pending, 10_000),
+      20_000,
+    )) {
+      held.push({
+        sequence: Number(reply.split('.').at(-4)),
+        subject,
+        id: idOf(payload.toString()),
+      });
+    }
+    return false;
+  });
+  client.close();
+  return held;
+}
+
+export async function judgeSoak(cluster: JsCluster, load: SoakLoad): Promise<void> {
+  const client = cluster.client();
+  await load.end('writing');
+  await cluster.metaLeader();
+  for (const { stream, name } of load.consumers) {
+    await cluster.leaderOf(stream.name);
+    await cluster.until(`the consumer of ${stream.name} comes to its end`, async () => {
+      const info = await client.tryApi(`CONSUMER.INFO.${stream.name}.${name}`);
+      return info?.num_pending === 0 && info.num_ack_pending === 0;
+    });
+  }
+  await load.end('reading');
+  for (const history of [load.log, load.keys]) {
+    await cluster.leaderOf(history.name);
+    let first: Held[] | undefined;
+    for (const node of cluster.nodes) {
+      const held = await readCopy(cluster, node, history.name);
+      history.check(held, history === load.keys ? replacedIn(held) : undefined);
+      first ??= held;
+      if (!isDeepStrictEqual(held, first))
+        load.findings.add('replicas', `${history.name} differs on ${node.name}`);
+    }
+  }
+  for (const consumer of load.consumers) consumer.check();
+  await cluster.until(
+    'an empty work queue',
+    async () => (await client.tryApi('STREAM.INFO.WORK'))?.state?.messages === 0,
+  );
+  client.close();
+}

@@ -1,0 +1,85 @@
+/**
+ * `node scripts/sim.mjs --only replication`: a trial drawn from the seed. Each has a few of the workloads and of the
+ * families of faults, so that those meet often, and a failure has a short story. Faults strike within milliseconds of a
+ * burst, while its messages are on their way.
+ */
+import { SimRandom } from '../../../src/platform/sim-random.ts';
+import { type FaultFamily, faults, type Scene } from './faults.ts';
+import { Trial, type TrialResult, type TrialSetup } from './trial.ts';
+import { type WorkloadName, workloads } from './workloads.ts';
+
+interface Plan extends TrialSetup {
+  readonly servers: number;
+  readonly stream: { readonly num_replicas: number; readonly storage: 'file' | 'memory' };
+  readonly families: readonly FaultFamily[];
+}
+
+const faultsPerRound = 5;
+/** From within a commit to beyond an election. */
+const waitsMs = [5, 50, 300, 1500, 6000, 12_000];
+
+function planOf(seed: number, random: SimRandom): Plan {
+  const names = Object.keys(workloads) as WorkloadName[];
+  const families = (Object.keys(faults) as FaultFamily[]).filter(() => random.chance(0.35));
+  const servers = random.pick(families.includes('members') ? [3, 4, 5] : [3, 3, 3, 3, 3, 5]);
+  return {
+    seed,
+    servers,
+    families: [...new Set([random.pick(['processes', 'network'] as const), ...families])],
+    workloads: [
+      ...new Set([random.pick(names.filter((name) => name !== 'assets')), random.pick(names)]),
+    ],
+    stream: {
+      num_replicas: random.pick([3, 3, servers]),
+      storage: random.chance(0.1) ? 'memory' : 'file',
+    },
+    snapshotEntries: random.pick([3, 10, 30, 10_000]),
+    // Handshakes of routes are much of what a restart costs.
+    cluster: random.chance(0.8) ? 'pool_size: 1' : '',
+    jetstream: random.chance(0.1) ? 'key: secret, cipher: aes' : '',
+  };
+}
+
+function sceneOf(trial: Trial, random: SimRandom, { stream, families, servers }: Plan): Scene {
+  const { nodes } = trial.cluster;
+  const victim = random.pick(nodes);
+  const isInMemory = stream.storage === 'memory';
+  const mayLoseCopy = isInMemory || families.includes('damage');
+  const sizes = mayLoseCopy ? [3, servers] : [1, 1, 2, 3, 3, servers];
+  return { trial, random, victim, sizes, mortals: isInMemory ? [victim] : nodes };
+}
+
+async function playRound(scene: Scene, { families }: Plan): Promise<void> {
+  const { trial, random } = scene;
+  const { cluster } = trial;
+  const possible = families.flatMap((family) => [...faults[family]]);
+  for (let i = 0; i < faultsPerRound && !trial.hasFailed; i++) {
+    await trial.work(random.below(3));
+    trial.burst();
+    await cluster.sleep(random.fraction() * 8);
+    await random.pick(possible)(scene);
+    trial.burst();
+    await cluster.sleep(random.pick(waitsMs));
+    await trial.checkDrift();
+    if (random.chance(cluster.running.length > cluster.nodes.length / 2 ? 0.7 : 0.2)) continue;
+    await trial.work(2);
+    trial.tell('faults end');
+    await trial.endFaults();
+    await cluster.sleep(random.pick(waitsMs));
+  }
+}
+
+export function simulateReplication(
+  seed: number,
+  onLine?: TrialSetup['onLine'],
+): Promise<TrialResult> {
+  const random = new SimRandom(seed).fork('plan');
+  const plan = planOf(seed, random);
+  return Trial.play({ ...plan, onLine }, async (trial) => {
+    trial.tell(JSON.stringify(plan));
+    await playRound(sceneOf(trial, random, plan), plan);
+    if (random.chance(0.8)) return;
+    await trial.settle();
+    await playRound(sceneOf(trial, random, plan), plan);
+  });
+}

@@ -1,0 +1,190 @@
+/**
+ * A simulated cluster with workloads and all checkers. A script, written or drawn from the seed, says when clients work
+ * and what goes wrong; `settle` ends all faults, waits for the cluster to heal, and judges.
+ */
+import { snapshotLimits } from '../../../src/jetstream/groups/group-snapshots.ts';
+import {
+  SimJsCluster,
+  type SimJsClusterOptions,
+} from '../../replication/harness/sim-js-cluster.ts';
+import type { SimJsNode } from '../../replication/harness/sim-js-node.ts';
+import { type Checker, Findings } from './findings.ts';
+import { ailmentOf, describeGroups, leaderlessOf } from './health.ts';
+import { Patches } from './patches.ts';
+import { RaftWatch } from './raft-watch.ts';
+import { copiesOf, differenceOf, driftOf } from './replicas.ts';
+import { Users } from './users.ts';
+import { type Workload, type WorkloadName, workloads } from './workloads.ts';
+
+export interface TrialSetup extends SimJsClusterOptions {
+  readonly workloads: readonly WorkloadName[];
+  /** Of all streams; three replicas in files if left out. */
+  readonly stream?: object;
+  /** A snapshot is due after so many. */
+  readonly snapshotEntries?: number;
+  readonly onLine?: ((line: string) => void) | undefined;
+}
+
+export interface TrialResult {
+  readonly problems: readonly string[];
+  readonly story: readonly string[];
+  /** The groups of all servers in the end. */
+  readonly tail: readonly string[];
+  readonly acknowledged: number;
+  readonly elections: number;
+  readonly simulatedMs: number;
+  readonly hash: string;
+}
+
+/** An election takes up to 9 s and may fail; a stream's may have to wait for that of the meta group. */
+const leadersMsMax = 60_000;
+/** Mirrors and sources wait ever longer between their tries. */
+const healMsMax = 180_000;
+const lookMs = { first: 100, most: 2000 } as const;
+
+export class Trial {
+  readonly cluster: SimJsCluster;
+  readonly users: Users;
+  readonly findings = new Findings();
+  /** Servers that do not come back. */
+  readonly retired = new Set<SimJsNode>();
+  private readonly story: string[] = [];
+  private readonly loads: Workload[] = [];
+  private underWay: Promise<unknown>[] = [];
+
+  private constructor(setup: TrialSetup) {
+    this.cluster = new SimJsCluster(setup);
+    this.cluster.platform.trace.onLine ??= setup.onLine;
+    this.users = new Users(this.cluster, this.findings, { num_replicas: 3, ...setup.stream });
+  }
+
+  /** One at a time in a process. Settles after the script. */
+  static async play(
+    setup: TrialSetup,
+    script: (trial: Trial) => Promise<void>,
+  ): Promise<TrialResult> {
+    const trial = new Trial(setup);
+    const { cluster, findings, story, users } = trial;
+    const patches = new Patches();
+    const watch = new RaftWatch(patches, findings);
+    const crash = (error: Error): void => cluster.time.fail(error);
+    patches.assign(snapshotLimits, { entries: setup.snapshotEntries ?? snapshotLimits.entries });
+    process.on('unhandledRejection', crash);
+    try {
+      await trial.begin(setup);
+      await script(trial);
+      await trial.settle();
+    } catch (error) {
+      findings.problems.push((error as Error).stack ?? String(error));
+    }
+    cluster.time.fail(new Error('the trial is over'));
+    await new Promise(setImmediate);
+    process.off('unhandledRejection', crash);
+    patches.undo();
+    return {
+      ...{ problems: findings.problems, story, tail: describeGroups(cluster) },
+      ...{ acknowledged: users.acknowledged, elections: watch.elections },
+      ...{ simulatedMs: Math.round(cluster.time.nowMs()), hash: cluster.platform.trace.hash },
+    };
+  }
+
+  private async begin(setup: TrialSetup): Promise<void> {
+    await this.cluster.startAll();
+    await this.cluster.ready();
+    for (const name of setup.workloads) this.loads.push(await workloads[name](this.users));
+    await this.reach('heals', () => ailmentOf(this.cluster));
+  }
+
+  get hasFailed(): boolean {
+    return this.findings.problems.length > 0;
+  }
+
+  tell(text: string): void {
+    this.story.push(`${this.cluster.time.nowMs().toFixed(0)} ms: ${text}`);
+    this.cluster.platform.time.note(`TRIAL ${text}`);
+  }
+
+  /** Goes on beside the script, until `settle` at most. */
+  meanwhile(work: Promise<unknown>): void {
+    this.underWay.push(work.catch((error: Error) => this.cluster.time.fail(error)));
+  }
+
+  /** All workloads send something. */
+  burst(): void {
+    for (const load of this.loads) this.meanwhile(load.burst());
+  }
+
+  async work(bursts: number): Promise<void> {
+    for (let i = 0; i < bursts; i++) {
+      this.burst();
+      await this.cluster.sleep(30);
+    }
+  }
+
+  /** A difference that stays for a while is not one of timing. */
+  async checkDrift(): Promise<void> {
+    for (const name of this.users.streams.keys()) {
+      const drift = driftOf(this.cluster, name);
+      if (drift === undefined) continue;
+      await this.cluster.sleep(3000);
+      if (driftOf(this.cluster, name) === drift) this.findings.add('replicas', drift);
+    }
+  }
+
+  async endFaults(): Promise<void> {
+    const { cluster } = this;
+    cluster.heal();
+    for (const node of cluster.nodes) {
+      node.resume();
+      node.mendDisk();
+    }
+    const down = cluster.others(...this.retired).filter(({ isUp }) => !isUp);
+    await Promise.all(down.map((node) => node.start()));
+  }
+
+  async settle(): Promise<void> {
+    const { cluster, users } = this;
+    if (this.hasFailed) return;
+    this.tell('all faults end');
+    await this.endFaults();
+    await Promise.all(this.underWay.splice(0));
+    if (!(await this.reach('heals', () => leaderlessOf(cluster), leadersMsMax))) return;
+    if (!(await this.reach('assets', () => this.missingStream()))) return;
+    if (!(await this.reach('heals', () => ailmentOf(cluster)))) return;
+    for (const one of users.consumers) await this.reach('consumers', () => users.drain(one));
+    for (const { awaits } of this.loads)
+      if (awaits) await this.reach(awaits.checker, awaits.missing);
+    for (const name of users.streams.keys()) {
+      await this.reach('replicas', () => cluster.time.drive(differenceOf(copiesOf(cluster, name))));
+    }
+    for (const load of this.loads) await load.check();
+    for (const consumer of users.consumers) consumer.check();
+    await this.reach('heals', () => ailmentOf(cluster));
+  }
+
+  private missingStream(): string | undefined {
+    const name = [...this.users.streams.keys()].find(
+      (one) => copiesOf(this.cluster, one).length === 0,
+    );
+    return name && `no server has ${name}`;
+  }
+
+  /** Waits until nothing is `missing`. False: in vain, which is a finding. */
+  private async reach(
+    checker: Checker,
+    missing: () => string | undefined | Promise<string | undefined>,
+    limitMs = healMsMax,
+  ): Promise<boolean> {
+    const { cluster } = this;
+    const endMs = cluster.time.nowMs() + limitMs;
+    for (let waitMs: number = lookMs.first; ; waitMs = Math.min(2 * waitMs, lookMs.most)) {
+      const what = await missing();
+      if (what === undefined) return true;
+      if (cluster.time.nowMs() > endMs) {
+        this.findings.add(checker, what);
+        return false;
+      }
+      await cluster.sleep(waitMs);
+    }
+  }
+}

@@ -89,7 +89,7 @@ export const accountJetStreamRows: OptionRow<Limits>[] = [
     ...factsOf({
       doc: 'Account in which replication traffic runs.',
       byDefault: 'system',
-      shownBy: 'inactive',
+      shownBy: 'test/replication/meta-api.test.ts: cluster_traffic',
     }),
     read: (_context, node, limits, key) => {
       if (typeof node.value !== 'string') {

@@ -23,6 +23,7 @@ type Row = OptionRow<Options>;
 
 /** The tests that show the rows, by the beginnings of their names. */
 const shows = (name: string) => `test/jetstream/options.test.ts: ${name}`;
+const compacts = 'test/replication/meta-life.test.ts: meta_compact and meta_compact_size';
 const inactive = 'inactive';
 
 const DEFAULT_SYNC_NS = 2n * minute;
@@ -122,7 +123,7 @@ const limitsRows: OptionRow<Limits>[] = [
     'max_ha_assets',
     'maxHaAssets',
     'Most replicated streams and consumers per server.',
-    inactive,
+    'test/replication/peers-change.test.ts: max_ha_assets',
   ),
   limit('max_request_batch', 'maxRequestBatch', 'Largest batch of a pull request.'),
   limit('default_max_consumers', 'defaultMaxConsumers', 'Most consumers per stream.'),
@@ -359,8 +360,8 @@ export const jetstreamRows: Row[] = [
   cipherRow(({ jetstream }) => jetstream),
   text(
     ['extension_hint'],
-    'Whether leaf nodes extend this JetStream.',
-    inactive,
+    'A leaf node never extends the JetStream of its hub; `no_extend` ends the warning that says so.',
+    'test/replication/meta-life.test.ts: a leaf node says that it does not extend its hub',
     (jetstream, value) => {
       jetstream.extensionHint = value;
     },
@@ -388,7 +389,7 @@ export const jetstreamRows: Row[] = [
   text(
     ['unique_tag'],
     'Tag prefix that replicas must not share.',
-    shows('unique_tag'),
+    'src/jetstream/cluster/place/choose-peers.test.ts: unique_tag',
     (jetstream, value) => {
       jetstream.uniqueTag = value.trim().toLowerCase();
     },
@@ -397,7 +398,7 @@ export const jetstreamRows: Row[] = [
     ['max_outstanding_catchup'],
     'Most bytes in flight to replicas that catch up.',
     '64MB',
-    inactive,
+    'test/replication/streams.test.ts: max_outstanding_catchup',
     (jetstream, value) => {
       jetstream.maxCatchup = value;
     },
@@ -441,14 +442,14 @@ export const jetstreamRows: Row[] = [
   {
     keys: ['meta_compact'],
     shape: 'integer',
-    ...factsOf({ shownBy: inactive, doc: 'Entries of the meta log from which it is compacted.' }),
+    ...factsOf({ shownBy: compacts, doc: 'Entries of the meta log from which it is compacted.' }),
     read: readMetaCompact,
   },
   size(
     ['meta_compact_size'],
     'Size of the meta log from which it is compacted.',
     '',
-    inactive,
+    compacts,
     (jetstream, value, node, key) => {
       if (value < 0n) throw wantsSize(node, 'an absolute size for', key);
       jetstream.metaCompactSize = value;

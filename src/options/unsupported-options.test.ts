@@ -13,7 +13,6 @@ function judge(text: string): string[] {
 
 test('an option that protects and is not there yet refuses to start', () => {
   const cases: [text: string, option: string][] = [
-    ['jetstream: true, server_name: a, cluster { name: c, port: 6222 }', 'jetstream in a cluster'],
     ['jetstream { tpm { keys_file: "a", encryption_password: "b" } }', 'tpm'],
   ];
   for (const [text, option] of cases) {

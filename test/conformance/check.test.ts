@@ -55,9 +55,9 @@ function refused(dir: string, port: number): Record<string, [text: string, probl
       'error resolving system account: account missing',
     ],
     'a user that is missing': ['no_auth_user: x', 'users/nkeys are not defined'],
-    'JetStream in a cluster': [
+    'JetStream in a cluster without routes': [
       `${store}, server_name: a, cluster { name: c, port: -1 }`,
-      'streams are not replicated yet',
+      'JetStream cluster requires configured routes',
     ],
     'an option that protects and is not there yet': [
       'jetstream { tpm { keys_file: a, encryption_password: b } }',

@@ -126,6 +126,14 @@ test('checks and limits count what other servers have, and what is only proposed
   await client.store('t', 'x'.repeat(1000));
 });
 
+test('a stream does not grow beyond the room of its servers', async () => {
+  const client = (await SimJsCluster.start({ jetstream: 'max_file_store: 1000000' })).client();
+  await addStream(client, 'S', { max_bytes: 1000 });
+  const grow = (max_bytes: number) =>
+    codeOf(client, 'STREAM.UPDATE.S', { name: 'S', num_replicas: 3, max_bytes });
+  assert.deepEqual([await grow(2_000_000), await grow(900_000)], [10047, 0]);
+});
+
 test('an account without JetStream is told so, and can use the API that it imports', async () => {
   const cluster = await SimJsCluster.start({ accounts: limited(''), jetstream: 'domain: hub' });
   const other = cluster.client(undefined, 'B');

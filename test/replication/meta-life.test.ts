@@ -11,7 +11,8 @@ const store = '/data/jetstream';
 const metaOf = (node: SimJsNode) => node.jetstream!.cluster!.meta;
 const streamOf = (node: SimJsNode, name: string) => node.jetstream!.account('A')?.streams.get(name);
 const messagesOf = (node: SimJsNode, name: string) => streamOf(node, name)?.store.state().msgs;
-const keptIn = ({ log }: SimJsNode): string[] => log.flatMap((line) => /are kept in (.*)/.exec(line)?.[1] ?? []);
+const keptIn = ({ log }: SimJsNode): string[] =>
+  log.flatMap((line) => /are kept in (.*)/.exec(line)?.[1] ?? []);
 
 async function filled(cluster: SimJsCluster, ...names: string[]) {
   const leader = await cluster.metaLeader();
@@ -66,7 +67,10 @@ for (const by of ['log', 'snapshot']) {
     if (by === 'snapshot') await cluster.time.drive(metaOf(leader).group.snapshots.take());
     await follower.start();
     await cluster.sleep(5000);
-    assert.deepEqual(['GONE', 'AGAIN', 'CHANGED'].map((name) => messagesOf(follower, name)), [undefined, 0, 1]);
+    assert.deepEqual(
+      ['GONE', 'AGAIN', 'CHANGED'].map((name) => messagesOf(follower, name)),
+      [undefined, 0, 1],
+    );
     const { config, consumers } = streamOf(follower, 'CHANGED')!;
     assert.deepEqual([config.max_msgs, consumers.size], [7n, 0]);
     assert.equal(keptIn(follower).length, by === 'log' ? 0 : 3);
@@ -111,27 +115,36 @@ test('streams without an assignment are put aside, and can be brought back', asy
   assert.equal((await cluster.client(node).fetch('S', 'C'))[0]?.payload.toString(), 'old');
 });
 
-test('a member that cannot make a stream has it refused, and an account that comes back gets its streams', async () => {
+test('a new stream is refused only when no quorum can make it, and an account that comes back gets its streams', async () => {
   const cluster = await SimJsCluster.start();
-  const { client, follower } = await filled(cluster, 'S');
-  const { config } = follower;
-  follower.config = config.replace('A { jetstream: enabled,', 'A {');
-  await follower.reload();
+  const { client, leader, follower } = await filled(cluster, 'S');
+  const useJetStream = (node: SimJsNode, state: string): Promise<void> => {
+    node.config = node.config.replace(/A \{ jetstream: \w+/, `A { jetstream: ${state}`);
+    return node.reload();
+  };
+  const [third] = cluster.others(leader, follower);
+  for (const node of [follower, third!]) await useJetStream(node, 'disabled');
   assert.equal(await codeOf(client, 'STREAM.CREATE.T', { name: 'T', num_replicas: 3 }), 10039);
-  await cluster.sleep(1000);
-  assert.deepEqual((await client.api('STREAM.NAMES')).streams, ['S']);
-  await client.store('S');
-  follower.config = config;
-  await follower.reload();
-  await cluster.until('the stream', () => messagesOf(follower, 'S') === 2 && streamOf(follower, 'S')?.consumers.get('C')?.replica);
+  await useJetStream(third!, 'enabled');
+  await client.api('STREAM.CREATE.U', { name: 'U', num_replicas: 3 }, { timeoutMs: 20_000 });
+  await cluster.until('a leader', () => client.ask('S'));
+  assert.deepEqual((await client.api('STREAM.NAMES')).streams, ['S', 'U']);
+  await useJetStream(follower, 'enabled');
+  await cluster.until(
+    'the stream',
+    () => messagesOf(follower, 'S') === 2 && streamOf(follower, 'S')?.consumers.get('C')?.replica,
+  );
 });
 
 test('a stream of a newer server is offline, and its assignment is kept as it came', async () => {
   const cluster = await SimJsCluster.start();
   const { client, leader, follower } = await filled(cluster, 'S');
-  const entryOf = (node: SimJsNode) => encodeMetaOp({ op: 'update', assignment: metaOf(node).applied.stream('A', 'S')! }).toString();
+  const entryOf = (node: SimJsNode) =>
+    encodeMetaOp({ op: 'update', assignment: metaOf(node).applied.stream('A', 'S')! }).toString();
   const newer = '"later":18446744073709551615,"retention":"other"';
-  metaOf(leader).propose(decodeMetaOp(Buffer.from(entryOf(leader).replace('"retention":"limits"', newer))));
+  metaOf(leader).propose(
+    decodeMetaOp(Buffer.from(entryOf(leader).replace('"retention":"limits"', newer))),
+  );
   await cluster.sleep(1000);
   assert.equal(await codeOf(client, 'STREAM.INFO.S'), 10194);
   assert.match((await client.api('STREAM.LIST')).offline.S, /^unsupported - config error/);
@@ -158,15 +171,55 @@ for (const num_replicas of [1, 3]) {
     const backup = await backUp(cluster, client, 'S');
     assert.equal(await codeOf(client, 'STREAM.RESTORE.S', { config: backup.config }), 10130);
     await client.api('STREAM.DELETE.S');
-    assert.ok((await restore(client, { ...backup, chunks: [Buffer.from('this is no backup')] })).error);
-    await cluster.until('a free name', async () => (await codeOf(client, 'STREAM.INFO.S')) === 10059);
+    assert.ok(
+      (await restore(client, { ...backup, chunks: [Buffer.from('this is no backup')] })).error,
+    );
+    await cluster.until(
+      'a free name',
+      async () => (await codeOf(client, 'STREAM.INFO.S')) === 10059,
+    );
     const { state, cluster: group } = await restore(client, backup);
     assert.deepEqual([state.messages, state.consumer_count], [2, 1]);
     if (num_replicas > 1) await cluster.node(group.leader).kill();
     await cluster.leaderOf('S', 'C');
-    assert.deepEqual((await cluster.client().fetch('S', 'C', 3)).map(({ payload }) => payload.toString()), ['b', 'c']);
+    assert.deepEqual(
+      (await cluster.client().fetch('S', 'C', 3)).map(({ payload }) => payload.toString()),
+      ['b', 'c'],
+    );
   });
 }
+
+test('a backup has the consumers that run on other servers', async () => {
+  const cluster = await SimJsCluster.start();
+  const { client } = await filled(cluster, 'S');
+  await client.store('S', 'new');
+  const names = ['D', 'E', 'F', 'G', 'H'];
+  for (const name of names) {
+    await addConsumer(client, 'S', name, { num_replicas: 1 });
+    await client.ack((await client.fetch('S', name))[0]!);
+  }
+  const backup = await backUp(cluster, client, 'S');
+  await client.api('STREAM.DELETE.S');
+  await restore(client, backup);
+  for (const name of names)
+    assert.equal((await client.fetch('S', name))[0]?.payload.toString(), 'new');
+  assert.deepEqual(cluster.nodes.flatMap(keptIn), []);
+});
+
+test('a start of all servers with a wrong key loses nothing', async () => {
+  const cluster = await SimJsCluster.start({ jetstream: 'key: right' });
+  await filled(cluster, 'S');
+  for (const key of ['wrong', 'right']) {
+    for (const node of cluster.nodes) {
+      await node.stop();
+      node.config = node.config.replace(/key: \w+/, `key: ${key}`);
+    }
+    await Promise.allSettled(cluster.nodes.map((node) => node.start()));
+    await cluster.sleep(3000);
+  }
+  await cluster.leaderOf('S');
+  assert.equal(await cluster.client().store('S'), 2);
+});
 
 test('meta_compact and meta_compact_size say when the meta log is compacted', async () => {
   for (const jetstream of ['meta_compact: 9', 'meta_compact_size: 5000']) {
@@ -193,19 +246,30 @@ test('a cluster needs routes, and a leaf node says that it does not extend its h
 
 test('clusters that gateways join are one JetStream', async () => {
   const cluster = new SimJsCluster({ servers: 4 });
-  const urls = (name: string, port: number) => JSON.stringify((name === 'EAST' ? [1, 2] : [3, 4]).map((at) => `nats://10.0.0.${at}:${port}`));
-  const gateways = ['EAST', 'WEST'].map((name) => `{ name: ${name}, urls: ${urls(name, 7222)} }`).join();
+  const urls = (name: string, port: number) =>
+    JSON.stringify((name === 'EAST' ? [1, 2] : [3, 4]).map((at) => `nats://10.0.0.${at}:${port}`));
+  const gateways = ['EAST', 'WEST']
+    .map((name) => `{ name: ${name}, urls: ${urls(name, 7222)} }`)
+    .join();
   for (const [index, node] of cluster.nodes.entries()) {
     const name = index < 2 ? 'EAST' : 'WEST';
-    node.config = node.config.replace('name: C', `name: ${name}`).replace(/^routes: .*/m, `routes: ${urls(name, 6222)}`);
+    node.config = node.config
+      .replace('name: C', `name: ${name}`)
+      .replace(/^routes: .*/m, `routes: ${urls(name, 6222)}`);
     node.config += `gateway { name: ${name}, listen: "${node.address}:7222", gateways: [${gateways}] }`;
   }
   await cluster.startAll();
-  await cluster.until('four members', () => cluster.nodes.every((node) => metaOf(node).group.core.members.peers.length === 4));
+  await cluster.until('four members', () =>
+    cluster.nodes.every((node) => metaOf(node).group.core.members.peers.length === 4),
+  );
   await cluster.sleep(2000);
   const [east, west] = [cluster.client(cluster.node('n1')), cluster.client(cluster.node('n4'))];
   assert.equal((await addStream(east, 'NEAR', { num_replicas: 2 })).cluster.name, 'EAST');
-  assert.equal((await addStream(east, 'FAR', { num_replicas: 2, placement: { cluster: 'WEST' } })).cluster.name, 'WEST');
+  assert.equal(
+    (await addStream(east, 'FAR', { num_replicas: 2, placement: { cluster: 'WEST' } })).cluster
+      .name,
+    'WEST',
+  );
   await east.store('FAR');
   await addConsumer(east, 'FAR', 'C');
   assert.equal((await east.fetch('FAR', 'C')).length, 1);

@@ -4,8 +4,8 @@
  * which the server there maps. Messages published into buckets stay on their side in the same way. nats-server's
  * addLeafNodeConnection.
  *
- * One difference: a leaf node that shares our system account and domain does not become part of our JetStream, because
- * streams are not replicated yet.
+ * One difference: a leaf node that shares our system account and domain does not become part of our JetStream. Its
+ * start says so.
  */
 import { goQuote } from '../../base/go-quote.ts';
 import type { ClusterHost } from '../cluster-host.ts';

@@ -53,13 +53,13 @@ async function sendEntries(
   const { firstSequence } = store.state();
   const lastSequence = state.last_seq;
   const writer = new SnapshotWriter();
-  const consumers = withConsumers ? [...stream.consumers] : [];
+  const consumers = withConsumers ? await consumerEntries(stream, lastSequence) : [];
   const nowNs = account.js.host.clock.nowNs();
   addJson(writer, archiveNames.state, { ...state, consumer_count: consumers.length }, nowNs);
-  for (const consumer of consumers) {
-    const name = archiveNames.consumers + Buffer.from(consumer.name).latin1Slice();
-    addJson(writer, name, consumerEntry(consumer, lastSequence), nowNs);
+  for (const [name, entry] of consumers) {
+    addJson(writer, archiveNames.consumers + Buffer.from(name).latin1Slice(), entry, nowNs);
   }
+  if (stream.closed) throw new Error('stream closed');
   const msg = new StoredMsg();
   let sequence = firstSequence;
   for (let count = 1; sequence <= lastSequence; count++) {
@@ -108,8 +108,17 @@ function addJson(writer: SnapshotWriter, name: string, document: object, timeNs:
   writer.add({ name, ...rest });
 }
 
+/** By name. */
+async function consumerEntries(stream: Stream, lastSequence: number): Promise<[string, object][]> {
+  const { cluster } = stream.account.js;
+  const all = cluster ? await cluster.infos.consumersOf(stream) : [...stream.consumers];
+  return all.map((consumer) => [consumer.name, consumerEntry(consumer, lastSequence)]);
+}
+
+export type BackedUpConsumer = Pick<Consumer, 'name' | 'config' | 'encodeState'>;
+
 /** As nats-server's SnapshotConsumerState; stream sequences do not pass the end of the backup. */
-export function consumerEntry(consumer: Consumer, lastSequence: number): object {
+export function consumerEntry(consumer: BackedUpConsumer, lastSequence: number): object {
   const state = consumer.encodeState();
   const within = (sequence: number): number => Math.min(sequence, lastSequence);
   return {

@@ -1,11 +1,15 @@
 /** Infos of streams and consumers in a cluster, and how servers ask each other for them: `$JSC.SI` and `$JSC.CI`. */
+
 import { Buffer } from 'node:buffer';
 import { goJson } from '../../../base/go-json.ts';
+import { inLanes } from '../../../base/in-lanes.ts';
 import { parseObject } from '../../../base/parse-object.ts';
 import { rfc3339, zeroTimeText } from '../../../base/rfc3339.ts';
 import type { Subscription } from '../../../subject/subscription.ts';
 import { wireSubject } from '../../../subject/tokens.ts';
 import { isValidLiteralSubject } from '../../../subject/validate.ts';
+import { consumerStateOf } from '../../backup/restored-consumer.ts';
+import type { BackedUpConsumer } from '../../backup/send-snapshot.ts';
 import { streamConfigOf } from '../../config/decode-config.ts';
 import { listedInfo } from '../../consumer/told-info.ts';
 import type { Stream } from '../../stream/stream.ts';
@@ -19,6 +23,7 @@ const noPayload = Buffer.alloc(0);
 const askAgainMs = 1000;
 /** Questions that wait for a leader. */
 const waitingMax = 10_000;
+const forBackup = { together: 64, timeoutMs: 4000 } as const;
 
 function subjectOf(assignment: Assignment): string {
   const stream = `${accountOf(assignment)}.${assignment.stream}`;
@@ -84,6 +89,34 @@ export class AssetInfos {
       await questions.ask(subjectOf(assignment), noPayload, askAgainMs, take);
     }
     return json;
+  }
+
+  /**
+   * For a backup. Of one that another server leads only its info is known: it will deliver again what is above its
+   * floor of acknowledgements, as with nats-server. Rejects when one does not answer.
+   */
+  consumersOf({ account, name: stream }: Stream): Promise<BackedUpConsumer[]> {
+    const { meta, assets } = this.cluster;
+    return inLanes(
+      [...meta.applied.consumers(account.name, stream)],
+      forBackup.together,
+      async (assignment) => {
+        const { name, config } = assignment;
+        const local = assets.of(assignment)?.consumer;
+        if (local?.leads) return local;
+        const info:
+          | { delivered?: object; ack_floor?: object; num_ack_pending?: number }
+          | undefined = parseObject(await this.ask(assignment, forBackup.timeoutMs));
+        if (info === undefined)
+          throw new Error(`failed to get consumer state for '${stream} > ${name}'`);
+        const { ack_floor = {}, delivered = {}, num_ack_pending } = info;
+        const state = consumerStateOf({
+          ack_floor,
+          delivered: num_ack_pending ? ack_floor : delivered,
+        });
+        return { name, config, encodeState: () => state };
+      },
+    );
   }
 
   /** Answers for whatever has its name on this server. */

@@ -2,7 +2,7 @@
 import { goJson, JsonText } from '../../../base/go-json.ts';
 import { nameHash } from '../../../base/name-hash.ts';
 import { rfc3339 } from '../../../base/rfc3339.ts';
-import { checkNewStreamLimits, limitsFor } from '../../account-limits.ts';
+import { checkNewStreamLimits, limitsFor, noRoomFor } from '../../account-limits.ts';
 import type { ApiCall, ApiHandler } from '../../api/api-call.ts';
 import { askedStream, streamCreate } from '../../api/stream-create.ts';
 import { streamDelete } from '../../api/stream-delete.ts';
@@ -81,8 +81,19 @@ function proposeUpdate(cluster: JetStreamCluster, call: ApiCall): undefined {
   const config = checkStreamUpdate({ account, config: known.config, consumers }, given, pedantic);
   if (config.num_replicas > known.config.num_replicas) checkNewStreamLimits(account, config);
   else limitsFor(account, config.num_replicas);
+  checkRoomToGrow(cluster, known, config);
   const group = cluster.peers.regroupStream(known, config, requester.client);
   cluster.meta.propose({ op: 'update', assignment: { ...known, ...requester, config, group } });
+}
+
+function checkRoomToGrow(
+  { peers }: JetStreamCluster,
+  known: StreamAssignment,
+  config: StreamConfig,
+): void {
+  const more = Number(config.max_bytes) - Math.max(0, Number(known.config.max_bytes));
+  const freeOn = (peer: string): number => peers.table.get(peer)?.free?.[config.storage] ?? more;
+  if (known.group.peers.some((peer) => freeOn(peer) < more)) throw noRoomFor(config);
 }
 
 function proposeDelete(cluster: JetStreamCluster, call: ApiCall): undefined {

@@ -12,7 +12,7 @@ import type { ApiError } from '../../api-error.ts';
 import { isAssetName } from '../../config/asset-names.ts';
 import type { ClusterPart } from '../cluster-part.ts';
 import type { JetStreamCluster } from '../jetstream-cluster.ts';
-import { type Assignment, accountOf, labelOf } from '../meta/assignment.ts';
+import { type AssignedGroup, type Assignment, accountOf, labelOf } from '../meta/assignment.ts';
 import { decodeConsumerConfig, rawJson } from '../meta/assignment-json.ts';
 import { metaJsonBytesMax } from '../meta/meta-codec.ts';
 
@@ -93,6 +93,8 @@ export class MemberRequests implements ClusterPart {
   private subs: Subscription[] = [];
   /** Every member reports; the client hears the first. */
   private readonly answered = new WeakSet<Assignment>();
+  /** Members that could not make a stream. */
+  private readonly failures = new WeakMap<AssignedGroup, number>();
 
   constructor(cluster: JetStreamCluster) {
     this.cluster = cluster;
@@ -136,6 +138,7 @@ export class MemberRequests implements ClusterPart {
     const response = told.create_response ?? told.restore_response;
     if (assignment === undefined || response === undefined) return;
     const isRestore = told.restore_response !== undefined;
+    if (!isRestore && !told.is_update && this.outlivesFailure(assignment.group)) return;
     this.passOn(assignment, `stream_${isRestore ? 'restore' : 'create'}_response`, response);
     const ageNs = js.host.clock.nowNs() - (parseRfc3339(assignment.created) ?? 0n);
     const isUnborn = isRestore
@@ -146,6 +149,13 @@ export class MemberRequests implements ClusterPart {
       `Stream assignment for '${labelOf(assignment)}' rejected by assigned member`,
     );
     meta.propose({ op: 'remove', assignment: { ...assignment, reply: undefined } });
+  }
+
+  /** While a quorum may have the stream it may have acknowledged messages, too: it stays, and its leader answers. */
+  private outlivesFailure(group: AssignedGroup): boolean {
+    const failed = (this.failures.get(group) ?? 0) + 1;
+    this.failures.set(group, failed);
+    return failed * 2 < group.peers.length;
   }
 
   private processConsumerResult({ account, stream, consumer, response }: Told): void {

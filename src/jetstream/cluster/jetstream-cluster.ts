@@ -6,6 +6,7 @@
  * Life: `open`, then the accounts recover their streams, which serve nobody yet, then `start`. At the end `stop` while
  * the routes are open, then the streams stop, then `close`.
  */
+
 import { errorText } from '../../base/error-text.ts';
 import { nameHash } from '../../base/name-hash.ts';
 import { InternalClient } from '../../deliver/internal-client.ts';
@@ -21,6 +22,7 @@ import { ClusterApi } from './cluster-api.ts';
 import type { JetStreamClusterHost } from './cluster-host.ts';
 import type { ClusterPart } from './cluster-part.ts';
 import { Delays } from './delays.ts';
+import { LeaderLog } from './leader-log.ts';
 import { expectedServers, FirstElection } from './meta/first-election.ts';
 import { MetaGroup } from './meta/meta-group.ts';
 import { ClusterPeers } from './peers/cluster-peers.ts';
@@ -69,6 +71,7 @@ export class JetStreamCluster {
     this.infos = new AssetInfos(this);
     this.usage = this.add(new SharedUsage(this));
     this.add(new MemberRequests(this));
+    this.add(new LeaderLog(this));
   }
 
   /** Makes it the cluster of `js`. Rejects with the error of the disk. */

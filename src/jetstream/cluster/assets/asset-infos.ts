@@ -91,6 +91,28 @@ export class AssetInfos {
     return json;
   }
 
+  /** Whether the stores of these members have the stream up to that sequence. */
+  async haveReached(
+    stream: Assignment,
+    peers: readonly string[],
+    sequence: number,
+  ): Promise<boolean> {
+    const open = new Set<unknown>(peers);
+    await this.cluster.questions.ask(
+      subjectOf(stream),
+      Buffer.from('{"state":true}'),
+      askAgainMs,
+      (answer) => {
+        const { peer, state }: { peer?: unknown; state?: { last_seq?: number } } =
+          parseObject(answer.toString()) ?? {};
+        if ((state?.last_seq ?? 0) < sequence) return true;
+        open.delete(peer);
+        return open.size === 0;
+      },
+    );
+    return open.size === 0;
+  }
+
   /**
    * For a backup. Of one that another server leads only its info is known: it will deliver again what is above its
    * floor of acknowledgements, as with nats-server. Rejects when one does not answer.

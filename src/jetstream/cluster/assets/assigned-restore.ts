@@ -20,6 +20,7 @@ import { createdNsOf } from './asset-slot.ts';
 
 /** For the other members to have the messages; they go on fetching after that. */
 const copiedWithinMs = 30_000;
+const lookAgainMs = 50;
 const askAgainMs = 2000;
 
 export class AssignedRestore {
@@ -37,11 +38,16 @@ export class AssignedRestore {
     this.assignment = assignment;
     try {
       checkServerRoom(cluster.js, config);
-      this.session = beginRestore(account, config, client, {
-        createdNs: createdNsOf(assignment),
-        spread: (stream) => this.spread(stream),
-        onEnd: () => this.end(apiError('JSStreamRestore', 'the backup was not taken')),
-      });
+      this.session = beginRestore(
+        account,
+        config,
+        { ...client, alts: undefined },
+        {
+          createdNs: createdNsOf(assignment),
+          spread: (stream) => this.spread(stream),
+          onEnd: () => this.end(apiError('JSStreamRestore', 'the backup was not taken')),
+        },
+      );
     } catch (error) {
       if (!(error instanceof ApiError)) throw error;
       this.end(error);
@@ -83,7 +89,10 @@ export class AssignedRestore {
     const assignmentOf = ({ consumer }: { consumer: string }) =>
       meta.applied.consumer(account.name, stream.name, consumer);
     this.enter('spreading');
-    await delays.until(() => isOver() || this.isCopied(stream), copiedWithinMs);
+    const { clock } = cluster.js.host;
+    const endMs = clock.monotonicMs() + copiedWithinMs;
+    while (!isOver() && clock.monotonicMs() < endMs && !(await this.isCopied(stream, lastSequence)))
+      await delays.wait(lookAgainMs);
     while (!isOver() && !consumers.every(assignmentOf)) {
       for (const one of consumers) if (!assignmentOf(one)) reportRestored(cluster, assignment, one);
       await delays.until(() => isOver() || consumers.every(assignmentOf), askAgainMs);
@@ -94,16 +103,12 @@ export class AssignedRestore {
     await cluster.answers.whenAnnounced(assignment);
   }
 
-  private isCopied({ leads, replica }: Stream): boolean {
-    const { peers, meta, self } = this.cluster;
-    if (!leads || replica === undefined) return leads;
-    const { group } = meta.applied.current(this.assignment) ?? this.assignment;
-    const members = replica.group.core.members.peers;
-    return group.peers.every(
-      (peer) =>
-        peer === self ||
-        peers.isOffline(peer) ||
-        (members.includes(peer) && replica.lagOf(peer) === 0),
-    );
+  private async isCopied({ leads, replica }: Stream, lastSequence: number): Promise<boolean> {
+    const { peers, infos } = this.cluster;
+    if (replica === undefined) return leads;
+    const online = this.assignment.group.peers.filter((peer) => !peers.isOffline(peer));
+    const { members, leader } = replica.group.core;
+    if (leader === '' || !online.every((peer) => members.peers.includes(peer))) return false;
+    return infos.haveReached(this.assignment, online, lastSequence);
   }
 }

@@ -1,6 +1,8 @@
 /** A stream or consumer that follows its assignment: alone, or as a member of the group that it names. */
+
 import type { Consumer } from '../../consumer/consumer.ts';
 import type { RaftGroupRules } from '../../groups/raft-group.ts';
+import type { RaftTransport } from '../../groups/raft-transport.ts';
 import type { Replica, ReplicaParts } from '../../groups/replica.ts';
 import type { Stream } from '../../stream/stream.ts';
 import { begin } from '../../stream/stream-life.ts';
@@ -83,6 +85,7 @@ export class RunningAsset implements LocalAsset {
     const { name, store, preferred, desired } = this.assignment.group;
     const peers = this.firstMembers();
     const isMember = peers.includes(self);
+    const transport = transports.of(accountOf(this.assignment));
     const isOnly = isMember && peers.length === 1;
     return {
       name,
@@ -91,7 +94,24 @@ export class RunningAsset implements LocalAsset {
       peers: { size: peers.length, peers, extension: 0 },
       isPreferred: isOnly || (isMember && (desired?.preferred ?? preferred) === self),
       inMemory: store === 'memory',
-      transport: transports.of(accountOf(this.assignment)),
+      transport: isOnly ? this.quietUntilSnapshot(transport) : transport,
+    };
+  }
+
+  /**
+   * Only a snapshot tells of messages that are older than the group. The learners of a restored stream listen already: one
+   * that heard the log from its first entry would never ask for that snapshot.
+   */
+  private quietUntilSnapshot(transport: RaftTransport): RaftTransport {
+    if (this.consumer !== undefined || this.stream.store.state().lastSequence === 0)
+      return transport;
+    const isQuiet = (group = this.replica?.group): boolean =>
+      group?.snapshots.index === 0 && group.core.members.size === 1;
+    return {
+      join(name, listener) {
+        const link = transport.join(name, listener);
+        return { ...link, send: (outgoing) => isQuiet() || link.send(outgoing) };
+      },
     };
   }
 

@@ -39,7 +39,7 @@ export function assignedLists(cluster: JetStreamCluster): ApiHandler[] {
       ...streamNames,
       handle(call) {
         const { items, ...page } = streams(call, namesLimit);
-        return { ...page, streams: omitEmpty(items.map(nameOf)) ?? null };
+        return { ...page, streams: page.total === 0 ? null : items.map(nameOf) };
       },
     },
     {
@@ -75,6 +75,8 @@ async function gather(
   for (const { name, reason } of all) if (reason !== undefined) offline.set(name, reason);
   return {
     ...page,
+    // As nats-server says it.
+    total: items.length === 0 ? 0 : page.total,
     [key]: all.flatMap(({ info }) => info ?? []),
     missing: omitEmpty(all.filter(({ isMissing }) => isMissing).map(({ name }) => name)),
     offline: omitEmpty(offline),

@@ -9,13 +9,17 @@
  * Works with node:test, vitest and jest alike, since it needs nothing from them. For one server per
  * file, call `startTestServer` in a before hook and its `close` in an after hook.
  */
+import { join } from 'node:path';
 import {
   type CreateServerOptions,
   createServer,
   type NatsServer,
   type ServerLogger,
 } from './index.ts';
+import { freePorts } from './platform/free-ports.ts';
+import { nodeTimers } from './platform/node-timers.ts';
 import { makeTempDirectory, removeTempDirectory } from './platform/temp-directory.ts';
+import { missingInCluster } from './server/cluster-readiness.ts';
 
 export type { CreateServerOptions, NatsServer } from './index.ts';
 
@@ -28,6 +32,8 @@ export interface TestServer extends AsyncDisposable {
   /** Log lines so far, `[INF] text`. */
   readonly log: readonly string[];
   readonly close: () => Promise<void>;
+  /** Stops the server and keeps its store, until `restart`. */
+  readonly stop: () => Promise<void>;
   /** Stops the server and starts it again on the same port: for reconnect tests. */
   readonly restart: () => Promise<void>;
 }
@@ -76,6 +82,7 @@ export async function startTestServer(options: CreateServerOptions = {}): Promis
     port,
     log,
     close,
+    stop: () => server.close(),
     async restart() {
       await server.close();
       server = await start(port);
@@ -92,6 +99,97 @@ function temporaryStore({ jetstream }: CreateServerOptions) {
     options: { jetstream: { ...given, storeDir } },
     remove: () => removeTempDirectory(storeDir),
   };
+}
+
+/** Those of `createServer`, for each server. With `jetstream.storeDir` each gets a folder below it. */
+export interface TestClusterOptions
+  extends Omit<CreateServerOptions, 'port' | 'serverName' | 'autoListen'> {
+  /** How many: at least 2, by default 3. */
+  servers?: number;
+}
+
+export interface TestCluster extends AsyncDisposable {
+  /** Their names are n1, n2, … */
+  readonly servers: readonly TestServer[];
+  /** Of all servers. */
+  readonly urls: string[];
+  /** Resolves when the running servers reach each other, and JetStream has its leaders. Rejects after a minute. */
+  readonly ready: () => Promise<void>;
+  readonly close: () => Promise<void>;
+}
+
+const readiness = { lookMs: 20, waitMsMax: 60_000 } as const;
+const clusterTriesMax = 3;
+
+/** Starts a cluster in this process, on free loopback ports. With `jetstream` it takes replicated streams at once. */
+export async function startTestCluster({
+  servers = 3,
+  ...options
+}: TestClusterOptions = {}): Promise<TestCluster> {
+  if (!Number.isInteger(servers) || servers < 2) {
+    throw new RangeError(`\`servers\` must be a whole number, at least 2; it is ${servers}`);
+  }
+  for (let tries = 1; ; tries++) {
+    try {
+      return await startClusterOn(await freePorts(servers), options);
+    } catch (error) {
+      // Somebody took a port that was free.
+      if ((error as NodeJS.ErrnoException).code !== 'EADDRINUSE' || tries === clusterTriesMax)
+        throw error;
+    }
+  }
+}
+
+async function startClusterOn(
+  routePorts: readonly number[],
+  options: CreateServerOptions,
+): Promise<TestCluster> {
+  const servers: TestServer[] = [];
+  const ready = (): Promise<void> => awaitCluster(servers);
+  const close = async (): Promise<void> => {
+    await Promise.all(servers.map((server) => server.close()));
+  };
+  try {
+    for (const index of routePorts.keys())
+      servers.push(await startTestServer(memberOptions(options, routePorts, index)));
+    await ready();
+  } catch (error) {
+    await close();
+    throw error;
+  }
+  return {
+    servers,
+    urls: servers.map(({ url }) => url),
+    ready,
+    close,
+    [Symbol.asyncDispose]: close,
+  };
+}
+
+function memberOptions(
+  options: CreateServerOptions,
+  routePorts: readonly number[],
+  index: number,
+): CreateServerOptions {
+  const { jetstream, config = '' } = options;
+  const serverName = `n${index + 1}`;
+  const routes = JSON.stringify(routePorts.map((port) => `nats://127.0.0.1:${port}`));
+  const cluster = `cluster { name: test, listen: "127.0.0.1:${routePorts[index]}", routes: ${routes} }`;
+  const own = { ...options, serverName, config: `${config}\n${cluster}` };
+  if (typeof jetstream !== 'object' || jetstream.storeDir === undefined) return own;
+  return { ...own, jetstream: { ...jetstream, storeDir: join(jetstream.storeDir, serverName) } };
+}
+
+async function awaitCluster(servers: readonly TestServer[]): Promise<void> {
+  const endMs = performance.now() + readiness.waitMsMax;
+  for (;;) {
+    const running = servers.filter(({ server }) => server.url !== '');
+    // From inside: a client would need the logins of the test's own configuration.
+    const missing = missingInCluster(running.map(({ server }) => server['program'].server));
+    await new Promise<void>((resolve) => nodeTimers.after(readiness.lookMs, resolve));
+    if (missing === undefined) return;
+    if (performance.now() > endMs) throw new Error(`the test cluster is not ready: ${missing}`);
+  }
 }
 
 /**

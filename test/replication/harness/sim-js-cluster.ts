@@ -6,6 +6,7 @@
  */
 import { appendFileSync } from 'node:fs';
 import type { SimPlatform } from '../../../src/platform/sim.ts';
+import { missingInCluster } from '../../../src/server/cluster-readiness.ts';
 import { type SimServerParts, simMachineOf } from '../../sim/sim-server.ts';
 import { DrivenTime } from './driven-time.ts';
 import { JsCluster, type JsClusterOptions, nodeConfig } from './js-cluster.ts';
@@ -46,9 +47,17 @@ export class SimJsCluster extends JsCluster<SimJsNode> {
   /** Resolves when streams can be placed on all servers. */
   static async start(options?: SimJsClusterOptions): Promise<SimJsCluster> {
     const cluster = new SimJsCluster(options);
-    await cluster.startAll();
+    await cluster.form();
     await cluster.ready();
     return cluster;
+  }
+
+  /** Starts all, and waits for their leader and all their routes: two may lack theirs for a second. */
+  async form(): Promise<void> {
+    await this.startAll();
+    const servers = this.nodes.map(({ program }) => program!.server);
+    await this.until('all routes', () => missingInCluster(servers) === undefined);
+    await this.sleep(10);
   }
 
   override get running(): SimJsNode[] {

@@ -39,7 +39,7 @@ export interface TrialResult {
 /** An election takes up to 9 s and may fail; a stream's may have to wait for that of the meta group. */
 const leadersMsMax = 60_000;
 /** Mirrors and sources wait ever longer between their tries. */
-const healMsMax = 180_000;
+const healMsMax = 120_000;
 const lookMs = { first: 100, most: 2000 } as const;
 
 export class Trial {
@@ -89,8 +89,7 @@ export class Trial {
   }
 
   private async begin(setup: TrialSetup): Promise<void> {
-    await this.cluster.startAll();
-    await this.cluster.ready();
+    await this.cluster.form();
     for (const name of setup.workloads) this.loads.push(await workloads[name](this.users));
     await this.reach('heals', () => ailmentOf(this.cluster));
   }

@@ -1,0 +1,47 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { eachSeed, firstSeed } from '../../../src/base/seeds.ts';
+import { Patches } from './patches.ts';
+import { simulateReplication } from './replication-simulation.ts';
+import { sabotages } from './sabotages.ts';
+import { scripts } from './scripts.ts';
+import type { TrialResult } from './trial.ts';
+
+function assertSound({ problems, story, tail }: TrialResult): void {
+  assert.ok(problems.length === 0, [...problems, ...story, ...tail].join('\n'));
+}
+
+for (const [name, play] of Object.entries(scripts)) {
+  test(name, async () => {
+    await eachSeed(1, async (seed) => assertSound(await play(seed)));
+  });
+}
+
+test('random clusters keep their promises, and a seed takes the same course again', async () => {
+  const runs = await eachSeed(3, (seed) => simulateReplication(seed));
+  for (const run of runs) assertSound(run);
+  assert.ok(
+    runs.some(({ acknowledged }) => acknowledged > 0),
+    'something happened',
+  );
+  assert.deepEqual(await simulateReplication(firstSeed), runs[0]);
+});
+
+/** Not every course of events brings a fault to light. */
+const sabotageSeeds = 10;
+
+for (const { checker, when, spoil, play } of sabotages) {
+  test(`the checker "${checker}" turns red when ${when}`, async (t) => {
+    const patches = new Patches();
+    t.after(() => patches.undo());
+    spoil(patches);
+    const others: string[] = [];
+    for (let seed = 1; seed <= sabotageSeeds; seed++) {
+      const { problems } = await play(seed);
+      const found = problems.find((problem) => problem.startsWith(`${checker}:`));
+      if (found !== undefined) return t.diagnostic(`seed ${seed}: ${found}`);
+      others.push(...problems);
+    }
+    assert.fail(`it stays green; others say: ${others.slice(0, 3).join('\n')}`);
+  });
+}

@@ -1,0 +1,122 @@
+/** For each checker a safeguard to take out of the server, and a trial in which the checker must notice. */
+import { ConsumerMachine } from '../../../src/jetstream/cluster/consumer/consumer-machine.ts';
+import { consumerOps } from '../../../src/jetstream/cluster/consumer/consumer-ops.ts';
+import { MetaGroup } from '../../../src/jetstream/cluster/meta/meta-group.ts';
+import { ReplicatedStore } from '../../../src/jetstream/cluster/stream/replicated-store.ts';
+import { MessageServer } from '../../../src/jetstream/cluster/stream/serve-messages.ts';
+import { StoreRepair } from '../../../src/jetstream/cluster/stream/store-repair.ts';
+import { StreamApplier } from '../../../src/jetstream/cluster/stream/stream-applier.ts';
+import { RaftGroup } from '../../../src/jetstream/groups/raft-group.ts';
+import { RaftCore } from '../../../src/raft/raft-core.ts';
+import type { Checker } from './findings.ts';
+import type { Patches } from './patches.ts';
+import { type Script, script, scripts } from './scripts.ts';
+import type { Trial } from './trial.ts';
+
+interface Sabotage {
+  readonly checker: Checker;
+  readonly when: string;
+  readonly spoil: (patches: Patches) => void;
+  readonly play: Script;
+}
+
+const lostDisk = scripts['a lost disk elects nobody, and is filled again'];
+
+async function restart(trial: Trial): Promise<void> {
+  await trial.work(5);
+  await trial.cluster.sleep(500);
+  await Promise.all(trial.cluster.nodes.map((node) => node.stop()));
+}
+
+async function loseLeader(trial: Trial): Promise<void> {
+  const leader = await trial.cluster.leaderOf('LOG');
+  trial.cluster.partition(leader);
+  await trial.work(6);
+  await leader.wipe();
+}
+
+export const sabotages: readonly Sabotage[] = [
+  {
+    checker: 'raft',
+    when: 'the vote of a member without its disk counts',
+    spoil: (patches) =>
+      patches.around(RaftCore, 'receive', (core, receive, incoming, nowMs) => {
+        const { message } = incoming;
+        const isSpoiled = message.kind === 'vote' && core.lastIndex > 0;
+        return isSpoiled
+          ? receive({ ...incoming, message: { ...message, empty: false } }, nowMs)
+          : receive();
+      }),
+    play: lostDisk,
+  },
+  {
+    checker: 'synced',
+    when: 'votes and confirmations leave at once',
+    spoil: (patches) =>
+      patches.around(RaftGroup, 'whenStored', (group, whenStored, outgoing) => {
+        if (group.core.role !== 'follower') return whenStored();
+        for (const one of outgoing) group['send'](one);
+      }),
+    play: script({}, (trial) => trial.work(1)),
+  },
+  {
+    checker: 'acks',
+    when: 'the leader answers before a quorum has the entry',
+    spoil: (patches) =>
+      patches.around(RaftGroup, 'flush', (group, flush) => {
+        flush();
+        if (group.leads && group.name.startsWith('S-'))
+          group.queue.applyThrough(group.core.lastIndex);
+      }),
+    play: script({}, loseLeader),
+  },
+  {
+    checker: 'compare-and-set',
+    when: 'proposals in flight are overlooked',
+    spoil: (patches) =>
+      patches.around(ReplicatedStore, 'stagedSubjectSequence', ({ local }, _, subject) =>
+        local.stagedSubjectSequence(subject),
+      ),
+    play: script({ workloads: ['keys'] }, (trial) => trial.work(10)),
+  },
+  {
+    checker: 'replicas',
+    when: 'a damaged block is not repaired',
+    spoil: (patches) => patches.around(StoreRepair, 'onDamage', () => {}),
+    play: scripts['J2: a flipped bit in a block is repaired from peers'],
+  },
+  {
+    checker: 'consumers',
+    when: 'acknowledgements are not applied',
+    spoil: (patches) =>
+      patches.around(
+        ConsumerMachine,
+        'applyOp',
+        (_, apply, op) => op.kind === consumerOps.acked || apply(),
+      ),
+    play: script({}, restart),
+  },
+  {
+    checker: 'copies',
+    when: 'followers do not note how far a source has come',
+    spoil: (patches) => patches.around(StreamApplier, 'remember', () => {}),
+    play: script({ workloads: ['copies'] }, async (trial) => {
+      await trial.work(3);
+      await trial.settle();
+      await trial.users.client.api('STREAM.LEADER.STEPDOWN.SOURCED');
+      await trial.cluster.sleep(5000);
+    }),
+  },
+  {
+    checker: 'assets',
+    when: 'the meta group forgets what its snapshot says',
+    spoil: (patches) => patches.around(MetaGroup, 'useState', () => {}),
+    play: script({ workloads: ['assets'] }, restart),
+  },
+  {
+    checker: 'heals',
+    when: 'a catch-up hangs',
+    spoil: (patches) => patches.around(MessageServer, 'sendAll', async () => {}),
+    play: lostDisk,
+  },
+];

@@ -3,7 +3,8 @@
 // (NATS_SERVER, .cache/go-bin or ~/go/bin). `monitor` records the monitoring documents,
 // `system` the answers and events of the system account,
 // `websocket` the answers to requests for an upgrade, `jetstream` JetStream (CONFORMANCE_ONLY=text
-// for the scenarios whose name contains the text).
+// for the scenarios whose name contains the text; CONFORMANCE_CLUSTER=1 for what a cluster of three
+// answers otherwise, after the single server is recorded).
 import { spawnSync } from 'node:child_process';
 import { ensureInstalled, root } from './setup.mjs';
 

@@ -1,7 +1,9 @@
 /**
  * Every recorded JetStream step has the same outcome with our server, byte for byte but for what is masked.
  * Steps on the pending list must still differ. CONFORMANCE_TARGET=nats-server plays the real server instead.
+ * Clusters play a sample; with CONFORMANCE_CLUSTER=1 only they play, all that match CONFORMANCE_ONLY.
  */
+import { readClusterRecorded } from './cluster/recorded.ts';
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import type { TargetKind } from '../target.ts';
@@ -32,7 +34,8 @@ function judge(name: string, differences: Difference[]): string {
 }
 
 /** The outcome depends on how much time passes between steps. */
-const isTimed = ({ steps }: RecordedScenario): boolean =>
+const isTimed = ({ steps, isClustered }: RecordedScenario): boolean =>
+  isClustered === true ||
   steps.some((step) => step.do === 'wait' || ('ms' in step && step.ms !== undefined));
 
 /**
@@ -57,9 +60,16 @@ const full = process.env.CONFORMANCE_FULL === '1' || (process.env.CONFORMANCE_ON
 const lesser =
   /^(streams-pairs|consumers-pairs|streams-update-[1-7]|consumers-update-[1-3])$|-memory$/;
 
+const clusterSample = '^(r1-consumers-updates|r3-consumers-(reset|imported|work-queue))$';
+
+function chosen(only = ''): RecordedScenario[] {
+  if (process.env.CONFORMANCE_CLUSTER === '1') return readClusterRecorded(only);
+  const singles = readRecorded(only).filter(({ name }) => full || !lesser.test(name));
+  return only === '' ? [...readClusterRecorded(clusterSample), ...singles] : singles;
+}
+
 describe('JetStream as recorded', { concurrency: 3 }, () => {
-  for (const recorded of readRecorded(process.env.CONFORMANCE_ONLY)) {
-    if (!full && lesser.test(recorded.name)) continue;
+  for (const recorded of chosen(process.env.CONFORMANCE_ONLY)) {
     const compared = recorded.outcomes.filter((outcome) => outcome !== undefined).length;
     test(`jetstream ${recorded.name}: ${compared} recorded steps`, async (t) => {
       if (!(await active)) return t.skip('SKIPPED: JetStream is not active');

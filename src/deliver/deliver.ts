@@ -498,10 +498,13 @@ export class Deliverer implements Courier {
   deliverAside(from: Connection | null, account: Account, msg: InboundMsg): number {
     const { sublist, waysBack } = account;
     if (from === null && waysBack !== null && !waysBack.isEmpty) {
-      const way = waysBack.find(msg.subject(), this.nowMs);
+      const way = waysBack.find(msg.destination(), this.nowMs);
       if (way !== '') return this.answer(null, account, msg, way) ? 1 : 0;
     }
-    const route = sublist.matchAside(msg.buffer, msg.subjectStart, msg.subjectEnd);
+    const route =
+      msg.toEnd > msg.toStart
+        ? sublist.matchAside(msg.buffer, msg.toStart, msg.toEnd)
+        : sublist.matchAside(msg.buffer, msg.subjectStart, msg.subjectEnd);
     const count = this.reaches(route) ? this.deliver(from, account, route, msg) : 0;
     sublist.release(route);
     return count;

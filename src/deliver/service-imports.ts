@@ -44,6 +44,8 @@ interface Parcel {
   readonly reply: string;
   readonly header: Buffer | undefined;
   readonly payload: Buffer;
+  /** Of a consumer's delivery: the subject that its receiver sees. */
+  readonly shown?: string | undefined;
 }
 
 export class ServiceImports implements ServiceBorder {
@@ -64,7 +66,7 @@ export class ServiceImports implements ServiceBorder {
     if (service instanceof ServiceImport) return this.request(from, account, service, msg);
     // Whoever replies is never told that nobody waits, as in nats-server.
     if (!(service instanceof ServiceResponses) || account.expired) return true;
-    const response = service.find(msg.subject());
+    const response = service.find(msg.destination());
     if (response !== undefined) this.reply(from, account, response, msg);
     return true;
   }
@@ -223,7 +225,8 @@ export class ServiceImports implements ServiceBorder {
       if (!this.latencies.reportReply(exporter, response, from)) awaitsHalf = true;
     }
     const subject = this.mapped(response.account, response.to);
-    const parcel = { subject, reply, header: msg.header(), payload: msg.payload() };
+    const shown = msg.toEnd > msg.toStart ? msg.subject() : undefined;
+    const parcel = { subject, reply, header: msg.header(), payload: msg.payload(), shown };
     const { trace } = this.deliverer;
     const delivered =
       trace === null
@@ -235,7 +238,7 @@ export class ServiceImports implements ServiceBorder {
     }
     const singleton = (response.export?.responseType ?? 'singleton') === 'singleton';
     if (awaitsHalf) return;
-    if (!delivered || singleton || msg.size === 0) {
+    if (!delivered || singleton || (msg.size === 0 && shown === undefined)) {
       response.owner.giveUp(response, 'noDelivery');
     } else response.owner.renew(response);
   }
@@ -278,14 +281,15 @@ export class ServiceImports implements ServiceBorder {
     from: Connection | null,
     way: ServiceImport | ServiceResponse,
     to: Account,
-    { subject, reply, header, payload }: Parcel,
+    { subject, reply, header, payload, shown }: Parcel,
   ): boolean {
     const { deliverer, chain } = this;
     const { throughService, returning } = deliverer;
     chain.push(way);
     deliverer.throughService = true;
     deliverer.returning = way instanceof ServiceResponse;
-    const count = deliverer.deliverAside(from, to, buildMsg(subject, reply, payload, header));
+    const msg = buildMsg(shown ?? subject, reply, payload, header, shown && subject);
+    const count = deliverer.deliverAside(from, to, msg);
     deliverer.throughService = throughService;
     deliverer.returning = returning;
     chain.pop();

@@ -49,7 +49,7 @@ test('messages, the statuses behind them, and answers to acks wait for a quorum'
   assert.deepEqual([got.length, answers.length], [0, 0]);
   cluster.heal();
   await cluster.sleep(1000);
-  assert.deepEqual(got.map(shown), ['2', '3', '404 No Messages']);
+  assert.deepEqual(got.map(shown), ['2', '3', '408 Request Timeout']);
   assert.equal(answers.length, 2);
 });
 

@@ -54,7 +54,8 @@ export function consumerInfo(consumer: Consumer): ConsumerInfo {
     },
     ack_floor: {
       consumer_seq: state.floorConsumer,
-      stream_seq: toldSequence(consumer, state.floorStream),
+      stream_seq:
+        state.floorStream === consumer.groupFloor ? 0 : toldSequence(consumer, state.floorStream),
       last_active: timeOf(consumer.lastAckedMs),
     },
     num_ack_pending: state.pending.count,

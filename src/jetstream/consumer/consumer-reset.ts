@@ -19,6 +19,7 @@ export async function resetConsumer(consumer: Consumer, sequence: bigint): Promi
     const first = Math.min(Number(start), Number.MAX_SAFE_INTEGER);
     const begin = (): void => {
       consumer.state.start(first);
+      consumer.groupFloor = 0;
       consumer.askedStart = start;
       consumer.finder.restart();
       consumer.lastDeliveredMs = 0;

@@ -87,6 +87,8 @@ export class Consumer implements TurnTaker {
   private held = 0;
   /** Sequences are numbers here; one beyond them is told as it was asked for. */
   askedStart = 0n;
+  /** The floor with which its group began: nats-server tells it as 0. */
+  groupFloor = 0;
   /** Milliseconds since 1970; 0: never. */
   lastDeliveredMs = 0;
   lastAckedMs = 0;

@@ -306,7 +306,11 @@ export class PullTarget {
       return true;
     }
     if (atEnd && request.noWait && (request.expiresMs === 0 || request.delivered > 0)) {
-      this.status(request.reply, 404, 'No Messages');
+      // So nats-server ends a request whose messages wait for a quorum.
+      const isHeld =
+        request.delivered > 0 && this.consumer.outlet !== this.consumer.account.delivery;
+      if (isHeld) this.tellLeft(request, 408, 'Request Timeout');
+      else this.status(request.reply, 404, 'No Messages');
       this.lastActivityMs = Math.max(this.lastActivityMs, nowMs);
       return true;
     }

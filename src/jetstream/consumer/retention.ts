@@ -110,16 +110,17 @@ export class Retention {
   private async makeUpFor(kind: SweepKind): Promise<void> {
     const { stream } = this;
     const { all } = this.consumers;
-    const { firstSequence, lastSequence, msgs } = stream.store.state();
-    if (msgs === 0) return;
+    const { firstSequence, lastSequence } = stream.store.state();
     if (kind === 'acked' || stream.config.retention !== 'interest') await this.onRecovered();
-    else if (all.size === 0) await stream.purge({ filter: '', below: lastSequence + 1, keep: 0 });
-    else {
+    else if (all.size === 0) {
+      if (lastSequence > 0) await stream.purge({ filter: '', below: lastSequence + 1, keep: 0 });
+      stream.beginsGiven = true;
+    } else {
       let through = lastSequence;
       for (const { settings, kept } of all) {
         if (!settings.filtered) through = Math.min(through, kept.deliveredStream);
       }
-      await this.sweep(firstSequence, ['>'], through);
+      await this.sweep(Math.max(1, firstSequence), ['>'], through);
     }
     await stream.store.settled();
   }

@@ -78,7 +78,10 @@ export class ConsumerMachine {
 
   private beginAt(sequence: number): void {
     const { kept } = this.consumer;
-    if (kept.deliveredConsumer === 0) kept.start(sequence);
+    if (kept.deliveredConsumer === 0) {
+      kept.start(sequence);
+      if (!this.consumer.leads) this.consumer.groupFloor = sequence - 1;
+    }
     this.agree();
   }
 
@@ -90,6 +93,7 @@ export class ConsumerMachine {
   private applyReset(sequence: number): void {
     const { consumer } = this;
     consumer.kept.start(sequence);
+    consumer.groupFloor = 0;
     consumer.lastDeliveredMs = 0;
     consumer.lastAckedMs = 0;
     this.agree();

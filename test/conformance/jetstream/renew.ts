@@ -3,6 +3,7 @@
  * `--report <file>` the differences are written there by area.
  */
 
+import { inLanes } from '../../../src/base/in-lanes.ts';
 import { writeFileSync } from 'node:fs';
 import { readClusterRecorded } from './cluster/recorded.ts';
 import { compareScenario, type Difference, showDifference } from './compare.ts';
@@ -12,7 +13,9 @@ import { isJetStreamActive } from './run.ts';
 import type { RecordedScenario } from './step.ts';
 
 const isClustered = process.env.CONFORMANCE_CLUSTER === '1';
-const lanes = isClustered ? 3 : 2;
+const lanes = isClustered ? 6 : 2;
+// Each server is ended with this process.
+process.setMaxListeners(4 * lanes);
 const shownPerScenario = 40;
 
 interface Result {
@@ -69,20 +72,20 @@ async function main(args: string[]): Promise<void> {
   if (!(await isJetStreamActive('tnatsd'))) throw new Error('JetStream is not active');
   const left = (isClustered ? readClusterRecorded : readRecorded)(process.env.CONFORMANCE_ONLY);
   const results: Result[] = [];
-  const lane = async () => {
-    for (let next = left.shift(); next; next = left.shift())
-      results.push(await judge(next, once ? 1 : 2));
-  };
-  await Promise.all(Array.from({ length: lanes }, lane));
-  results.sort((a, b) => (a.scenario.name < b.scenario.name ? -1 : 1));
-  if (report !== undefined) writeReport(report, results);
-  if (args.includes('--dry')) return;
-  const renewed = readPending();
-  for (const { scenario, steps } of results) {
-    if (steps.failing === '' && steps.unsteady === undefined) delete renewed[scenario.name];
-    else renewed[scenario.name] = steps;
-  }
-  writePending(renewed);
+  // Clusters take long: what is known is written at once.
+  await inLanes(left, lanes, async (scenario) => {
+    const result = await judge(scenario, once ? 1 : 2);
+    results.push(result);
+    results.sort((a, b) => (a.scenario.name < b.scenario.name ? -1 : 1));
+    if (report !== undefined) writeReport(report, results);
+    if (!args.includes('--dry')) renew(result);
+  });
+}
+
+function renew({ scenario, steps }: Result): void {
+  const others = Object.entries(readPending()).filter(([name]) => name !== scenario.name);
+  if (steps.failing !== '' || steps.unsteady !== undefined) others.push([scenario.name, steps]);
+  writePending(Object.fromEntries(others.sort(([a], [b]) => (a < b ? -1 : 1))));
 }
 
 main(process.argv.slice(2)).catch((error: unknown) => {

@@ -290,10 +290,12 @@ export class ScenarioRun {
     const begin = Date.now();
     const known = this.due?.[this.number];
     // What nobody counted may come late.
-    const quietMs =
-      known === undefined ? recordQuietMs * (this.scenario.isClustered ? 2 : 1) : replayQuietMs;
+    const aloneMs = known === undefined ? recordQuietMs : replayQuietMs;
+    // A cluster is replayed at the pace of its recording, which is slow enough to matter for what expires.
+    const { isClustered = false } = this.scenario;
+    const quietMs = isClustered ? 2 * recordQuietMs : aloneMs;
     const due = countOf(known);
-    const least = this.due && due > 0 ? 0 : leastMs;
+    const least = this.due && due > 0 && !isClustered ? 0 : leastMs;
     const latest = this.due ? leastMs + this.patience : answerMs + leastMs;
     let [count, since] = [messages.length, begin];
     for (;;) {

@@ -14,7 +14,8 @@ declare const __PROJECT_ROOT__: string;
 
 const dir = join(__PROJECT_ROOT__, 'test/conformance/recorded/jetstream-cluster');
 /** What other scenarios show nearly as well; configurations are judged alike for any number of replicas. */
-const leftOut = /-pairs$|^r1-.*-memory$|^r1-consumers-(?!update).*-[06]$|^r3-(api-odd|api-paging|consumers-fields|\w+-update-[1-9])/;
+const leftOut =
+  /-pairs$|^r1-.*-memory$|^r1-consumers-(?!update).*-[06]$|^r3-(api-odd|api-paging|consumers-fields|\w+-update-[1-9])/;
 
 interface File {
   /** Of the steps and the single server's outcomes. */
@@ -34,13 +35,17 @@ function digestOf({ steps, outcomes }: RecordedScenario): string {
     .slice(0, 12);
 }
 
-function inCluster(step: Step, replicas: number): Step {
+function inCluster(step: Step, replicas: number, name: string): Step {
   // What one server has is a matter of chance.
   if (step.do === 'get' && (step.path.startsWith('/jsz') || replicas === 1))
     return { ...step, silent: true };
   if (step.do !== 'ask') return step;
-  if (step.to.startsWith('$SYS.REQ.') || (replicas === 1 && step.to.includes('.PEER.'))) return { ...step, silent: true };
-  const { body = '', to } = step;
+  if (step.to.startsWith('$SYS.REQ.') || (replicas === 1 && step.to.includes('.PEER.')))
+    return { ...step, silent: true };
+  const { body = '', to, header = '' } = step;
+  // A replicated stream of nats-server answers no publisher any more once it has refused one of these.
+  if (replicas > 1 && name.startsWith('publish-') && header.includes('Nats-Expected-Last-Msg-Id'))
+    return { do: 'wait', ms: 0, silent: true };
   if (replicas === 1 || !/\.STREAM\.(CREATE|UPDATE)\./.test(to) || body.includes('num_replicas'))
     return step;
   return { ...step, body: body.replace(/^\{"/, `{"num_replicas":${replicas},"`) };
@@ -53,7 +58,7 @@ export function clusterScenarios(wanted = ''): RecordedScenario[] {
       ...single,
       name: `r${replicas}-${single.name}`,
       isClustered: true,
-      steps: single.steps.map((step) => inCluster(step, replicas)),
+      steps: single.steps.map((step) => inCluster(step, replicas, single.name)),
     })),
   );
   return all.filter(({ name }) => !leftOut.test(name) && new RegExp(wanted).test(name));

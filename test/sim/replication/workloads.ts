@@ -89,6 +89,35 @@ async function purges(users: Users): Promise<Workload> {
   };
 }
 
+/** Removals that depend on what is there: rollups, and purges that keep the newest of a subject. */
+async function rollups(users: Users): Promise<Workload> {
+  const { random } = users;
+  const history = await users.createStream('ROLLED', {
+    allow_rollup_hdrs: true,
+    compression: random.pick(['none', 's2']),
+  });
+  const rollUp = async (): Promise<void> => {
+    const own = history.attempt(users.subjectOf(history));
+    const onConfirmed = history.removal(
+      ({ subject, sequence }) => subject === own.subject && sequence < own.sequence,
+    );
+    if ((await users.send(history, own, { headers: { 'Nats-Rollup': 'sub' } }))?.seq > 0)
+      onConfirmed();
+  };
+  const keep = () =>
+    users.client.tryApi('STREAM.PURGE.ROLLED', { filter: users.subjectOf(history), keep: 2 });
+  return {
+    burst: () =>
+      users.times(5, () =>
+        random.chance(0.75) ? users.publish(history) : random.pick([rollUp, keep])(),
+      ),
+    async check() {
+      const held = await users.held('ROLLED');
+      history.check(held, replacedIn(held));
+    },
+  };
+}
+
 /** A key-value bucket whose writers read, and then compare and set. */
 async function keys(users: Users): Promise<Workload> {
   const config = {
@@ -204,6 +233,7 @@ export const workloads = {
   log,
   limits,
   purges,
+  rollups,
   keys,
   work: retained('WORK', 'workqueue', 1),
   interest: retained('INTEREST', 'interest', 2),

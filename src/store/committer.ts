@@ -52,6 +52,8 @@ export interface CommitFile {
   readonly sealed: boolean;
   /** Has bytes for it that no group was given yet (raft/deferred-committer.ts): reads wait for them. */
   heldBy?: { whenDurable(): Promise<void> } | undefined;
+  /** It is likely to be removed soon: only a checkpoint writes to it what the journal has. */
+  writeLazily?(): void;
   /** No buffer that a group took for these bytes is still to be written: it may be used for something else. */
   isWritten(from: number, end: number): boolean;
   /** Cold reads; may be short only at the end of the file. */

@@ -60,7 +60,7 @@ export class FileTable {
   touch(file: JournaledFile): void {
     if (file.gone) return;
     this.touched.add(file);
-    this.waiting.add(file);
+    if (!file.isLazy) this.waiting.add(file);
   }
 
   takeTouched(): JournaledFile[] {

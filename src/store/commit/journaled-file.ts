@@ -57,6 +57,8 @@ export class JournaledFile implements CommitFile {
   end = -1;
   /** It was found empty, and nothing was written since. */
   fresh = false;
+  /** Its pending bytes are not the flusher's; the size of the journal bounds them. */
+  isLazy = false;
   private readonly access: FileAccess;
   private pending: PendingWrite[] = [];
   private draining: Promise<void> | undefined;
@@ -136,6 +138,10 @@ export class JournaledFile implements CommitFile {
     this.add({ position: -1, bytes });
   }
 
+  writeLazily(): void {
+    if (this.pendingBytes === 0) this.isLazy = true;
+  }
+
   expectAppends(bytes: number): void {
     this.access.onExpected(this, bytes);
   }
@@ -165,7 +171,8 @@ export class JournaledFile implements CommitFile {
 
   /** Whether `append` may write to it: nothing is pending that would undo that. */
   get takesAppends(): boolean {
-    if (this.sealed || this.suspect || this.leaving !== undefined || this.gone) return false;
+    if (this.isLazy || this.sealed || this.suspect || this.leaving !== undefined || this.gone)
+      return false;
     return this.pending.every(({ position, bytes }) => position >= 0 && bytes.length > 0);
   }
 
@@ -213,7 +220,7 @@ export class JournaledFile implements CommitFile {
 
   private count(bytes: number): void {
     this.pendingBytes += bytes;
-    this.access.unwrittenBytes += bytes;
+    if (!this.isLazy) this.access.unwrittenBytes += bytes;
   }
 
   /** Drops what is not being written yet. */

@@ -112,6 +112,7 @@ export class RaftLog {
 
   private blockOf(number: number, cipher: BlockStream | undefined): LogBlock {
     const file = this.parts.writes.committer.file(`${this.path}/${blockFileName(number)}`);
+    if (this.parts.writes.committer.mode === 'always') file.writeLazily?.();
     const key = HighwayKey.from(`${this.parts.name}-${number}`);
     return { number, file, key, cipher, first: 0, starts: [], end: 0 };
   }
@@ -133,8 +134,8 @@ export class RaftLog {
 
   private encode({ key, cipher, end }: LogBlock, index: number, entry: Buffer): Buffer {
     const size = recordSize(0, 0, entry.length);
-    const bytes = Buffer.allocUnsafeSlow(size);
-    const view = new DataView(bytes.buffer);
+    const bytes = Buffer.allocUnsafe(size);
+    const view = viewOf(bytes);
     const now = this.parts.clock.nowNs();
     const time = { timeHi: Number(now >> 32n), timeLo: Number(now & 0xffff_ffffn) };
     const message = { subject: '', header: undefined, payload: entry, ...time };

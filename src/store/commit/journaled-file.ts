@@ -424,6 +424,11 @@ export class JournaledFile implements CommitFile {
 
   async size(): Promise<number> {
     if (this.heldBy !== undefined) await this.heldBy.whenDurable();
+    return this.committedSize();
+  }
+
+  /** For a group under way, which must not wait for held bytes: they wait for it. */
+  async committedSize(): Promise<number> {
     const overlay = this.pending.slice();
     const whole = overlay.findLastIndex((piece) => piece.position < 0);
     let size = whole < 0 ? ((await this.access.disk.stat(this.absolutePath))?.size ?? 0) : 0;

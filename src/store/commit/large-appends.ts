@@ -127,7 +127,7 @@ export class LargeAppends {
     const group = new GatheredGroup((path) => this.files.of(path));
     try {
       for (const [file, { position }] of appends) {
-        if (file.end < 0) file.end = await file.size();
+        if (file.end < 0) file.end = await file.committedSize();
         if (file.end === position) group.extent(file.path, position);
       }
       if (group.entries.length === 0) return true;

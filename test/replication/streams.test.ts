@@ -1,0 +1,189 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { SimJsCluster } from './harness/sim-js-cluster.ts';
+import { create, everyOp, everyOption, lead, messagesOf, sameEverywhere } from './stream-works.ts';
+
+async function withStream(config: object = {}, options = {}) {
+  const cluster = await SimJsCluster.start(options);
+  await create(cluster.client(), 'S', config);
+  const [n1, n2, n3] = [cluster.node('n1'), cluster.node('n2'), cluster.node('n3')];
+  return { cluster, n1, n2, n3, client: await lead(cluster, 'S', n1) };
+}
+
+async function cutPower(cluster: SimJsCluster) {
+  await Promise.all(cluster.nodes.map((node) => node.powerCut()));
+  await cluster.startAll();
+  await cluster.metaLeader();
+}
+
+const times = <T>(count: number, make: (i: number) => Promise<T>) =>
+  Promise.all(Array.from({ length: count }, (_, i) => make(i)));
+
+for (const [name, storage, jetstream] of [
+  ['files', 'file', ''],
+  ['encrypted files', 'file', 'key: secret'],
+  ['memory', 'memory', ''],
+]) {
+  test(`every op leaves the same on all members, by the log and by a snapshot: ${name}`, async () => {
+    const { cluster, client, n1, n2, n3 } = await withStream(
+      { ...everyOption, storage },
+      { jetstream },
+    );
+    const [gone, ...left] = [...(await everyOp(client, 'S', 'a'))].reverse();
+    left.reverse();
+    await cluster.sleep(1000);
+    await n3.kill();
+    await cluster.metaLeader();
+    await client.api('STREAM.MSG.DELETE.S', { seq: Number.parseInt(gone!, 10) });
+    left.push(...(await everyOp(await lead(cluster, 'S', n2), 'S', 'b')));
+    await cluster.sleep(130_000);
+    left.push(...(await everyOp(await lead(cluster, 'S', n1), 'S', 'c')));
+    await n3.start();
+    assert.deepEqual(await sameEverywhere(cluster, 'S'), left);
+    const again = await cluster.client(n3).ask('S.x', '', { headers: { 'Nats-Msg-Id': 'c' } });
+    assert.equal(again.duplicate, true);
+  });
+}
+
+test('after a power cut of all the log brings a store forward from wherever it is', async () => {
+  const { cluster, n1 } = await withStream(everyOption);
+  const left = [];
+  for (const restMs of [0, 200, 1000]) {
+    left.push(...(await everyOp(await lead(cluster, 'S', n1), 'S', `r${restMs}`)));
+    await cluster.sleep(restMs);
+    await cutPower(cluster);
+    assert.deepEqual(await sameEverywhere(cluster, 'S'), left);
+  }
+});
+
+test('a replicated message is judged against those in flight, and waits for them', async () => {
+  const { client } = await withStream({ max_msgs: 5, discard: 'new' });
+  const ask = (headers: Record<string, string | number>) => client.ask('S.k', '', { headers });
+  const answers = await Promise.all([
+    ask({ 'Nats-Msg-Id': 'a' }),
+    ask({ 'Nats-Msg-Id': 'a' }),
+    ...[1, 1, 2].map((last) => ask({ 'Nats-Expected-Last-Subject-Sequence': last })),
+    ...[1, 2, 3].map(() => ask({})),
+  ]);
+  const told = answers.map(({ seq, error }) => error?.err_code ?? seq);
+  assert.deepEqual(told, [1, 1, 2, 10071, 3, 4, 5, 10077]);
+});
+
+test('a leader without a quorum answers nothing, and forgets the ids of what was lost', async () => {
+  const { cluster, client, n1, n2 } = await withStream();
+  const headers = { 'Nats-Msg-Id': 'a' };
+  cluster.partition(n1);
+  assert.equal(await client.ask('S.lost', '', { headers, timeoutMs: 30_000 }), undefined);
+  assert.equal(await cluster.client(n2).store('S.kept'), 1);
+  cluster.heal();
+  assert.equal(await (await lead(cluster, 'S', n1)).store('S.again', '', { headers }), 2);
+  assert.deepEqual(await sameEverywhere(cluster, 'S'), ['1 S.kept', '2 S.again']);
+});
+
+test('a leader that steps down answers what it has taken', async () => {
+  const { client } = await withStream();
+  const stored = times(200, () => client.store('S.x'));
+  await client.api('STREAM.LEADER.STEPDOWN.S');
+  assert.equal((await stored).at(-1), 200);
+});
+
+test('counters go on from leader to leader', async () => {
+  const { cluster } = await withStream({ allow_msg_counter: true });
+  const values = [];
+  for (const node of cluster.nodes) {
+    const client = await lead(cluster, 'S', node);
+    values.push(
+      ...(await times(2, () => client.ask('S.c', '', { headers: { 'Nats-Incr': '+2' } }))),
+    );
+  }
+  assert.equal(values.map(({ val }) => val).join(), '2,4,6,8,10,12');
+});
+
+test('all members draw the same random subject', async () => {
+  const subject_transform = { src: 'S.*', dest: 'r.{{random(50)}}' };
+  const { cluster, client } = await withStream({ subject_transform });
+  await times(10, () => client.store('S.x'));
+  const subjects = (await sameEverywhere(cluster, 'S')).map((line) => line.split(' ')[1]);
+  assert.ok(new Set(subjects).size > 5);
+});
+
+test('markers and schedules come once, from whoever leads when they are due', async () => {
+  const config = {
+    allow_msg_ttl: true,
+    allow_msg_schedules: true,
+    subject_delete_marker_ttl: 40e9,
+  };
+  const { cluster, client, n1 } = await withStream(config);
+  const at = new Date(cluster.platform.clock.nowMs() + 20_000).toISOString();
+  await client.store('S.brief', '', { headers: { 'Nats-TTL': '40s' } });
+  await client.store('S.plan', '', {
+    headers: { 'Nats-Schedule': `@at ${at}`, 'Nats-Schedule-Target': 'S.due' },
+  });
+  await n1.kill();
+  await cluster.sleep(45_000);
+  await n1.start();
+  assert.deepEqual(await sameEverywhere(cluster, 'S'), ['3 S.due', '4 S.brief']);
+  await cluster.sleep(45_000);
+  const counts = cluster.nodes.map(
+    (node) => node.jetstream!.account('A')!.streams.get('S')!.store.state().msgs,
+  );
+  assert.deepEqual(counts, [1, 1, 1]);
+});
+
+test('mirrors and sources go on where the last leader was, also when their messages are gone', async () => {
+  const { cluster, client } = await withStream();
+  const origin = { name: 'S', filter_subject: 'S.yes' };
+  await create(client, 'M', { subjects: [], mirror: origin });
+  await create(client, 'T', { sources: [origin] });
+  for (const node of cluster.nodes) {
+    await lead(cluster, 'M', node);
+    await (await lead(cluster, 'T', node)).api('STREAM.PURGE.T');
+    await cluster.sleep(130_000);
+    await cutPower(cluster);
+    const publisher = await lead(cluster, 'S', node);
+    for (const key of ['no', 'yes', 'no', 'no', 'yes']) await publisher.store(`S.${key}`);
+    await cluster.sleep(30_000);
+  }
+  const mirrored = [2, 5, 7, 10, 12, 15].map((sequence) => `${sequence} S.yes`);
+  assert.deepEqual(await sameEverywhere(cluster, 'M'), mirrored);
+  assert.deepEqual(await sameEverywhere(cluster, 'T'), ['5 S.yes', '6 S.yes']);
+  assert.equal((await messagesOf(cluster.client(), 'S')).length, 15);
+});
+
+test('followers answer direct gets, also without a leader', async () => {
+  const { cluster, client, n1, n2, n3 } = await withStream({ allow_direct: true });
+  await client.store('S.k', 'value');
+  await cluster.sleep(3000);
+  await Promise.all([n1.kill(), n2.kill()]);
+  await cluster.sleep(1000);
+  const answer = await cluster.client(n3).request('$JS.API.DIRECT.GET.S.S.k');
+  assert.equal(answer?.payload.toString(), 'value');
+});
+
+test('a member that lost its disk catches up while messages keep coming', async () => {
+  const { cluster, client, n3 } = await withStream();
+  await times(120, () => client.store('S.x', Buffer.alloc(10_000)));
+  await cluster.sleep(130_000);
+  await n3.wipe();
+  await n3.start();
+  const held = () => n3.jetstream?.account('A')?.streams.get('S')?.store.state().msgs ?? 0;
+  await cluster.until('its stream', () => n3.jetstream?.account('A')?.streams.get('S'));
+  let sent = 120;
+  for (; sent < 3000 && held() < sent - 50; sent++) {
+    client.publish('S.x');
+    await cluster.sleep(1);
+  }
+  assert.ok(sent < 3000, `${held()} of ${sent}`);
+});
+
+test('max_outstanding_catchup bounds what a leader sends ahead', async () => {
+  const { cluster, client, n1 } = await withStream(
+    {},
+    { jetstream: 'max_outstanding_catchup: 50000' },
+  );
+  await times(20, () => client.store('S.x', Buffer.alloc(10_000)));
+  const { syncSubject } = n1.jetstream!.account('A')!.streams.get('S')!.replica!.parts;
+  const request = { peer: 'somebody', first_seq: 1, last_seq: 20 };
+  const sent = await cluster.client(n1, 'SYS').requestMany(syncSubject, request, () => false);
+  assert.equal(sent.length, 5);
+});

@@ -1,6 +1,8 @@
 /** The API of a cluster: from any server, answered once. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { tieredConfig } from '../conformance/jetstream/random/tiers.ts';
 import type { JsClient } from './harness/js-client.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
 import { addConsumer, addStream, codeOf } from './meta-steps.ts';
@@ -138,6 +140,8 @@ test('an account without JetStream is told so, and can use the API that it impor
   const cluster = await SimJsCluster.start({ accounts: limited(''), jetstream: 'domain: hub' });
   const other = cluster.client(undefined, 'B');
   assert.equal(await codeOf(other, 'INFO'), 10039);
+  const headers = { 'Nats-Request-Info': '{"acc":"A"}' };
+  assert.equal((await other.tryApi('INFO', '', { headers })).error.err_code, 10039);
   assert.equal(await codeOf(other, 'STREAM.INFO.S'), 10039);
   assert.equal(await codeOf(cluster.client(undefined, 'SYS'), 'INFO'), 10039);
   assert.equal(
@@ -222,4 +226,49 @@ test('cluster_traffic: owner has the groups of an account talk in that account',
   }
   await cluster.sleep(100);
   assert.deepEqual(await Promise.all(clients.map(hears)), [false, true]);
+});
+
+test('each tier has limits of its own, for one copy', async () => {
+  const cluster = await SimJsCluster.start({ accounts: await tieredConfig('') });
+  const client = cluster.client();
+  await addStream(client, 'S');
+  await addStream(client, 'T', { num_replicas: 1 });
+  assert.equal(await codeOf(client, 'STREAM.CREATE.U', { name: 'U', num_replicas: 2 }), 10120);
+  assert.equal(await codeOf(client, 'STREAM.UPDATE.T', { name: 'T', num_replicas: 3 }), 10027);
+  for (const subject of ['S', 'T']) {
+    await client.store(subject, 'x'.repeat(1500));
+    await cluster.sleep(600);
+    assert.equal((await client.ask(subject, 'x'.repeat(500))).error.err_code, 10002);
+  }
+  const { R1, R3 } = (await client.api('INFO')).tiers;
+  assert.deepEqual([R1.storage, R3.storage], [1531, 3 * 1531]);
+});
+
+test('request_queue_limit bounds what a meta leader has proposed and not applied', async () => {
+  const cluster = await SimJsCluster.start({ jetstream: 'request_queue_limit: 2' });
+  const leader = await cluster.metaLeader();
+  const client = cluster.client(leader);
+  cluster.partition(leader);
+  const codes = ['S', 'T', 'U'].map((name) => codeOf(client, `STREAM.CREATE.${name}`, { name }));
+  await cluster.sleep(100);
+  cluster.heal();
+  assert.deepEqual(await Promise.all(codes), [0, 0, undefined]);
+});
+
+test('a create is answered when all servers know its subjects, or one has hung for a moment', async () => {
+  const cluster = await SimJsCluster.start({ own: (index) => `server_tags: [n${index + 1}]` });
+  const leader = await cluster.metaLeader();
+  const client = cluster.client(leader);
+  const tookMs = async (name: string): Promise<number> => {
+    const beganMs = cluster.time.nowMs();
+    await addStream(client, name, {
+      num_replicas: 1,
+      storage: 'memory',
+      placement: { tags: [leader.name] },
+    });
+    return cluster.time.nowMs() - beganMs;
+  };
+  assert.ok(Math.max(...(await Promise.all(['S', 'T', 'U'].map(tookMs)))) < 100);
+  cluster.others(leader)[0]!.pause();
+  assert.equal(Math.floor((await tookMs('V')) / 100), 1);
 });

@@ -136,6 +136,19 @@ test('a new stream is refused only when no quorum can make it, and an account th
   );
 });
 
+test('the streams of an account that is gone can be purged', async () => {
+  const cluster = await SimJsCluster.start();
+  await addStream(cluster.client(undefined, 'B'), 'S');
+  for (const node of cluster.nodes) {
+    node.config = node.config.replace(/^ *B \{.*/m, '');
+    await node.reload();
+  }
+  await cluster.client(undefined, 'SYS').api('ACCOUNT.PURGE.B');
+  await cluster.sleep(1000);
+  for (const { disk } of cluster.nodes)
+    assert.deepEqual(await cluster.time.drive(namesIn(disk, `${store}/B/streams`)), []);
+});
+
 test('a stream of a newer server is offline, and its assignment is kept as it came', async () => {
   const cluster = await SimJsCluster.start();
   const { client, leader, follower } = await filled(cluster, 'S');
@@ -274,4 +287,33 @@ test('clusters that gateways join are one JetStream', async () => {
   await addConsumer(east, 'FAR', 'C');
   assert.equal((await east.fetch('FAR', 'C')).length, 1);
   assert.equal((await west.api('STREAM.LIST')).streams.length, 2);
+});
+
+test('a leaf node with a domain of its own mirrors a stream of the cluster, and is mirrored', async () => {
+  const cluster = await SimJsCluster.start({
+    jetstream: 'domain: hub',
+    own: (index) => `leafnodes { listen: "10.0.0.${index + 1}:7422" }`,
+  });
+  const leaf = cluster.add();
+  leaf.config = leaf.config
+    .replace('domain: hub', 'domain: leaf')
+    .replace(
+      /^cluster \{.*/ms,
+      'leafnodes { remotes: [{ url: "nats://a:a@10.0.0.1:7422", account: A }] }',
+    );
+  await leaf.start();
+  await cluster.sleep(1000);
+  const [atHub, atLeaf] = [cluster.client(cluster.node('n2')), cluster.client(leaf)];
+  await atLeaf.ask('$JS.hub.API.STREAM.CREATE.S', { name: 'S', num_replicas: 3 });
+  await atLeaf.store('S');
+  await addStream(atLeaf, 'L', {
+    num_replicas: 1,
+    mirror: { name: 'S', external: { api: '$JS.hub.API' } },
+  });
+  await addStream(atHub, 'M', { mirror: { name: 'L', external: { api: '$JS.leaf.API' } } });
+  await cluster.until(
+    'the message',
+    async () => (await atHub.api('STREAM.INFO.M')).state.messages === 1,
+    3000,
+  );
 });

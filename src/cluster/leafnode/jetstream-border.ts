@@ -31,6 +31,12 @@ export function separateJetStream(leaf: LeafNode, host: ClusterHost): void {
     const from = remoteCluster === '' ? remoteName : `${remoteName}/${remoteCluster}`;
     connection.logNotice(`System account connected from ${from}`);
     connection.logNotice('JetStream not extended, domains differ');
+    const { cluster, gateway } = host.options;
+    if (enabled && domain === remoteDomain && !link.spoke && (cluster.port || gateway.port)) {
+      host.logger.warn(
+        `Leaf node ${from} cannot extend this JetStream: to run its own it needs another domain`,
+      );
+    }
   } else {
     const shown = `local ${goQuote(domain)}, remote ${goQuote(remoteDomain)}`;
     connection.logNotice(`JetStream using domains: ${shown}`);

@@ -101,10 +101,21 @@ export class ApiDispatch {
     else void read();
   }
 
+  private get changesMax(): number {
+    return Number(this.js.host.options.jetstream.requestQueueLimit) || defaultQueueLimit;
+  }
+
+  /** For changes that wait elsewhere: with so many before it, is a request one too many? Then that is told. */
+  dropsBehind(waiting: number): boolean {
+    if (waiting < this.changesMax) return false;
+    this.js.apiInflight++;
+    this.drop(1);
+    return true;
+  }
+
   private enqueue({ life }: JsAccount, task: Task): void {
     this.waitingChanges++;
-    const limit = Number(this.js.host.options.jetstream.requestQueueLimit) || defaultQueueLimit;
-    if (this.waitingChanges >= limit) {
+    if (this.waitingChanges >= this.changesMax) {
       this.dropWaiting();
       return;
     }

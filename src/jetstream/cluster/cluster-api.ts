@@ -128,8 +128,10 @@ export class ClusterApi {
   }
 
   private carryOut({ handler, request: heard, to }: Asked, duty: Duty): void {
-    const { js } = this.cluster;
+    const { js, meta } = this.cluster;
     if (duty === 'none' || duty === 'unsettled') return;
+    if (to.stream === undefined && !handler.reads && this.dispatch.dropsBehind(meta.inFlight))
+      return;
     // One that this server does not know has as little JetStream as the system account.
     const request = { ...heard, account: js.host.account(to.account) ?? heard.account };
     if (typeof duty === 'object') this.dispatch.refuse(handler, request, duty.error);

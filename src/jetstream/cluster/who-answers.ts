@@ -57,6 +57,8 @@ function dutyOfMember(cluster: JetStreamCluster, assignment: Assignment): Duty {
     if (isLeaderless(cluster, group)) return 'leaderless';
     return group.core.leader === '' || group.core.leader === cluster.self ? 'unsettled' : 'none';
   }
+  if (cluster.assets.awaitsBackup(assignment))
+    return { error: apiError('JSStreamNotFound'), isSuspected: false };
   const reason = cluster.assets.offlineReasonOf(assignment);
   if (reason === undefined) return 'unsettled';
   const name = assignment.kind === 'stream' ? 'JSStreamOfflineReason' : 'JSConsumerOfflineReason';

@@ -54,6 +54,15 @@ export abstract class AssetSlot<Assigned extends Assignment = Assignment> {
     return (this.running ?? this.wanted) === undefined && this.orders.length === 0;
   }
 
+  /** The last that was said of its name is that it is deleted. */
+  get isRemoved(): boolean {
+    return this.assigned === undefined && this.orders.at(-1)?.fate === 'removed';
+  }
+
+  forgetOrders(): void {
+    this.orders = [];
+  }
+
   note(op: MetaOp, before: Assignment | undefined, age: OpAge): void {
     const { self } = this.cluster;
     const { group } = op.assignment;
@@ -73,7 +82,7 @@ export abstract class AssetSlot<Assigned extends Assignment = Assignment> {
   /** `createdNs`: of what is here; undefined when nothing is, or nothing that can be read. Uses the orders up. */
   protected judge(createdNs: bigint | undefined): Fate {
     const fate = this.fateOf(createdNs);
-    if (fate !== 'unknown') this.orders = [];
+    if (fate !== 'unknown') this.forgetOrders();
     return fate;
   }
 

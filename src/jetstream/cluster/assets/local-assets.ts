@@ -57,6 +57,11 @@ export class LocalAssets implements ConsumerCluster {
     return assignment.unsupported ?? ofStream ?? this.problemOf(assignment);
   }
 
+  /** This server is taking the backup from which its stream is made. */
+  awaitsBackup(assignment: Assignment): boolean {
+    return this.siteOf(assignment)?.streamSlot.restore?.state === 'taking';
+  }
+
   /** Its newest assignment is not followed yet. */
   isChanging(assignment: Assignment): boolean {
     const slot = this.slotOf(assignment);
@@ -68,7 +73,11 @@ export class LocalAssets implements ConsumerCluster {
   }
 
   private slotOf(assignment: Assignment): AssetSlot | undefined {
-    return this.sites.get(keyOf(accountOf(assignment), assignment.stream))?.find(assignment);
+    return this.siteOf(assignment)?.find(assignment);
+  }
+
+  private siteOf(assignment: Assignment): StreamSite | undefined {
+    return this.sites.get(keyOf(accountOf(assignment), assignment.stream));
   }
 
   private site(account: string, stream: string): StreamSite {

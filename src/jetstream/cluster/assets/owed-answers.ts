@@ -127,17 +127,19 @@ export class OwedAnswers {
   private async answerOfConsumer(consumer: Consumer, { assignment, isFirst }: Owed): Promise<void> {
     const { answers } = this.cluster;
     const { sourcing, pause_until } = consumer.config;
-    if (sourcing) await consumer.reset(0n);
+    const reset_seq = sourcing ? await consumer.reset(0n) : undefined;
     const info = toldInfo(consumer);
     if (isFirst) consumer.events.created();
     if (isFirst && consumer.isPaused) consumer.events.paused(true, pause_until);
     await answers.whenAnnounced(assignment);
-    answers.send(
-      assignment,
-      'consumer_create_response',
-      info,
-      sourcing ? identityBlock(consumer.stream) : undefined,
-    );
+    if (sourcing)
+      answers.send(
+        assignment,
+        'consumer_reset_response',
+        { ...info, reset_seq },
+        identityBlock(consumer.stream),
+      );
+    else answers.send(assignment, 'consumer_create_response', info);
   }
 }
 

@@ -10,6 +10,7 @@ import { rfc3339 } from '../../../base/rfc3339.ts';
 import type { Disk } from '../../../platform/disk.ts';
 import { namesIn, removeTree } from '../../../platform/read-if-there.ts';
 import { makeDirectory, replaceFile } from '../../../platform/replace-file.ts';
+import { leaveDirectory } from '../../../store/file/removal.ts';
 import { directoryPermissions, filePermissions } from '../../../store/file/store-parts.ts';
 import { storeNames } from '../../../store/format/meta-files.ts';
 import { isAssetName } from '../../config/asset-names.ts';
@@ -75,6 +76,28 @@ export class Strays {
     const to = await this.move(this.cluster.js.storeParts(account, name).path);
     this.tell(`Stream '${account.name} > ${name}' is not assigned to this server`, to);
     await this.putGroupsAside(groups);
+  }
+
+  /** Of a stream that was deleted while its account has no JetStream here. Its groups go at the next start. */
+  removeUnserved(account: string, stream: string): Promise<void> {
+    const { js } = this.cluster;
+    const { disk } = js.host;
+    const path = `${account}/${storeNames.streams}/${stream}`;
+    const directory = `${js.storeDir}/${path}`;
+    return js.afterLeft(account, async () => {
+      if (
+        !isAssetName(account) ||
+        !isAssetName(stream) ||
+        (await disk.stat(directory)) === undefined
+      )
+        return;
+      const left = await leaveDirectory({ committer: js.committer, disk, directory, path });
+      if (left !== undefined) await removeTree(disk, left);
+      const isLast = (await disk.readdir(dirname(directory))).length === 0;
+      js.unserved = js.unserved.filter(
+        (one) => one.account !== account || (!isLast && one.stream !== stream),
+      );
+    });
   }
 
   /** It is not open. */

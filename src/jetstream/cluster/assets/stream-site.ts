@@ -81,14 +81,26 @@ export class StreamSite {
     try {
       if (js.account(this.accountName) === undefined) await host.lookUpAccount(this.accountName);
       const account = js.account(this.accountName);
-      if (account === undefined) throw apiError('JSNotEnabledForAccount');
-      await account.life.change(this.name, () => this.follow(account));
+      if (account === undefined) await this.followWithoutAccount();
+      else await account.life.change(this.name, () => this.follow(account));
     } catch (error) {
       this.isStreamMarked = false;
       this.marked.clear();
       for (const slot of this.slots()) slot.fail(error);
     }
     this.isWorking = false;
+  }
+
+  /** Nothing can run. But the streams of an account that was deleted can be purged. */
+  private async followWithoutAccount(): Promise<void> {
+    const { streamSlot, accountName, name } = this;
+    if (!streamSlot.isRemoved || !this.mayFollow) throw apiError('JSNotEnabledForAccount');
+    this.isStreamMarked = false;
+    await streamSlot.attempt(async () => {
+      await this.cluster.assets.strays.removeUnserved(accountName, name);
+      streamSlot.forgetOrders();
+    });
+    for (const slot of [...this.consumers.values()]) await this.followConsumer(slot, undefined);
   }
 
   private get mayFollow(): boolean {

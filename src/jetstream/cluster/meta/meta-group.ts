@@ -100,6 +100,11 @@ export class MetaGroup implements StateMachine {
     return true;
   }
 
+  /** Ops of this leader that are not applied yet. */
+  get inFlight(): number {
+    return this.own.proposed - this.own.applied;
+  }
+
   /** The function tells whether all that is proposed by now was applied while this server led. */
   appliedAll(): () => boolean {
     const { own } = this;

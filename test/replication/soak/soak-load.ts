@@ -66,6 +66,10 @@ export class SoakLoad {
     const kv = await new Kvm(js).create(bucket, { replicas: 3, history: 3 });
     this.repeat('writing', 60, () => Promise.all([0, 1, 2].map(() => this.publish(js, this.log))));
     this.repeat('writing', 60, () => this.publish(js, this.work));
+    // More at once than an append entry takes.
+    this.repeat('writing', 5000, () =>
+      Promise.all(Array.from({ length: 8 }, () => this.publish(js, this.work, 300_000))),
+    );
     this.repeat('writing', 40, () => this.compareAndSet(kv));
     for (const history of this.consumers)
       this.repeat('reading', 20, () => this.consume(js, history));
@@ -82,9 +86,9 @@ export class SoakLoad {
     this.loops[kind].push(loop());
   }
 
-  private async publish(js: JetStreamClient, history: StreamHistory): Promise<void> {
+  private async publish(js: JetStreamClient, history: StreamHistory, sizeMax = 600): Promise<void> {
     const { id, subject } = history.attempt(history.name);
-    const payload = id.padEnd(this.random.below(600));
+    const payload = id.padEnd(this.random.below(sizeMax));
     const send = () => js.publish(subject, payload, { msgID: id });
     // A work queue forgets the ids of what is gone when it is restarted.
     const { seq } = await (history === this.log ? send().catch(send).catch(send) : send());

@@ -54,6 +54,25 @@ async function limits(users: Users): Promise<Workload> {
   };
 }
 
+/** Now and then more at once than an append entry, or a group of the committer, takes. */
+async function bulk(users: Users): Promise<Workload> {
+  const { random } = users;
+  const most = 12;
+  const history = await users.createStream('BULK', { max_msgs: most });
+  return {
+    burst() {
+      const size = random.chance(0.12) ? random.pick([100_000, 300_000]) : 0;
+      return users.times(6, () => users.publish(history, size));
+    },
+    async check() {
+      history.check(
+        await users.held('BULK'),
+        ({ sequence }) => sequence <= history.lastSequence - most,
+      );
+    },
+  };
+}
+
 async function remove(users: Users, history: StreamHistory): Promise<void> {
   const { random, client } = users;
   const seq = Math.max(2, history.lastSequence - random.below(20));
@@ -232,6 +251,7 @@ async function assets(users: Users): Promise<Workload> {
 export const workloads = {
   log,
   limits,
+  bulk,
   purges,
   rollups,
   keys,

@@ -2,10 +2,11 @@
  * One Raft group on this server: does what the core says, in the order that raft/effects.ts asks for. The proposals of
  * a turn become one append entry.
  *
- * A member whose disk fails is silent: what it would confirm waits until it is stored. One whose state machine fails
+ * A member whose disk fails is silent: what it would confirm waits until it is stored, and it takes no more. One whose state machine fails
  * does not know any more what the others know. It steps down, and only stores and votes until the server is started
  * again.
  */
+
 import { errorText } from '../../base/error-text.ts';
 import type { Clock, Random, Scheduler, Timers } from '../../platform/clock.ts';
 import type { Logger } from '../../platform/logger.ts';
@@ -19,6 +20,7 @@ import type { FoundGroup, GroupFiles } from '../../store/raft/group-files.ts';
 import type { StagedWrites } from '../../store/raft/staged-writes.ts';
 import { ApplyQueue } from './apply-queue.ts';
 import { CatchUpSender } from './catch-up-sender.ts';
+import { CommitPace } from './commit-pace.ts';
 import { GroupSnapshots } from './group-snapshots.ts';
 import { MissedEntries } from './missed-entries.ts';
 import type { RaftAlarms, Sleeper } from './raft-alarms.ts';
@@ -92,6 +94,7 @@ export class RaftGroup implements Sleeper {
   private knownMembers: PeerState | undefined;
   private knownLeader = '';
   private readonly floor: FoundGroup['floor'];
+  private readonly pace: CommitPace;
   private readonly abstains = new Set<string>();
 
   constructor(
@@ -109,6 +112,7 @@ export class RaftGroup implements Sleeper {
     this.openedMs = host.clock.monotonicMs();
     const parts = { rules, random, nowMs: this.openedMs };
     this.core = new RaftCore(self, restored(found, rules, self), parts);
+    this.pace = new CommitPace(host, () => this.tick());
     this.recoverThrough = this.core.commit;
     this.queue = new ApplyQueue(
       {
@@ -169,7 +173,9 @@ export class RaftGroup implements Sleeper {
     this.act((core, nowMs) => core.tick(nowMs));
   }
 
-  private receive(incoming: Incoming): void {
+  private receive(heard: Incoming): void {
+    const incoming = this.host.writes.isOverrun ? withoutEntries(heard) : heard;
+    if (incoming === undefined) return;
     const isEntry = incoming.message.kind === 'appendEntry';
     this.act((core, nowMs) => {
       if (isEntry) this.heardMs = nowMs;
@@ -213,11 +219,15 @@ export class RaftGroup implements Sleeper {
   }
 
   private flush(): void {
+    if (this.proposed.length > 0) this.pace.onProposal();
     while (this.proposed.length > 0) {
       const entries = this.proposed.splice(0, fitting(this.proposed));
       this.act((core, nowMs) => core.propose(entries, nowMs));
     }
-    if (this.dueMs <= this.host.clock.monotonicMs()) this.tick();
+    if (this.leads && this.rules.isManaged && this.host.writes.isOverrun) {
+      this.act((core, nowMs) => core.stepDown('', nowMs));
+    }
+    if (this.dueMs <= this.host.clock.monotonicMs()) this.pace.onCommit();
   }
 
   /** Hands over, to `preferred` if that is there. */
@@ -367,6 +377,13 @@ export class RaftGroup implements Sleeper {
     this.host.onClosed(this);
     await this.queue.stop();
   }
+}
+
+/** For a member that cannot store: it still hears that there is a leader, and catches up later. */
+function withoutEntries(incoming: Incoming): Incoming | undefined {
+  const { message, inbox } = incoming;
+  if (message.kind !== 'appendEntry') return incoming;
+  return inbox === 0 ? { ...incoming, message: { ...message, entries: [] } } : undefined;
 }
 
 /** How many of them go into the next append entry. */

@@ -32,11 +32,15 @@ export interface RaftGroupsParts {
 /** nats-server's folder for groups. */
 const groupsFolder = '_js_';
 export const metaGroupName = '_meta_';
+/** Out of step with the other groups, or they would fail together again. */
+const metaRetryMs = 70;
 const blockBytesMax = { meta: 1 << 20, others: 4 << 20 } as const;
 
 export class RaftGroups {
   private readonly parts: RaftGroupsParts;
   private readonly host: RaftGroupHost;
+  /** Has writes of its own: streams can be deleted while a full disk refuses their logs. */
+  private readonly metaHost: RaftGroupHost;
   /** By name. */
   readonly all = new Map<string, RaftGroup>();
   private isLeaving = false;
@@ -50,6 +54,7 @@ export class RaftGroups {
       writes: new StagedWrites(committer, timers),
       onClosed: (group) => this.all.get(group.name) === group && this.all.delete(group.name),
     };
+    this.metaHost = { ...this.host, writes: new StagedWrites(committer, timers, metaRetryMs) };
   }
 
   get self(): PeerId {
@@ -60,16 +65,17 @@ export class RaftGroups {
   async open(rules: RaftGroupRules, machine: StateMachine): Promise<RaftGroup> {
     const { storeDir, accountName, encryption } = this.parts;
     const { name } = rules;
+    const host = name === metaGroupName ? this.metaHost : this.host;
     const path = `${accountName}/${groupsFolder}/${name}`;
     const { files, found } = await GroupFiles.open({
-      ...{ ...this.parts, name, path, writes: this.host.writes },
+      ...{ ...this.parts, name, path, writes: host.writes },
       inMemory: rules.inMemory === true,
       directory: `${storeDir}/${path}`,
       quarantine: `${storeDir}.quarantine/${path}`,
       encryption: encryption && { ...encryption, account: name },
       blockBytesMax: name === metaGroupName ? blockBytesMax.meta : blockBytesMax.others,
     });
-    const group = new RaftGroup(this.host, rules, { files, found, machine });
+    const group = new RaftGroup(host, rules, { files, found, machine });
     if (found.isDamaged) {
       this.parts.logger.error(
         `Raft group ${name} has a damaged log or snapshot, kept in ${storeDir}.quarantine/${path}: it is repaired from its peers`,
@@ -88,7 +94,7 @@ export class RaftGroups {
 
   /** Why nothing is stored; undefined when all is well. */
   get problem(): Error | undefined {
-    return this.host.writes.problem;
+    return this.metaHost.writes.problem ?? this.host.writes.problem;
   }
 
   /** Resolves when everything that was staged is durable. */
@@ -97,5 +103,6 @@ export class RaftGroups {
     this.host.alarms.close();
     await this.parts.committer.settled().catch(() => {});
     this.host.writes.close();
+    this.metaHost.writes.close();
   }
 }

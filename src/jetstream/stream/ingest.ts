@@ -283,12 +283,18 @@ export class StreamIngest implements StreamPart, Tail {
 
   /** What the account's limits and discard new say; undefined: there is room. */
   private roomProblem(subject: string, header: number, payload: number): ApiError | undefined {
-    const { account } = this.stream;
     const size = recordSize(subject.length, header, payload);
     return (
-      account.mayStore(this.stream, size) ??
+      this.mayStore(size) ??
       (this.rules.discardNew ? this.refusal(subject, header, payload, false) : undefined)
     );
+  }
+
+  private mayStore(bytes: number): ApiError | undefined {
+    const { stream } = this;
+    const problem = stream.account.mayStore(stream, bytes);
+    if (problem !== undefined) stream.replica?.onRefused(problem);
+    return problem;
   }
 
   /** What is staged may push out others of its subject: there may be more room than the store says. */
@@ -362,9 +368,8 @@ export class StreamIngest implements StreamPart, Tail {
   // ---- for batches ----
 
   accountProblem(c: Candidate): ApiError | undefined {
-    const { account } = this.stream;
     const size = recordSize(c.subject.length, c.headerSize, c.payload.length);
-    return account.mayStore(this.stream, size);
+    return this.mayStore(size);
   }
 
   /** What is left to be checked before a message is staged. */

@@ -2,6 +2,7 @@
  * How streams begin and change: their files and their parts. The API checks what is asked
  * (config checks, limits) and calls these; recovery calls `openStream` for what it found on disk.
  */
+
 import { Buffer } from 'node:buffer';
 import { dirname } from 'node:path';
 import { errorText } from '../../base/error-text.ts';
@@ -17,6 +18,7 @@ import type { JsAccount } from '../js-account.ts';
 import { Mirror } from '../sourcing/mirror.ts';
 import { SourceTransforms } from '../sourcing/source-transforms.ts';
 import { Sources } from '../sourcing/sources.ts';
+import { markDamaged } from './damage-mark.ts';
 import { DirectGet } from './direct-get.ts';
 import { StreamIngest } from './ingest.ts';
 import { IngestRules } from './ingest-rules.ts';
@@ -155,7 +157,11 @@ export function openStore(stream: Stream, clear?: () => Promise<void>): Promise<
     const { clock, scheduler } = host;
     return openMemoryStore({ committer, clock, scheduler }, storeConfigOf(config), stream);
   }
-  const parts = { ...account.js.storeParts(account, config.name), committer };
+  const parts = {
+    ...account.js.storeParts(account, config.name),
+    committer,
+    beforeMending: () => markDamaged(stream),
+  };
   return openFileStore(parts, storeConfigOf(config), stream, clear);
 }
 

@@ -27,6 +27,7 @@ import type { StreamConsumers } from '../consumer/stream-consumers.ts';
 import type { JsAccount } from '../js-account.ts';
 import type { Mirror } from '../sourcing/mirror.ts';
 import type { Sources } from '../sourcing/sources.ts';
+import { isOfMessages, markDamaged } from './damage-mark.ts';
 import type { DirectGet } from './direct-get.ts';
 import type { StreamIngest } from './ingest.ts';
 import type { StreamConfig } from './stream-config.ts';
@@ -43,8 +44,8 @@ export interface StreamPart {
   onConfig?(old: StreamConfig): void;
   /** It begins to serve on this server, or ends to. */
   onLeader?(leads: boolean): void;
-  /** A file of the stream or of a consumer is damaged. */
-  onSuspect?(file: string): void;
+  /** A file of its messages is damaged. */
+  onSuspect?(): void;
   /** The stream ends: stop timers and subscriptions. `deleted`: for good. */
   stop?(deleted: boolean): void | Promise<void>;
 }
@@ -176,7 +177,9 @@ export class Stream implements StoreListener {
   }
 
   onSuspect(file: string): void {
-    for (const part of this.parts) part.onSuspect?.(file);
+    if (!isOfMessages({ file })) return;
+    void markDamaged(this);
+    for (const part of this.parts) part.onSuspect?.();
   }
 
   onDamage(report: DamageReport): void {

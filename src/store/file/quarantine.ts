@@ -4,11 +4,12 @@ import { directoryPermissions, type FileStoreParts, filePermissions } from './st
 
 /** Keeps a copy of bytes; resolves with where it is, undefined when the disk refuses. */
 export async function keepDamaged(
-  parts: Pick<FileStoreParts, 'disk' | 'quarantine'>,
+  parts: Pick<FileStoreParts, 'disk' | 'quarantine' | 'beforeMending'>,
   name: string,
   bytes: Buffer,
 ): Promise<string | undefined> {
   const directory = parts.quarantine;
+  await parts.beforeMending?.();
   try {
     await makeDirectory(parts.disk, directory, directoryPermissions);
     const path = await freeName(parts, `${directory}/${name}`);

@@ -31,6 +31,8 @@ export interface FileStoreParts {
   readonly path: string;
   /** Where damaged parts go, absolute. */
   readonly quarantine: string;
+  /** Awaited before a damaged file is changed. */
+  readonly beforeMending?: () => Promise<void>;
   readonly encryption: StoreEncryption | undefined;
   /** A new block larger than this begins a new file; unset: as nats-server decides. */
   readonly blockBytesMax?: number | undefined;

@@ -129,7 +129,7 @@ export class RaftLog {
     const bytes = this.encode(block, index, entry);
     block.starts.push(end);
     block.end += bytes.length;
-    writes.add((group) => group.write(file, end, bytes));
+    writes.add((group) => group.write(file, end, bytes), bytes.length);
   }
 
   private encode({ key, cipher, end }: LogBlock, index: number, entry: Buffer): Buffer {

@@ -12,13 +12,18 @@ import type { CommitGroup, CommitParticipant, Committer } from '../committer.ts'
 /** Adds something to a group of the committer. May be called again, for a later group. */
 export type StagedWrite = (group: CommitGroup) => void;
 
-const retryDelayMs = 500;
+/** With so much that is not durable, more should not come. */
+const overrunBytes = 64 << 20;
 
 export class StagedWrites implements CommitParticipant {
   /** Why the last group failed; undefined when all is well. */
   problem: Error | undefined;
   readonly committer: Committer;
   private readonly timers: Timers;
+  private readonly retryDelayMs: number;
+  /** Of all that is not durable, and of the group under way. */
+  private bytes = 0;
+  private bytesNow = 0;
   private writes: StagedWrite[] = [];
   private waiting: (() => void)[] = [];
   /** Of the group under way. */
@@ -29,12 +34,14 @@ export class StagedWrites implements CommitParticipant {
   private isClosed = false;
   private retry: Timer | undefined;
 
-  constructor(committer: Committer, timers: Timers) {
+  constructor(committer: Committer, timers: Timers, retryDelayMs = 500) {
+    this.retryDelayMs = retryDelayMs;
     this.committer = committer;
     this.timers = timers;
   }
 
-  add(write: StagedWrite): void {
+  add(write: StagedWrite, bytes = 0): void {
+    this.bytes += bytes;
     this.writes.push(write);
     this.enlist();
   }
@@ -56,11 +63,17 @@ export class StagedWrites implements CommitParticipant {
     return this.writes.length + this.writesNow.length > 0;
   }
 
+  /** The disk refuses, or is far behind. */
+  get isOverrun(): boolean {
+    return this.problem !== undefined || this.bytes > overrunBytes;
+  }
+
   private enlist(): void {
     if (this.retry === undefined) this.committer.enlist(this);
   }
 
   collect(group: CommitGroup): void {
+    this.bytesNow = this.bytes;
     this.writesNow = this.writes;
     this.waitingNow = this.waiting;
     this.writes = [];
@@ -70,6 +83,7 @@ export class StagedWrites implements CommitParticipant {
 
   onCommitted(): void {
     this.problem = undefined;
+    this.bytes -= this.bytesNow;
     this.writesNow = [];
     this.stored.push(...this.waitingNow);
     this.waitingNow = [];
@@ -87,7 +101,7 @@ export class StagedWrites implements CommitParticipant {
     this.waiting = [...this.waitingNow, ...this.waiting];
     this.writesNow = [];
     this.waitingNow = [];
-    this.retry ??= this.timers.after(retryDelayMs, () => {
+    this.retry ??= this.timers.after(this.retryDelayMs, () => {
       this.retry = undefined;
       this.enlist();
     });

@@ -1,7 +1,7 @@
 /**
  * A member whose messages are damaged gets them anew from the leader. From the first sign of damage until then it does
  * not lead, nothing is read from it, and it takes no snapshot, which would tell others that the lost messages are
- * deleted. A file beside the stream's definition keeps that true across a restart.
+ * deleted. stream/damage-mark.ts keeps that true across a restart.
  *
  * Its old messages are put aside only when another member leads, and removed when all have come. Damage that no client
  * comes upon is found by reading everything once after a start, slowly.
@@ -16,6 +16,7 @@ import { StoredMsg } from '../../../store/stored-msg.ts';
 import { everything } from '../../../store/stream-store.ts';
 import type { RaftGroup } from '../../groups/raft-group.ts';
 import type { JetStream } from '../../jetstream.ts';
+import { damageMarkName, isOfMessages } from '../../stream/damage-mark.ts';
 import { openStore } from '../../stream/stream-life.ts';
 import type { ApplierHost } from './stream-applier.ts';
 import { Wakeup } from './wakeup.ts';
@@ -26,7 +27,6 @@ export interface RepairHost extends ApplierHost {
   onRepair(): void;
 }
 
-const markName = 'damaged.tnatsd';
 const asideName = 'damaged.msgs';
 const lookAgainMs = 500;
 /** The search for damage reads so much, and rests so long: 25 MiB a second, one stream of a server at a time. */
@@ -53,7 +53,7 @@ export class StoreRepair {
     const { stream, store } = this.host;
     const { js } = stream.account;
     if (store.storage !== 'file') return;
-    const mark = await stream.account.readSideFile(stream.name, markName);
+    const mark = await stream.account.readSideFile(stream.name, damageMarkName);
     if (mark !== undefined || stream.damage.some(isOfMessages)) this.onDamage();
     if (store.state().msgs === 0) return;
     let turns = searching.get(js);
@@ -91,7 +91,7 @@ export class StoreRepair {
     this.host.onRepair();
     js.host.logger.error(
       `JetStream stream ${stream.label} is damaged on this server, and is repaired as soon as a peer leads. ` +
-        `If all its peers are damaged too, stop one, remove ${directory}/${markName} and start it: it leads with what is left`,
+        `If all its peers are damaged too, stop one, remove ${directory}/${damageMarkName} and start it: it leads with what is left`,
     );
     this.repair().catch((error: unknown) => {
       js.host.logger.error(
@@ -101,16 +101,8 @@ export class StoreRepair {
   }
 
   private async repair(): Promise<void> {
-    const { stream, group } = this.host;
+    const { group } = this.host;
     const { core } = group;
-    const { committer, path } = stream.account.js.storeParts(stream.account, stream.name);
-    await new Promise<void>((done) =>
-      committer.enlist({
-        collect: (to) => to.replace(`${path}/${markName}`, Buffer.from('to be repaired\n')),
-        onCommitted: done,
-        onFailed: () => done(),
-      }),
-    );
     while (!this.isClosed && (core.role !== 'follower' || !group.isCurrent)) {
       await this.wakeup.within(lookAgainMs);
     }
@@ -143,12 +135,17 @@ export class StoreRepair {
     const { disk, directory, path } = stream.account.js.storeParts(stream.account, stream.name);
     const aside = `${directory}/${asideName}`;
     await store.local.close().catch(() => {});
-    await committer.remove([`${path}/${storeNames.messages}`, `${path}/${markName}`], async () => {
-      if ((await disk.stat(aside)) !== undefined) await removeTree(disk, aside);
-      await disk.rename(`${directory}/${storeNames.messages}`, aside);
-      await disk.syncDirectory(directory);
-      await removeIfThere(disk, `${directory}/${markName}`);
-    });
+    // A mark may still be on its way.
+    await stream.account.js.committer.settled();
+    await committer.remove(
+      [`${path}/${storeNames.messages}`, `${path}/${damageMarkName}`],
+      async () => {
+        if ((await disk.stat(aside)) !== undefined) await removeTree(disk, aside);
+        await disk.rename(`${directory}/${storeNames.messages}`, aside);
+        await disk.syncDirectory(directory);
+        await removeIfThere(disk, `${directory}/${damageMarkName}`);
+      },
+    );
     store.local = await openStore(stream);
     store.local.listener = new QuietListener(stream);
   }
@@ -169,9 +166,4 @@ export class StoreRepair {
     this.host.store.local.listener = this.host.stream;
     this.release();
   }
-}
-
-/** Consumers report their damage to the stream, too. */
-export function isOfMessages({ file }: { readonly file: string }): boolean {
-  return file.split('/')[3] === storeNames.messages;
 }

@@ -5,10 +5,13 @@
  * A member that lacks messages, after a snapshot (fetch-messages.ts) or by damage (store-repair.ts), goes on storing
  * the log and voting. It neither leads nor answers reads.
  */
+
 import type { Timer } from '../../../platform/clock.ts';
 import type { AppendEntry } from '../../../raft/append-entry.ts';
 import { DeferredCommitter } from '../../../store/raft/deferred-committer.ts';
 import type { RemovalReason } from '../../../store/stream-store.ts';
+import type { ApiError } from '../../api-error.ts';
+import { apiError } from '../../error-table.ts';
 import type { RaftGroup } from '../../groups/raft-group.ts';
 import type { Replica, ReplicaParts } from '../../groups/replica.ts';
 import type { StateMachine } from '../../groups/state-machine.ts';
@@ -18,7 +21,7 @@ import { MessageFetch } from './fetch-messages.ts';
 import { Proposals } from './proposals.ts';
 import { ReplicatedStore } from './replicated-store.ts';
 import { MessageServer } from './serve-messages.ts';
-import { isOfMessages, StoreRepair } from './store-repair.ts';
+import { StoreRepair } from './store-repair.ts';
 import { StreamApplier } from './stream-applier.ts';
 import { decodeRemove, streamOps } from './stream-op.ts';
 import { Wakeup } from './wakeup.ts';
@@ -33,6 +36,9 @@ const joinReadsMs = 2000;
 /** A read on a follower waits so long for what its log has already. */
 const readWaitMs = 100;
 const diskRetryMs = 250;
+/** Where no member has room, leadership goes round no faster. */
+const handOverEveryMs = 30_000;
+const noRoomHere = apiError('JSInsufficientResources').errCode;
 
 export class StreamReplica implements Replica, StateMachine {
   readonly stream: Stream;
@@ -47,6 +53,7 @@ export class StreamReplica implements Replica, StateMachine {
   private fetching: MessageFetch | undefined;
   private joinTimer: Timer | undefined;
   private readonly reads: { readonly index: number; readonly wakeup: Wakeup }[] = [];
+  private handedOverMs = Number.NEGATIVE_INFINITY;
   private isEnding = false;
 
   private constructor(stream: Stream, committer: DeferredCommitter, parts: StreamReplicaParts) {
@@ -59,7 +66,7 @@ export class StreamReplica implements Replica, StateMachine {
     this.part = {
       onConfig: () => this.applier.onConfig(),
       onRemoved: (sequence, _subject, _size, reason) => this.onRemoved(sequence, reason),
-      onSuspect: (file) => isOfMessages({ file }) && this.repair.onDamage(),
+      onSuspect: () => this.repair.onDamage(),
       stop: (deleted) => this.stop(deleted),
     };
   }
@@ -178,6 +185,16 @@ export class StreamReplica implements Replica, StateMachine {
     this.server = undefined;
     stream.setLeads(false);
     stream.ingest.abandon();
+  }
+
+  /** Limits are against a message. If they are those of this server, another one may have room. */
+  onRefused({ errCode }: ApiError): void {
+    const { clock, scheduler } = this.stream.account.js.host;
+    const nowMs = clock.monotonicMs();
+    if (errCode !== noRoomHere || nowMs - this.handedOverMs < handOverEveryMs) return;
+    this.handedOverMs = nowMs;
+    // The publisher is told first.
+    scheduler.yieldThen(() => scheduler.endOfTurn(() => void this.group.stepDown()));
   }
 
   onChange(): void {

@@ -9,7 +9,8 @@ export interface ProcessDisk {
   readonly kill: () => void;
 }
 
-const never = new Promise<never>(() => {});
+/** A new one each time: a shared one would keep every dead process in memory. */
+const never = (): Promise<never> => new Promise(() => {});
 
 /** The system closes what a process leaves open. Some tests put something between us and the simulated disk. */
 function closeNow(handle: FileHandle & { closeNow?: () => void }): void {
@@ -39,7 +40,7 @@ export function diskOfProcess(disk: Disk, admit: () => boolean = () => true): Pr
         const value: unknown = Reflect.get(real, key);
         if (typeof value !== 'function') return value;
         return (...args: unknown[]): unknown => {
-          if (!alive || !admit()) return never;
+          if (!alive || !admit()) return never();
           const result: unknown = Reflect.apply(value, real, args);
           if (!(result instanceof Promise)) return result;
           return settleWhileAlive(result.then((done: unknown) => wrap(key, done)));

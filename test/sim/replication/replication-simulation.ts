@@ -20,7 +20,7 @@ const waitsMs = [5, 50, 300, 1500, 6000, 12_000];
 
 function planOf(seed: number, random: SimRandom): Plan {
   const names = Object.keys(workloads) as WorkloadName[];
-  const families = (Object.keys(faults) as FaultFamily[]).filter(() => random.chance(0.35));
+  const families = (Object.keys(faults) as FaultFamily[]).filter(() => random.chance(0.45));
   const servers = random.pick(families.includes('members') ? [3, 4, 5] : [3, 3, 3, 3, 3, 5]);
   return {
     seed,

@@ -109,6 +109,19 @@ async function serverGoes(trial: Trial): Promise<void> {
   assert.equal(copiesOf(cluster, 'LOG').length, 3);
 }
 
+/** Without the meta group's state it does not know that its stream has peers. */
+async function restartsBeforeRepair(trial: Trial): Promise<void> {
+  const { cluster } = trial;
+  await trial.work(8);
+  const [, node] = await rolesOf(trial);
+  await node.stop();
+  cluster.partition(node);
+  for (const kind of ['block', 'meta snapshot'] as const) trial.tell(`flip ${flipBit(node, kind)}`);
+  await node.start();
+  await cluster.sleep(2000);
+  await node.stop();
+}
+
 const groupRepaired = /Raft group [SC]-.* damaged .* repaired from its peers/;
 const metaRepaired = /Raft group _meta_ .* damaged .* repaired from its peers/;
 
@@ -148,6 +161,7 @@ export const scripts = {
     metaRepaired,
   ),
   'a flipped bit in a snapshot is repaired from peers': damaged('snapshot', groupRepaired),
+  'damage is not forgotten by a restart before its repair': script({}, restartsBeforeRepair),
   'another server takes the place of one that is lost and removed': script(
     { servers: 4 },
     serverGoes,

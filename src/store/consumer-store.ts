@@ -24,8 +24,8 @@ export interface ConsumerStore {
   readonly recovered: ConsumerState | undefined;
   /** Set by whoever makes the consumer: asked for the state that is to be written. Without it none is. */
   encode: (() => ConsumerState) | undefined;
-  /** The state changed: write it within `consumerFlushMs`. `encode` is asked when the time has come. */
-  markDirty(): void;
+  /** The state changed: write it within `consumerFlushMs`, or `withinMs`. `encode` is asked when the time has come. */
+  markDirty(withinMs?: number): void;
   /**
    * `done` runs once the change is durable, with an error when it may not be. The state has the change already when
    * this is called. A reset is not committed: `flush` it.

@@ -114,8 +114,10 @@ export class ConsumerEvents {
 
   private publish(subject: string, type: string, build: () => object, withDomain = false): void {
     const { account } = this.consumer;
-    if (!this.consumer.decides || !account.client.hasInterest(subject)) return;
     const { host } = account.js;
+    const isHeard =
+      account.client.hasInterest(subject) || host.deliverer.beyond?.wants(account.account, subject);
+    if (!this.consumer.decides || !isHeard) return;
     const timestamp = rfc3339(host.clock.nowNs());
     const document = { type, id: account.ids.next(), timestamp, ...build() };
     const domain = withDomain ? {} : { domain: omitEmpty(this.domain) };

@@ -25,6 +25,7 @@ const shape = { name: 'JSApiConsumerResetRequest', fields: [field('seq', 'uint64
 
 export class ResetRequests {
   private readonly consumer: Consumer;
+  private proposed = 0;
   private sub: Subscription | undefined;
 
   constructor(consumer: Consumer) {
@@ -46,6 +47,17 @@ export class ResetRequests {
     this.sub = undefined;
   }
 
+  /** In its place among the changes of this consumer. A group has its own order, and may lack a quorum for long. */
+  private inTurn(sequence: bigint): Promise<bigint> {
+    const { account, stream, name, replica } = this.consumer;
+    if (account.life.changes.length + this.proposed >= waitingMax)
+      throw apiError('JSClusterNotAvail');
+    const reset = () => this.consumer.reset(sequence).catch(refuse);
+    if (replica === undefined) return account.life.change(`${stream.name} ${name}`, reset);
+    this.proposed++;
+    return reset().finally(() => this.proposed--);
+  }
+
   private async reset(
     reply: string,
     payload: Buffer,
@@ -57,13 +69,7 @@ export class ResetRequests {
     let header: Buffer | undefined;
     try {
       if (isTooNew) throw apiError('JSRequiredApiLevel');
-      const asked = askedSequence(payload);
-      const { account, stream, name } = consumer;
-      if (account.life.changes.length >= waitingMax) throw apiError('JSClusterNotAvail');
-      // In its place among the changes of this consumer.
-      const sequence = await account.life.change(`${stream.name} ${name}`, () =>
-        consumer.reset(asked).catch(refuse),
-      );
+      const sequence = await this.inTurn(askedSequence(payload));
       if (consumer.closed) throw apiError('JSConsumerInvalidReset', 'consumer closed');
       members = { ...toldInfo(consumer), reset_seq: sequence };
       if (asksIdentity) header = identityBlock(consumer.stream);

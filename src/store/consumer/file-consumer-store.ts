@@ -246,10 +246,10 @@ export class FileConsumerStore implements ConsumerStore, CommitParticipant {
 
   // ---- changes ----
 
-  markDirty(): void {
+  markDirty(withinMs = 0): void {
     this.dirty = true;
     if (this.timer !== undefined || this.closed) return;
-    this.timer = this.files.parts.timers.after(this.flushMs(), () => {
+    this.timer = this.files.parts.timers.after(Math.max(withinMs, this.flushMs()), () => {
       this.timer = undefined;
       if (this.dirty) this.wantState();
     });

@@ -14,7 +14,9 @@ import { HeldDeliveries } from './held-deliveries.ts';
 import type { Proposer } from './proposing-state.ts';
 
 /** Ops in flight. Beyond them only acknowledgements are proposed, of which there is one for each delivery. */
-export const opsInFlightMax = 32_768;
+const opsInFlightMax = 32_768;
+/** Behind so many append entries ops are gathered for one more: acknowledgements come a few at a time. */
+const uncommittedMax = 2;
 
 interface Waiter {
   readonly after: number;
@@ -28,6 +30,7 @@ export class ConsumerLeader implements ConsumerLeadership, Proposer {
   private applied = 0;
   private readonly consumer: Consumer;
   private readonly group: RaftGroup;
+  private readonly gathered: Buffer[] = [];
   private readonly waiters: Waiter[] = [];
   /** How many pull requests wait, by reply subject. */
   private readonly requests = new Map<string, number>();
@@ -57,15 +60,26 @@ export class ConsumerLeader implements ConsumerLeadership, Proposer {
     return this.applied >= this.proposed;
   }
 
-  propose(op: Buffer, type: number = entryTypes.normal): void {
+  propose(op: Buffer): void {
+    const { group, gathered } = this;
     this.proposed++;
-    this.group.propose(op, type);
+    const isBusy =
+      gathered.length > 0 || group.core.lastIndex - group.core.commit >= uncommittedMax;
+    if (isBusy) gathered.push(op);
+    else group.propose(op);
+  }
+
+  /** Before any op. */
+  proposeState(state: Buffer): void {
+    this.proposed++;
+    this.group.propose(state, entryTypes.snapshot);
   }
 
   /** So many more of its ops are applied. */
   onApplied(count: number): void {
     const { waiters, isFull } = this;
     this.applied += count;
+    for (const op of this.gathered.splice(0)) this.group.propose(op);
     this.held.release(this.applied);
     while (waiters.length > 0 && waiters[0]!.after <= this.applied) waiters.shift()!.resolve();
     if (isFull) this.consumer.signal();

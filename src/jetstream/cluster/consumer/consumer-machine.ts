@@ -16,7 +16,7 @@ import { applyAcked, applyDelivered, applySkip } from './committed-state.ts';
 import { ConsumerOp, consumerOps } from './consumer-ops.ts';
 
 /** Pull requests that are remembered; then the oldest is forgotten. */
-export const waitingMax = 65_536;
+const waitingMax = 65_536;
 const reader = new ConsumerOp();
 
 export class ConsumerMachine {
@@ -32,7 +32,7 @@ export class ConsumerMachine {
 
   /** Returns how many of the entries were proposed by a consumer. */
   apply({ entries }: AppendEntry): number {
-    const { retention, store, nowMs } = this.consumer;
+    const { retention, nowMs } = this.consumer;
     const done: number[] | undefined = retention.active ? [] : undefined;
     let count = 0;
     for (const { type, data } of entries) {
@@ -41,7 +41,6 @@ export class ConsumerMachine {
       else continue;
       count++;
     }
-    if (count > 0) store?.markDirty();
     for (const sequence of done ?? []) retention.onAcked(sequence);
     return count;
   }

@@ -6,7 +6,7 @@
  * A consumer that serves alone goes on while it gets a group, and so does the only member of a group that is
  * dissolved: clients notice nothing of either.
  */
-import { type AppendEntry, entryTypes } from '../../../raft/append-entry.ts';
+import type { AppendEntry } from '../../../raft/append-entry.ts';
 import { decodeConsumerState } from '../../../store/format/consumer-state.ts';
 import type { Consumer } from '../../consumer/consumer.ts';
 import { abstainWhileLacking, waitBriefly } from '../../consumer/consumer-cluster.ts';
@@ -23,6 +23,8 @@ import { encodePosition } from './consumer-ops.ts';
 import { ProposingState } from './proposing-state.ts';
 
 const leadershipChange = statusHeader(409, 'Leadership Change');
+/** The log has every change: o.dat counts only without the group. */
+const writeWithinMs = 2000;
 const drainMsMax = 500;
 /** How long a new consumer waits for the leader of its stream to know it. */
 const knownMsMax = 1000;
@@ -72,6 +74,10 @@ export class ConsumerReplica implements Replica, StateMachine {
 
   apply(entry: AppendEntry): void {
     const count = this.machine.apply(entry);
+    const { store } = this.consumer;
+    // The next start may find the group dissolved. A write that fails is repeated.
+    if (this.isOnlyMember) store?.flush().catch(() => {});
+    else if (count > 0) store?.markDirty(writeWithinMs);
     this.leader?.onApplied(count);
   }
 
@@ -125,7 +131,7 @@ export class ConsumerReplica implements Replica, StateMachine {
     const leader = new ConsumerLeader(consumer, this.group, machine.waiting);
     this.leader = leader;
     if (machine.isAgreed) consumer.finder.restart();
-    else if (kept.deliveredConsumer > 0) leader.propose(machine.encodeState(), entryTypes.snapshot);
+    else if (kept.deliveredConsumer > 0) leader.proposeState(machine.encodeState());
     else leader.propose(encodePosition('skip', kept.deliveredStream + 1));
     consumer.state = new ProposingState(kept, leader);
     moveDue(kept, consumer.state);

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { firstSeed as seed } from '../../src/base/seeds.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
 import {
   addConsumer,
@@ -12,8 +13,6 @@ import {
   tagged,
   underLoad,
 } from './peers-world.ts';
-
-const seed = Number(process.env.SEED ?? 1);
 
 async function started(servers: number, jetstream = '') {
   const cluster = await SimJsCluster.start({ seed, servers, jetstream, ...tagged });
@@ -236,4 +235,21 @@ test('only the system account commands servers and other accounts', async () => 
   await system.api('ACCOUNT.PURGE.A');
   await cluster.sleep(500);
   assert.equal((await client.api('STREAM.NAMES')).total, 0);
+});
+
+test('what a dead server had alone in memory or as a consumer begins anew when it is removed', async () => {
+  const { cluster, client, system, on } = await started(4);
+  await filled(client, { name: 'S', num_replicas: 2, ...on('even') });
+  const dead = (await addConsumer(client, 'S', { durable_name: 'ONE', num_replicas: 1 })).cluster
+    .leader;
+  await filled(client, { name: 'M', storage: 'memory', ...on(dead) });
+  await client.api('STREAM.UPDATE.M', { name: 'M', storage: 'memory' });
+  await client.api('STREAM.UPDATE.S', { name: 'S', num_replicas: 2 });
+  await cluster.node(dead).wipe();
+  await cluster.sleep(4000);
+  await cluster.metaLeader();
+  await system.api('SERVER.REMOVE', { peer: dead });
+  await assertWhole(cluster, 'S', 2);
+  assert.equal((await settled(cluster, 'S.ONE', 1)).num_pending, 10);
+  assert.equal((await settled(cluster, 'M', 1)).state.messages, 0);
 });

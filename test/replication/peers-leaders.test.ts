@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { nameHash } from '../../src/base/name-hash.ts';
+import { firstSeed as seed } from '../../src/base/seeds.ts';
+import { peersMax } from '../../src/jetstream/cluster/place/peer-table.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
 import { errorOf, filled, monitor, tagged } from './peers-world.ts';
-
-const seed = Number(process.env.SEED ?? 1);
 
 async function started(streams: number) {
   const cluster = await SimJsCluster.start({ seed, ...tagged });
@@ -98,4 +99,35 @@ test('health follows the meta group and each group of the server', async () => {
   assert.equal(await health('n1'), 'JetStream has not established contact with a meta leader');
   await cluster.startAll();
   await cluster.until('health', async () => (await health('n1')) === undefined);
+});
+
+test('what is no STATSZ or no report changes nothing, and the table of servers has a limit', async () => {
+  const { cluster, client } = await started(1);
+  const system = cluster.client(undefined, 'SYS');
+  const { meta, peers } = cluster.node('n1').jetstream!.cluster!;
+  const before = meta.group.applied;
+  const report = { account: 'A', stream: 'S0', term: 9 };
+  const bodies = [
+    '',
+    'null',
+    '[1]',
+    { server: 1 },
+    { ...report, id: 'old' },
+    { ...report, more: 1 },
+    { ...report, members: 1 },
+  ];
+  for (const body of bodies) {
+    system.publish('$SYS.SERVER.X.STATSZ', body);
+    system.publish('$SYS.JSC.STREAM.ASSIGNMENT.RECONCILE', body);
+  }
+  await cluster.sleep(500);
+  assert.equal(meta.group.applied, before);
+  for (let at = 0; at <= peersMax; at++)
+    system.publish(`$JSC.R.${peers.table.self}.STATSZ`, { server: { name: `x${at}`, id: 'X' } });
+  await client.store('S0');
+  await system.flush();
+  assert.deepEqual(
+    ['x0', 'x9', 'n2'].map((name) => peers.table.nameOf(nameHash(name))),
+    ['', 'x9', 'n2'],
+  );
 });

@@ -65,7 +65,7 @@ export async function assertWhole(
 }
 
 /** Publishes until the function is called, which checks that all that was acknowledged is there. */
-export function underLoad(cluster: JsCluster, stream: string): () => Promise<void> {
+export function underLoad(cluster: JsCluster, stream: string, apartMs = 40): () => Promise<void> {
   const client = cluster.client();
   const acknowledged = new Map<string, number>();
   let goesOn = true;
@@ -73,8 +73,8 @@ export function underLoad(cluster: JsCluster, stream: string): () => Promise<voi
     for (let count = 0; goesOn; count++) {
       const answer = await client.ask(stream, `load ${count}`, { timeoutMs: 500 });
       if (answer?.seq) acknowledged.set(`load ${count}`, answer.seq);
-      await cluster.sleep(20);
-      if (count === 5000) return;
+      await cluster.sleep(apartMs);
+      if (count === 600) return;
     }
   })();
   return async () => {

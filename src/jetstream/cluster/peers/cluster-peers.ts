@@ -62,7 +62,7 @@ export class ClusterPeers {
     );
     cluster.add({
       onMetaChange: () => {
-        if (planner.members.some((id) => table.get(id)?.free === undefined)) table.ask();
+        if (planner.members.some((id) => !table.isOnline(id) || !table.get(id)?.free)) table.ask();
       },
       stop: () => table.close(),
     });

@@ -25,7 +25,8 @@ export function aimAt(
     cluster: before?.cluster ?? group.cluster,
     preferred,
     move: before?.move,
-    removed: without(before?.removed ?? [], aim.peers),
+    // Also who is wanted back: until it runs the group again, the others may have to elect without it.
+    removed: before?.removed,
     members: holdersOf(group),
     origin: before?.origin,
     ...aim,
@@ -61,7 +62,7 @@ export function dropPeers(group: ChangingGroup, gone: Peers): ChangingGroup {
       // A group that begins anew counts its terms anew.
       term: left.length > 0 ? desired.term : undefined,
       preferred: unlessGone(desired.preferred),
-      removed: union(desired.removed ?? [], without(gone, desired.peers)),
+      removed: union(desired.removed ?? [], gone),
       members: members.length > 0 ? members : peers,
     },
   };

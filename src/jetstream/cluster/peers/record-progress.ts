@@ -14,6 +14,7 @@ import {
   isSameSet,
   isWithin,
   union,
+  without,
 } from '../place/peer-sets.ts';
 import { newGroupName, type Planner } from '../place/place-group.ts';
 import { aimAt, withGroup } from './desired-group.ts';
@@ -92,7 +93,7 @@ function advanced(
   const members = among(union(holdersOf(group), report.members ?? []), peers);
   if (isSameSet(peers, group.peers) && isSameSet(members, holdersOf(group))) return undefined;
   return {
-    ...changed({ members }),
+    ...changed({ members, removed: without(desired.removed ?? [], peers) }),
     peers,
     scale_up: group.scale_up || !isWithin(peers, group.peers),
   };

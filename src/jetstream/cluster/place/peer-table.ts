@@ -11,7 +11,7 @@ import { reservedOfServer } from '../../account-limits.ts';
 import type { JetStream } from '../../jetstream.ts';
 import { decodeStatsz, freeBytes, type Peer, type ToldPeer } from './peer.ts';
 
-/** Beyond that, the one that was silent for longest is forgotten. */
+/** Beyond that, the one that was silent for longest is forgotten, unless it is in the meta group. */
 export const peersMax = 10_000;
 /** Three broadcasts are missing. */
 const silentMs = 35_000;
@@ -91,10 +91,15 @@ export class PeerTable {
     const wasThere = isSame && before.free !== undefined && this.isOnline(id);
     const isLeaving = isSame && before.isLeaving;
     this.heard.delete(id);
-    if (this.heard.size >= peersMax) this.heard.delete(this.heard.keys().next().value!);
+    if (this.heard.size >= peersMax) this.forgetOldest();
     this.heard.set(id, { ...told, heardMs: host.clock.monotonicMs(), isLeaving });
     if (!wasThere && !isLeaving && told.free !== undefined)
       this.onArrived?.(id, before !== undefined && (!isSame || before.free === undefined));
+  }
+
+  private forgetOldest(): void {
+    const members = this.js.cluster?.meta.group.core.members.peers ?? [];
+    for (const id of this.heard.keys()) if (!members.includes(id) && this.heard.delete(id)) return;
   }
 
   private processLeaving(serverId: string): void {

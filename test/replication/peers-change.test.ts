@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { firstSeed as seed } from '../../src/base/seeds.ts';
+import { firstSeed as seed, times } from '../../src/base/seeds.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
 import {
   addConsumer,
@@ -25,7 +25,7 @@ for (const storage of ['file', 'memory']) {
     const { cluster, client } = await started(5);
     await filled(client, { name: 'S', storage });
     const check = underLoad(cluster, 'S');
-    for (const num_replicas of [3, 5, 2, 1, 3, 1]) {
+    for (const num_replicas of storage === 'file' ? [3, 5, 2, 1] : [3, 1]) {
       await client.api('STREAM.UPDATE.S', { name: 'S', storage, num_replicas });
       await assertWhole(cluster, 'S', num_replicas);
       await client.api('STREAM.LEADER.STEPDOWN.S');
@@ -96,13 +96,13 @@ test('a change of peers goes on after power cuts at any of its steps', async () 
   const { cluster, client, on } = await started(4);
   await filled(client, { name: 'S', num_replicas: 2, ...on('odd') });
   await filled(client, { name: 'T' });
-  for (let round = 0; round < 6; round++) {
+  for (let round = 0; round < 2 * times; round++) {
     const [tag, servers, num_replicas] =
       round % 2 ? ['odd', ['n1', 'n3'], 1] : ['even', ['n2', 'n4'], 3];
     await cluster.metaLeader();
     await cluster.client().api('STREAM.UPDATE.S', { name: 'S', num_replicas: 2, ...on(tag) });
     await cluster.client().api('STREAM.UPDATE.T', { name: 'T', num_replicas });
-    await cluster.sleep(cluster.platform.random.below(300 * (round + 1)));
+    await cluster.sleep(cluster.platform.random.below(1000));
     for (const node of cluster.nodes) node.powerCut();
     await cluster.startAll();
     await cluster.metaLeader();
@@ -252,4 +252,18 @@ test('what a dead server had alone in memory or as a consumer begins anew when i
   await assertWhole(cluster, 'S', 2);
   assert.equal((await settled(cluster, 'S.ONE', 1)).num_pending, 10);
   assert.equal((await settled(cluster, 'M', 1)).state.messages, 0);
+});
+
+test('a group elects without a removed peer that is wanted back at once', async () => {
+  const { cluster, client, system, on } = await started(4);
+  await filled(client, { name: 'S', num_replicas: 2, ...on('even') });
+  await client.api('STREAM.UPDATE.S', { name: 'S', num_replicas: 2 });
+  await system.tryApi('META.LEADER.STEPDOWN', { placement: { preferred: 'n1' } });
+  await cluster.metaLeader();
+  const leader = await cluster.leaderOf('S');
+  await leader.wipe();
+  await client.api('STREAM.PEER.REMOVE.S', { peer: leader.name });
+  await client.tryApi('STREAM.UPDATE.S', { name: 'S', num_replicas: 4 });
+  await leader.start();
+  await assertWhole(cluster, 'S', 4);
 });

@@ -37,7 +37,7 @@ export async function settled(
 }
 
 /** A stream with ten messages, and its consumer `C` that has acknowledged four of them. */
-export async function filled(client: JsClient, config: { name: string } & Json): Promise<Json> {
+export async function filled(client: JsClient, config: Json): Promise<Json> {
   const { name } = config;
   const info = await client.api(`STREAM.CREATE.${name}`, config);
   await addConsumer(client, name, { durable_name: 'C' });

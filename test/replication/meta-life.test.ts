@@ -185,13 +185,11 @@ for (const num_replicas of [1, 3]) {
     assert.equal(await codeOf(client, 'STREAM.RESTORE.S', { config: backup.config }), 10130);
     await client.api('STREAM.DELETE.S');
     assert.ok(
-      (await restore(client, { ...backup, chunks: [Buffer.from('this is no backup')] })).error,
+      (await restore(cluster, client, { ...backup, chunks: [Buffer.from('this is no backup')] }))
+        .error,
     );
-    await cluster.until(
-      'a free name',
-      async () => (await codeOf(client, 'STREAM.INFO.S')) === 10059,
-    );
-    const { state, cluster: group } = await restore(client, backup);
+    await cluster.until('a free name', async () => (await client.api('STREAM.NAMES')).total === 0);
+    const { state, cluster: group } = await restore(cluster, client, backup);
     assert.deepEqual([state.messages, state.consumer_count], [2, 1]);
     if (num_replicas > 1) await cluster.node(group.leader).kill();
     await cluster.leaderOf('S', 'C');
@@ -213,7 +211,7 @@ test('a backup has the consumers that run on other servers', async () => {
   }
   const backup = await backUp(cluster, client, 'S');
   await client.api('STREAM.DELETE.S');
-  await restore(client, backup);
+  await restore(cluster, client, backup);
   for (const name of names)
     assert.equal((await client.fetch('S', name))[0]?.payload.toString(), 'new');
   assert.deepEqual(cluster.nodes.flatMap(keptIn), []);

@@ -55,10 +55,20 @@ export async function backUp(
 }
 
 /** Resolves with the answer to the last chunk. */
-export async function restore(client: JsClient, { config, state, chunks }: Backup): Promise<Json> {
+export async function restore(
+  cluster: JsCluster,
+  client: JsClient,
+  { config, state, chunks }: Backup,
+): Promise<Json> {
   const { deliver_subject } = await client.api(`STREAM.RESTORE.${config.name}`, { config, state });
-  let answer: Json;
-  for (const chunk of chunks)
-    answer = await client.ask(deliver_subject, chunk, { timeoutMs: 20_000 });
-  return answer;
+  let answer = '';
+  for (const chunk of chunks) {
+    // The answer of a nats-server may be faster than its subscription.
+    const { payload } = await cluster.until('somebody who takes the chunk', async () => {
+      const taken = await client.request(deliver_subject, chunk, { timeoutMs: 40_000 });
+      return taken?.header === '' && taken;
+    });
+    answer = payload.toString();
+  }
+  return JSON.parse(answer);
 }

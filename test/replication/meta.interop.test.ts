@@ -115,11 +115,22 @@ test('a meta group of tnatsd and nats-server', async (t) => {
           const backup = await backUp(cluster, client, 'B');
           await client.api('STREAM.DELETE.B');
           assert.equal(
-            (await restore(client, { ...backup, config: { ...backup.config, ...config } })).state
-              .messages,
+            (await restore(cluster, client, { ...backup, config: { ...backup.config, ...config } }))
+              .state.messages,
             1,
           );
           await cluster.leaderOf('B');
+          await cluster.until('the message on all members', async () => {
+            const members = config.num_replicas ?? 1;
+            const states = await system.requestMany(
+              '$JSC.SI.A.B',
+              { state: true },
+              (_, count) => count === members,
+            );
+            return (
+              states.filter(({ payload }) => payload.includes('"messages":1,')).length === members
+            );
+          });
           await cluster.until('the message', async () => (await client.fetch('B', 'C')).length);
           await client.api('STREAM.DELETE.B');
         }

@@ -121,7 +121,9 @@ test('a meta group of tnatsd and nats-server', async (t) => {
           );
           await cluster.leaderOf('B');
           await cluster.until('the message on all members', async () => {
-            const members = config.num_replicas ?? 1;
+            const members = config.num_replicas;
+            // A nats-server tells its state only as a member of a group.
+            if (members === undefined) return true;
             const states = await system.requestMany(
               '$JSC.SI.A.B',
               { state: true },

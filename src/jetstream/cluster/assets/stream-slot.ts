@@ -99,7 +99,8 @@ export class StreamSlot extends AssetSlot<StreamAssignment> {
     const { name } = this.site;
     const stream = account.streams.get(name);
     if (stream !== undefined && fate !== 'stray') {
-      if (fate === 'moved') await stream.replica?.group.stepDown();
+      const leaving = fate === 'moved' ? [stream, ...stream.consumers] : [];
+      await Promise.all(leaving.map(async ({ replica }) => replica?.group.stepDown()));
       // They go on elsewhere: nobody is told that they are deleted.
       if (fate === 'moved')
         await Promise.all([...stream.consumers].map((one) => stream.consumers.delete(one, true)));

@@ -6,10 +6,8 @@ import { consumerStories } from './consumer-stories.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
 import type { SimJsNode } from './harness/sim-js-node.ts';
 
-const seed = Number(process.env.SEED ?? 1);
-
 async function begin(consumer: object = {}, stream: object = {}) {
-  const cluster = await SimJsCluster.start({ seed });
+  const cluster = await SimJsCluster.start();
   const s = await new ConsumedStream(cluster, 'S').create(consumer, stream);
   const leader = await s.leader();
   s.use(leader);
@@ -30,7 +28,7 @@ function stall(node: SimJsNode, consumer = ''): () => void {
 }
 
 test('replicated consumers', async (t) => {
-  const cluster = await SimJsCluster.start({ seed });
+  const cluster = await SimJsCluster.start();
   for (const [i, [name, story]] of Object.entries(consumerStories).entries()) {
     await t.test(name, () => story(new ConsumedStream(cluster, `S${i}`)));
   }

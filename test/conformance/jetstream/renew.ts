@@ -3,8 +3,8 @@
  * `--report <file>` the differences are written there by area.
  */
 
-import { inLanes } from '../../../src/base/in-lanes.ts';
 import { writeFileSync } from 'node:fs';
+import { inLanes } from '../../../src/base/in-lanes.ts';
 import { readClusterRecorded } from './cluster/recorded.ts';
 import { compareScenario, type Difference, showDifference } from './compare.ts';
 import { formatRanges, type PendingSteps, readPending, writePending } from './pending.ts';

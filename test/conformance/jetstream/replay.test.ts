@@ -3,10 +3,11 @@
  * Steps on the pending list must still differ. CONFORMANCE_TARGET=nats-server plays the real server instead.
  * Clusters play a sample; with CONFORMANCE_CLUSTER=1 only they play, all that match CONFORMANCE_ONLY.
  */
-import { readClusterRecorded } from './cluster/recorded.ts';
+
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import type { TargetKind } from '../target.ts';
+import { readClusterRecorded } from './cluster/recorded.ts';
 import { compareScenario, type Difference, showDifference } from './compare.ts';
 import { parseRanges, readPending } from './pending.ts';
 import { readRecorded } from './recorded.ts';
@@ -60,7 +61,7 @@ const full = process.env.CONFORMANCE_FULL === '1' || (process.env.CONFORMANCE_ON
 const lesser =
   /^(streams-pairs|consumers-pairs|streams-update-[1-7]|consumers-update-[1-3])$|-memory$/;
 
-const clusterSample = '^(r1-consumers-updates|r3-consumers-(reset|imported|work-queue))$';
+const clusterSample = '^(r1-consumers-updates|r3-consumers-per-subject)$';
 
 function chosen(only = ''): RecordedScenario[] {
   if (process.env.CONFORMANCE_CLUSTER === '1') return readClusterRecorded(only);

@@ -79,7 +79,7 @@ export class ConsumerMachine {
     const { kept } = this.consumer;
     if (kept.deliveredConsumer === 0) {
       kept.start(sequence);
-      if (!this.consumer.leads) this.consumer.groupFloor = sequence - 1;
+      if (!this.consumer.leads && kept.policy !== 'none') this.consumer.groupFloor = sequence - 1;
     }
     this.agree();
   }

@@ -25,6 +25,8 @@ export class GroupSnapshots {
   private readonly parts: SnapshotParts;
   /** What was applied when the last one was tried. */
   private tried = { index: 0, bytes: 0 };
+  /** The machine is asked once for an index, also if it refuses. */
+  private askedIndex = 0;
   private stateBytes = 0;
   private underWay = 0;
   private timer: Timer | undefined;
@@ -36,7 +38,7 @@ export class GroupSnapshots {
 
   onApplied(): void {
     const { queue, core, timers } = this.parts;
-    if (this.isClosed || queue.applied <= this.index) return;
+    if (this.isClosed || queue.applied <= Math.max(this.index, this.askedIndex)) return;
     this.timer ??= timers.after(snapshotLimits.delayMs, () => {
       this.timer = undefined;
       void this.take();
@@ -53,6 +55,7 @@ export class GroupSnapshots {
   /** Resolves with whether one is staged, or was there, that covers what was applied. */
   async take(): Promise<boolean> {
     this.underWay++;
+    this.askedIndex = this.parts.queue.applied;
     try {
       return await this.takeNow();
     } catch {
@@ -68,6 +71,7 @@ export class GroupSnapshots {
     const snapshot = await queue.pause(async () => {
       const index = queue.applied;
       if (index <= this.index) return undefined;
+      this.askedIndex = index;
       const { term, peers } = core.describe(index);
       const data = await machine.encodeState();
       if (data === undefined) return undefined;

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { snapshotLimits } from './group-snapshots.ts';
 import { GroupsWorld } from './groups-world.ts';
 
 const texts = (count: number, prefix = 't') => Array.from({ length: count }, (_, i) => prefix + i);
@@ -107,5 +108,23 @@ test('with encryption nothing of the log can be read from the disk', async () =>
     await world.leader();
     await world.sleep(1000);
     for (const { machine } of world.nodes) assert.deepEqual(machine.texts, ['a-very-secret-text']);
+  });
+});
+
+test('a machine that refuses a snapshot is asked again only when more was applied', async (t) => {
+  const { entries } = snapshotLimits;
+  t.after(() => Object.assign(snapshotLimits, { entries }));
+  await new GroupsWorld(7).run(async (world) => {
+    const leader = await world.leader();
+    let asked = 0;
+    Object.assign(leader.machine, {
+      encodeState: () => (++asked > 100 ? Buffer.from('[]') : undefined),
+    });
+    snapshotLimits.entries = 1;
+    for (const text of texts(2)) {
+      world.propose(leader, text);
+      await world.sleep(1000);
+    }
+    assert.equal(asked, 2);
   });
 });

@@ -61,7 +61,7 @@ test('a replicated message is judged against those in flight, and waits for them
   const ask = (headers: Record<string, string | number>) => client.ask('S.k', '', { headers });
   const answers = await Promise.all([
     ask({ 'Nats-Msg-Id': 'a' }),
-    ask({ 'Nats-Msg-Id': 'a' }),
+    ask({ 'Nats-Msg-Id': 'a', 'Nats-Expected-Last-Sequence': 0 }),
     ...[1, 1, 2].map((last) => ask({ 'Nats-Expected-Last-Subject-Sequence': last })),
     ...[1, 2, 3].map(() => ask({})),
   ]);

@@ -1,9 +1,3 @@
-/**
- * The checks of messages in a batch, in the order of nats-server's batches, which is not that of single
- * messages. A batch is judged as a whole before anything of it is staged: `BatchTail` shows each message what
- * those before it would leave behind.
- */
-import { parseMessageTtl } from '../../store/message-ttl.ts';
 import type { ApiError } from '../api-error.ts';
 import type { Candidate } from './candidate.ts';
 import { headers } from './header-scan.ts';
@@ -17,6 +11,7 @@ import {
   checkSchedule,
   checkScheduler,
   checkSource,
+  checkTtlGiven,
   type LastMessage,
   type Tail,
 } from './publish-checks.ts';
@@ -148,17 +143,10 @@ function checkFirst(c: Candidate, rules: IngestRules, tail: BatchTail): ApiError
   return (
     checkIncrement(c, rules) ??
     checkExpectedStream(c, rules) ??
-    checkTtlInBatch(c, rules) ??
+    checkTtlGiven(c, rules) ??
     checkMsgId(c, tail) ??
     checkSource(c)
   );
-}
-
-function checkTtlInBatch(c: Candidate, { allowTtl }: IngestRules): ApiError | undefined {
-  const ttl = parseMessageTtl(c.scan.text(headers.ttl));
-  if (ttl === 0) return undefined;
-  if (!allowTtl) return publishErrors.ttlDisabled;
-  return ttl === undefined ? publishErrors.ttlInvalid : undefined;
 }
 
 function checkMsgId(c: Candidate, tail: BatchTail): ApiError | undefined {

@@ -17,7 +17,7 @@ import { headerNames, headers } from './header-scan.ts';
 import type { StreamIngest } from './ingest.ts';
 import { transformed } from './ingest-rules.ts';
 import type { LateHost, LateMsg } from './late-msgs.ts';
-import { ColdRead, checkSingle } from './publish-checks.ts';
+import { ColdRead, checkReplicated, checkSingle } from './publish-checks.ts';
 import { commitFailed } from './publish-errors.ts';
 import { replyKinds } from './reply-queue.ts';
 import { traceError } from './trace-error.ts';
@@ -82,7 +82,8 @@ export class Judge implements LateHost {
   private processSingle(c: Candidate, place: LateMsg): ApiError | undefined {
     const { rules, answers, stager } = this.ingest;
     const { traced } = place;
-    let problem = checkSingle(c, rules, this.ingest);
+    const check = this.ingest.stream.replica === undefined ? checkSingle : checkReplicated;
+    let problem = check(c, rules, this.ingest);
     if (traced !== undefined) this.note(traced, c, problem);
     if (problem === undefined && c.duplicateOf > 0) {
       answers.ack(c, replyKinds.duplicate, c.duplicateOf);

@@ -64,11 +64,42 @@ export class ColdRead extends Error {
 /** Everything up to what the account and the store have to say. */
 export function checkSingle(c: Candidate, rules: IngestRules, tail: Tail): ApiError | undefined {
   return (
-    checkRecord(c, rules) ??
-    (rules.sealed ? publishErrors.sealed : undefined) ??
-    checkMaxSize(c, rules) ??
+    checkFit(c, rules) ??
     (c.header === undefined ? undefined : checkHeaders(c, rules, tail)) ??
     (c.duplicateOf > 0 ? undefined : checkCounter(c, rules, tail))
+  );
+}
+
+/** The same in the order of a replicated stream: a message that is sent again is a duplicate, whatever it expects. */
+export function checkReplicated(
+  c: Candidate,
+  rules: IngestRules,
+  tail: Tail,
+): ApiError | undefined {
+  const problem =
+    checkFit(c, rules) ??
+    checkIncrement(c, rules) ??
+    checkExpectedStream(c, rules) ??
+    (c.sourced ? undefined : checkTtlGiven(c, rules)) ??
+    findDuplicate(c, rules, tail);
+  if (problem !== undefined || c.duplicateOf > 0) return problem;
+  return (
+    checkSource(c) ??
+    checkCounter(c, rules, tail) ??
+    checkExpectedSequence(c, tail) ??
+    checkExpectedSubjectSequence(c, tail) ??
+    checkSchedule(c, rules, tail) ??
+    checkScheduler(c, rules, tail) ??
+    checkRollup(c, rules) ??
+    checkLastMsgId(c, tail)
+  );
+}
+
+function checkFit(c: Candidate, rules: IngestRules): ApiError | undefined {
+  return (
+    checkRecord(c, rules) ??
+    (rules.sealed ? publishErrors.sealed : undefined) ??
+    checkMaxSize(c, rules)
   );
 }
 
@@ -132,6 +163,14 @@ function checkTtlAllowed(c: Candidate, { allowTtl }: IngestRules): ApiError | un
   if (c.sourced || allowTtl || c.scan.length(headers.ttl) === 0) return undefined;
   const ttl = parseMessageTtl(c.scan.text(headers.ttl));
   return ttl !== undefined && ttl !== 0 ? publishErrors.ttlDisabled : undefined;
+}
+
+/** Batches and replicated streams refuse a TTL that is none in the same place. */
+export function checkTtlGiven(c: Candidate, { allowTtl }: IngestRules): ApiError | undefined {
+  const ttl = parseMessageTtl(c.scan.text(headers.ttl));
+  if (ttl === 0) return undefined;
+  if (!allowTtl) return publishErrors.ttlDisabled;
+  return ttl === undefined ? publishErrors.ttlInvalid : undefined;
 }
 
 function checkExpectedSubjectSequence(c: Candidate, tail: Tail): ApiError | undefined {

@@ -17,6 +17,8 @@ export const addressOf = (index: number): string => `10.0.0.${index + 1}`;
 /** No partition keeps clients from a server. */
 const clientAddress = '10.0.1.1';
 
+const stopMsMax = 120_000;
+
 interface Life {
   isOver: boolean;
   readonly leaveDisk: () => void;
@@ -92,7 +94,11 @@ export class SimJsNode implements JsNode {
   async stop(): Promise<void> {
     if (this.program === undefined) return;
     this.resume();
+    const late = this.time.after(stopMsMax, () => {
+      throw new Error(`${this.name} does not stop in ${stopMsMax / 1000} s`);
+    });
     await this.time.drive(this.program.shutdown());
+    late.clear();
     this.end();
   }
 

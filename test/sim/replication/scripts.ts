@@ -122,6 +122,16 @@ async function restartsBeforeRepair(trial: Trial): Promise<void> {
   await node.stop();
 }
 
+async function worksWhileDamaged(trial: Trial): Promise<void> {
+  await trial.work(8);
+  const [, node] = await rolesOf(trial);
+  await node.stop();
+  await trial.cluster.sleep(1000);
+  trial.tell(`flip ${flipBit(node, 'block')}`);
+  await node.start();
+  await trial.work(15);
+}
+
 const groupRepaired = /Raft group [SC]-.* damaged .* repaired from its peers/;
 const metaRepaired = /Raft group _meta_ .* damaged .* repaired from its peers/;
 
@@ -162,6 +172,10 @@ export const scripts = {
   ),
   'a flipped bit in a snapshot is repaired from peers': damaged('snapshot', groupRepaired),
   'damage is not forgotten by a restart before its repair': script({}, restartsBeforeRepair),
+  'a member goes on when a snapshot is due while it is damaged': script(
+    { snapshotEntries: 3 },
+    worksWhileDamaged,
+  ),
   'another server takes the place of one that is lost and removed': script(
     { servers: 4 },
     serverGoes,

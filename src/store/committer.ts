@@ -52,7 +52,7 @@ export interface CommitFile {
   readonly sealed: boolean;
   /** Has bytes for it that no group was given yet (raft/deferred-committer.ts): reads wait for them. */
   heldBy?: { whenDurable(): Promise<void> } | undefined;
-  /** It is likely to be removed soon: only a checkpoint writes to it what the journal has. */
+  /** It is likely to be removed or replaced soon: only a checkpoint writes what the journal has of it. Not in interval mode. */
   writeLazily?(): void;
   /** No buffer that a group took for these bytes is still to be written: it may be used for something else. */
   isWritten(from: number, end: number): boolean;

@@ -73,6 +73,7 @@ export class SimNode {
     this.groups = new RaftGroups({
       ...{ ...parts, logger, committer: this.committer, self: this.id },
       ...{ transport: this.transport(), storeDir: this.directory, accountName: '$SYS' },
+      disk: this.committer.disk ?? parts.disk,
       encryption: world.encryption,
     });
     const peers = { size: world.ids.length, peers: world.ids, extension: 0 };

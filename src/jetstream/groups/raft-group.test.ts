@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { snapshotLimits } from './group-snapshots.ts';
-import { GroupsWorld } from './groups-world.ts';
+import { GroupsWorld, TextMachine } from './groups-world.ts';
 
 const texts = (count: number, prefix = 't') => Array.from({ length: count }, (_, i) => prefix + i);
 
@@ -126,5 +126,20 @@ test('a machine that refuses a snapshot is asked again only when more was applie
       await world.sleep(1000);
     }
     assert.equal(asked, 2);
+  });
+});
+
+test('a group that is opened again finds the log that only the journal has', async () => {
+  await new GroupsWorld(8).run(async (world) => {
+    const leader = await world.leader();
+    const { group, groups } = leader;
+    await group.snapshots.take();
+    await world.sleep(10_000);
+    world.propose(leader, 'one');
+    await world.sleep(100);
+    await group.end();
+    const rules = { name: group.name, isManaged: true, isNew: false, peers: group.core.members };
+    const again = await groups.open(rules, new TextMachine());
+    assert.equal(again.core.lastIndex, group.core.lastIndex);
   });
 });

@@ -17,6 +17,8 @@ export class FileAccess {
   readonly gate = new SyncGate(1);
   /** Committed bytes that are not in their files. */
   unwrittenBytes = 0;
+  /** The same of files that only a checkpoint writes. */
+  lazyBytes = 0;
   /** The file system cannot sync directories. */
   losesEntries = false;
   /** Much will be appended to a new file. */

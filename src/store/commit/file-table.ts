@@ -20,6 +20,8 @@ import { JournaledFile } from './journaled-file.ts';
 import { isInside } from './replay.ts';
 
 const sweepMin = 1024;
+/** With more, files are written although they may go soon. */
+const lazyBytesMax = 48 << 20;
 
 /** Files that may be about to go. */
 interface Parting {
@@ -36,6 +38,8 @@ export class FileTable {
   private touched = new Set<JournaledFile>();
   /** May have something pending. */
   private readonly waiting = new Set<JournaledFile>();
+  /** Those that may have something pending, lazy ones too, by their absolute directory. */
+  private readonly byDirectory = new Map<string, Set<JournaledFile>>();
   private readonly partings = new Set<Parting>();
 
   constructor(access: FileAccess) {
@@ -59,13 +63,25 @@ export class FileTable {
 
   touch(file: JournaledFile): void {
     if (file.gone) return;
-    this.touched.add(file);
+    if (!this.touched.has(file)) {
+      const { directoryPath } = file;
+      this.byDirectory.set(
+        directoryPath,
+        (this.byDirectory.get(directoryPath) ?? new Set()).add(file),
+      );
+      this.touched.add(file);
+    }
+    if (file.isLazy && this.access.lazyBytes > lazyBytesMax) file.writeLazily(false);
     if (!file.isLazy) this.waiting.add(file);
   }
 
   takeTouched(): JournaledFile[] {
     const taken = [...this.touched];
     this.touched = new Set();
+    for (const [directory, files] of this.byDirectory) {
+      for (const file of files) if (file.pendingBytes === 0) files.delete(file);
+      if (files.size === 0) this.byDirectory.delete(directory);
+    }
     return taken;
   }
 
@@ -76,6 +92,11 @@ export class FileTable {
   /** Those that may have something to write. */
   unwritten(): JournaledFile[] {
     return [...this.waiting];
+  }
+
+  /** The files of an absolute directory that have something to write. */
+  pendingIn(directory: string): JournaledFile[] {
+    return [...(this.byDirectory.get(directory) ?? [])].filter((file) => file.pendingBytes > 0);
   }
 
   /** The file of a path that has something to write. */

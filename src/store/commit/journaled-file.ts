@@ -57,7 +57,7 @@ export class JournaledFile implements CommitFile {
   end = -1;
   /** It was found empty, and nothing was written since. */
   fresh = false;
-  /** Its pending bytes are not the flusher's; the size of the journal bounds them. */
+  /** Its pending bytes are not the flusher's. */
   isLazy = false;
   private readonly access: FileAccess;
   private pending: PendingWrite[] = [];
@@ -138,8 +138,12 @@ export class JournaledFile implements CommitFile {
     this.add({ position: -1, bytes });
   }
 
-  writeLazily(): void {
-    if (this.pendingBytes === 0) this.isLazy = true;
+  writeLazily(isLazy = true): void {
+    const { pendingBytes } = this;
+    if (isLazy && pendingBytes > 0) return;
+    this.count(-pendingBytes);
+    this.isLazy = isLazy;
+    this.count(pendingBytes);
   }
 
   expectAppends(bytes: number): void {
@@ -220,7 +224,8 @@ export class JournaledFile implements CommitFile {
 
   private count(bytes: number): void {
     this.pendingBytes += bytes;
-    if (!this.isLazy) this.access.unwrittenBytes += bytes;
+    if (this.isLazy) this.access.lazyBytes += bytes;
+    else this.access.unwrittenBytes += bytes;
   }
 
   /** Drops what is not being written yet. */

@@ -2,7 +2,7 @@
  * The disk with everything that is committed, also if it is not in its files yet. That takes a moment; on a full disk
  * it can take long. For reading small files by name: definitions, keys, names of blocks.
  */
-import { basename, dirname } from 'node:path';
+import { basename } from 'node:path';
 import type { Disk } from '../../platform/disk.ts';
 import { unfinishedSuffix } from '../../platform/replace-file.ts';
 import type { FileTable } from './file-table.ts';
@@ -27,9 +27,11 @@ export function wholeDisk(disk: Disk, directory: string, files: FileTable): Disk
       return { isDirectory: false, mtimeMs: 0, ...found, size: await file.size() };
     },
     async readdir(path) {
+      // One that is written meanwhile may be missing in the answer of the disk.
+      const before = files.pendingIn(path);
       const names = new Set(await disk.readdir(path));
-      for (const file of files.unwritten()) {
-        if (file.pendingBytes === 0 || dirname(file.absolutePath) !== path) continue;
+      for (const file of [...before, ...files.pendingIn(path)]) {
+        if (file.gone) continue;
         const name = basename(file.path);
         names.add(name);
         // It is being written.

@@ -65,7 +65,7 @@ export function encodeRecord(
     view.setUint32(to, headerSize, true);
     to += 4 + header.copy(buffer, to + 4);
   }
-  payload.copy(buffer, to);
+  buffer.set(payload, to);
   sealRecord(key, buffer, at, size);
 }
 

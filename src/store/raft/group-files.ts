@@ -72,6 +72,11 @@ export interface FoundGroup extends MemberMarks {
   readonly isDamaged: boolean;
 }
 
+const nothingFound: FoundGroup = {
+  ...{ ...noMarks, term: 0, vote: '', snapshot: undefined, peers: undefined },
+  ...{ log: [], commit: 0, isDamaged: false },
+};
+
 export class GroupFiles {
   readonly log: RaftLog | MemoryLog;
   private readonly parts: RaftGroupParts;
@@ -98,7 +103,7 @@ export class GroupFiles {
     if (!isNew || keys.encrypted) await keys.open(true);
     const files = new GroupFiles(parts, keys);
     if (isNew) files.define(keys);
-    return { files, found: await files.read() };
+    return { files, found: isNew ? nothingFound : await files.read() };
   }
 
   /** nats-server wants a definition, as of a stream. */
@@ -193,7 +198,10 @@ export class GroupFiles {
   private replace(name: string, bytes: Buffer): void {
     const path = `${this.parts.path}/${name}`;
     this.parts.writes.add((group) => {
-      if (!this.isDestroyed) group.replace(path, bytes);
+      if (this.isDestroyed) return;
+      // Most are replaced again within a moment.
+      this.parts.writes.committer.file(path).writeLazily?.();
+      group.replace(path, bytes);
     });
   }
 

@@ -112,7 +112,7 @@ export class RaftLog {
 
   private blockOf(number: number, cipher: BlockStream | undefined): LogBlock {
     const file = this.parts.writes.committer.file(`${this.path}/${blockFileName(number)}`);
-    if (this.parts.writes.committer.mode === 'always') file.writeLazily?.();
+    file.writeLazily?.();
     const key = HighwayKey.from(`${this.parts.name}-${number}`);
     return { number, file, key, cipher, first: 0, starts: [], end: 0 };
   }

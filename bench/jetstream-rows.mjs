@@ -191,7 +191,7 @@ export const jetStreamRows = [
 const replicated = (name, title, load, flags, guess, more = {}) =>
   row(`js-r3-${name}`, `R3, ${title}`, load, { ...small, replicas: 3, ...flags }, guess, {
     group: 'js-r3',
-    goals: [goal('tested', 'always', 1)],
+    goals: [goal('tested', 'reference', 1)],
     // A cluster of nats-servers syncs many messages at once.
     shares: { always: 1 / 2 },
     smoke: false,
@@ -217,9 +217,12 @@ const idle = (name, title, metric, unit) =>
 
 export const replicatedRows = [
   replicated('async', 'async, 4 publishers, 128 B', 'js-async', { publishers: 4 }, 30_000, {
+    goals: [goal('tested', 'reference', 1), goal('tested', 'always', 10)],
     smoke: true,
   }),
-  replicated('sync', 'one publisher awaits each acknowledgement, 128 B', 'js-sync', {}, 1_000),
+  replicated('sync', 'one publisher awaits each acknowledgement, 128 B', 'js-sync', {}, 1_000, {
+    goals: [goal('tested', 'reference', 0.6)],
+  }),
   replicated('consume', 'pull consumer, consume, 128 B', 'js-consume', read, 30_000, {
     quick: readQuick,
   }),

@@ -89,13 +89,14 @@ export abstract class Peer implements StreamHandler, PeerOperations {
   private read(count: number): void {
     if (this.closed) return;
     const { host, connection } = this;
-    host.flushQueue.noteInput();
     const nowMs = host.clock.nowMs();
     host.deliverer.nowMs = nowMs;
     connection.lastInMs = nowMs;
     const { inMsgs, inBytes } = connection;
     if (count < 0) this.parser.resume();
     else this.parser.parse(host.readArea, count);
+    // Behind what parsing has put off to the end of the turn, which may have answers to send.
+    host.flushQueue.noteInput();
     host.counters.inMsgs += connection.inMsgs - inMsgs;
     host.counters.inBytes += connection.inBytes - inBytes;
     this.readCompressed();

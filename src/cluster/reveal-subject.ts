@@ -14,8 +14,8 @@ const atSign = 0x40;
 /** Turns the message into what a client gets to see; `destination` stays where it goes. */
 export function revealSubject(msg: InboundMsg): void {
   const { buffer, replyStart, replyEnd } = msg;
-  if (replyEnd - replyStart <= prefix.length || buffer[replyStart] !== prefix[0]) return;
-  if (!prefix.equals(buffer.subarray(replyStart, replyStart + prefix.length))) return;
+  if (replyEnd - replyStart <= prefix.length) return;
+  for (let i = 0; i < prefix.length; i++) if (buffer[replyStart + i] !== prefix[i]) return;
   let dots = 0;
   for (let i = replyStart; i < replyEnd - 1; i++) {
     if (buffer[i] === dot) dots++;

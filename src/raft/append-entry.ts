@@ -162,7 +162,7 @@ export function encodeAppendEntry(entry: AppendEntry): Buffer {
   for (const { type, data } of entries) {
     to.writeUInt32LE(data.length + 1, at);
     to[at + 4] = type;
-    data.copy(to, at + entryHeadBytes);
+    to.set(data, at + entryHeadBytes);
     at += entryHeadBytes + data.length;
   }
   writeUvarint(to, at, leaderTerm);

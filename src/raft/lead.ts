@@ -17,7 +17,7 @@ import type { PeerId } from './words.ts';
 /** Sends it to all, and stores it if there are entries. Without any it is a heartbeat. */
 export function appendOwn(state: RaftState, entries: readonly Entry[]): void {
   const { log, effects } = state;
-  const plain: AppendEntry = {
+  const entry: { -readonly [Key in keyof AppendEntry]: AppendEntry[Key] } = {
     kind: 'appendEntry',
     leader: state.self,
     term: state.term,
@@ -28,7 +28,7 @@ export function appendOwn(state: RaftState, entries: readonly Entry[]): void {
     leaderTerm: 0,
   };
   // Once, for the log and for all peers.
-  const entry = { ...plain, encoded: encodeAppendEntry(plain) };
+  entry.encoded = encodeAppendEntry(entry);
   if (entries.length > 0) {
     state.append(entry);
     effects.append.push(entry);

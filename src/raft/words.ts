@@ -27,7 +27,7 @@ export function readCount(from: Buffer, at: number, name: string): number {
 }
 
 export function writeCount(to: Buffer, at: number, value: number): void {
-  to.writeUInt32LE(value % TWO_32, at);
+  to.writeUInt32LE(value >>> 0, at);
   to.writeUInt32LE(Math.floor(value / TWO_32), at + 4);
 }
 

@@ -57,6 +57,7 @@ export interface RaftGroupRules {
 
 /** An append entry is full with so much, as in nats-server. */
 const proposedMax = { entries: 4096, bytes: 256 << 10 } as const;
+const gatheredBytesMax = 64 << 10;
 /** A follower is current when it has heard its leader within. */
 const currentMs = 2500;
 
@@ -86,6 +87,7 @@ export class RaftGroup implements Sleeper {
   private catchUps: CatchUpSender | undefined;
   private missed: MissedEntries | undefined;
   private proposed: Entry[] = [];
+  private proposedBytes = 0;
   private isFlushAsked = false;
   /** Calls of `whenStored` that were not answered yet. */
   private unstored = 0;
@@ -112,7 +114,7 @@ export class RaftGroup implements Sleeper {
     this.openedMs = host.clock.monotonicMs();
     const parts = { rules, random, nowMs: this.openedMs };
     this.core = new RaftCore(self, restored(found, rules, self), parts);
-    this.pace = new CommitPace(host, () => this.tick());
+    this.pace = new CommitPace(host, { tell: () => this.tick(), flush: () => this.flush() });
     this.recoverThrough = this.core.commit;
     this.queue = new ApplyQueue(
       {
@@ -196,10 +198,11 @@ export class RaftGroup implements Sleeper {
     return result;
   }
 
-  /** The op leaves at the end of the turn. False: it does not lead. Ops of a term are applied in this order. */
+  /** The op leaves at the end of the turn, or soon after. False: it does not lead. Ops of a term are applied in this order. */
   propose(data: Buffer, type: number = entryTypes.normal): boolean {
     if (!this.leads) return false;
     this.proposed.push({ type, data });
+    this.proposedBytes += data.length;
     this.askFlush();
     return true;
   }
@@ -214,11 +217,19 @@ export class RaftGroup implements Sleeper {
     this.isFlushAsked = true;
     this.host.scheduler.endOfTurn(() => {
       this.isFlushAsked = false;
-      this.flush();
+      if (this.mayGather) this.pace.gather();
+      else this.flush();
     });
   }
 
+  /** What is proposed is little, and the last entry is not committed yet. */
+  private get mayGather(): boolean {
+    const { core, proposedBytes } = this;
+    return proposedBytes > 0 && proposedBytes < gatheredBytesMax && core.commit < core.lastIndex;
+  }
+
   private flush(): void {
+    this.proposedBytes = 0;
     if (this.proposed.length > 0) this.pace.onProposal();
     while (this.proposed.length > 0) {
       const entries = this.proposed.splice(0, fitting(this.proposed));

@@ -4,19 +4,20 @@
  *
  * Pull requests are told to the group at the end of a turn, so one that is served at once costs no op.
  */
+import type { Timer } from '../../../platform/clock.ts';
 import { entryTypes } from '../../../raft/append-entry.ts';
 import type { Consumer } from '../../consumer/consumer.ts';
 import type { ConsumerLeadership } from '../../consumer/consumer-cluster.ts';
 import { LeadershipLost } from '../../groups/leadership-lost.ts';
 import type { RaftGroup } from '../../groups/raft-group.ts';
-import { encodeAcked, encodeRequest } from './consumer-ops.ts';
+import { encodeAcked, encodeDelivered, encodeRequest } from './consumer-ops.ts';
 import { HeldDeliveries } from './held-deliveries.ts';
 import type { Proposer } from './proposing-state.ts';
 
 /** Ops in flight. Beyond them only acknowledgements are proposed, of which there is one for each delivery. */
 const opsInFlightMax = 32_768;
-/** Behind so many append entries ops are gathered for one more: acknowledgements come a few at a time. */
-const uncommittedMax = 2;
+/** Deliveries for which nothing waits are proposed so much later. */
+const latestMs = 20;
 
 interface Waiter {
   readonly after: number;
@@ -30,13 +31,15 @@ export class ConsumerLeader implements ConsumerLeadership, Proposer {
   private applied = 0;
   private readonly consumer: Consumer;
   private readonly group: RaftGroup;
-  private readonly gathered: Buffer[] = [];
   private readonly waiters: Waiter[] = [];
   /** How many pull requests wait, by reply subject. */
   private readonly requests = new Map<string, number>();
   /** Reply subjects that the group was told of, and those for which that may not be right any more. */
   private readonly told: Set<string>;
   private readonly changed: Set<string>;
+  /** A delivery that is not proposed yet, unless its sequence is 0. */
+  private readonly latest = { delivery: 0, sequence: 0, nowMs: 0 };
+  private latestTimer: Timer | undefined;
   private isEnded = false;
 
   /** `inherited`: the pull requests that waited at the last leader. */
@@ -57,16 +60,31 @@ export class ConsumerLeader implements ConsumerLeadership, Proposer {
   }
 
   get isIdle(): boolean {
-    return this.applied >= this.proposed;
+    return this.applied >= this.proposed && this.latest.sequence === 0;
   }
 
   propose(op: Buffer): void {
-    const { group, gathered } = this;
+    this.proposeLatest();
     this.proposed++;
-    const isBusy =
-      gathered.length > 0 || group.core.lastIndex - group.core.commit >= uncommittedMax;
-    if (isBusy) gathered.push(op);
-    else group.propose(op);
+    this.group.propose(op);
+  }
+
+  noteLatest(delivery: number, sequence: number, nowMs: number): void {
+    const { latest } = this;
+    latest.delivery = delivery;
+    latest.sequence = sequence;
+    latest.nowMs = nowMs;
+    this.latestTimer ??= this.consumer.account.js.host.timers.after(latestMs, () => {
+      this.latestTimer = undefined;
+      this.proposeLatest();
+    });
+  }
+
+  private proposeLatest(): void {
+    const { delivery, sequence, nowMs } = this.latest;
+    if (sequence === 0) return;
+    this.latest.sequence = 0;
+    this.propose(encodeDelivered(delivery, sequence, 1, nowMs));
   }
 
   /** Before any op. */
@@ -79,7 +97,6 @@ export class ConsumerLeader implements ConsumerLeadership, Proposer {
   onApplied(count: number): void {
     const { waiters, isFull } = this;
     this.applied += count;
-    for (const op of this.gathered.splice(0)) this.group.propose(op);
     this.held.release(this.applied);
     while (waiters.length > 0 && waiters[0]!.after <= this.applied) waiters.shift()!.resolve();
     if (isFull) this.consumer.signal();
@@ -87,6 +104,7 @@ export class ConsumerLeader implements ConsumerLeadership, Proposer {
 
   settled(): Promise<void> {
     if (this.isEnded) return Promise.reject(new LeadershipLost());
+    this.proposeLatest();
     if (this.isIdle) return Promise.resolve();
     return new Promise((resolve, reject) =>
       this.waiters.push({ after: this.proposed, resolve, reject }),
@@ -127,6 +145,7 @@ export class ConsumerLeader implements ConsumerLeadership, Proposer {
   /** Returns the reply subjects of the pull requests that still expect something. */
   end(): Set<string> {
     this.isEnded = true;
+    this.latestTimer?.clear();
     for (const waiter of this.waiters.splice(0)) waiter.reject(new LeadershipLost());
     if (this.consumer.pull === null) return new Set();
     return new Set([...this.held.receivers(), ...this.requests.keys()]);

@@ -91,6 +91,7 @@ test('ops give a follower what the leader has, also when it gets a part of them 
     const leader = new ProposingState(follower, {
       isOverrun: false,
       propose: (op) => log.push(op),
+      noteLatest: (delivery, sequence, ms) => log.push(encodeDelivered(delivery, sequence, 1, ms)),
     });
     for (const [what, n] of list) act(leader, what, n);
     apply(follower, log.slice(0, written));

@@ -11,6 +11,8 @@ export interface Proposer {
   /** So much waits for a quorum that what is only nice to know is left out. */
   readonly isOverrun: boolean;
   propose(op: Buffer): void;
+  /** Where nothing is acknowledged, the last delivery stands for all before it. */
+  noteLatest(delivery: number, sequence: number, nowMs: number): void;
 }
 
 export class ProposingState extends DeliveryState {
@@ -30,7 +32,9 @@ export class ProposingState extends DeliveryState {
   /** The time is that of the delivery. nats-server tells that of the message, and its next leader does not wait. */
   override deliver(sequence: number, deliveries: number, nowMs: number): void {
     super.deliver(sequence, deliveries, nowMs);
-    this.proposer?.propose(encodeDelivered(this.deliveredConsumer, sequence, deliveries, nowMs));
+    if (this.policy === 'none') this.proposer?.noteLatest(this.deliveredConsumer, sequence, nowMs);
+    else
+      this.proposer?.propose(encodeDelivered(this.deliveredConsumer, sequence, deliveries, nowMs));
   }
 
   override ack(sequence: number): boolean {

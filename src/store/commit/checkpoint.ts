@@ -73,6 +73,11 @@ export class Checkpoints {
     this.later(rules.delayMs);
   }
 
+  /** A group has ended, perhaps without writing to any file. */
+  onGroup(): void {
+    if (this.parts.journal.awaitsCheckpoint) this.later(retryDelayMs);
+  }
+
   private later(delayMs: number): void {
     if (this.timer !== undefined || this.closed) return;
     this.timer = this.parts.timers.after(delayMs, () => {

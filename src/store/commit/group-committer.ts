@@ -322,6 +322,7 @@ export class GroupCommitter implements Committer, CheckpointHost {
     }
     this.notes.committed(group);
     this.retirements.committed();
+    this.checkpoints.onGroup();
     for (const participant of participants) participant.onCommitted();
     this.retirements.tell();
     this.goOn();

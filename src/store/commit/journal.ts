@@ -87,6 +87,11 @@ export class Journal {
     return this.spares.refusal;
   }
 
+  /** There is no room for a new segment, and a checkpoint would free an old one. */
+  get awaitsCheckpoint(): boolean {
+    return this.refusal !== undefined && this.filled.length > 0;
+  }
+
   /** The disk is full: what is not needed can go. */
   giveBack(): void {
     this.spares.giveBack();

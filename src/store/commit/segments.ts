@@ -125,7 +125,8 @@ export class SpareSegments {
       this.add(await this.makeAny());
       await this.makeReserve();
     } catch (error) {
-      if (isOutOfSpace(error)) this.refusal = error as Error;
+      // One may have become free meanwhile. With a spare nobody would try again.
+      if (isOutOfSpace(error) && this.isEmpty) this.refusal = error as Error;
       this.later();
     }
   }

@@ -20,17 +20,21 @@ import {
 } from '@nats-io/transport-node';
 
 type Open = (options?: ConnectionOptions) => Promise<NatsConnection>;
-type Play = (open: Open) => Promise<void>;
+type Play = (open: Open, ready: unknown, replicas: number) => Promise<void>;
 
 interface World {
   nc: NatsConnection;
   js: JetStreamClient;
   jsm: JetStreamManager;
+  replicas: number;
 }
 
-async function enter(open: Open): Promise<World> {
-  const nc = await open();
-  return { nc, js: jetstream(nc, { timeout: 10_000 }), jsm: await jetstreamManager(nc) };
+function inWorld(play: (world: World) => Promise<void>): Play {
+  return async (open, _, replicas) => {
+    const nc = await open();
+    const js = jetstream(nc, { timeout: 10_000 });
+    await play({ nc, js, jsm: await jetstreamManager(nc), replicas });
+  };
 }
 
 async function rejects(promise: Promise<unknown>, pattern: RegExp): Promise<void> {
@@ -74,7 +78,7 @@ async function publishing({ js, jsm }: World): Promise<void> {
   assert.equal(found?.string(), 'four');
 }
 
-async function managing({ jsm, js }: World): Promise<void> {
+async function managing({ jsm, js, replicas }: World): Promise<void> {
   const info = await jsm.streams.info('ORDERS', { subjects_filter: '>' });
   assert.equal(info.state.messages, 4);
   assert.deepEqual(info.state.subjects, { 'orders.head': 1, 'orders.new': 2, 'orders.old': 1 });
@@ -87,36 +91,47 @@ async function managing({ jsm, js }: World): Promise<void> {
   assert.deepEqual(gone.state.deleted, [2]);
   assert.equal((await jsm.streams.purge('ORDERS', { filter: 'orders.old' })).purged, 1);
   assert.equal((await jsm.streams.purge('ORDERS', { keep: 1 })).purged, 1);
-  for (let i = 0; i < 300; i++) await jsm.streams.add({ name: `S${i}`, storage: 'memory' });
-  assert.equal((await collect(jsm.streams.list())).length, 301);
-  assert.equal((await collect(jsm.streams.names())).length, 301);
+  // More than one page of the list, where streams are cheap.
+  const more = replicas > 1 ? 5 : 300;
+  for (let i = 0; i < more; i++) await jsm.streams.add({ name: `S${i}`, storage: 'memory' });
+  assert.equal((await collect(jsm.streams.list())).length, more + 1);
+  assert.equal((await collect(jsm.streams.names())).length, more + 1);
   assert.equal(await jsm.streams.find('orders.x'), 'ORDERS');
   const account = await jsm.getAccountInfo();
-  assert.equal(account.streams, 301);
-  for (let i = 0; i < 300; i++) assert.equal(await jsm.streams.delete(`S${i}`), true);
+  assert.equal(account.streams, more + 1);
+  for (let i = 0; i < more; i++) assert.equal(await jsm.streams.delete(`S${i}`), true);
   await js.publish('orders.new', 'last');
   const direct = await jsm.direct.getMessage('ORDERS', { last_by_subj: 'orders.new' });
   assert.equal(direct?.string(), 'last');
 }
 
-async function streams(open: Open): Promise<void> {
-  const world = await enter(open);
-  const { jsm, js } = world;
+async function streams(world: World): Promise<void> {
+  const { jsm, js, replicas } = world;
   const made = await jsm.streams.add({
     name: 'ORDERS',
+    num_replicas: replicas,
     subjects: ['orders.*'],
     allow_direct: true,
   });
   assert.equal(made.config.max_msgs, -1);
   await publishing(world);
   await managing(world);
-  await jsm.streams.add({ name: 'BATCH', subjects: ['batch.>'], allow_atomic: true });
+  await jsm.streams.add({
+    name: 'BATCH',
+    num_replicas: replicas,
+    subjects: ['batch.>'],
+    allow_atomic: true,
+  });
   const batch = await js.startBatch('batch.a', 'one');
   batch.add('batch.b', 'two');
   const ack = await batch.commit('batch.c', 'three');
   assert.deepEqual([ack.count, ack.seq, ack.batch], [3, 3, batch.id]);
-  await jsm.streams.add({ name: 'MIRROR', mirror: { name: 'ORDERS' } });
-  await jsm.streams.add({ name: 'SUM', sources: [{ name: 'ORDERS' }, { name: 'BATCH' }] });
+  await jsm.streams.add({ name: 'MIRROR', num_replicas: replicas, mirror: { name: 'ORDERS' } });
+  await jsm.streams.add({
+    name: 'SUM',
+    num_replicas: replicas,
+    sources: [{ name: 'ORDERS' }, { name: 'BATCH' }],
+  });
   const whole = (await jsm.streams.info('ORDERS')).state.messages;
   await eventually(async () => (await jsm.streams.info('MIRROR')).state.messages === whole);
   await eventually(async () => (await jsm.streams.info('SUM')).state.messages === whole + 3);
@@ -210,18 +225,25 @@ async function managingConsumers({ jsm }: World): Promise<void> {
   assert.equal(await jsm.consumers.delete('WORK', 'pull'), true);
 }
 
-async function workQueue({ js, jsm }: World): Promise<void> {
-  await jsm.streams.add({ name: 'QUEUE', subjects: ['queue.>'], retention: 'workqueue' });
+async function workQueue({ js, jsm, replicas }: World): Promise<void> {
+  await jsm.streams.add({
+    name: 'QUEUE',
+    num_replicas: replicas,
+    subjects: ['queue.>'],
+    retention: 'workqueue',
+  });
   await publishSome(js, 'queue.a', 10);
   await jsm.consumers.add('QUEUE', { durable_name: 'w', ack_policy: AckPolicy.Explicit });
   const worker = await js.consumers.get('QUEUE', 'w');
   for await (const m of await worker.fetch({ max_messages: 10, expires: 5_000 })) await m.ackAck();
-  assert.equal((await jsm.streams.info('QUEUE')).state.messages, 0);
+  const isEmpty = async () => (await jsm.streams.info('QUEUE')).state.messages === 0;
+  // A replicated stream removes a message after its consumer has confirmed the acknowledgement.
+  if (replicas > 1) await eventually(isEmpty);
+  assert.ok(await isEmpty());
 }
 
-async function consumers(open: Open): Promise<void> {
-  const world = await enter(open);
-  await world.jsm.streams.add({ name: 'WORK', subjects: ['work.>'] });
+async function consumers(world: World): Promise<void> {
+  await world.jsm.streams.add({ name: 'WORK', num_replicas: world.replicas, subjects: ['work.>'] });
   await publishSome(world.js, 'work.a', 20);
   await pulls(world);
   await ordered(world);
@@ -229,10 +251,9 @@ async function consumers(open: Open): Promise<void> {
   await workQueue(world);
 }
 
-async function kv(open: Open): Promise<void> {
-  const { js } = await enter(open);
+async function kv({ js, replicas }: World): Promise<void> {
   const kvm = new Kvm(js);
-  const bucket = await kvm.create('settings', { history: 5 });
+  const bucket = await kvm.create('settings', { history: 5, replicas });
   const watched: KvWatchEntry[] = [];
   const watch = await bucket.watch();
   const watching = (async () => {
@@ -266,17 +287,16 @@ async function kv(open: Open): Promise<void> {
     watched.slice(0, 3).map((e) => `${e.key} ${e.revision}`),
     ['color 1', 'size 2', 'size 3'],
   );
-  const marked = await kvm.create('marked', { markerTTL: 2_000, history: 2 });
+  const marked = await kvm.create('marked', { markerTTL: 2_000, history: 2, replicas });
   await marked.create('brief', 'x', '1s');
   await eventually(async () => (await marked.get('brief'))?.operation !== 'PUT');
   assert.equal((await collect(kvm.list())).length, 2);
   assert.equal(await bucket.destroy(), true);
 }
 
-async function object(open: Open): Promise<void> {
-  const { js } = await enter(open);
+async function object({ js, replicas }: World): Promise<void> {
   const objm = new Objm(js);
-  const store = await objm.create('files', { storage: StorageType.File });
+  const store = await objm.create('files', { storage: StorageType.File, replicas });
   const data = new Uint8Array(3_000_000).map((_, i) => (i * 31) % 251);
   const put = await store.putBlob({ name: 'big', description: 'a big one' }, data);
   assert.deepEqual([put.size, put.chunks], [data.length, Math.ceil(data.length / 131_072)]);
@@ -301,8 +321,8 @@ async function object(open: Open): Promise<void> {
 }
 
 export const jetStreamPlays: Record<string, Play> = {
-  'js-streams': streams,
-  'js-consumers': consumers,
-  'js-kv': kv,
-  'js-object': object,
+  'js-streams': inWorld(streams),
+  'js-consumers': inWorld(consumers),
+  'js-kv': inWorld(kv),
+  'js-object': inWorld(object),
 };

@@ -14,7 +14,7 @@ import { certsDir } from '../conformance/target.ts';
 import { jetStreamPlays } from './javascript-jetstream.ts';
 import type { RunClient } from './scenarios.ts';
 
-type Play = (open: Open, ready: () => Promise<void>) => Promise<void>;
+type Play = (open: Open, ready: () => Promise<void>, replicas: number) => Promise<void>;
 type Open = (options?: ConnectionOptions) => Promise<NatsConnection>;
 
 async function take(sub: Subscription, count: number): Promise<Msg[]> {
@@ -253,7 +253,7 @@ const plays: Record<string, Play> = {
   },
 };
 
-export const runJavaScript: RunClient = async (scenario, url, ready) => {
+export const runJavaScript: RunClient = async (scenario, url, ready, replicas = 1) => {
   const opened: NatsConnection[] = [];
   const open: Open = async (options = {}) => {
     const nc = await connect({ servers: url, timeout: 5_000, maxReconnectAttempts: 0, ...options });
@@ -261,7 +261,7 @@ export const runJavaScript: RunClient = async (scenario, url, ready) => {
     return nc;
   };
   try {
-    await plays[scenario]?.(open, ready);
+    await plays[scenario]?.(open, ready, replicas);
     assert.ok(plays[scenario], `no scenario ${scenario}`);
   } finally {
     await Promise.all(opened.map((nc) => nc.close()));

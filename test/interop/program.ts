@@ -11,10 +11,10 @@ export function runProgram(
   args: string[],
   env: NodeJS.ProcessEnv = {},
 ): RunClient {
-  return async (scenario, url, ready) => {
+  return async (scenario, url, ready, replicas = 1) => {
     const child = spawn(command, [...args, scenario, url, certsDir], {
       stdio: ['ignore', 'pipe', 'pipe'],
-      env: { ...process.env, ...env },
+      env: { ...process.env, ...env, REPLICAS: String(replicas) },
     });
     let output = '';
     let acted: Promise<void> | undefined;

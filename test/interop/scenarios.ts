@@ -74,6 +74,8 @@ export type RunClient = (
   scenario: string,
   url: string,
   ready: () => Promise<void>,
+  /** Of the streams that it makes; one unless told. */
+  replicas?: number,
 ) => Promise<void>;
 
 /** One scenario against one server. */

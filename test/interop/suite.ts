@@ -1,7 +1,9 @@
 /** Registers the scenarios of one client as tests, against our server and the real one. */
-import { test } from 'node:test';
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
 import { isJetStreamActive } from '../conformance/jetstream/run.ts';
 import { findReference, type TargetKind } from '../conformance/target.ts';
+import { ProcessJsCluster } from '../replication/harness/process-js-cluster.ts';
 import { play, type RunClient, scenarios } from './scenarios.ts';
 
 const inCi = process.env.CI === 'true';
@@ -32,6 +34,23 @@ function jetStreamOf(kind: TargetKind): Promise<boolean> {
   return known;
 }
 
+/** The JetStream scenarios, one after the other on one cluster, each through the next server. */
+async function playReplicated(t: TestContext, kind: TargetKind, run: RunClient): Promise<void> {
+  const cluster = await ProcessJsCluster.start(t, [kind, kind, kind]);
+  const { nodes } = cluster;
+  const admin = await cluster.connect();
+  for (const [i, { name }] of scenarios.filter(({ jetStream }) => jetStream).entries()) {
+    const { host, ports } = nodes[i % nodes.length]!;
+    await t.test(name, () => run(name, `${host}:${ports.client}`, async () => {}, nodes.length));
+    const { streams } = await admin.api('STREAM.LIST');
+    for (const { config } of streams) {
+      assert.equal(config.num_replicas, nodes.length, config.name);
+      await admin.api(`STREAM.DELETE.${config.name}`);
+    }
+  }
+  admin.close();
+}
+
 /** A way to run the client, or the reason why this machine has none. */
 export type Client = { run: RunClient } | { missing: string };
 
@@ -46,6 +65,11 @@ export function interopSuite(language: string, client: Client): void {
       missing(`${language} client with nats-server`, 'nats-server is not installed');
       continue;
     }
+    // A replica of nats-server may answer a direct get with what it had before the last write.
+    if (!isBaseline || process.env.INTEROP_TARGET === kind)
+      test(`${language} client with three of ${kind}`, { timeout: 180_000 }, (t) =>
+        playReplicated(t, kind, client.run),
+      );
     for (const scenario of scenarios)
       test(`${language} client with ${kind}: ${scenario.name}`, { timeout: 60_000 }, async (t) => {
         if (scenario.jetStream && !(await jetStreamOf(kind))) {

@@ -5,11 +5,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"sort"
+	"strconv"
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
+
+// replicas is the number of copies of each stream.
+var replicas, _ = strconv.Atoi(os.Getenv("REPLICAS"))
 
 // world is a connection and what speaks JetStream over it; steps after a failed one do nothing.
 type world struct {
@@ -67,7 +72,7 @@ func (w *world) publish(subject string, count int) {
 
 func streams(w *world) {
 	s, err := w.js.CreateStream(w.ctx, jetstream.StreamConfig{
-		Name: "ORDERS", Subjects: []string{"orders.*"}, AllowDirect: true, Metadata: map[string]string{"k": "v"},
+		Name: "ORDERS", Replicas: replicas, Subjects: []string{"orders.*"}, AllowDirect: true, Metadata: map[string]string{"k": "v"},
 	})
 	if !w.must(err) {
 		return
@@ -119,7 +124,7 @@ func asynchronous(w *world) {
 	case <-time.After(patience):
 		w.must(errors.New("acknowledgements are missing"))
 	}
-	_, err := w.js.CreateStream(w.ctx, jetstream.StreamConfig{Name: "MIRROR", Mirror: &jetstream.StreamSource{Name: "ORDERS"}})
+	_, err := w.js.CreateStream(w.ctx, jetstream.StreamConfig{Name: "MIRROR", Replicas: replicas, Mirror: &jetstream.StreamSource{Name: "ORDERS"}})
 	w.must(err)
 	for range 400 {
 		s, err := w.js.Stream(w.ctx, "MIRROR")
@@ -132,7 +137,7 @@ func asynchronous(w *world) {
 }
 
 func consumers(w *world) {
-	_, err := w.js.CreateStream(w.ctx, jetstream.StreamConfig{Name: "WORK", Subjects: []string{"work.>"}})
+	_, err := w.js.CreateStream(w.ctx, jetstream.StreamConfig{Name: "WORK", Replicas: replicas, Subjects: []string{"work.>"}})
 	if !w.must(err) {
 		return
 	}
@@ -233,7 +238,7 @@ func reading(w *world) {
 }
 
 func keyValue(w *world) {
-	kv, err := w.js.CreateKeyValue(w.ctx, jetstream.KeyValueConfig{Bucket: "settings", History: 5, LimitMarkerTTL: 5 * time.Second})
+	kv, err := w.js.CreateKeyValue(w.ctx, jetstream.KeyValueConfig{Bucket: "settings", Replicas: replicas, History: 5, LimitMarkerTTL: 5 * time.Second})
 	if !w.must(err) {
 		return
 	}
@@ -292,7 +297,7 @@ func (w *world) watched(watch jetstream.KeyWatcher, want string) {
 }
 
 func objects(w *world) {
-	store, err := w.js.CreateObjectStore(w.ctx, jetstream.ObjectStoreConfig{Bucket: "files", Compression: true})
+	store, err := w.js.CreateObjectStore(w.ctx, jetstream.ObjectStoreConfig{Bucket: "files", Replicas: replicas, Compression: true})
 	if !w.must(err) {
 		return
 	}

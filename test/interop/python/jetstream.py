@@ -1,12 +1,15 @@
 """The scenarios of JetStream, KV and object store with the official Python client."""
 
 import asyncio
+import os
 import time
 
 import nats
 from nats.js import api
 from nats.js.errors import APIError, BucketNotFoundError, KeyNotFoundError, KeyWrongLastSequenceError
 from nats.js.errors import NotFoundError, ObjectNotFoundError
+
+REPLICAS = int(os.environ["REPLICAS"])
 
 
 async def refused(awaitable, code):
@@ -27,7 +30,7 @@ async def publish(js, subject, count):
 async def js_streams(client):
     nc = await client.open()
     js = nc.jetstream(timeout=10)
-    await js.add_stream(name="ORDERS", subjects=["orders.*"], allow_direct=True)
+    await js.add_stream(name="ORDERS", subjects=["orders.*"], allow_direct=True, num_replicas=REPLICAS)
     ack = await js.publish("orders.a", b"one", headers={"Nats-Msg-Id": "id"})
     assert (ack.stream, ack.seq) == ("ORDERS", 1), ack
     ack = await js.publish("orders.a", b"one", headers={"Nats-Msg-Id": "id"})
@@ -43,7 +46,7 @@ async def js_streams(client):
     await refused(js.get_msg("ORDERS", 3), 10037)
     info = await js.stream_info("ORDERS", subjects_filter=">")
     assert info.state.messages == 5 and info.state.subjects == {"orders.a": 1, "orders.b": 4}, info
-    await js.update_stream(name="ORDERS", subjects=["orders.*"], allow_direct=True, max_msgs=100)
+    await js.update_stream(name="ORDERS", subjects=["orders.*"], allow_direct=True, max_msgs=100, num_replicas=REPLICAS)
     assert await js.purge_stream("ORDERS", subject="orders.a")
     assert await js.purge_stream("ORDERS", keep=1)
     assert (await js.stream_info("ORDERS")).state.messages == 1
@@ -60,7 +63,7 @@ async def js_streams(client):
 async def js_consumers(client):
     nc = await client.open()
     js = nc.jetstream(timeout=10)
-    await js.add_stream(name="WORK", subjects=["work.>"])
+    await js.add_stream(name="WORK", subjects=["work.>"], num_replicas=REPLICAS)
     await publish(js, "work.a", 20)
     sub = await js.pull_subscribe("work.>", durable="pull")
     (first,) = await sub.fetch(1, timeout=5)
@@ -102,18 +105,22 @@ async def js_consumers(client):
     assert "pull" in names and "push" in names, names
     await js.delete_consumer("WORK", "pull")
     await refused(js.consumer_info("WORK", "pull"), 10014)
-    await js.add_stream(name="QUEUE", subjects=["queue.>"], retention="workqueue")
+    await js.add_stream(name="QUEUE", subjects=["queue.>"], retention="workqueue", num_replicas=REPLICAS)
     await publish(js, "queue.a", 10)
     worker = await js.pull_subscribe("queue.>", durable="w")
     for m in await worker.fetch(10, timeout=5):
         await m.ack_sync()
-    assert (await js.stream_info("QUEUE")).state.messages == 0
+    # A replicated stream removes a message after its consumer has confirmed the acknowledgement.
+    until = time.monotonic() + 10
+    while (await js.stream_info("QUEUE")).state.messages > 0:
+        assert REPLICAS > 1 and time.monotonic() < until, "acknowledged messages are left"
+        await asyncio.sleep(0.025)
 
 
 async def js_kv(client):
     nc = await client.open()
     js = nc.jetstream(timeout=10)
-    kv = await js.create_key_value(bucket="settings", history=5)
+    kv = await js.create_key_value(bucket="settings", history=5, replicas=REPLICAS)
     watch = await kv.watchall()
     assert await kv.put("color", b"red") == 1
     assert (await kv.get("color")).value == b"red"
@@ -158,7 +165,7 @@ async def js_kv(client):
 async def js_object(client):
     nc = await client.open()
     js = nc.jetstream(timeout=10)
-    store = await js.create_object_store("files")
+    store = await js.create_object_store("files", replicas=REPLICAS)
     data = bytes(i * 31 % 251 for i in range(1_000_000))
     info = await store.put("big", data)
     assert (info.size, info.chunks) == (len(data), 8), info

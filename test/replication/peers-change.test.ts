@@ -233,7 +233,6 @@ test('only the system account commands servers and other accounts', async () => 
   }
   await assertWhole(cluster, 'S', 1);
   await system.api('ACCOUNT.PURGE.A');
-  await cluster.sleep(500);
   assert.equal((await client.api('STREAM.NAMES')).total, 0);
 });
 

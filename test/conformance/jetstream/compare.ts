@@ -17,6 +17,12 @@ export interface Difference {
 const isDeliberate = (step: Step): boolean =>
   step.do === 'ask' && step.body?.includes('"first_seq":18446744073709551615') === true;
 
+/**
+ * A replicated consumer counts the replay of its log as activity. tnatsd mostly starts from a snapshot, and then has no
+ * such time, like a single server.
+ */
+const withoutActivity = (text: string): string => text.replaceAll(',"last_active":"<time>"', '');
+
 export async function compareScenario(
   kind: TargetKind,
   recorded: RecordedScenario,
@@ -24,10 +30,15 @@ export async function compareScenario(
   const outcomes = await new ScenarioRun(kind, recorded, recorded.outcomes).play(
     scenarioMs * (recorded.isClustered ? 5 : 1),
   );
+  const restartAt = recorded.name.startsWith('r3-')
+    ? recorded.steps.findIndex((step) => step.do === 'restart')
+    : -1;
   return recorded.steps.flatMap((step, number) => {
     const expected = recorded.outcomes[number];
     if (expected === undefined || (kind === 'tnatsd' && isDeliberate(step))) return [];
     const got = outcomes[number] ?? '';
+    const isRestarted = restartAt >= 0 && number > restartAt;
+    if (isRestarted && withoutActivity(got) === withoutActivity(expected)) return [];
     return got === expected ? [] : [{ number, step, expected, got }];
   });
 }

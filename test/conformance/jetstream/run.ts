@@ -216,7 +216,9 @@ export class ScenarioRun {
   private get patience(): number {
     if (this.peer !== undefined) return besidesMs;
     if (this.due?.[this.number] === 'no answer') return silenceMs;
-    if (this.unansweredInAll > unansweredMax) return impatientMs;
+    // A cluster has pending steps with fewer messages, and is too slow for little time.
+    const unanswered = this.scenario.isClustered ? this.unanswered : this.unansweredInAll;
+    if (unanswered > unansweredMax) return impatientMs;
     return this.due ? dueMs : answerMs;
   }
 

@@ -24,6 +24,8 @@ export interface OperatorApi extends Pick<ApiHandler, 'type' | 'handle' | 'whenF
   readonly isForOwner?: boolean;
 }
 
+const purgeWaitMs = 1000;
+
 const texts = (...names: string[]) => names.map((name) => field(name, 'string'));
 const shapes = {
   remove: { name: 'JSApiMetaServerRemoveRequest', fields: texts('peer', 'peer_id') },
@@ -166,7 +168,8 @@ function serverToLeave(
   return id;
 }
 
-function purgeAccount({ cluster, planner }: PeerParts, name: string): ApiAnswer {
+/** Answered when the lists have the streams no more, unless the quorum is slow. */
+async function purgeAccount({ cluster, planner }: PeerParts, name: string): Promise<ApiAnswer> {
   if (/[/\\]/.test(name))
     throw apiError('JSStreamGeneralError', 'account name can not contain path separators');
   const streams = [...cluster.meta.proposed.streams(name)];
@@ -178,5 +181,6 @@ function purgeAccount({ cluster, planner }: PeerParts, name: string): ApiAnswer 
     if (!cluster.meta.propose({ op: 'remove', assignment: withGroup(one, one.group) }))
       throw apiError('JSClusterNotAvail');
   }
+  await cluster.delays.until(cluster.meta.appliedAll(), purgeWaitMs);
   return { initiated: true };
 }

@@ -13,10 +13,10 @@ import { scenarios } from './scenarios/index.ts';
 import type { RecordedScenario, Scenario } from './step.ts';
 
 const lanes = 4;
-/** Clusters wait most of the time. */
-const clusterLanes = 10;
+/** More at once make servers late, and that would be recorded. */
+const clusterLanes = 3;
 // Each server is ended with this process.
-process.setMaxListeners(4 * clusterLanes);
+process.setMaxListeners(10 * clusterLanes);
 
 type Outcome = string | undefined;
 

@@ -13,9 +13,9 @@ import { isJetStreamActive } from './run.ts';
 import type { RecordedScenario } from './step.ts';
 
 const isClustered = process.env.CONFORMANCE_CLUSTER === '1';
-const lanes = isClustered ? 6 : 2;
+const lanes = isClustered ? 3 : 2;
 // Each server is ended with this process.
-process.setMaxListeners(4 * lanes);
+process.setMaxListeners(10 * lanes);
 const shownPerScenario = 40;
 
 interface Result {

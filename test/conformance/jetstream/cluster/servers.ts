@@ -20,7 +20,7 @@ interface Jsz {
   }[];
 }
 
-/** Adds them to `started` as they come up. Resolves when all groups have leaders. */
+/** Adds those that come up to `started`, also when it rejects. Resolves when all groups have leaders. */
 export async function startCluster(
   kind: TargetKind,
   config: string,
@@ -28,12 +28,15 @@ export async function startCluster(
   started: Target[],
 ): Promise<void> {
   const ports = await Promise.all(names.map(() => freePort()));
-  for (const [i, name] of names.entries()) {
+  const starts = names.map((name, i) => {
     const routes = JSON.stringify(ports.map((port) => `nats://127.0.0.1:${port}`));
     const own = config.replace('S1', name).replaceAll('@STORE@', join(store, name));
     const text = `${own}\ncluster { name: C, listen: "127.0.0.1:${ports[i]}", routes: ${routes} }\n`;
-    started.push(await startTarget(kind, { text }));
-  }
+    return startTarget(kind, { text });
+  });
+  for (const start of await Promise.allSettled(starts))
+    if (start.status === 'fulfilled') started.push(start.value);
+  await Promise.all(starts);
   const endMs = Date.now() + readyMsMax;
   while (!(await Promise.all(started.map(isReady))).every(Boolean)) {
     if (Date.now() > endMs) throw new Error(`the cluster is not ready:\n${started[0]?.log()}`);

@@ -32,10 +32,11 @@ export function dutyFor(cluster: JetStreamCluster, { account, stream, consumer }
   const ofStream = meta.proposed.stream(account, stream);
   const assignment =
     consumer === undefined ? ofStream : meta.proposed.consumer(account, stream, consumer);
-  if (assignment === undefined) {
+  // What is only proposed is unknown to its members: none of them would answer.
+  if (assignment === undefined || meta.applied.current(assignment) === undefined) {
     if (!meta.leads) return withoutMetaLeader(cluster);
     return {
-      error: apiError(ofStream ? 'JSConsumerNotFound' : 'JSStreamNotFound'),
+      error: apiError(ofStream && consumer ? 'JSConsumerNotFound' : 'JSStreamNotFound'),
       isSuspected: false,
     };
   }

@@ -192,7 +192,7 @@ test('a full disk costs one member, which catches up when it has room', async ()
   const { cluster, client, n1, n2 } = await withStream();
   n1.disk.capacityBytes = n1.disk.usedBytes;
   for (let i = 0; i < 40; i++) {
-    await client.ask('S.x', Buffer.alloc(100_000));
+    await client.ask('S.x', cluster.platform.random.bytes(100_000));
     await cluster.sleep(100);
   }
   const last = await cluster.client(n2).store('S.x');
@@ -205,10 +205,11 @@ test('when all disks are full a stream can be deleted, and the others go on', as
   const { cluster, client } = await withStream();
   await create(client, 'T');
   for (const { disk } of cluster.nodes) disk.capacityBytes = disk.usedBytes + 5e6;
-  while ((await client.ask('S.x', Buffer.alloc(200_000)))?.seq > 0) await cluster.sleep(300);
+  while ((await client.ask('S.x', cluster.platform.random.bytes(200_000)))?.seq > 0)
+    await cluster.sleep(300);
   await client.api('STREAM.DELETE.S');
   await cluster.until(
     'room',
-    async () => (await client.ask('T.x', Buffer.alloc(200_000)))?.seq > 0,
+    async () => (await client.ask('T.x', cluster.platform.random.bytes(200_000)))?.seq > 0,
   );
 });

@@ -15,6 +15,7 @@ import {
   encodePurge,
   encodeRemove,
   encodeSkip,
+  MessageCompressor,
   type RemoveOp,
 } from './stream-op.ts';
 
@@ -51,6 +52,7 @@ export class Proposals {
   private readonly group: RaftGroup;
   private readonly stream: string;
   private readonly failed: number;
+  private readonly compressor = new MessageCompressor();
   private oldest: Proposal | undefined;
   private newest: Proposal | undefined;
   /** Nothing may come between the messages of a batch. Undefined outside of one. */
@@ -68,7 +70,8 @@ export class Proposals {
     const { subject, batch } = msg;
     this.skipThrough(msg.sequence - 1);
     const reply = msg.expectsMsgId === true ? judgedReply : '';
-    const op = encodeMessage(this.lastSequence + this.failed, msg.sentAs || subject, msg, reply);
+    const number = this.lastSequence + this.failed;
+    const op = this.compressor.compress(encodeMessage(number, msg.sentAs || subject, msg, reply));
     let of = this.subjects.get(subject);
     if (of === undefined) this.subjects.set(subject, (of = { subject, last: 0, count: 0 }));
     of.last = ++this.lastSequence;

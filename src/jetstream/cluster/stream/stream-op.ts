@@ -7,7 +7,7 @@
  *     purge, removal, gap: JSON and a line feed
  */
 import { utf8FromLatin1 } from '../../../base/go-json.ts';
-import { decodeS2Block } from '../../../codec/s2-block.ts';
+import { decodeS2Block, encodeS2Block } from '../../../codec/s2-block.ts';
 import { readCount, writeCount } from '../../../raft/words.ts';
 import { ByteReader } from '../../../store/format/byte-reader.ts';
 import { ByteWriter } from '../../../store/format/byte-writer.ts';
@@ -27,6 +27,8 @@ export const streamOps = {
 
 /** Above what a server takes as a message. */
 const decodedBytesMax = 80 << 20;
+/** After one that did not shrink enough, so many are not tried. */
+const compression = { bytesMin: 8192, shareMax: 0.75, skipped: 32 } as const;
 const subjectAt = 19;
 /** All of a message that is no text or payload. */
 const frameBytes = 28;
@@ -80,8 +82,12 @@ export class MessageOp {
 
   /** Plain or compressed, with its first byte. Throws when it is cut off. */
   decode(op: Buffer): this {
-    const from = op[0] === streamOps.compressed ? decompressed(op) : op;
-    const subjectEnd = subjectAt + from.readUInt16LE(subjectAt - 2);
+    const isPlain = op[0] !== streamOps.compressed;
+    const from = isPlain ? op : decodeS2Block(op.subarray(1), decodedBytesMax);
+    // What was compressed lacks the first byte.
+    const at = isPlain ? 1 : 0;
+    const start = at + subjectAt - 1;
+    const subjectEnd = start + from.readUInt16LE(start - 2);
     this.bytes = from;
     this.replyAt = subjectEnd + 2;
     this.replyEnd = this.replyAt + from.readUInt16LE(subjectEnd);
@@ -89,11 +95,11 @@ export class MessageOp {
     const headerEnd = headerAt + from.readUInt16LE(this.replyEnd);
     const end = headerEnd + 4 + from.readUInt32LE(headerEnd);
     if (end > from.length) throw new RangeError('a replicated message is cut off');
-    this.number = readCount(from, 1, 'the sequence of a message');
-    this.timeLo = from.readUInt32LE(9);
-    this.timeHi = from.readUInt32LE(13);
-    if (!isSubject(from, subjectEnd, this.subject)) {
-      this.subject = from.latin1Slice(subjectAt, subjectEnd);
+    this.number = readCount(from, at, 'the sequence of a message');
+    this.timeLo = from.readUInt32LE(at + 8);
+    this.timeHi = from.readUInt32LE(at + 12);
+    if (!isSubject(from, start, subjectEnd, this.subject)) {
+      this.subject = from.latin1Slice(start, subjectEnd);
     }
     this.header = headerEnd > headerAt ? from.subarray(headerAt, headerEnd) : undefined;
     this.payload = from.subarray(headerEnd + 4, end);
@@ -105,16 +111,25 @@ export class MessageOp {
   }
 }
 
-function isSubject(from: Buffer, end: number, subject: string): boolean {
-  if (end - subjectAt !== subject.length) return false;
+function isSubject(from: Buffer, start: number, end: number, subject: string): boolean {
+  if (end - start !== subject.length) return false;
   for (let i = subject.length - 1; i >= 0; i--) {
-    if (from[subjectAt + i] !== subject.charCodeAt(i)) return false;
+    if (from[start + i] !== subject.charCodeAt(i)) return false;
   }
   return true;
 }
 
-function decompressed(op: Buffer): Buffer {
-  return Buffer.concat([op.subarray(0, 1), decodeS2Block(op.subarray(1), decodedBytesMax)]);
+/** Large messages are compressed, as by nats-server, while that pays. */
+export class MessageCompressor {
+  private skips = 0;
+
+  compress(op: Buffer): Buffer {
+    if (op.length <= compression.bytesMin || this.skips-- > 0) return op;
+    const block = encodeS2Block(op.subarray(1));
+    const pays = block.length < op.length * compression.shareMax;
+    this.skips = pays ? 0 : compression.skipped;
+    return pays ? Buffer.concat([Buffer.of(streamOps.compressed), block]) : op;
+  }
 }
 
 export function encodeInBatch({ id, place, isLast }: BatchPlace, message: Buffer): Buffer {

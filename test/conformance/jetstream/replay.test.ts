@@ -61,7 +61,7 @@ const full = process.env.CONFORMANCE_FULL === '1' || (process.env.CONFORMANCE_ON
 const lesser =
   /^(streams-pairs|consumers-pairs|streams-update-[1-7]|consumers-update-[1-3])$|-memory$/;
 
-const clusterSample = '^(r1-consumers-updates|r3-consumers-per-subject)$';
+const clusterSample = '^(r1-consumers-per-subject|r3-consumers-per-subject)$';
 
 function chosen(only = ''): RecordedScenario[] {
   if (process.env.CONFORMANCE_CLUSTER === '1') return readClusterRecorded(only);

@@ -2,8 +2,10 @@
  * The servers of this JetStream domain by their peer id, from what they broadcast on STATSZ. One that said that it
  * goes, or has been silent for long, is offline and stays known: streams are still assigned to it.
  */
+
 import { nameHash } from '../../../base/name-hash.ts';
 import { InternalClient } from '../../../deliver/internal-client.ts';
+import type { Timer } from '../../../platform/clock.ts';
 import type { PeerId } from '../../../raft/words.ts';
 import { scopes } from '../../../subject/subscription.ts';
 import { tokenAt } from '../../../subject/tokens.ts';
@@ -15,6 +17,8 @@ import { decodeStatsz, freeBytes, type Peer, type ToldPeer } from './peer.ts';
 export const peersMax = 10_000;
 /** Three broadcasts are missing. */
 const silentMs = 35_000;
+/** Until its next broadcast has come in any case. */
+const askAgain = { afterMs: 500, times: 20 } as const;
 
 interface HeardPeer extends ToldPeer {
   readonly heardMs: number;
@@ -28,6 +32,7 @@ export class PeerTable {
   private readonly js: JetStream;
   private readonly client: InternalClient;
   private readonly own: Peer;
+  private asking: Timer | undefined;
   /** In the order in which they were heard last. */
   private readonly heard = new Map<PeerId, HeardPeer>();
 
@@ -71,12 +76,21 @@ export class PeerTable {
     return !peer.isLeaving && this.js.host.clock.monotonicMs() - peer.heardMs < silentMs;
   }
 
-  /** Asks everybody now, instead of waiting for their broadcasts. */
-  ask(): void {
+  /** Asks everybody now, instead of waiting for their broadcasts; again while the route to a member may be coming. */
+  ask(times: number = askAgain.times): void {
     this.client.publish('$SYS.REQ.SERVER.PING.STATSZ', Buffer.alloc(0), { reply: this.inbox });
+    this.asking?.clear();
+    this.asking = this.js.host.timers.after(askAgain.afterMs, () => {
+      if (times > 0 && this.members.some((id) => this.get(id) === undefined)) this.ask(times - 1);
+    });
+  }
+
+  private get members(): readonly PeerId[] {
+    return this.js.cluster?.meta.group.core.members.peers ?? [];
   }
 
   close(): void {
+    this.asking?.clear();
     this.client.close();
   }
 
@@ -98,7 +112,7 @@ export class PeerTable {
   }
 
   private forgetOldest(): void {
-    const members = this.js.cluster?.meta.group.core.members.peers ?? [];
+    const { members } = this;
     for (const id of this.heard.keys()) if (!members.includes(id) && this.heard.delete(id)) return;
   }
 

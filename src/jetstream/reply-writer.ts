@@ -31,7 +31,7 @@ export class ReplyWriter {
   private readonly deliverer: Deliverer;
   private readonly account: Account;
   private readonly msg = new InboundMsg();
-  private buffer: Buffer = Buffer.allocUnsafeSlow(4096);
+  private buffer: Buffer = Buffer.allocUnsafeSlow(256);
 
   constructor(deliverer: Deliverer, account: Account) {
     this.deliverer = deliverer;

@@ -7,11 +7,15 @@ import type { Clock, Timer, Timers } from '../../platform/clock.ts';
 export interface Sleeper {
   /** Of the monotonic clock. */
   readonly dueMs: number;
+  /** Nothing but heartbeats makes it due. */
+  readonly leads: boolean;
   tick(): void;
 }
 
 /** Groups that are due within the same slot share a wake-up. */
 const slotMs = 20;
+/** Heartbeats are sent in every tenth only, so that many share a write. */
+const heartbeatSlots = 10;
 
 export class RaftAlarms {
   private readonly clock: Clock;
@@ -28,7 +32,8 @@ export class RaftAlarms {
 
   /** To be called after everything that may make it due earlier. */
   set(sleeper: Sleeper): void {
-    const slot = Math.ceil(sleeper.dueMs / slotMs);
+    const step = sleeper.leads ? heartbeatSlots : 1;
+    const slot = Math.ceil(sleeper.dueMs / slotMs / step) * step;
     const known = this.slotOf.get(sleeper);
     if (slot === Number.POSITIVE_INFINITY || (known !== undefined && known <= slot)) return;
     this.forget(sleeper);

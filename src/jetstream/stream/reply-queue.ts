@@ -27,7 +27,9 @@ export type ReplyKind = (typeof replyKinds)[keyof typeof replyKinds];
 
 const closing = new Piece('}');
 const closingDuplicate = new Piece(',"duplicate": true}');
-const minimumBytes = 4096;
+/** Small: most streams are idle, or followers. */
+const firstSlots = 8;
+const minimumBytes = 256;
 /** Short copies write past their end. */
 const slack = 8;
 
@@ -40,15 +42,15 @@ export class ReplyQueue {
   prefix = new Piece('');
   private head = 0;
   private tail = 0;
-  private mask = 63;
-  private kinds = new Uint8Array(64);
+  private mask = firstSlots - 1;
+  private kinds = new Uint8Array(firstSlots);
   /** The sequence that must be durable first. */
-  private waits = new Float64Array(64);
-  private sequences = new Float64Array(64);
-  private positions = new Float64Array(64);
-  private subjectLengths = new Uint32Array(64);
-  private bodyLengths = new Uint32Array(64);
-  private headerSizes = new Int32Array(64);
+  private waits = new Float64Array(firstSlots);
+  private sequences = new Float64Array(firstSlots);
+  private positions = new Float64Array(firstSlots);
+  private subjectLengths = new Uint32Array(firstSlots);
+  private bodyLengths = new Uint32Array(firstSlots);
+  private headerSizes = new Int32Array(firstSlots);
   private bytes: Buffer = Buffer.allocUnsafeSlow(minimumBytes);
   private view: DataView = viewOf(this.bytes);
   private base = 0;

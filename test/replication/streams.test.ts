@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { JsNode } from './harness/js-cluster.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
 import { create, everyOp, everyOption, lead, messagesOf, sameEverywhere } from './stream-works.ts';
 
@@ -212,4 +213,28 @@ test('when all disks are full a stream can be deleted, and the others go on', as
     'room',
     async () => (await client.ask('T.x', cluster.platform.random.bytes(200_000)))?.seq > 0,
   );
+});
+
+test('a replica with a damaged block is repaired, and a consumer passes over nothing', async () => {
+  const { cluster, client, n1 } = await withStream();
+  await times(50, () => client.store('S.x', Buffer.alloc(1000)));
+  const config = { durable_name: 'c', ack_policy: 'none' };
+  await client.api('CONSUMER.CREATE.S.c', { stream_name: 'S', config });
+  const fetch = async (node: JsNode) => {
+    await cluster.leaderOf('S', 'c');
+    const there = cluster.client(node);
+    await there.tryApi('CONSUMER.LEADER.STEPDOWN.S.c', { placement: { preferred: node.name } });
+    assert.equal(await cluster.leaderOf('S', 'c'), node);
+    return (await there.fetch('S', 'c', 25)).map(({ reply }) => Number(reply.split('.')[5]));
+  };
+  const before = await fetch(cluster.node('n2'));
+  await n1.stop();
+  n1.disk.flipBit('/data/jetstream/A/streams/S/msgs/1.blk', 8 * 40_000);
+  await n1.start();
+  await cluster.until('the repair', () => n1.log.some((line) => line.includes('was repaired')));
+  assert.deepEqual(
+    [...before, ...(await fetch(n1))],
+    Array.from({ length: 50 }, (_, i) => i + 1),
+  );
+  assert.equal((await sameEverywhere(cluster, 'S')).length, 50);
 });

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { JsNode } from './harness/js-cluster.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
 import { create, everyOp, everyOption, lead, messagesOf, sameEverywhere } from './stream-works.ts';
 
@@ -220,7 +219,7 @@ test('a replica with a damaged block is repaired, and a consumer passes over not
   await times(50, () => client.store('S.x', Buffer.alloc(1000)));
   const config = { durable_name: 'c', ack_policy: 'none' };
   await client.api('CONSUMER.CREATE.S.c', { stream_name: 'S', config });
-  const fetch = async (node: JsNode) => {
+  const fetch = async (node: typeof n1) => {
     await cluster.leaderOf('S', 'c');
     const there = cluster.client(node);
     await there.tryApi('CONSUMER.LEADER.STEPDOWN.S.c', { placement: { preferred: node.name } });

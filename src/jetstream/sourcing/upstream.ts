@@ -35,6 +35,8 @@ const suspectMs = 2000;
 /** How long an answer is still waited for when the link to the origin may have been another one. */
 const hurriedMs = 2000;
 const createWaitMs = 30_000;
+/** In a cluster a request gets lost while leaders change. Doubled with each failure. */
+const clusterWaitMs = 3000;
 const resetWaitMs = 5000;
 /** Requests in a row that went to nobody before it counts as an error. */
 const unheardMax = 10;
@@ -213,6 +215,11 @@ export class Upstream {
     return this.rules.kind === 'source' ? 5 : 4;
   }
 
+  private get createWaitMs(): number {
+    if (this.stream.account.js.cluster === undefined) return createWaitMs;
+    return Math.min(createWaitMs, clusterWaitMs * 2 ** this.pace.fails);
+  }
+
   private ask(level: number): void {
     this.cancel();
     this.state = 'asking';
@@ -224,7 +231,7 @@ export class Upstream {
     this.replySub = this.client.subscribe(reply, (_subject, _reply, header, payload) =>
       this.onAnswer(header, payload),
     );
-    this.timer = this.host.timers.after(durable ? resetWaitMs : createWaitMs, () => {
+    this.timer = this.host.timers.after(durable ? resetWaitMs : this.createWaitMs, () => {
       this.fail(undefined);
       if (durable) this.probe();
     });

@@ -237,8 +237,8 @@ export class GroupFiles {
     this.saveSnapshot(snapshot);
   }
 
-  /** The log is needed behind it only; `done` when it is durable. */
-  saveSnapshot(snapshot: Snapshot, done?: () => void): void {
+  /** The log is needed behind it only. */
+  saveSnapshot(snapshot: Snapshot): void {
     const { term, index } = snapshot;
     this.snapshot = snapshot;
     if (this.parts.inMemory) {
@@ -252,7 +252,6 @@ export class GroupFiles {
     this.parts.writes.whenStored(() => {
       if (this.snapshot === snapshot) this.snapshot = undefined;
       this.log.compact(index);
-      done?.();
     });
   }
 

@@ -247,6 +247,12 @@ export class RaftCore {
     if (this.advance(nowMs) && this.state.leadership !== undefined) appendOwn(this.state, []);
   }
 
+  /** A peer has applied this entry. Without a leader nobody else says that it is committed. */
+  learnCommit(index: number, term: number): void {
+    if (term > 0 && this.leader === '' && this.state.log.termAt(index) === term)
+      this.state.commitTo(index);
+  }
+
   /** See rescue.ts. Returns who is no member any more. */
   evict(peers: readonly PeerId[], nowMs: number): PeerId[] {
     return this.advance(nowMs) ? evictPeers(this.state, peers) : [];

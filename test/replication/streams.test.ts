@@ -237,3 +237,34 @@ test('a replica with a damaged block is repaired, and a consumer passes over not
   );
   assert.equal((await sameEverywhere(cluster, 'S')).length, 50);
 });
+
+test('a member that fetches messages ends with what limits left on the others', async () => {
+  const { cluster, client, n3 } = await withStream({ max_msgs_per_subject: 2 });
+  await client.store('S.k');
+  await cluster.sleep(1000);
+  await n3.stop();
+  await client.store('S.k');
+  await cluster.sleep(130_000);
+  await client.store('S.k');
+  await client.api('STREAM.MSG.DELETE.S', { seq: 2 });
+  await n3.start();
+  assert.deepEqual(await sameEverywhere(cluster, 'S'), ['3 S.k']);
+});
+
+test('a group elects when its best log is on a member that still lacks messages', async () => {
+  const { cluster, client, n1, n2, n3 } = await withStream();
+  await n3.stop();
+  await client.store('S.early');
+  await cluster.sleep(130_000);
+  // The leader goes before it has served the messages.
+  n1.jetstream!.account('A')!.streams.get('S')!.replica!['server']!.close();
+  await n3.start();
+  await cluster.sleep(5000);
+  await n2.kill();
+  assert.equal(await client.store('S.late'), 2);
+  await n1.kill();
+  await n2.start();
+  await cluster.leaderOf('S');
+  await cluster.sleep(10_000);
+  assert.equal((await messagesOf(cluster.client(), 'S')).length, 2);
+});

@@ -2,6 +2,10 @@
  * A member's side of `$JSC.SYNC`: gets the messages that a snapshot speaks of from the leader. They must come without a
  * hole, so that one which the network lost is not taken for a deleted one. After anything else it asks again from where
  * it is, for as long as it takes.
+ *
+ * Two things go beyond nats-server, which ignores them. Without a leader the other members answer: this one may have
+ * the best log, and then nobody else can be elected. And the sender adds its state of that moment: see
+ * `StreamApplier.correction`.
  */
 import { FewAtATime } from '../../../base/few-at-a-time.ts';
 import type { InternalClient } from '../../../deliver/internal-client.ts';
@@ -21,7 +25,14 @@ export interface SyncRequest {
   readonly last_seq: number;
   readonly delete_ranges: boolean;
   readonly min_applied: number;
+  /** Of that entry. Only tnatsd tells it, and understands `correctionOp`. */
+  readonly min_term?: number;
 }
+
+/** Behind the messages: u64 index, and the sender's state there. */
+export const correctionOp = 255;
+export const correctionHeadBytes = 9;
+export const leaderlessSubject = (syncSubject: string): string => `${syncSubject}.ANY`;
 
 export interface FetchHost {
   readonly stream: Stream;
@@ -89,7 +100,8 @@ export class MessageFetch {
   private async ask(): Promise<void> {
     const { stream, store, group, parts } = this.host;
     const { system, syncSubject, groups } = parts;
-    if (this.isCancelled || group.core.leader === '') return;
+    if (this.isCancelled) return;
+    const subjects = [syncSubject, leaderlessSubject(syncSubject)];
     const reply = `$JSC.R.${stream.account.ids.next()}`;
     let heard = -1;
     let count = 0;
@@ -104,10 +116,14 @@ export class MessageFetch {
     });
     const request: SyncRequest = {
       ...{ peer: groups.self, first_seq: store.local.tailSequence + 1, last_seq: this.through },
-      ...{ delete_ranges: true, min_applied: this.index },
+      ...{
+        delete_ranges: true,
+        min_applied: this.index,
+        min_term: group.core.describe(this.index).term,
+      },
     };
-    const isHeard =
-      system.publish(syncSubject, Buffer.from(JSON.stringify(request)), { reply }) > 0;
+    const body = Buffer.from(JSON.stringify(request));
+    const isHeard = subjects.filter((to) => system.publish(to, body, { reply }) > 0).length > 0;
     while (isHeard && heard < count && !sub.closed && !this.isCancelled) {
       heard = count;
       await this.wakeup.within(syncSilenceMs);
@@ -128,9 +144,16 @@ export class MessageFetch {
   private take(bytes: Buffer): boolean {
     const { store, applier } = this.host;
     const { local } = store;
+    if (bytes[0] === correctionOp && bytes.length > correctionHeadBytes) {
+      applier.correction = {
+        index: Number(bytes.readBigUInt64LE(1)),
+        state: bytes.subarray(correctionHeadBytes),
+      };
+      return false;
+    }
     const range = this.decode(bytes);
     if (range === undefined || range.first > local.tailSequence + 1) return false;
-    if (range.last <= local.tailSequence) return true;
+    if (range.last <= local.tailSequence || this.lacks === 0) return true;
     if (range.isMessage) applier.stageFetched(this.op);
     else
       local.stageSkip(
@@ -138,7 +161,7 @@ export class MessageFetch {
         local.stagedLastTimeHi,
         local.stagedLastTimeLo,
       );
-    return this.lacks > 0;
+    return true;
   }
 
   /** Undefined: the end, or nothing that is understood. */

@@ -1,5 +1,5 @@
 /**
- * The leader's side of `$JSC.SYNC`: sends a member the messages that it lacks, as the store has them now, with gaps for
+ * The sender's side of `$JSC.SYNC`: sends a member the messages that it lacks, as the store has them now, with gaps for
  * what is gone, and an empty message at the end. The member answers each one that has a reply subject.
  */
 
@@ -11,7 +11,12 @@ import type { RaftGroup } from '../../groups/raft-group.ts';
 import type { JetStream } from '../../jetstream.ts';
 import { emptyPayload } from '../../stream/candidate.ts';
 import type { Stream } from '../../stream/stream.ts';
-import { type SyncRequest, syncSilenceMs } from './fetch-messages.ts';
+import {
+  correctionHeadBytes,
+  correctionOp,
+  type SyncRequest,
+  syncSilenceMs,
+} from './fetch-messages.ts';
 import { encodeGap, encodeMessage, encodeSkip } from './stream-op.ts';
 import { Wakeup } from './wakeup.ts';
 
@@ -64,6 +69,8 @@ export class MessageServer {
     const { stream, system, runs, group } = this;
     const request = JSON.parse(body.toString()) as Partial<SyncRequest>;
     const { peer = '', first_seq: first = 1, last_seq: last = 0, min_applied = 0 } = request;
+    group.act((core) => core.learnCommit(min_applied, request.min_term ?? 0));
+    if (stream.replica?.lacks !== 0) return;
     if (group.applied < min_applied || stream.store.state().lastSequence < last) return;
     const wakeup = new Wakeup(stream.account.js.host.timers);
     const run = { to, last, wakeup, next: Math.max(first, 1), unconfirmed: 0, isOver: false };
@@ -79,6 +86,9 @@ export class MessageServer {
     runCounts.set(js, (runCounts.get(js) ?? 0) + 1);
     try {
       await this.sendAll(run, inbox);
+      if (run.next <= last) return;
+      if (request.min_term !== undefined) await this.sendCorrection(to);
+      system.publish(to, emptyPayload);
     } finally {
       runCounts.set(js, runCounts.get(js)! - 1);
       system.unsubscribe(sub);
@@ -120,7 +130,15 @@ export class MessageServer {
         this.system.publish(run.to, op, { reply });
       }
     }
-    this.system.publish(run.to, emptyPayload);
+  }
+
+  private sendCorrection(to: string): Promise<void> {
+    return this.group.queue.pause(async () => {
+      const state = await this.stream.replica?.encodeState();
+      const head = Buffer.alloc(correctionHeadBytes, correctionOp);
+      head.writeBigUInt64LE(BigInt(this.group.applied), 1);
+      if (state !== undefined) this.system.publish(to, Buffer.concat([head, state]));
+    });
   }
 
   private sendGap(run: Run, last: number): void {

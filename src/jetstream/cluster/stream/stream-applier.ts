@@ -29,7 +29,7 @@ import {
   MessageOp,
   streamOps,
 } from './stream-op.ts';
-import { decodeStreamState, encodeStreamState } from './stream-state.ts';
+import { decodeStreamState, encodeStreamState, type StreamState } from './stream-state.ts';
 
 export interface ApplierHost {
   readonly stream: Stream;
@@ -54,6 +54,11 @@ const looked = new StoredMsg();
 export class StreamApplier {
   /** Ops that used up a number and stored nothing. */
   failed = 0;
+  /**
+   * Fetched messages lack those that the sender has removed by later ops. Without them a limit or a purge in between
+   * takes less here. So what the sender did not have at `index` goes when the log has come so far.
+   */
+  correction: { readonly index: number; readonly state: Buffer } | undefined;
   private readonly host: ApplierHost;
   /** The last sequence as the log has it. */
   position = 0;
@@ -82,7 +87,15 @@ export class StreamApplier {
 
   apply({ entries, previousIndex }: AppendEntry): Waiting {
     this.index = previousIndex + 1;
-    return this.applyFrom(entries, 0);
+    const waiting = this.applyFrom(entries, 0);
+    return waiting === undefined ? this.correct() : waiting.then(() => this.correct());
+  }
+
+  private correct(): Waiting {
+    const { correction } = this;
+    if (correction === undefined || this.index < correction.index) return undefined;
+    this.correction = undefined;
+    return this.removeGone(decodeStreamState(correction.state));
   }
 
   private applyFrom(entries: readonly Entry[], from: number): Waiting {
@@ -300,18 +313,24 @@ export class StreamApplier {
   }
 
   async useState(bytes: Buffer, index: number): Promise<void> {
-    const { first, last, failed, sources, deleted } = decodeStreamState(bytes);
+    const state = decodeStreamState(bytes);
+    const { last, failed, sources } = state;
     const { host, local } = this;
     this.batch = undefined;
     this.failed = failed;
     this.position = last;
+    await this.removeGone(state);
+    if (local.tailSequence < last) await host.fetch(last, index);
+    for (const [name, at] of sources) host.stream.sources.positions.durable.set(name, at);
+  }
+
+  private async removeGone({ first, deleted }: StreamState): Promise<void> {
+    const { local } = this;
     await local.settled();
     if (first > Math.max(1, local.state().firstSequence)) {
       await this.purge({ filter: '', below: first, keep: 0 });
     }
     await this.removeRanges(deleted);
-    if (local.tailSequence < last) await host.fetch(last, index);
-    for (const [name, at] of sources) host.stream.sources.positions.durable.set(name, at);
   }
 
   /** Only messages that are still here are read. */

@@ -17,7 +17,7 @@ import type { Replica, ReplicaParts } from '../../groups/replica.ts';
 import type { StateMachine } from '../../groups/state-machine.ts';
 import { settledSoon } from '../../stream/settled-soon.ts';
 import type { Stream, StreamPart } from '../../stream/stream.ts';
-import { MessageFetch } from './fetch-messages.ts';
+import { leaderlessSubject, MessageFetch } from './fetch-messages.ts';
 import { Proposals } from './proposals.ts';
 import { ReplicatedStore } from './replicated-store.ts';
 import { MessageServer } from './serve-messages.ts';
@@ -50,6 +50,8 @@ export class StreamReplica implements Replica, StateMachine {
   private readonly repair: StoreRepair;
   private readonly part: StreamPart;
   private server: MessageServer | undefined;
+  /** While the group has no leader. */
+  private standIn: MessageServer | undefined;
   private fetching: MessageFetch | undefined;
   private joinTimer: Timer | undefined;
   private readonly reads: { readonly index: number; readonly wakeup: Wakeup }[] = [];
@@ -198,6 +200,18 @@ export class StreamReplica implements Replica, StateMachine {
   }
 
   onChange(): void {
+    const { stream, group, parts } = this;
+    if (group.core.leader === '' && group.core.lastIndex > 0 && !this.isEnding) {
+      this.standIn ??= new MessageServer(
+        stream,
+        group,
+        parts.system,
+        leaderlessSubject(parts.syncSubject),
+      );
+    } else {
+      this.standIn?.close();
+      this.standIn = undefined;
+    }
     if (!this.isEnding) this.parts.onChange();
   }
 
@@ -294,6 +308,7 @@ export class StreamReplica implements Replica, StateMachine {
     const { group, repair, committer } = this;
     this.isEnding = true;
     this.joinTimer?.clear();
+    this.standIn?.close();
     repair.stop();
     if (this.lacks > 0 || committer.isCrowded) void group.queue.stop();
     this.fetching?.cancel();

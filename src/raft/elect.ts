@@ -49,7 +49,8 @@ export function processVote(state: RaftState, vote: Vote): void {
   const { members, votes } = state;
   if (state.role !== 'candidate' || vote.term < state.term || !vote.granted) return;
   if (!members.has(vote.voter) && !members.isGathering) return;
-  votes.set(vote.voter, vote.empty && !state.isPreferred);
+  const trustsEmpty = state.isPreferred && state.nowMs < state.trustsEmptyUntilMs;
+  votes.set(vote.voter, vote.empty && !trustsEmpty);
   const full = [...votes.values()].filter((isEmpty) => !isEmpty).length;
   if (full >= members.quorum || votes.size === members.current.size) becomeLeader(state);
 }

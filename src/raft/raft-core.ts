@@ -232,7 +232,7 @@ export class RaftCore {
   campaignFirst(nowMs: number): void {
     if (!this.advance(nowMs) || this.state.role !== 'follower') return;
     this.state.isPreferred = true;
-    this.state.isNew = false;
+    this.state.trustsEmptyUntilMs = nowMs + raftTimes.electionMin;
     this.state.electionMs = nowMs + raftTimes.preferred;
     this.askAgainMs = this.state.electionMs;
   }

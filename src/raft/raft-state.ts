@@ -88,6 +88,8 @@ export class RaftState {
   isInDoubt: boolean;
   /** First leader of a new group, as its creator wishes. */
   isPreferred = false;
+  /** So long it counts votes of empty logs. Later the others may have elected, and one of them lost its disk since. */
+  trustsEmptyUntilMs = 0;
   /** The leader handed over to this member, which does not wait for another one now. */
   isSuccessor = false;
   /** Too much is not applied; see `raftLimits`. */

@@ -17,6 +17,10 @@ for (const [name, play] of Object.entries(scripts)) {
   });
 }
 
+test('a preferred leader that was cut off is not elected by a member that lost its disk', async () => {
+  assertSound(await simulateReplication(10_374));
+});
+
 test('random clusters keep their promises, and a seed takes the same course again', async () => {
   const runs = await eachSeed(3, (seed) => simulateReplication(seed));
   for (const run of runs) assertSound(run);

@@ -33,7 +33,8 @@ export function jetStreamArms(row, arms) {
   known.floor = { label: 'one fdatasync per round trip', floor: true };
   // In a cluster tnatsd always syncs.
   const third = row.flags.replicas ? 'always' : 'interval';
-  const made = ['reference', 'tested', third, ...(row.more ?? [])].map((id) => {
+  const more = row.storesNothing ? [] : [third, ...(row.more ?? [])];
+  const made = ['reference', 'tested', ...more].map((id) => {
     const { of, label, config, share = 1 } = variants[id];
     return {
       ...known[of],

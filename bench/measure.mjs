@@ -17,6 +17,7 @@ export function runGenerator(context, server, row, work) {
   const flags = { ...row.flags, ...(context.quick ? row.quick : {}), ...work };
   const args = [row.load, '-url', server.url, '-pid', String(server.pid)];
   if (server.far) args.push('-far', server.far.join(','));
+  if (server.mqtt) args.push('-mqtt', server.mqtt);
   if (flags.replicas) args.push(...server.peers.map((pid) => `-peer=${pid}`));
   if (row.tls) args.push('-ca', `${context.certs}/ca.pem`);
   for (const [name, value] of Object.entries(flags)) args.push(`-${name}=${value}`);
@@ -48,7 +49,7 @@ export async function startFor(context, row, arm) {
   if (!row.jetstream) return startServer(arm, row.server?.(context));
   const store = freshStore(context.storeParent);
   try {
-    const server = await startWithStore(arm, row.flags.replicas, store.path);
+    const server = await startWithStore(arm, row, store.path);
     const stop = async () => {
       await server.stop();
       store.remove();
@@ -60,8 +61,8 @@ export async function startFor(context, row, arm) {
   }
 }
 
-function startWithStore(arm, nodes, store) {
-  if (nodes === undefined) return startServer(arm, { config: arm.config({ store }) });
+function startWithStore(arm, { flags: { replicas: nodes }, mqtt }, store) {
+  if (nodes === undefined) return startServer(arm, { config: arm.config({ store }), mqtt });
   const more = (i) => `server_name: n${i}\n${arm.config({ store: join(store, `n${i}`) })}`;
   return startCluster(arm, { nodes, more });
 }

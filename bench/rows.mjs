@@ -23,6 +23,7 @@
 // Rows of JetStream (jetstream-rows.mjs) have arms of their own, `goals` between these arms instead of a
 // target, and may fix the amount of work (`work`, `quickWork`) instead of having it calibrated.
 import { jetStreamRows, replicatedRows } from './jetstream-rows.mjs';
+import { mqttRows } from './mqtt-rows.mjs';
 
 const MiB = 1024 * 1024;
 
@@ -267,6 +268,7 @@ export const rows = [
   ...start,
   ...jetStreamRows,
   ...replicatedRows,
+  ...mqttRows,
 ];
 
 /** The rows of these names or groups, in the table's order; all of the core when none is named. */

@@ -126,7 +126,7 @@ const startTries = 3;
 /**
  * Starts one server.
  * @param arm what to run: { label, command: [program, ...arguments] }
- * @param setup what the row wants: { flags: string[], config: text, websocket: boolean }
+ * @param setup what the row wants: { flags: string[], config: text, websocket: boolean, mqtt: boolean }
  * @returns { pid, port, stop() }; `stop` resolves when the process is gone
  */
 export async function startServer(arm, setup = {}) {
@@ -146,7 +146,11 @@ async function startOnce(arm, setup) {
   const flags = ['-a', '127.0.0.1', '-p', String(port), ...(setup.flags ?? [])];
   const websocketPort = setup.websocket ? await freePort() : undefined;
   const websocket = `websocket { listen: "127.0.0.1:${websocketPort}", no_tls: true }\n`;
-  const config = (setup.config ?? '') + (setup.websocket ? websocket : '');
+  const mqtt = setup.mqtt ? `127.0.0.1:${await freePort()}` : undefined;
+  const config =
+    (setup.config ?? '') +
+    (setup.websocket ? websocket : '') +
+    (mqtt ? `mqtt { listen: "${mqtt}" }\n` : '');
   if (config) {
     const file = join(scratch(), `server-${port}.conf`);
     writeFileSync(file, config);
@@ -160,6 +164,7 @@ async function startOnce(arm, setup) {
   const server = {
     pid: child.pid,
     port,
+    mqtt,
     url: setup.websocket ? `ws://127.0.0.1:${websocketPort}` : `nats://127.0.0.1:${port}`,
     log: () => logTail(log),
     stop: () => stopChild(child),

@@ -24,6 +24,8 @@ import (
 type load struct {
 	url           string
 	far           string
+	mqtt          string
+	qos           int
 	pid           int
 	ca            string
 	users         bool
@@ -77,6 +79,10 @@ var kinds = map[string]func(*load) (result, error){
 	"js-consumers": runJsConsumers,
 	"js-idle":      runJsIdle,
 	"sync-floor":   runSyncFloor,
+
+	"mqtt":      runMqtt,
+	"mqtt-hold": runMqttHold,
+	"nats-mqtt": runNatsToMqtt,
 }
 
 func main() {
@@ -118,6 +124,8 @@ func parseFlags(args []string) *load {
 	f := flag.NewFlagSet("load", flag.ExitOnError)
 	f.StringVar(&l.url, "url", "nats://127.0.0.1:4222", "server")
 	f.StringVar(&l.far, "far", "", "other servers of a cluster, for the subscribers in turn")
+	f.StringVar(&l.mqtt, "mqtt", "", "host and port of the server's MQTT listener")
+	f.IntVar(&l.qos, "qos", 0, "of MQTT messages and subscriptions: 0 or 1")
 	f.IntVar(&l.pid, "pid", 0, "process of the server; 0: do not read its CPU time and memory")
 	f.StringVar(&l.ca, "ca", "", "certificate authority; connects with TLS")
 	f.BoolVar(&l.users, "users", false, "log in as publisher, subscriber, requester or responder")

@@ -28,6 +28,10 @@ func runHold(l *load) (result, error) {
 	if err := flushAll(conns); err != nil {
 		return result{}, err
 	}
+	return l.idleMemory()
+}
+
+func (l *load) idleMemory() (result, error) {
 	w := openWindow(l.pid)
 	time.Sleep(time.Duration(l.seconds * float64(time.Second)))
 	r := w.close(int64(max(l.subscriptions, l.connections)))

@@ -104,9 +104,12 @@ function writeWhole(path, contents) {
   renameSync(`${path}.new`, path);
 }
 
+/** Large parts that most starts do without. They lie in the second file, because a start reads all of the first. */
+const apart = /server-jetstream|store-command|mqtt|dashboard/;
+
 async function buildProgram() {
   const options = { ...common, entryPoints: ['src/cli/main.ts'], minifySyntax: true };
-  const { text, more } = await bundleInChunks(options, 'src/server/server-jetstream.ts');
+  const { text, more } = await bundleInChunks(options, apart);
   await writeProgram('jetstream', `(function (require, __load, __later) {${more}})`);
   await writeProgram('tnatsd', `(function (require, module) {${text}})`);
 }

@@ -53,30 +53,22 @@ const __load = (name) => {
 const __later = (name) => Promise.resolve().then(() => __load(name));
 `;
 
-/** What a chunk needs, itself first. */
-function reach(outputs, path, seen = new Set()) {
-  if (seen.has(path)) return seen;
-  seen.add(path);
-  for (const { path: next, kind } of outputs[path].imports) {
-    if (kind === 'import-statement' && next in outputs) reach(outputs, next, seen);
+/** The chunks that can be reached only by way of a module whose path matches `apart`, and which is loaded with `import()`. */
+function apartFor({ outputs }, entry, apart) {
+  const paths = Object.keys(outputs);
+  const near = new Set(paths.filter((path) => outputs[path].entryPoint === entry));
+  // What is added meanwhile has its turn, too.
+  for (const path of near) {
+    for (const { path: next } of outputs[path].imports) {
+      if (next in outputs && !apart.test(outputs[next].entryPoint ?? '')) near.add(next);
+    }
   }
-  return seen;
-}
-
-/** The chunks that only `source` needs, which is loaded with `import()`. */
-function apartFor({ outputs }, source) {
-  const starts = Object.keys(outputs).filter((path) => outputs[path].entryPoint !== undefined);
-  const own = starts.filter((path) => outputs[path].entryPoint === source);
-  const others = starts.filter((path) => !own.includes(path));
-  const needed = new Set(others.flatMap((path) => [...reach(outputs, path)]));
-  return new Set(
-    own.flatMap((path) => [...reach(outputs, path)].filter((one) => !needed.has(one))),
-  );
+  return paths.filter((path) => !near.has(path));
 }
 
 /**
  * `options` are esbuild's, with one entry point. Resolves with the text of the file, and with that of a second one for what only the
- * module `apart` needs: `module.more` of the first must run it, and finds in `module.parts` what has run.
+ * modules that match `apart` need: `module.more` of the first must run it, and finds in `module.parts` what has run.
  */
 export async function bundleInChunks(options, apart) {
   const { metafile, outputFiles } = await esbuild.build({
@@ -92,7 +84,7 @@ export async function bundleInChunks(options, apart) {
   });
   const nameOf = (path) => path.replace(/^.*[\\/]/, './');
   const all = new Set(outputFiles.map(({ path }) => nameOf(path)));
-  const later = new Set([...apartFor(metafile, apart)].map(nameOf));
+  const later = new Set(apart && apartFor(metafile, options.entryPoints[0], apart).map(nameOf));
   const linked = (isLater) =>
     outputFiles
       .filter(({ path }) => later.has(nameOf(path)) === isLater)

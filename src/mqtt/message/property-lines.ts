@@ -1,0 +1,100 @@
+/**
+ * The properties of an MQTT 5 message as NATS headers, and back. A user property becomes a header of its name. If it
+ * would not come back unchanged, or could steer the server as `Nats-…` does, it goes percent-encoded into `Nmqtt-User`.
+ */
+
+import { fieldMax, isMqttString } from '../wire/cursor.ts';
+import type { Properties } from '../wire/properties.ts';
+import { line, lineValue } from './headers.ts';
+
+const ownName = /^(?:nats-|nmqtt-)/i;
+const headerName = /^(?!\$|content-type$)[\w!#$%&'*+.^`|~-]+$/i;
+const changedValue = /[\r\n]|^[ \t]|[ \t]$/;
+
+/** Of the latin1 text of bytes. */
+export function percentEncoded(text: string): string {
+  return text.replace(
+    /[^\w.-]/g,
+    (one) => `%${one.charCodeAt(0).toString(16).toUpperCase().padStart(2, '0')}`,
+  );
+}
+
+function percentDecoded(text: string): string {
+  return text.replace(/%([0-9a-f]{2})/gi, (_, hex: string) =>
+    String.fromCharCode(Number.parseInt(hex, 16)),
+  );
+}
+
+/** All but the response topic and the expiry. */
+export function linesOfProperties(properties: Readonly<Properties>): string {
+  const { payloadFormat, contentType: type, correlationData, user = [] } = properties;
+  let lines = payloadFormat === undefined ? '' : line('Nmqtt-Format', payloadFormat);
+  if (type !== undefined) {
+    lines += changedValue.test(type)
+      ? line('Nmqtt-Type', percentEncoded(type))
+      : line('Content-Type', type);
+  }
+  if (correlationData !== undefined) {
+    lines += line('Nmqtt-Correlation', Buffer.from(correlationData, 'latin1').toString('base64'));
+  }
+  for (const [name, value] of user) {
+    const isPlain = headerName.test(name) && !ownName.test(name) && !changedValue.test(value);
+    lines += isPlain
+      ? line(name, value)
+      : line('Nmqtt-User', `${percentEncoded(name)}=${percentEncoded(value)}`);
+  }
+  return lines;
+}
+
+/** For a message that is published at `atMs`. */
+export function expiryLine(seconds: number | undefined, atMs: number): string {
+  return seconds === undefined ? '' : line('Nmqtt-Expiry', Math.floor(atMs) + seconds * 1000);
+}
+
+/** How long the message may still wait; 0: it has expired; undefined: for ever. */
+export function secondsLeft(lines: string, nowMs: number): number | undefined {
+  const leftMs = Number(lineValue(lines, 'Nmqtt-Expiry')) - nowMs;
+  if (Number.isNaN(leftMs)) return undefined;
+  return Math.min(Math.max(0, Math.ceil(leftMs / 1000)), 0xffff_ffff);
+}
+
+/** The lines may be any NATS client's: what MQTT cannot carry is left out. */
+export function propertiesOfLines(lines: string): Properties {
+  const properties: Properties = {};
+  for (const text of lines.split('\r\n')) {
+    const colon = text.indexOf(':');
+    if (colon > 0)
+      readHeader(text.slice(0, colon), text.slice(colon + 1).replace(/^[ \t]+/, ''), properties);
+  }
+  if (!isMqttString(properties.contentType ?? '')) properties.contentType = undefined;
+  if ((properties.correlationData ?? '').length > fieldMax) properties.correlationData = undefined;
+  return properties;
+}
+
+function readHeader(name: string, value: string, into: Properties): void {
+  switch (name.toLowerCase()) {
+    case 'content-type':
+      into.contentType = value;
+      break;
+    case 'nmqtt-type':
+      into.contentType = percentDecoded(value);
+      break;
+    case 'nmqtt-format':
+      into.payloadFormat = value === '1' ? 1 : 0;
+      break;
+    case 'nmqtt-correlation':
+      into.correlationData = Buffer.from(value, 'base64').toString('latin1');
+      break;
+    case 'nmqtt-user': {
+      const [key = '', text = ''] = value.split('=', 2).map(percentDecoded);
+      addUser(key, text, into);
+      break;
+    }
+    default:
+      if (!ownName.test(name)) addUser(name, value, into);
+  }
+}
+
+function addUser(name: string, value: string, into: Properties): void {
+  if (isMqttString(name) && isMqttString(value)) (into.user ??= []).push([name, value]);
+}

@@ -1,0 +1,77 @@
+/** The numbers of MQTT: packet types, reason codes, and the error that ends a connection. */
+
+export const packetTypes = {
+  connect: 1,
+  connack: 2,
+  publish: 3,
+  puback: 4,
+  pubrec: 5,
+  pubrel: 6,
+  pubcomp: 7,
+  subscribe: 8,
+  suback: 9,
+  unsubscribe: 10,
+  unsuback: 11,
+  pingreq: 12,
+  pingresp: 13,
+  disconnect: 14,
+  auth: 15,
+} as const;
+
+/** `PUBACK`, as the log has it. */
+export function packetName(type: number): string {
+  return Object.keys(packetTypes)[type - 1]?.toUpperCase() ?? `packet type ${type}`;
+}
+
+/** The first byte of every packet but PUBLISH, whose flags vary. */
+export function firstByteOf(type: number): number {
+  const { pubrel, subscribe, unsubscribe } = packetTypes;
+  return (type << 4) | (type === pubrel || type === subscribe || type === unsubscribe ? 2 : 0);
+}
+
+/** Of MQTT 5. Clients of 3.1.1 get the nearest code that they know, or none. */
+export const reasons = {
+  success: 0x00,
+  noSubscription: 0x11,
+  continueAuthentication: 0x18,
+  /** The lowest code of a failure. */
+  unspecified: 0x80,
+  malformed: 0x81,
+  protocolError: 0x82,
+  unsupportedVersion: 0x84,
+  badClientId: 0x85,
+  badCredentials: 0x86,
+  notAuthorized: 0x87,
+  unavailable: 0x88,
+  busy: 0x89,
+  shuttingDown: 0x8b,
+  badAuthenticationMethod: 0x8c,
+  keepAliveTimeout: 0x8d,
+  takenOver: 0x8e,
+  badFilter: 0x8f,
+  badTopic: 0x90,
+  unknownPacketId: 0x92,
+  receiveMaximumExceeded: 0x93,
+  badTopicAlias: 0x94,
+  packetTooLarge: 0x95,
+  quotaExceeded: 0x97,
+  administrativeAction: 0x98,
+  badPayloadFormat: 0x99,
+  unsupportedQos: 0x9b,
+  useAnotherServer: 0x9c,
+  maximumConnectTime: 0xa0,
+} as const;
+
+/** The connection cannot go on. The message is for the log, `reason` for the client. */
+export class Refusal extends Error {
+  readonly reason: number;
+
+  constructor(reason: number, message: string) {
+    super(message);
+    this.name = 'Refusal';
+    this.reason = reason;
+  }
+}
+
+export const malformed = (what: string): Refusal => new Refusal(reasons.malformed, what);
+export const protocolError = (what: string): Refusal => new Refusal(reasons.protocolError, what);

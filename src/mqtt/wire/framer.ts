@@ -1,0 +1,90 @@
+/**
+ * Hot: cuts what arrives into packets, where it lies. Budget: no allocation per packet. Guarded by the bench rows
+ * of MQTT. A packet is judged by its first byte and its length before any of it is kept, and what is kept grows with
+ * the bytes that came, not with the length that they announce.
+ */
+
+import type { ReadBuffer } from '../../wire/client-parser.ts';
+import { malformed } from './codes.ts';
+import { Cursor } from './cursor.ts';
+import { allocateBytes, type Bytes, noBytes, Span, slack } from './span.ts';
+
+export interface PacketTarget {
+  /** False: what follows is kept until `resume`. */
+  readonly takesPackets: boolean;
+  /** Throws to refuse a packet of `size` bytes, `length` of them behind the fixed header. May be asked repeatedly. */
+  judgePacket(first: number, size: number, length: number): void;
+  /** The cursor is valid until this returns. */
+  processPacket(first: number, body: Cursor): void;
+}
+
+export class Framer {
+  private readonly target: PacketTarget;
+  private readonly cursor = new Cursor();
+  private readonly held = new Span();
+
+  constructor(target: PacketTarget) {
+    this.target = target;
+  }
+
+  get heldBytes(): number {
+    return this.held.length;
+  }
+
+  /** `count` bytes stand in the read area. Throws what the target throws. */
+  parse(area: ReadBuffer, count: number): void {
+    const { held } = this;
+    const end = area.headroom + count;
+    if (held.length > area.headroom) {
+      this.keep(area, area.headroom, end);
+      this.resume();
+      return;
+    }
+    const start = area.headroom - held.length;
+    if (held.length > 0) held.buffer.copy(area.buffer, start, held.start, held.end);
+    held.set(noBytes, 0, 0);
+    const rest = this.cut(area, start, end);
+    if (rest < end) this.keep(area, rest, end);
+  }
+
+  /** Goes on with what was kept. */
+  resume(): void {
+    const { held } = this;
+    held.start = this.cut(held, held.start, held.end);
+    this.cursor.rest.set(noBytes, 0, 0);
+    if (held.length === 0) held.set(noBytes, 0, 0);
+  }
+
+  /** Returns where the first packet begins that was not processed. */
+  private cut(bytes: Bytes, start: number, end: number): number {
+    const { target, cursor } = this;
+    const { buffer } = bytes;
+    let at = start;
+    while (at < end && target.takesPackets) {
+      let body = at + 1;
+      let length = 0;
+      for (let shift = 0, byte = 0x80; byte >= 0x80; shift += 7) {
+        if (shift === 28) throw malformed('malformed variable int');
+        if (body === end) return at;
+        byte = buffer[body++]!;
+        length |= (byte & 0x7f) << shift;
+      }
+      const first = buffer[at]!;
+      target.judgePacket(first, body - at + length, length);
+      if (body + length > end) break;
+      at = body + length;
+      cursor.rest.set(bytes, body, at);
+      target.processPacket(first, cursor);
+    }
+    return at;
+  }
+
+  private keep(from: Bytes, start: number, end: number): void {
+    const { held } = this;
+    if (held.end + end - start + slack > held.buffer.length) {
+      const larger = allocateBytes(2 * held.length + end - start);
+      held.set(larger, 0, held.copyTo(larger, 0));
+    }
+    held.end += from.buffer.copy(held.buffer, held.end, start, end);
+  }
+}

@@ -43,6 +43,7 @@ export { ListenError } from './server/listen-error.ts';
 export type {
   AuthorizationConfig,
   MappingDestination,
+  MqttConfig,
   PermissionConfig,
   ServerConfig,
   TlsConfig,
@@ -70,6 +71,8 @@ export interface ServerPorts {
   nats: number | undefined;
   monitoring: number | undefined;
   websocket: number | undefined;
+  /** Absent without that listener. */
+  mqtt?: number;
 }
 
 /** A client, as the events of a server tell of it. */
@@ -170,6 +173,12 @@ export class NatsServer extends EventEmitter<ServerEvents> {
     return urlOf(monitoring.tls ? 'https' : 'http', monitoring);
   }
 
+  /** What MQTT clients connect to, e.g. `mqtt://127.0.0.1:54324`. Empty without that listener. */
+  get mqttUrl(): string {
+    const { mqtt } = this.program.listeners();
+    return mqtt === undefined || this.closed ? '' : urlOf(mqtt.tls ? 'mqtts' : 'mqtt', mqtt);
+  }
+
   /** What WebSocket clients connect to, e.g. `ws://127.0.0.1:54323`. Empty without that listener. */
   get websocketUrl(): string {
     const { websocket } = this.program.listeners();
@@ -180,8 +189,13 @@ export class NatsServer extends EventEmitter<ServerEvents> {
   /** Undefined where nothing listens. */
   get ports(): ServerPorts {
     if (this.closed) return { nats: undefined, monitoring: undefined, websocket: undefined };
-    const { nats, monitoring, websocket } = this.program.listeners();
-    return { nats: nats?.port, monitoring: monitoring?.port, websocket: websocket?.port };
+    const { nats, monitoring, websocket, mqtt } = this.program.listeners();
+    return {
+      nats: nats?.port,
+      monitoring: monitoring?.port,
+      websocket: websocket?.port,
+      ...(mqtt && { mqtt: mqtt.port }),
+    };
   }
 
   /** `N…`, as INFO and monitoring show it. */

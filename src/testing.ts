@@ -29,6 +29,8 @@ export interface TestServer extends AsyncDisposable {
   /** `nats://127.0.0.1:<port>` */
   readonly url: string;
   readonly port: number;
+  /** With the option `mqtt`: `mqtt://127.0.0.1:<port>`, the same after a restart. */
+  readonly mqttUrl?: string;
   /** Log lines so far, `[INF] text`. */
   readonly log: readonly string[];
   readonly close: () => Promise<void>;
@@ -60,8 +62,9 @@ export async function startTestServer(options: CreateServerOptions = {}): Promis
   };
   const store = temporaryStore(options);
   const { host = '127.0.0.1' } = options;
+  const mqtt = options.mqtt && { host, ...options.mqtt };
   const start = (port: number): Promise<NatsServer> =>
-    createServer({ ...options, host, ...store.options, port, logger });
+    createServer({ ...options, host, ...store.options, ...(mqtt && { mqtt }), port, logger });
   let server: NatsServer;
   try {
     server = await start(options.port ?? -1);
@@ -74,11 +77,13 @@ export async function startTestServer(options: CreateServerOptions = {}): Promis
     store.remove();
   };
   const port = server.ports.nats!;
+  if (mqtt !== undefined) mqtt.port = server.ports.mqtt ?? mqtt.port;
   return {
     get server() {
       return server;
     },
     url: server.url,
+    ...(server.mqttUrl !== '' && { mqttUrl: server.mqttUrl }),
     port,
     log,
     close,

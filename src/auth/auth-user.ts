@@ -118,6 +118,7 @@ export interface ClientDescription {
   readonly protocol: number;
   /** `nats` or `websocket` or `mqtt`. */
   readonly type: string;
+  readonly mqttId?: string | undefined;
   readonly tls: TlsDescription | undefined;
 }
 

@@ -13,9 +13,9 @@ import { excessLeafNodes } from '../connection/account-members.ts';
 import { closeReasons } from '../connection/close-reason.ts';
 import { type Connection, type ConnectionKind, connectionKinds } from '../connection/connection.ts';
 import { protocolErrors } from '../wire/protocol-errors.ts';
-import type { Client } from './client.ts';
+import type { AnyClient } from './any-client.ts';
 
-export type ClientOf = (connection: Connection) => Client | undefined;
+export type ClientOf = (connection: Connection) => AnyClient | undefined;
 
 /** The claims of `account` are new; `before` were those until now. */
 export function onClaimsChanged(

@@ -25,8 +25,10 @@ import type { InboundMsg } from '../wire/inbound-msg.ts';
 import { encodeInfo, type ServerInfo } from '../wire/info.ts';
 import { protocolErrors, quotedErrors } from '../wire/protocol-errors.ts';
 import { redactConnect } from '../wire/redact-connect.ts';
+import type { AnyClient } from './any-client.ts';
+import { InputCount } from './input-count.ts';
 import { Login } from './login.ts';
-import { quoteSubject } from './quote-subject.ts';
+import { printable, quoteSubject } from './quote-subject.ts';
 import { isReservedPublish, isReservedReply } from './reserved.ts';
 import { ClientSubscriptions } from './subscriptions.ts';
 
@@ -38,7 +40,7 @@ export interface ClientContext {
   readonly readArea: ReadBuffer;
 }
 
-export class Client implements ClientOperations, StreamHandler {
+export class Client implements AnyClient, ClientOperations, StreamHandler {
   readonly connection: Connection;
   private readonly context: ClientContext;
   private readonly parser: ClientParser;
@@ -47,8 +49,7 @@ export class Client implements ClientOperations, StreamHandler {
   awaitingAuth = false;
   suspended = false;
   traceIn = false;
-  private countedMsgs = 0;
-  private countedBytes = 0;
+  private readonly input: InputCount;
   /** The route of the last subject published to. */
   private lastRoute: Route | null = null;
 
@@ -58,6 +59,7 @@ export class Client implements ClientOperations, StreamHandler {
     this.parser = new ClientParser(this);
     this.login = new Login(this, context);
     this.subscriptions = new ClientSubscriptions(connection);
+    this.input = new InputCount(connection);
     this.traceIn = connection.trace;
     connection.stream.handler = this;
   }
@@ -90,31 +92,13 @@ export class Client implements ClientOperations, StreamHandler {
     if (this.closed) return;
     const { deliverer } = this.context;
     deliverer.nowMs = connection.host.clock.nowMs();
-    deliverer.source = this;
+    deliverer.source = this.input;
     this.parser.parse(this.context.readArea, count);
     // Behind what parsing has put off to the end of the turn: a group that ends there has acknowledgements to send.
     connection.host.flushQueue.noteInput();
     if (this.suspended) this.login.holdMuch();
-    this.count();
+    this.input.count();
     deliverer.source = null;
-  }
-
-  /** Adds what came to the counters that hardly anybody reads in between. */
-  count(): void {
-    const { connection } = this;
-    const msgs = connection.inMsgs - this.countedMsgs;
-    if (msgs === 0) return;
-    const bytes = connection.inBytes - this.countedBytes;
-    this.countedMsgs = connection.inMsgs;
-    this.countedBytes = connection.inBytes;
-    const { counters, clock } = connection.host;
-    counters.inMsgs += msgs;
-    counters.inBytes += bytes;
-    counters.inClientMsgs += msgs;
-    counters.inClientBytes += bytes;
-    connection.account.traffic.inMsgs += msgs;
-    connection.account.traffic.inBytes += bytes;
-    connection.noteInput(clock.nowMs());
   }
 
   onDrain(): void {
@@ -138,7 +122,7 @@ export class Client implements ClientOperations, StreamHandler {
 
   parseKept(): void {
     this.parser.resume();
-    this.count();
+    this.input.count();
   }
 
   onInfo(buffer: Buffer, start: number, end: number): void {
@@ -179,7 +163,7 @@ export class Client implements ClientOperations, StreamHandler {
   }
 
   onPeerError(text: string): void {
-    this.connection.logError(`Client Error ${printable(text)}`);
+    this.connection.logError(`Client Error ${printable(text, 'latin1')}`);
     this.connection.close(closeReasons.parseError);
   }
 
@@ -394,12 +378,6 @@ export class Client implements ClientOperations, StreamHandler {
     this.connection.logError(text);
     this.connection.close(closeReasons.protocolViolation);
   }
-}
-
-/** Nothing that a terminal obeys gets into a line of the log. */
-function printable(text: string): string {
-  const quoted = goQuote(Buffer.from(text, 'latin1'));
-  return /[\x00-\x1f\x7f]/.test(text) ? quoted.slice(1, -1) : text;
 }
 
 /** The server's INFO with what belongs to one client. */

@@ -139,6 +139,17 @@ export class Login {
     else this.finishConnect(result, first);
   }
 
+  /** For a protocol that has put its credentials into the options of the connection itself. */
+  logIn(onAdmitted: () => void): void {
+    this.client.connection.connectReceived = true;
+    const finish = (result: AuthResult): void => {
+      if (this.admit(result)) onAdmitted();
+    };
+    const result = this.identify();
+    if (result instanceof Promise) this.await(result, finish);
+    else finish(result);
+  }
+
   /** Asks who sent the last CONNECT. */
   private identify(): AuthResult | Promise<AuthResult> {
     const { connection } = this.client;
@@ -162,9 +173,9 @@ export class Login {
   }
 
   /** The answer has come: what was kept meanwhile is parsed. */
-  private goOn(finish: () => void): void {
+  goOn(finish?: () => void): void {
     this.client.suspended = false;
-    finish();
+    finish?.();
     if (this.client.closed) return;
     this.client.parseKept();
     if (this.client.suspended) this.holdMuch();
@@ -232,7 +243,7 @@ export class Login {
   /** It has not said yet who it is, or the answer about its CONNECT is awaited: that will be judged by the new rules. */
   private judgeLater(): void {
     const { connection } = this.client;
-    if (connection.connectReceived) return;
+    if (connection.connectReceived || connection.dialect !== null) return;
     if (this.context.authenticator.requiredFor(connectionType(connection))) return;
     this.client.awaitingAuth = false;
     connection.clearAuthTimer();

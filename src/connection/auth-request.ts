@@ -16,7 +16,7 @@ export function connectionType(connection: Connection): ConnectionType {
   if (connection.kind === connectionKinds.leaf) {
     return connection.transport === 'websocket' ? 'LEAFNODE_WS' : 'LEAFNODE';
   }
-  return connectionTypes[connection.transport];
+  return connection.dialect?.overWebSocket ? 'MQTT_WS' : connectionTypes[connection.transport];
 }
 
 export function authRequest(connection: Connection): AuthRequest {
@@ -40,6 +40,7 @@ function describe(connection: Connection): ClientDescription {
   const type = clientTypeOf(connection) ?? '';
   return {
     ...{ id: connection.id, name, lang, version, protocol, type },
+    mqttId: connection.dialect?.clientId,
     tls: tls && {
       version: tls.version,
       cipher: tls.cipherSuite,

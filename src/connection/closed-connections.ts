@@ -50,6 +50,8 @@ export interface ClosedConnection {
   readonly nameTag: string;
   readonly tags: readonly string[];
   readonly proxyKey: string;
+  /** The client id of MQTT, or its beginning. */
+  readonly mqttClient?: string | undefined;
   readonly subCount: number;
   /** Empty when the ring had to let them go. */
   subs: readonly ClosedSubscription[];
@@ -70,11 +72,15 @@ export function shownUser(connection: Connection): string {
 }
 
 /** The JWT as monitoring may show it: one that needs no signature is as good as a password. */
-export function shownJwt({ user, options: { jwt } }: Connection): string {
-  if (jwt === '') return '';
+export function shownJwt({ user, options: { jwt, pass } }: Connection): string {
+  if (jwt === '' || jwt === pass) return '';
   // Of who was not let in only the JWT itself can tell.
   return (user === undefined ? isPublicJwt(jwt) : !user.bearer) ? jwt : '';
 }
+
+/** A copy, so that the record does not keep a long text alive. */
+const shortened = (text: string): string =>
+  text.length > 1024 ? Buffer.from(text.slice(0, 1024)).toString() : text;
 
 /** Makes the record of a connection that is being closed; call it before its subscriptions go. */
 export function closedConnection(connection: Connection, reason: CloseReason): ClosedConnection {
@@ -83,6 +89,7 @@ export function closedConnection(connection: Connection, reason: CloseReason): C
     cid: connection.id,
     kind: connection.kind,
     transport: connection.transport,
+    mqttClient: connection.dialect === null ? undefined : shortened(connection.dialect.clientId),
     host: connection.remoteHost,
     port: connection.remotePort,
     startMs: connection.startMs,
@@ -101,7 +108,7 @@ export function closedConnection(connection: Connection, reason: CloseReason): C
     lang: options.lang,
     version: options.version,
     tls: connection.tls && keptTls(connection.tls),
-    user: shownUser(connection),
+    user: shortened(shownUser(connection)),
     account: account.name === globalAccountName ? '' : account.name,
     jwt: shownJwt(connection),
     issuerKey: connection.issuerKey,

@@ -7,6 +7,7 @@
  * detaches the connection from account and server at once, flushes what is buffered unless the
  * reason forbids it, and gives the stream until the write deadline to take it.
  */
+
 import type { Account } from '../account/account.ts';
 import type { WaysBack } from '../account/ways-back.ts';
 import type { AuthUser } from '../auth/auth-user.ts';
@@ -23,6 +24,7 @@ import { type ConnectOptions, defaultConnectOptions } from '../wire/connect.ts';
 import { encodeErr, protocolErrors } from '../wire/protocol-errors.ts';
 import { type CloseReason, closeReasons, closesWithoutFlush } from './close-reason.ts';
 import type { ConnectionHost } from './connection-host.ts';
+import type { Dialect } from './dialect.ts';
 import { type ConnectionKind, connectionKinds, idNames, kindNames } from './kinds.ts';
 import type { Link } from './link.ts';
 import { Outbound } from './outbound.ts';
@@ -67,6 +69,8 @@ export class Connection {
   transport: ConnectionTransport = 'nats';
   /** The server at the other end; null for clients. */
   link: Link | null = null;
+  /** Null for those who speak NATS. */
+  dialect: Dialect | null = null;
   account: Account;
   readonly subs = new Map<string, Subscription>();
   options: ConnectOptions = defaultConnectOptions();
@@ -178,6 +182,7 @@ export class Connection {
   }
 
   sendErr(text: string): void {
+    if (this.dialect !== null) return;
     if (this.trace) this.traceOut('-ERR', text);
     this.sendUtf8(encodeErr(text));
   }
@@ -418,6 +423,7 @@ export class Connection {
     this.clearAuthTimer();
     this.pings.stop();
     this.stall.end();
+    this.dialect?.onClosing(reason);
     this.logClosed(reason);
     if (reason === closeReasons.staleConnection) {
       this.host.counters.staleConnections++;

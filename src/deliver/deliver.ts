@@ -377,6 +377,7 @@ export class Deliverer implements Courier {
       if (filter?.denies(sub.imported!.localSubject(msg.subject()))) return false;
     } else if (filter?.deniesBytes(msg.buffer, msg.subjectStart, msg.subjectEnd)) return false;
     if (out.crowded && from !== null && !this.waitFor(from, to)) return false;
+    if (to.dialect !== null) return this.deliverInDialect(from, to, sub, msg);
     sub.delivered++;
     if (msg.headerSize < 0 || to.headers) {
       if (canonical) appendCanonical(out, members, at, msg);
@@ -396,6 +397,18 @@ export class Deliverer implements Courier {
     }
     if (to.trace) traceDelivery(to, sub, msg);
     if (sub.max > 0 && sub.delivered >= sub.max) this.onMaximum(to, sub);
+    return true;
+  }
+
+  private deliverInDialect(
+    from: Connection | null,
+    to: Connection,
+    sub: Subscription,
+    msg: InboundMsg,
+  ): boolean {
+    if (!to.dialect!.deliver(from, sub, msg)) return false;
+    sub.delivered++;
+    if (msg.replyWay > 0) this.noteWayBack(to, msg);
     return true;
   }
 

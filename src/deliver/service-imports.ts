@@ -97,6 +97,7 @@ export class ServiceImports implements ServiceBorder {
       this.latencies.reportBadRequest(service, from, sampled.header);
     }
     const subject = this.mapped(service.account, service.exporterSubject(msg.subject()));
+    from?.dialect?.onImported(service.account, subject);
     const known = this.withRequester(from, importer, service, header);
     const parcel = { subject, reply, header: known, payload: msg.payload() };
     const { trace } = this.deliverer;

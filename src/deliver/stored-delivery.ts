@@ -167,7 +167,8 @@ export class StoredDelivery {
   private isPlain(sub: Subscription, msg: StoredMsg, shown: Shown | undefined): boolean {
     if (sub.role !== roles.client || sub.max > 0 || sub.filter !== null) return false;
     const to = sub.owner as Connection;
-    if (to.outbound.closed || to.responses !== undefined || to.trace) return false;
+    if (to.outbound.closed || to.responses !== undefined || to.trace || to.dialect !== null)
+      return false;
     const withHeader = shown?.header !== undefined || msg.headerEnd > msg.headerStart;
     return !withHeader || to.headers;
   }

@@ -106,6 +106,7 @@ function clientBlock(connection: Connection, stopMs: number | undefined): Client
     tags: info.tags,
     kind: info.kind,
     client_type: info.client_type,
+    client_id: connection.dialect?.clientId || undefined,
   };
 }
 

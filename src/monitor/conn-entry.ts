@@ -46,6 +46,7 @@ export function connSource(entry: ConnEntry, withSubs: boolean): ConnSource {
     nameTag: open.nameTag,
     tags: open.tags,
     proxyKey: open.proxyKey,
+    mqttClient: open.dialect?.clientId,
     subCount: open.subs.size,
     subs: withSubs ? [...open.subs.values()] : [],
   };

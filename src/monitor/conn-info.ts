@@ -45,6 +45,7 @@ export interface ConnInfo {
   issuer_key: string | undefined;
   name_tag: string | undefined;
   tags: readonly string[] | undefined;
+  mqtt_client: string | undefined;
   proxy: { key: string } | undefined;
 }
 
@@ -95,6 +96,7 @@ export function buildConnInfo(source: ConnSource, nowMs: number, choice: ConnInf
     account: choice.auth ? omitEmpty(source.account) : undefined,
     ...subscriptionLists(source, choice),
     ...claimFields(source, choice.auth),
+    mqtt_client: source.mqttClient || undefined,
     proxy: source.proxyKey === '' ? undefined : { key: source.proxyKey },
   };
 }

@@ -142,7 +142,8 @@ function openConnections(context: MonitorContext, account: string): Connection[]
 function passes(connection: Connection, options: ConnzOptions, filter: string): boolean {
   if (options.cid > 0n && BigInt(connection.id) !== options.cid) return false;
   if (options.user !== '' && shownUser(connection) !== options.user) return false;
-  if (options.mqttClient !== '') return false;
+  if (options.mqttClient !== '' && connection.dialect?.clientId !== options.mqttClient)
+    return false;
   return filter === '' || hasInterest(connection, filter);
 }
 
@@ -163,7 +164,8 @@ function closedEntries(context: MonitorContext, account: string): ConnEntry[] {
 }
 
 function passesClosed({ closed }: ConnEntry, options: ConnzOptions): boolean {
-  if (closed === undefined || options.mqttClient !== '') return false;
+  if (closed === undefined) return false;
+  if (options.mqttClient !== '' && closed.mqttClient !== options.mqttClient) return false;
   if (options.cid > 0n && BigInt(closed.cid) !== options.cid) return false;
   return options.user === '' || closed.user === options.user;
 }

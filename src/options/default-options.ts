@@ -238,6 +238,9 @@ export function emptyMqtt(): MqttOptions {
     maxAckPending: 0,
     rejectQoS2Publish: false,
     downgradeQoS2Subscribe: false,
+    sessionExpiryNs: 0n,
+    maxKeepAliveNs: 0n,
+    advertise: '',
   };
 }
 

@@ -93,4 +93,30 @@ export const mqttRows: OptionRow<MqttOptions>[] = [
       mqtt.downgradeQoS2Subscribe = value;
     },
   ),
+  durationRow(
+    ['session_expiry'],
+    {
+      doc: 'How long a session of MQTT 3.1.1 is kept without a connection. Only in tnatsd.',
+      byDefault: 'for ever',
+    },
+    (mqtt, ns) => {
+      mqtt.sessionExpiryNs = ns;
+    },
+  ),
+  durationRow(
+    ['max_keep_alive'],
+    { doc: 'The longest keep-alive of MQTT 5 clients. Only in tnatsd.', byDefault: 'their own' },
+    (mqtt, ns) => {
+      mqtt.maxKeepAliveNs = ns;
+    },
+  ),
+  stringRow(
+    ['advertise'],
+    {
+      doc: 'The `host:port` to which other servers send MQTT 5 clients in lame duck mode. Only in tnatsd.',
+    },
+    (mqtt, value) => {
+      mqtt.advertise = value;
+    },
+  ),
 ];

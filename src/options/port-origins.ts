@@ -20,6 +20,7 @@ const blocks: readonly (readonly [firstKey: string, name: ListenerName])[] = [
   ['gateway', 'gateway'],
   ['leafnodes', 'leafNode'],
   ['websocket', 'websocket'],
+  ['mqtt', 'mqtt'],
 ];
 
 /** Remembers it in the options. */

@@ -53,6 +53,9 @@ const reloadableMqtt = [
   'consumerReplicas',
   'consumerMemoryStorage',
   'consumerInactiveThresholdNs',
+  'sessionExpiryNs',
+  'maxKeepAliveNs',
+  'advertise',
 ] as const;
 
 /** Undefined when the change of a field may be applied, else why not; see Rule. */

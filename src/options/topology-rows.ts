@@ -72,11 +72,11 @@ export const topologyRows: OptionRow<Options>[] = [
     shape: 'block',
     children: asChildren(mqttRows),
     ...factsOf({
-      doc: 'Clients that speak MQTT 3.1.1.',
+      doc: 'Clients that speak MQTT 3.1.1 or 5.',
       byDefault: 'off',
       reload: 'partly',
       fields: ['mqtt'],
-      shownBy: 'inactive',
+      shownBy: 'test/embed/mqtt.test.ts: mqtt: devices and NATS clients hear each other',
     }),
     read: (context, node, { mqtt }) =>
       readBlock(context, node, mqttRows, mqtt, 'Expected mqtt to be a map, got '),

@@ -82,7 +82,8 @@ export type ListenerName =
   | 'cluster'
   | 'gateway'
   | 'leafNode'
-  | 'websocket';
+  | 'websocket'
+  | 'mqtt';
 
 export type WriteTimeoutPolicy = 'default' | 'close' | 'retry';
 
@@ -234,6 +235,11 @@ export interface MqttOptions {
   maxAckPending: number;
   rejectQoS2Publish: boolean;
   downgradeQoS2Subscribe: boolean;
+  /** Of sessions of 3.1.1; 0: never. */
+  sessionExpiryNs: bigint;
+  /** For clients of MQTT 5; 0: their own counts. */
+  maxKeepAliveNs: bigint;
+  advertise: string;
 }
 
 export interface JetStreamOptions {

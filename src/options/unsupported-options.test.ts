@@ -37,10 +37,7 @@ test('an option that only adds is named in a warning', () => {
     'mqtt { port: 1883 }\n' +
       'server_name: m\nprof_port: 6060\nserver_tags: [a]\nauthorization { users: [ { user: a, password: b } ] }',
   );
-  assert.deepEqual(lines, [
-    'Option "mqtt" (port 1883) is not active yet',
-    'Option "prof_port" (port 6060) is not active yet',
-  ]);
+  assert.deepEqual(lines, ['Option "prof_port" (port 6060) is not active yet']);
 });
 
 test('switched off, an option is no matter', () => {

@@ -23,7 +23,6 @@ const refused: readonly Unsupported[] = [
 
 /** Options that add something. */
 const inactive: readonly Unsupported[] = [
-  { option: 'mqtt', placeOf: ({ mqtt }) => portPlace(mqtt.port) },
   { option: 'prof_port', placeOf: ({ profPort }) => portPlace(profPort) },
 ];
 

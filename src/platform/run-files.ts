@@ -25,6 +25,8 @@ export interface PortsFacts {
   readonly cluster?: ListenerFacts | undefined;
   readonly profile?: ListenerFacts | undefined;
   readonly websocket?: ListenerFacts | undefined;
+  /** Not in the file, as in nats-server. */
+  readonly mqtt?: ListenerFacts | undefined;
 }
 
 /** Keys in file order, with the schemes without and with TLS. */

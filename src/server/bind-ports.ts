@@ -7,11 +7,12 @@ import type { SecuredListeners } from './secured-listeners.ts';
  * anything on disk. Until the listeners open connections are refused. Rejects as they do, in the order in which they open.
  */
 export async function bindPorts(options: Options, listeners: SecuredListeners): Promise<void> {
-  const { cluster, dontListen, gateway, leafNode, websocket } = options;
+  const { cluster, dontListen, gateway, leafNode, mqtt, websocket } = options;
   const asked = [
     ['gateway', gateway],
     ['websocket', websocket],
     ['leafNode', leafNode],
+    ['mqtt', mqtt],
     ['client', dontListen ? undefined : options],
     ['cluster', cluster],
   ] as const;

@@ -3,6 +3,7 @@
  * starts its protocol. Follows nats-server's createClientEx, in its order.
  */
 
+import type { AnyClient } from '../client/any-client.ts';
 import { Client, type ClientContext, clientInfo } from '../client/client.ts';
 import { connectionType } from '../connection/auth-request.ts';
 import { closeReasons } from '../connection/close-reason.ts';
@@ -17,7 +18,7 @@ import { Unauthenticated } from './unauthenticated.ts';
 
 export interface ClientListenerHost extends ConnectionHost {
   readonly clients: Map<number, Connection>;
-  readonly clientOf: Map<Connection, Client>;
+  readonly clientOf: Map<Connection, AnyClient>;
   readonly lameDuck: boolean;
   /** TLS handshakes per second, when they are limited. */
   readonly tlsRate: RateCounter | undefined;
@@ -57,25 +58,16 @@ export class ClientListener {
     const tls = transport === 'websocket' ? undefined : options.tls;
     const tlsFirst = tls?.handshakeFirst === true;
     if (!tlsFirst) this.sendInfo(connection);
-    if (options.maxConn < 0 || (options.maxConn > 0 && host.clients.size >= options.maxConn)) {
-      if (host.mayLog(protocolErrors.maxConnections.text)) {
-        connection.logError(protocolErrors.maxConnections.text);
-      }
+    if (!this.admit(connection)) {
       connection.fail(protocolErrors.maxConnections.text, closeReasons.maxConnectionsExceeded);
       return undefined;
     }
-    host.clients.set(connection.id, connection);
-    connection.account.add(connection);
     if (tls === undefined && !options.proxyProtocol) this.start(connection);
     else this.negotiations.begin(connection, accepted, tls, tlsFirst);
     return connection;
   }
 
-  private createConnection(
-    accepted: Accepted,
-    transport: Connection['transport'],
-    prepare: ((connection: Connection) => void) | undefined,
-  ): Connection {
+  newConnection(accepted: Accepted, transport: Connection['transport']): Connection {
     const { host } = this;
     host.counters.totalConnections++;
     const connection = new Connection(
@@ -90,6 +82,37 @@ export class ClientListener {
       },
     );
     connection.transport = transport;
+    return connection;
+  }
+
+  register(client: AnyClient): void {
+    const { connection } = client;
+    this.host.clientOf.set(connection, client);
+    if (client.awaitingAuth) this.unauthenticated.add(client);
+    connection.logDebug('Client connection created');
+  }
+
+  /** Makes it one of the server's connections. False: there are too many. */
+  admit(connection: Connection): boolean {
+    const { host } = this;
+    const { maxConn } = host.options;
+    if (maxConn < 0 || (maxConn > 0 && host.clients.size >= maxConn)) {
+      const { text } = protocolErrors.maxConnections;
+      if (host.mayLog(text)) connection.logError(text);
+      return false;
+    }
+    host.clients.set(connection.id, connection);
+    connection.account.add(connection);
+    return true;
+  }
+
+  private createConnection(
+    accepted: Accepted,
+    transport: Connection['transport'],
+    prepare: ((connection: Connection) => void) | undefined,
+  ): Connection {
+    const { host } = this;
+    const connection = this.newConnection(accepted, transport);
     if (this.context.authenticator.nonceNeeded) {
       connection.nonce = host.random.bytes(nonceBytes).toString('base64url');
     }
@@ -97,9 +120,7 @@ export class ClientListener {
     connection.applyLimits();
     const client = new Client(connection, this.context);
     client.awaitingAuth = this.context.authenticator.requiredFor(connectionType(connection));
-    host.clientOf.set(connection, client);
-    if (client.awaitingAuth) this.unauthenticated.add(client);
-    connection.logDebug('Client connection created');
+    this.register(client);
     return connection;
   }
 

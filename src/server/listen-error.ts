@@ -44,6 +44,7 @@ const beginnings: Partial<Record<ListenerName, (at: string, port: number) => str
   gateway: (_, port) => `Error listening on gateway port: ${port} - `,
   leafNode: (_, port) => `Error listening on leafnode port: ${port} - `,
   websocket: () => 'Unable to listen for websocket connections: ',
+  mqtt: () => 'Unable to listen for MQTT connections: ',
 };
 
 /** The error for who asked the server to start; what is wrong with certificates stays as it is. */
@@ -81,7 +82,7 @@ function originOf(name: ListenerName, options: Options): string {
 }
 
 const names: readonly ListenerName[] = [
-  ...(['client', 'http', 'https', 'cluster', 'gateway', 'leafNode', 'websocket'] as const),
+  ...(['client', 'http', 'https', 'cluster', 'gateway', 'leafNode', 'websocket', 'mqtt'] as const),
 ];
 
 /** Another listener of the same configuration that wants the same port. */

@@ -99,13 +99,14 @@ export class Negotiations {
     first: boolean,
   ): Promise<void> {
     const { options } = this.host;
-    const timeoutMs = (options.tlsTimeoutSeconds || (tls?.timeoutSeconds ?? 0)) * 1000;
+    const isMqtt = connection.transport === 'mqtt';
+    const timeoutMs = ((!isMqtt && options.tlsTimeoutSeconds) || (tls?.timeoutSeconds ?? 0)) * 1000;
     const tlsFirst = first && (await this.speaksFirst(connection, accepted, tls));
     const mayBePlain = options.allowNonTls || connection.transport === 'in-process';
     const sniff = tls !== undefined && !tlsFirst && mayBePlain;
     let secure = tls !== undefined;
     if (sniff && !connection.closed) secure = await beginsTls(accepted, timeoutMs);
-    if (options.proxyProtocol && accepted.readProxyHeader && !connection.closed) {
+    if (options.proxyProtocol && !isMqtt && accepted.readProxyHeader && !connection.closed) {
       const { found, source } = await accepted.readProxyHeader();
       if (source !== undefined) {
         connection.remoteHost = source.address;

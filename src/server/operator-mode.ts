@@ -11,7 +11,7 @@ import type { KnownAccounts } from '../account/resolver.ts';
 import { decodeOperatorClaims } from '../auth/jwt/token.ts';
 import { TrustedKeys, verifyAccountJwt } from '../auth/jwt/trust.ts';
 import { onAccountExpired, onClaimsChanged } from '../client/account-changes.ts';
-import type { Client } from '../client/client.ts';
+import type { AnyClient } from '../client/any-client.ts';
 import type { Connection } from '../connection/connection.ts';
 import type { Deliverer } from '../deliver/deliver.ts';
 import { InternalClient } from '../deliver/internal-client.ts';
@@ -28,7 +28,7 @@ export interface OperatorModeParts {
   readonly logger: Logger;
   readonly accounts: Accounts;
   readonly deliverer: Deliverer;
-  clientOf(connection: Connection): Client | undefined;
+  clientOf(connection: Connection): AnyClient | undefined;
   /** Its JetStream follows. */
   accountChanged(account: Account): Promise<void>;
   openHttp(tls: TlsOptions | undefined): Promise<HttpClient>;

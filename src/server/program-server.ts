@@ -252,7 +252,7 @@ export class ProgramServer {
   listeners(): PortsFacts {
     const { options, clientPort: port } = this.server;
     const monitor = this.monitor?.address;
-    const { cluster, websocket } = options;
+    const { cluster, mqtt, websocket } = options;
     const websocketPort = this.server.websocketListener.port;
     return {
       nats:
@@ -268,6 +268,7 @@ export class ProgramServer {
         websocketPort === undefined
           ? undefined
           : { host: websocket.host, port: websocketPort, tls: websocket.tls !== undefined },
+      mqtt: this.server.mqtt && { host: mqtt.host, port: mqtt.port, tls: mqtt.tls !== undefined },
     };
   }
 

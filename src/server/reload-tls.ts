@@ -63,9 +63,17 @@ export function recheckPinnedCerts(server: ReloadedServer, old: Options): void {
     for (const one of all) if (!matchesPinnedCert(one, now)) unwelcome.add(one);
   };
   const clients = [...server.clients.values()];
-  const isWeb = ({ transport }: Connection): boolean => transport === 'websocket';
+  const isWeb = ({ transport, dialect }: Connection): boolean =>
+    transport === 'websocket' || dialect?.overWebSocket === true;
   const others = clients.filter((client) => !isWeb(client));
-  judge(({ tls }) => tls, others);
+  judge(
+    ({ tls }) => tls,
+    others.filter(({ transport }) => transport !== 'mqtt'),
+  );
+  judge(
+    ({ mqtt }) => mqtt.tls,
+    others.filter(({ transport }) => transport === 'mqtt'),
+  );
   judge(({ websocket }) => websocket.tls, clients.filter(isWeb));
   judge(({ cluster }) => cluster.tls, server.links.routeConnections());
   judge(({ gateway }) => gateway.tls, server.links.allGateways());

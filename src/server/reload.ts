@@ -105,7 +105,7 @@ export async function reloadServer(
   const old = server.options;
   setBaselineOptions(next);
   if (next.port === 0 || next.port === -1) next.port = old.port;
-  for (const block of ['websocket', 'cluster', 'gateway', 'leafNode'] as const) {
+  for (const block of ['websocket', 'mqtt', 'cluster', 'gateway', 'leafNode'] as const) {
     if (next[block].port === -1) next[block].port = old[block].port;
   }
   validateOptions(next);
@@ -121,7 +121,10 @@ export async function reloadServer(
   logTlsReload(server, old);
   if ([...fields].some((field) => loggingFields.has(field))) reloadLogging(server, around);
   await server.operatorMode?.reload(next);
-  if ([...fields].some((field) => authFields.has(field))) await reloadAuthorization(server);
+  if ([...fields].some((field) => authFields.has(field))) {
+    await reloadAuthorization(server);
+    server.mqtt?.recheckRetained(old);
+  }
   await server.jetstream?.reload();
   for (const line of notActive) server.logger.warn(line);
   const digest = next.configDigest === '' ? '' : ` (${next.configDigest})`;
@@ -157,6 +160,9 @@ async function apply(
       break;
     case 'jetstream':
       server.jetstream?.reloadLimits(old);
+      break;
+    case 'mqtt':
+      server.mqtt?.logReload();
       break;
     case 'ocspCache':
       logger.notice('Reloaded OCSP peer cache');

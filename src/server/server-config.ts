@@ -39,6 +39,28 @@ export interface TlsConfig {
   curvePreferences?: string[];
 }
 
+/** Clients that speak MQTT 3.1.1 or 5. Needs `jetstream`. Durations are texts such as `30s`. */
+export interface MqttConfig {
+  host?: string;
+  /** -1 picks a free port. */
+  port: number;
+  advertise?: string;
+  tls?: TlsConfig;
+  authorization?: Pick<AuthorizationConfig, 'user' | 'password' | 'token' | 'timeout'>;
+  noAuthUser?: string;
+  ackWait?: string;
+  maxAckPending?: number;
+  jsApiTimeout?: string;
+  jsDomain?: string;
+  streamReplicas?: number;
+  consumerMemoryStorage?: boolean;
+  consumerInactiveThreshold?: string;
+  rejectQos2Publish?: boolean;
+  downgradeQos2Subscribe?: boolean;
+  sessionExpiry?: string;
+  maxKeepAlive?: string;
+}
+
 /** Clients over WebSocket. Needs `tls`, or `noTls: true`. */
 export interface WebSocketConfig {
   host?: string;
@@ -118,6 +140,7 @@ export interface ServerConfig {
   tls?: TlsConfig;
   allowNonTls?: boolean;
   websocket?: WebSocketConfig;
+  mqtt?: MqttConfig;
   jetstream?: JetStreamConfig | boolean;
   /** Monitoring: port or `"host:port"`; -1 picks a free port. */
   http?: number | string;

@@ -6,6 +6,7 @@
  * Life: new → start() → (reload, lameDuck)* → shutdown(). `start` resolves when every listener
  * listens; `stopped` resolves when a shutdown is complete.
  */
+
 import { isDeepStrictEqual } from 'node:util';
 import { type Account, globalAccountName } from '../account/account.ts';
 import { Accounts } from '../account/accounts.ts';
@@ -14,8 +15,9 @@ import type { LeafUsers } from '../auth/leaf-users.ts';
 import type { Authenticator } from '../auth/users.ts';
 import { nameHash } from '../base/name-hash.ts';
 import { Nuid } from '../base/nuid.ts';
-import type { Client, ClientContext } from '../client/client.ts';
-import { clientInfo } from '../client/client.ts';
+import type { AnyClient } from '../client/any-client.ts';
+import type { ClientContext } from '../client/client.ts';
+import { Client, clientInfo } from '../client/client.ts';
 import type { ClientAddresses, ClusterHost } from '../cluster/cluster-host.ts';
 import { excessClients, excessLeafNodes } from '../connection/account-members.ts';
 import { type CloseReason, closeReasons } from '../connection/close-reason.ts';
@@ -57,8 +59,10 @@ import { ClientListener, type ClientListenerHost } from './client-listener.ts';
 import { createIdentity, type ServerIdentity } from './identity.ts';
 import { LameDuck } from './lame-duck.ts';
 import type { LateJetStream } from './late-jetstream.ts';
+import { createMqttListener } from './late-mqtt.ts';
 import { LeavingConnections } from './leaving-connections.ts';
 import { listenError } from './listen-error.ts';
+import type { MqttListener } from './mqtt-listener.ts';
 import { isOperatorMode, OperatorMode } from './operator-mode.ts';
 import { SaidLines } from './said-lines.ts';
 import { SecuredListeners } from './secured-listeners.ts';
@@ -90,7 +94,7 @@ export class Server implements ClusterHost, ClientListenerHost {
   readonly globalAccount: Account;
   systemAccount: Account;
   readonly clients = new Map<number, Connection>();
-  readonly clientOf = new Map<Connection, Client>();
+  readonly clientOf = new Map<Connection, AnyClient>();
   readonly closedConnections: ClosedConnections;
   readonly identity: ServerIdentity;
   readonly serverName: string;
@@ -122,6 +126,8 @@ export class Server implements ClusterHost, ClientListenerHost {
   private readonly context: ClientContext;
   readonly clientListener: ClientListener;
   readonly websocketListener: WebSocketListener;
+  /** Undefined without an `mqtt` port, and before the start. */
+  mqtt: MqttListener | undefined;
   /** Connections to other servers. */
   readonly links: ServerLinks;
   private listener: Listener | undefined;
@@ -173,7 +179,8 @@ export class Server implements ClusterHost, ClientListenerHost {
     this.deliverer = new Deliverer(this.random, this.counters, {
       onAutoUnsubscribe: (connection, sub) => {
         connection.logDebug(`Auto-unsubscribe limit of ${sub.max} reached for sid '${sub.sid}'`);
-        this.clientOf.get(connection)?.subscriptions.unsubscribe(sub);
+        const client = this.clientOf.get(connection);
+        if (client instanceof Client) client.subscriptions.unsubscribe(sub);
       },
     });
     this.deliverer.dropWhenStalled = options.noFastProducerStall;
@@ -276,9 +283,11 @@ export class Server implements ClusterHost, ClientListenerHost {
   async start(): Promise<void> {
     const { options } = this;
     this.limitTlsRate(options.tls?.connectionRateLimit ?? 0);
+    if (options.mqtt.port !== 0) this.mqtt = await createMqttListener(this, this.context);
     await this.links.startGateways();
     if (options.websocket.port !== 0) await this.websocketListener.start();
     await this.links.startLeafNodes();
+    await this.mqtt?.start();
     if (!options.dontListen) await this.listenForClients();
     await this.links.startRoutes();
   }
@@ -358,6 +367,7 @@ export class Server implements ClusterHost, ClientListenerHost {
     this.logger.notice('Initiating Shutdown...');
     this.shuttingDown = true;
     this.duck?.stop();
+    if (this.mqtt !== undefined) await this.mqtt.stop();
     // Before its clients go: waiting pull requests get an answer.
     await this.jetstream?.stop();
     this.listeners.close();
@@ -380,6 +390,7 @@ export class Server implements ClusterHost, ClientListenerHost {
     this.logger.notice('Entering lame duck mode, stop accepting new clients');
     this.lameDuck = true;
     this.events?.onLameDuck();
+    this.mqtt?.service.others.ask();
     // Long before the first client is closed; without clients the shutdown waits for it.
     void this.jetstream?.current?.cluster?.groups.handOver();
     const { routes, gateways, leafNodes } = this.links;
@@ -517,6 +528,15 @@ export class Server implements ClusterHost, ClientListenerHost {
 
   readFile(path: string): Promise<Buffer> {
     return this.platform.disk.readFile(path);
+  }
+
+  accountsWithStream(name: string): Account[] {
+    const all = [...(this.jetstream?.current?.accounts.values() ?? [])];
+    return all.filter(({ streams }) => streams.has(name)).map(({ account }) => account);
+  }
+
+  get clusterSize(): number {
+    return 1 + new Set([...this.links.routeConnections()].map(({ link }) => link?.remoteId)).size;
   }
 
   hasJetStream(account: Account): boolean {

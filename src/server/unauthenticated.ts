@@ -3,7 +3,7 @@
  * password is compared. Above the limit, those that have waited longest are refused, as if their time were over.
  * Honest clients hold nothing for long.
  */
-import type { Client } from '../client/client.ts';
+import type { AnyClient } from '../client/any-client.ts';
 import { closeReasons } from '../connection/close-reason.ts';
 import { protocolErrors } from '../wire/protocol-errors.ts';
 
@@ -15,17 +15,26 @@ const lookEvery = 64;
 export class Unauthenticated {
   heldBytesMax = heldBytesMax;
   lookEvery = lookEvery;
-  private readonly waiting = new Set<Client>();
+  private readonly waiting = new Set<AnyClient>();
   private sinceLook = 0;
+  private bytesSinceLook = 0;
 
-  add(client: Client): void {
+  add(client: AnyClient): void {
     this.waiting.add(client);
     if (++this.sinceLook < this.lookEvery) return;
     this.sinceLook = 0;
     this.look();
   }
 
-  delete(client: Client | undefined): void {
+  /** For those who may hold more than a control line: an MQTT CONNECT can be as long as `max_payload`. */
+  onBytes(count: number): void {
+    this.bytesSinceLook += count;
+    if (this.bytesSinceLook < this.heldBytesMax / 8) return;
+    this.bytesSinceLook = 0;
+    this.look();
+  }
+
+  delete(client: AnyClient | undefined): void {
     if (client !== undefined) this.waiting.delete(client);
   }
 
@@ -43,7 +52,7 @@ export class Unauthenticated {
     }
   }
 
-  private refuse(client: Client): void {
+  private refuse(client: AnyClient): void {
     this.waiting.delete(client);
     const { connection } = client;
     connection.logDebug('Too many bytes are held before authentication');

@@ -9,7 +9,7 @@
 
 import { goQuote } from '../base/go-quote.ts';
 import { joinHostPort, splitHostPort } from '../base/go-url.ts';
-import type { Client } from '../client/client.ts';
+import type { AnyClient } from '../client/any-client.ts';
 import { type Connection, connectionKinds, type TlsState } from '../connection/connection.ts';
 import { matchesPinnedCert } from '../connection/pinned-certs.ts';
 import type { Accepted, ServerListener, ServerNetwork } from '../connection/server-network.ts';
@@ -24,6 +24,7 @@ import type { Upgraded } from '../transport/websocket/upgrade.ts';
 import { WebSocketStream } from '../transport/websocket/websocket-stream.ts';
 import type { ClientListener } from './client-listener.ts';
 import { listenError } from './listen-error.ts';
+import type { MqttListener } from './mqtt-listener.ts';
 import type { SecuredListeners } from './secured-listeners.ts';
 
 /** `compresses`: the WebSocket does it, nobody else needs to. */
@@ -41,9 +42,10 @@ export interface WebSocketListenerHost {
   readonly network: ServerNetwork;
   readonly listeners: SecuredListeners;
   readonly clientListener: ClientListener;
-  readonly clientOf: ReadonlyMap<Connection, Client>;
+  readonly clientOf: ReadonlyMap<Connection, AnyClient>;
   /** Undefined when no leaf nodes are accepted. */
   readonly acceptLeafNode: AcceptLeafNode | undefined;
+  readonly mqtt?: MqttListener | undefined;
   readonly shuttingDown: boolean;
   readonly lameDuck: boolean;
 }
@@ -183,7 +185,7 @@ export class WebSocketListener {
         area: network.readBuffer,
         clock,
         timers,
-        rules: { ...websocket, mqtt: false },
+        rules: { ...websocket, mqtt: this.host.mqtt !== undefined },
         secure: tls !== undefined,
         timeoutMs: this.timeoutMs(),
       },
@@ -204,7 +206,7 @@ export class WebSocketListener {
     const { host } = this;
     const { acceptLeafNode } = host;
     const leafNode = upgraded.kind === 'leafnode';
-    if (upgraded.kind === 'mqtt' || (leafNode && acceptLeafNode === undefined)) {
+    if (leafNode && acceptLeafNode === undefined) {
       host.logger.error('Not configured to accept leaf node connections');
       below.destroy();
       return;
@@ -223,6 +225,7 @@ export class WebSocketListener {
       connection.label = labelOf(connection, upgraded.forwardedFor);
     };
     if (leafNode) acceptLeafNode?.(finished(stream), prepare, upgraded.settings.compression);
+    else if (upgraded.kind === 'mqtt') host.mqtt?.accept(finished(stream), prepare);
     else host.clientListener.accept(finished(stream), 'websocket', prepare);
   }
 }
@@ -230,7 +233,8 @@ export class WebSocketListener {
 /** `ip:port - wid:n`, or `lid_ws:n` for leaf nodes, behind the address that a proxy gave. */
 function labelOf(connection: Connection, forwardedFor: string): string {
   const { id, kind, remoteHost, remotePort } = connection;
-  const name = kind === connectionKinds.leaf ? 'lid_ws' : 'wid';
+  const ofClient = connection.transport === 'mqtt' ? 'mid_ws' : 'wid';
+  const name = kind === connectionKinds.leaf ? 'lid_ws' : ofClient;
   const shown = forwardedFor.includes(':') ? `[${forwardedFor}]` : forwardedFor;
   const proxied = shown === '' ? '' : `${shown}/`;
   return `${proxied}${joinHostPort(remoteHost, remotePort)} - ${name}:${id}`;

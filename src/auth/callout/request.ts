@@ -58,7 +58,7 @@ function clientInfo(
     name_tag: sentinel?.nameTag ?? '',
     kind: 'Client',
     type: client.type,
-    mqtt_id: '',
+    mqtt_id: client.mqttId ?? '',
     nonce: request.sig === '' ? '' : request.nonce,
   };
 }

@@ -1,0 +1,191 @@
+/** From CONNECT to CONNACK: who the client is, and which session it gets. It ends that session with the connection. */
+
+import { decodeUserClaims } from '../auth/jwt/token.ts';
+import { goQuote } from '../base/go-quote.ts';
+import { parseObject } from '../base/parse-object.ts';
+import { printable } from '../client/quote-subject.ts';
+import { takeCookies } from '../connection/auth-request.ts';
+import { closeReasons } from '../connection/close-reason.ts';
+import type { Connection } from '../connection/connection.ts';
+import { openMax } from './inbound/answers.ts';
+import { topicAliasMax } from './inbound/publisher.ts';
+import type { MqttAccount } from './mqtt-account.ts';
+import type { MqttClient } from './mqtt-client.ts';
+import { pause, subjectBytesMax } from './mqtt-host.ts';
+import { never, SessionRecord } from './session/record.ts';
+import { Session } from './session/session.ts';
+import { jailMs, type Tenant } from './session/sessions.ts';
+import { willMessage } from './session/will.ts';
+import { textOf } from './stored/foreign-json.ts';
+import { packetTypes, protocolError, Refusal, reasons } from './wire/codes.ts';
+import { type Connect, describeConnect } from './wire/connect.ts';
+import type { Cursor } from './wire/cursor.ts';
+import { encodeByte, encodePacket } from './wire/encode.ts';
+import { decodeOutcome } from './wire/outcome.ts';
+import { encodeProperties, type Properties } from './wire/properties.ts';
+
+/** Enhanced authentication: the server sends a nonce, the client `{"nkey" or "jwt", "sig"}` as in NATS's CONNECT. */
+const nkeyMethod = 'NATS-NKEY';
+
+const wholeSeconds = (ns: bigint, max: number): number =>
+  ns > 0n ? Math.min(Math.ceil(Number(ns) / 1e9), max) : 0;
+
+export class Handshake implements Tenant {
+  readonly connection: Connection;
+  readonly connect: Connect;
+  record: SessionRecord;
+  evicted = false;
+  private readonly client: MqttClient;
+  /** Once the id is claimed there. */
+  private account: MqttAccount | undefined;
+  private session: Session | undefined;
+
+  constructor(client: MqttClient, connect: Connect) {
+    const { sessionExpiryNs } = client.host.options.mqtt;
+    this.client = client;
+    this.connection = client.connection;
+    this.connect = connect;
+    this.record = new SessionRecord(connect.clientId || client.service.nuid.next());
+    if (client.v5) this.record.expirySeconds = connect.properties.sessionExpiry ?? 0;
+    else if (!connect.cleanStart)
+      this.record.expirySeconds = wholeSeconds(sessionExpiryNs, never) || never;
+  }
+
+  /** Throws a Refusal. */
+  begin(): void {
+    const { client, connection, connect } = this;
+    const { id } = this.record;
+    if (Buffer.byteLength(id) > subjectBytesMax(client.host.options))
+      throw new Refusal(reasons.badClientId, 'the client ID is too long');
+    if (connect.will !== undefined) willMessage(client, connect.will);
+    if (connection.trace) connection.traceIn('CONNECT', printable(describeConnect(connect, id)));
+    connection.label += ` - ${goQuote(id.slice(0, 512))}`;
+    const { user, password } = connect;
+    Object.assign(connection.options, {
+      user,
+      pass: password,
+      auth_token: password,
+      jwt: isUserJwt(password) ? password : '',
+    });
+    takeCookies(connection);
+    const method = connect.properties.authenticationMethod;
+    if (method === undefined) this.logIn();
+    else if (method === nkeyMethod) this.challenge();
+    else
+      throw new Refusal(
+        reasons.badAuthenticationMethod,
+        `the only authentication method is ${nkeyMethod}`,
+      );
+  }
+
+  processAuth(cursor: Cursor): void {
+    const { reason, properties } = decodeOutcome(packetTypes.auth, cursor);
+    if (
+      reason !== reasons.continueAuthentication ||
+      properties.authenticationMethod !== nkeyMethod
+    ) {
+      throw protocolError(`AUTH must continue the method ${nkeyMethod}`);
+    }
+    const { nkey, jwt, sig } = parseObject(properties.authenticationData ?? '') ?? {};
+    Object.assign(this.connection.options, {
+      nkey: textOf(nkey),
+      jwt: isUserJwt(textOf(jwt)) ? jwt : '',
+      sig: textOf(sig),
+    });
+    this.logIn();
+  }
+
+  /** The connection has ended. */
+  end(): void {
+    const { account } = this;
+    if (account === undefined) return;
+    const { sessions, js } = account;
+    const { id, hash } = this.record;
+    this.session?.receiver.taps.closeAll();
+    sessions.release(this);
+    sessions.store
+      .inLane(hash, async () => {
+        if (this.session !== undefined) await this.session.end(this.evicted);
+        else if (account.wasReady) sessions.sweeper.lookAfter(jailMs, id, hash);
+      })
+      .catch((error: unknown) => {
+        js.complain('end a session')(error);
+        sessions.sweeper.lookAfter(jailMs, id, hash);
+      });
+  }
+
+  private challenge(): void {
+    const { connection } = this;
+    connection.nonce = connection.host.random.bytes(16).toString('base64url');
+    const properties = encodeProperties({
+      authenticationMethod: nkeyMethod,
+      authenticationData: connection.nonce,
+    });
+    connection.send(
+      encodePacket(packetTypes.auth, encodeByte(reasons.continueAuthentication) + properties),
+    );
+  }
+
+  private logIn(): void {
+    const { client } = this;
+    client.silence.stop();
+    client.login.logIn(() => client.waitFor(this.enter()));
+  }
+
+  private async enter(): Promise<void> {
+    const { client, connection } = this;
+    const account = client.service.accountOf(connection.account);
+    if (!client.v5 && account.sessions.isJailed(this.record.hash)) {
+      await pause(client.host, jailMs);
+      return connection.close(closeReasons.duplicateClientId);
+    }
+    account.sessions.claim(this);
+    this.account = account;
+    await account.sessions.store.inLane(this.record.hash, () => this.open(account));
+  }
+
+  private async open(account: MqttAccount): Promise<void> {
+    const { client, connection, connect } = this;
+    if (connection.closed) return;
+    const resumed = await account.withStreams(() =>
+      account.sessions.open(this, connect.cleanStart),
+    );
+    const session = new Session(client, account, this.record, connect, resumed);
+    this.session = session;
+    if (resumed > 0) await account.withStreams(() => session.subscriptions.resume());
+    if (client.closed) return;
+    const properties = this.offers();
+    client.sendConnack(reasons.success, resumed > 0, properties);
+    client.begin(session, properties.serverKeepAlive ?? connect.keepAliveSeconds);
+    session.begin(connect.will);
+    client.host.onConnected(connection);
+  }
+
+  private offers(): Properties {
+    const { client, record } = this;
+    if (!client.v5) return {};
+    const { clientId, keepAliveSeconds, properties } = this.connect;
+    const { maxKeepAliveNs, rejectQoS2Publish } = client.host.options.mqtt;
+    const longest = wholeSeconds(maxKeepAliveNs, 0xffff);
+    return {
+      assignedClientId: clientId === '' ? record.id : undefined,
+      receiveMaximum: openMax,
+      maximumPacketSize: client.packetBytesMax,
+      topicAliasMaximum: topicAliasMax,
+      serverKeepAlive:
+        longest > 0 && (keepAliveSeconds === 0 || keepAliveSeconds > longest) ? longest : undefined,
+      maximumQos: rejectQoS2Publish ? 1 : undefined,
+      responseInformation:
+        properties.requestResponseInformation === 1 ? `_INBOX/${record.hash}` : undefined,
+      authenticationMethod: properties.authenticationMethod,
+    };
+  }
+}
+
+function isUserJwt(text: string): boolean {
+  try {
+    return text.startsWith('ey') && decodeUserClaims(text) !== undefined;
+  } catch {
+    return false;
+  }
+}

@@ -1,0 +1,53 @@
+/** Hot: what a client's message must pass, a PUBLISH and a will alike. Results are reason codes; 0 lets it pass. */
+
+import { isUtf8 } from 'node:buffer';
+import { quoteSubject } from '../../client/quote-subject.ts';
+import { isReservedPublish, isReservedReply } from '../../client/reserved.ts';
+import type { Connection } from '../../connection/connection.ts';
+import type { Message } from '../message/message.ts';
+import { linesOfProperties } from '../message/property-lines.ts';
+import { prefixes } from '../stored/names.ts';
+import { protocolError, reasons } from '../wire/codes.ts';
+import type { Properties } from '../wire/properties.ts';
+import { Span } from '../wire/span.ts';
+import { subjectOfTopic } from '../wire/topic.ts';
+
+/** Enters all but the expiry into the message. */
+export function useProperties(message: Message, properties: Readonly<Properties>): number {
+  const { responseTopic, payloadFormat } = properties;
+  message.lines = linesOfProperties(properties);
+  if (payloadFormat === 1 && !isUtf8(message.payload.bytes())) return reasons.badPayloadFormat;
+  if (responseTopic === undefined) return 0;
+  if (/^$|[+#]/.test(responseTopic))
+    throw protocolError('the response topic is empty or has a wildcard');
+  message.reply = subjectOfTopic(responseTopic) ?? '';
+  const reply = Span.of(message.reply);
+  const isReserved =
+    isReservedReply(reply.buffer, reply.start, reply.end) || reply.startsWith(prefixes.all);
+  return reply.length === 0 || isReserved ? reasons.badTopic : 0;
+}
+
+/** Applies the mappings of the account. False: they drop the message. */
+export function mapSubject(connection: Connection, { subject }: Message): boolean {
+  const { mappings } = connection.account;
+  if (!mappings?.mayBeginWith(subject.buffer[subject.start]!)) return true;
+  const before = subject.text();
+  const mapped = mappings.match(before, connection.host.clusterName) ?? '';
+  if (mapped === before) return true;
+  if (connection.trace) connection.traceIn('MAPPING', `${before} -> ${mapped}`);
+  subject.set(Span.of(mapped), 0, mapped.length);
+  return mapped !== '';
+}
+
+export function mayPublish(connection: Connection, { subject }: Message): boolean {
+  const { permissions, responses } = connection;
+  const { buffer, start, end } = subject;
+  const allowed =
+    !isReservedPublish(buffer, start, end, false) &&
+    !subject.startsWith(prefixes.all) &&
+    (permissions === undefined ||
+      permissions.canPublishBytes(buffer, start, end) ||
+      responses?.use(subject.text()) === true);
+  if (!allowed) connection.logError(`Publish Violation - Subject ${quoteSubject(subject.text())}`);
+  return allowed;
+}

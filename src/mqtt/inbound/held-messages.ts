@@ -1,0 +1,151 @@
+/**
+ * QoS 2 from a client. The message is stored in `$MQTT_qos2in` before PUBREC, and published at PUBREL. That stream
+ * refuses a second message under the same packet identifier, and the published copy has the held one's sequence as
+ * its `Nats-Msg-Id`. So whatever the client repeats, also after a crash, sessions get the message once.
+ */
+
+import type { Channel } from '../channel.ts';
+import {
+  isSendable,
+  line,
+  lineValue,
+  pubLine,
+  storedLines,
+  storedMessage,
+} from '../message/headers.ts';
+import type { Message } from '../message/message.ts';
+import type { JsClient } from '../stored/js-client.ts';
+import { JsError } from '../stored/js-error.ts';
+import { heldSubject, streams } from '../stored/names.ts';
+import { packetTypes, protocolError, Refusal, reasons } from '../wire/codes.ts';
+import { mayPublish } from './admission.ts';
+import { Answer, openMax } from './answers.ts';
+import type { Publisher } from './publisher.ts';
+
+/** Beyond this, messages are read from the stream again when they are released. */
+const keptBytesMax = 4 * 1024 * 1024;
+
+interface Held {
+  /** 0 while it is being stored. */
+  sequence: number;
+  message: Message | undefined;
+}
+
+/** `published` is its subject before mappings. */
+export function heldLines(message: Message, published: string): string {
+  const subject = message.subject.text();
+  const mapped = subject === published ? '' : line('Nmqtt-Mapped', published);
+  return pubLine(message, true) + line('Nmqtt-Subject', subject) + mapped + storedLines(message);
+}
+
+export class HeldMessages {
+  /** The stream may have messages of this client that `open` does not name. */
+  mayHaveMore = false;
+  private readonly channel: Channel;
+  private readonly js: JsClient;
+  private readonly clientId: string;
+  private readonly publisher: Publisher;
+  /** By packet identifier, as is `releasing`. */
+  private readonly open = new Map<number, Held>();
+  private readonly releasing = new Map<number, Promise<unknown>>();
+  private keptBytes = 0;
+
+  constructor(channel: Channel, js: JsClient, clientId: string, publisher: Publisher) {
+    this.channel = channel;
+    this.js = js;
+    this.clientId = clientId;
+    this.publisher = publisher;
+  }
+
+  get isEmpty(): boolean {
+    return this.open.size === 0 && !this.mayHaveMore;
+  }
+
+  hold(message: Message, lines: string, packetId: number): void {
+    const isNew = !this.open.has(packetId);
+    if (isNew && this.channel.v5 && this.open.size >= openMax) {
+      throw new Refusal(
+        reasons.receiveMaximumExceeded,
+        `more than ${openMax} QoS 2 messages wait for PUBREL`,
+      );
+    }
+    const answer = this.publisher.answers.add(packetTypes.pubrec, packetId, message.weight);
+    if (isNew) answer.waitFor(this.store(message.copy(), lines, packetId));
+    answer.settle();
+  }
+
+  processPubRel(packetId: number): void {
+    const held = this.open.get(packetId);
+    if (held?.sequence === 0)
+      throw protocolError(`QoS2 PUBREL (pi=${packetId}) received before its PUBREC was sent`);
+    this.open.delete(packetId);
+    this.keptBytes -= held?.message?.weight ?? 0;
+    const answer = this.publisher.answers.add(
+      packetTypes.pubcomp,
+      packetId,
+      held?.message?.weight ?? 0,
+    );
+    if (held?.message !== undefined) this.release(held.message, held.sequence, answer);
+    else if (!this.releasing.has(packetId)) {
+      // Later messages must not pass it.
+      const loading = this.releaseStored(answer);
+      answer.waitFor(loading);
+      this.channel.waitFor(loading);
+    }
+    answer.settle();
+  }
+
+  private async store(message: Message, lines: string, packetId: number): Promise<void> {
+    const held: Held = { sequence: 0, message: undefined };
+    this.open.set(packetId, held);
+    try {
+      // The identifier was used again before its PUBCOMP.
+      if (this.releasing.has(packetId)) await this.releasing.get(packetId);
+      held.sequence = await this.js.put(
+        heldSubject(this.clientId, packetId),
+        lines,
+        message.payload,
+      );
+    } catch (error) {
+      this.open.delete(packetId);
+      this.mayHaveMore = true;
+      if (error instanceof JsError && error.message.includes('maximum messages per subject'))
+        return;
+      throw error;
+    }
+    if (this.keptBytes + message.weight > keptBytesMax) return;
+    held.message = message;
+    this.keptBytes += message.weight;
+  }
+
+  private async releaseStored(answer: Answer): Promise<void> {
+    const loaded = await this.js.loadLast(
+      streams.held,
+      heldSubject(this.clientId, answer.packetId),
+    );
+    if (loaded === undefined) {
+      answer.reason = reasons.unknownPacketId;
+      return;
+    }
+    const subject = lineValue(loaded.lines, 'Nmqtt-Subject') ?? '';
+    const message = storedMessage(subject, loaded.lines, loaded.payload);
+    // nats-server holds a message before it asks for permission.
+    const isAllowed = isSendable(subject) && mayPublish(this.channel.connection, message);
+    this.release(isAllowed ? message : undefined, loaded.sequence, answer);
+  }
+
+  private release(message: Message | undefined, sequence: number, answer: Answer): void {
+    const released = Answer.awaited((stored) => {
+      if (message !== undefined)
+        this.publisher.publish(message, stored, line('Nats-Msg-Id', `q2-${sequence}`));
+    }).then(() => this.js.remove(streams.held, sequence));
+    const onFailure = (): void => {
+      this.mayHaveMore = true;
+    };
+    this.releasing.set(
+      answer.packetId,
+      released.then(() => this.releasing.delete(answer.packetId), onFailure),
+    );
+    answer.waitFor(released);
+  }
+}

@@ -1,0 +1,204 @@
+/**
+ * Hot: PUBLISH from one client. Budget: no allocation for QoS 0 without properties. Guarded by the bench rows of MQTT.
+ * An acknowledgement leaves when the message is stored.
+ */
+
+import { buildMsg } from '../../deliver/build-msg.ts';
+import { tracePayload } from '../../deliver/trace.ts';
+import { type Channel, describePublish } from '../channel.ts';
+import { headerOf, line, plainHeaderSize } from '../message/headers.ts';
+import { Message } from '../message/message.ts';
+import { expiryLine } from '../message/property-lines.ts';
+import type { MqttAccount } from '../mqtt-account.ts';
+import { subjectBytesMax } from '../mqtt-host.ts';
+import { malformed, packetTypes, protocolError, Refusal, reasons } from '../wire/codes.ts';
+import type { Cursor } from '../wire/cursor.ts';
+import { decodeProperties, noProperties, type Properties } from '../wire/properties.ts';
+import { Span } from '../wire/span.ts';
+import { topicToSubject } from '../wire/topic.ts';
+import { mapSubject, mayPublish, useProperties } from './admission.ts';
+import { type Answer, Answers } from './answers.ts';
+import { HeldMessages, heldLines } from './held-messages.ts';
+import { isRetained, type Router } from './router.ts';
+
+export const topicAliasMax = 64;
+
+/** By QoS. */
+const answerTypes = [0, packetTypes.puback, packetTypes.pubrec];
+/** The packet that is being processed. */
+const current = new Message();
+const currentTopic = new Span();
+
+export class Publisher {
+  readonly answers: Answers;
+  readonly held: HeldMessages;
+  /** The message that is being delivered has the retain flag. */
+  retains = false;
+  private readonly channel: Channel;
+  private readonly account: MqttAccount;
+  private readonly subjectBytesMax: number;
+  private aliases: Map<number, Span> | undefined;
+  private imported: { router: Router; subject: string }[] | undefined;
+  /** Marks stored copies as this client's. */
+  private ownLine = '';
+
+  constructor(channel: Channel, account: MqttAccount, clientId: string) {
+    this.channel = channel;
+    this.account = account;
+    this.subjectBytesMax = subjectBytesMax(channel.host.options);
+    this.answers = new Answers(channel);
+    this.held = new HeldMessages(channel, account.js, clientId, this);
+  }
+
+  /** A subscription of its session has No Local. */
+  markAs(hash: string): void {
+    this.ownLine = line('Nmqtt-Client', hash);
+  }
+
+  onImported(router: Router, subject: string): void {
+    (this.imported ??= []).push({ router, subject });
+  }
+
+  /** Throws a Refusal. */
+  processPublish(flags: number, cursor: Cursor): void {
+    const { connection, v5 } = this.channel;
+    const { rest } = cursor;
+    const qos = (flags >> 1) & 3;
+    if (flags > 3) this.checkFlags(flags, qos);
+    currentTopic.set(rest, cursor.skip(cursor.uint16('topic'), 'topic'), rest.start);
+    const packetId = qos === 0 ? 0 : cursor.packetId();
+    const properties = v5 ? decodeProperties(cursor, 'publish') : noProperties;
+    const topic = properties === noProperties ? currentTopic : this.aliased(properties);
+    if (topic.length === 0) throw protocolError('topic cannot be empty');
+    current.payload.set(rest, rest.start, rest.end);
+    current.qos = qos;
+    current.retain = (flags & 1) === 1;
+    current.reply = '';
+    current.lines = '';
+    const reason = this.complete(current, topic, properties);
+    if (connection.trace) this.trace(topic, flags, packetId);
+    if (reason === 0) this.accept(current, packetId);
+    else if (v5 && qos > 0) this.answerAtOnce(qos, packetId, reason);
+    else
+      throw new Refusal(
+        reason,
+        reason === reasons.badTopic ? badTopicText : 'the payload is not UTF-8, as its format says',
+      );
+  }
+
+  /** A message that was admitted. `lines` are for its stored copy. */
+  publish(message: Message, answer: Answer, lines = ''): void {
+    const { router } = this.account;
+    const { connection, v5 } = this.channel;
+    if (isRetained(message)) router.retain(message, connection.options.user, answer);
+    this.imported = undefined;
+    this.retains = message.retain;
+    router.deliver(connection, message, v5);
+    this.retains = false;
+    if (message.qos === 0) return;
+    router.store(message, lines + this.ownLine, answer);
+    this.storeImported(message, answer);
+  }
+
+  private storeImported(message: Message, answer: Answer): void {
+    if (this.imported === undefined) return;
+    for (const { router, subject } of this.imported) {
+      const copy = message.copy(subject);
+      // It would be a subject of the other account.
+      copy.reply = '';
+      router.store(copy, '', answer);
+    }
+  }
+
+  private checkFlags(flags: number, qos: number): void {
+    const { v5, host } = this.channel;
+    if (qos === 3) throw malformed('QoS=3 is invalid in MQTT');
+    if (v5 && qos === 0 && flags >= 8)
+      throw malformed('a message with QoS 0 cannot have the DUP flag');
+    if (qos === 2 && host.options.mqtt.rejectQoS2Publish) {
+      throw new Refusal(reasons.unsupportedQos, 'QoS=2 is disabled for PUBLISH messages');
+    }
+  }
+
+  private aliased({ topicAlias: alias, subscriptionId }: Readonly<Properties>): Span {
+    if (subscriptionId !== undefined)
+      throw protocolError('a client cannot publish with a subscription identifier');
+    if (alias === undefined) return currentTopic;
+    if (alias === 0 || alias > topicAliasMax) {
+      throw new Refusal(
+        reasons.badTopicAlias,
+        `topic alias ${alias} is not between 1 and ${topicAliasMax}`,
+      );
+    }
+    this.aliases ??= new Map();
+    if (currentTopic.length > 0) this.aliases.set(alias, Span.of(currentTopic.bytes()));
+    return this.aliases.get(alias) ?? currentTopic;
+  }
+
+  /** Returns a reason code. */
+  private complete(message: Message, topic: Span, properties: Readonly<Properties>): number {
+    if (!topicToSubject(topic, message.subject)) return reasons.badTopic;
+    let reason = 0;
+    if (properties !== noProperties) {
+      reason = useProperties(message, properties);
+      message.lines += expiryLine(properties.messageExpiry, this.channel.host.deliverer.nowMs);
+    }
+    return message.subject.length + message.reply.length > this.subjectBytesMax
+      ? reasons.badTopic
+      : reason;
+  }
+
+  private accept(message: Message, packetId: number): void {
+    const { connection } = this.channel;
+    const { qos } = message;
+    const published = qos === 2 ? message.subject.text() : '';
+    const isKept = mapSubject(connection, message);
+    const lines = qos === 2 ? heldLines(message, published) : '';
+    const size = this.count(message, lines);
+    if (!isKept) this.answerAtOnce(qos, packetId, reasons.success);
+    else if (!mayPublish(connection, message))
+      this.answerAtOnce(qos, packetId, reasons.notAuthorized);
+    else if (qos === 2) this.held.hold(message, lines, packetId);
+    else if (qos === 0 && !isRetained(message)) {
+      this.account.router.deliver(connection, message, false);
+      this.imported = undefined;
+    } else {
+      const answer = this.answers.add(answerTypes[qos]!, packetId, size);
+      this.publish(message, answer);
+      answer.settle();
+    }
+  }
+
+  /** Returns the size of the message in NATS. `held` are its header lines while it waits for PUBREL. */
+  private count({ payload, lines }: Message, held: string): number {
+    const { connection } = this.channel;
+    const size = plainHeaderSize + lines.length + payload.length;
+    const largest = held === '' ? size : headerOf(held).length + payload.length;
+    if (connection.maxPayload >= 0 && largest > connection.maxPayload) {
+      throw new Refusal(
+        reasons.packetTooLarge,
+        `maximum payload exceeded: ${largest} vs ${connection.maxPayload}`,
+      );
+    }
+    connection.inMsgs++;
+    connection.inBytes += size;
+    return size;
+  }
+
+  private answerAtOnce(qos: number, packetId: number, reason: number): void {
+    if (qos === 0) return;
+    const answer = this.answers.add(answerTypes[qos]!, packetId, 0);
+    answer.reason = reason;
+    answer.settle();
+  }
+
+  private trace(topic: Span, flags: number, packetId: number): void {
+    const { connection } = this.channel;
+    const { payload } = current;
+    connection.traceIn('PUBLISH', describePublish(topic.bytes(), flags, payload.length, packetId));
+    tracePayload(connection, buildMsg('', '', payload.bytes(), undefined), '<<-');
+  }
+}
+
+const badTopicText =
+  'the topic has characters that are not supported (white space), is reserved, or is too long';

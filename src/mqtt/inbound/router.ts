@@ -1,0 +1,91 @@
+/**
+ * Hot: publishes an MQTT message in an account: to NATS's subscriptions, and with QoS 1 or 2 a copy to `$MQTT_msgs`.
+ * Budget for QoS 0: one copy, no allocation. Guarded by the bench rows of MQTT.
+ */
+
+import type { Connection } from '../../connection/connection.ts';
+import type { Route } from '../../subject/route.ts';
+import { publishHeader, storedLines } from '../message/headers.ts';
+import type { Message } from '../message/message.ts';
+import { msgWriter } from '../message/msg-writer.ts';
+import { certificatePrefix, sparkplugKind } from '../message/sparkplug.ts';
+import type { JsClient } from '../stored/js-client.ts';
+import { JsError } from '../stored/js-error.ts';
+import { prefixes } from '../stored/names.ts';
+import type { Retained } from '../stored/retained.ts';
+import { Span } from '../wire/span.ts';
+import { Answer } from './answers.ts';
+
+const storedPrefix = Span.of(prefixes.messages);
+
+/** Of Sparkplug, a birth is retained under another topic, and only if it does not ask for it. */
+export const isRetained = (message: Message): boolean =>
+  message.retain !== (sparkplugKind(message.subject) === 'birth');
+
+export class Router {
+  private readonly js: JsClient;
+  private readonly retained: Retained;
+  private lastRoute: Route | null = null;
+
+  constructor(js: JsClient, retained: Retained) {
+    this.js = js;
+    this.retained = retained;
+  }
+
+  /** `showsRetain`: the header has the flag, which nats-server's has not. */
+  deliver(from: Connection | null, message: Message, showsRetain: boolean): void {
+    const { account, host } = this.js;
+    const { subject, reply, payload } = message;
+    const way = from?.waysBack?.find(subject.text(), host.deliverer.nowMs) ?? '';
+    const route = this.routeOf(subject);
+    if (way === '' && !host.deliverer.reaches(route)) return;
+    const header = publishHeader(message, message.lines, showsRetain && message.retain);
+    msgWriter.begin(subject.length + reply.length + header.length + payload.length);
+    const msg = msgWriter.span(subject).endSubject().text(reply).end(header, payload);
+    if (way === '') host.deliverer.deliver(from, account, route, msg);
+    else host.deliverer.answer(from, account, msg, way);
+  }
+
+  /** For the consumers of sessions. `lines` are headers that only this copy has. */
+  store(message: Message, lines: string, answer: Answer): void {
+    const header = publishHeader(message, lines + storedLines(message), message.retain);
+    this.js.store(storedPrefix, message.subject, header, message.payload, answer.waiter());
+  }
+
+  /** For a message that `isRetained`. A limit is only logged, as in nats-server; after other failures the client repeats. */
+  retain(message: Message, user: string, answer: Answer): void {
+    const { js } = this;
+    const kept = message.retain
+      ? message
+      : message.copy(certificatePrefix + message.subject.text());
+    if (kept !== message && kept.payload.length > 0) js.tell(kept.subject.text(), kept.payload);
+    const isPromised = message.qos > 0;
+    const onFailure = (error: unknown): void => {
+      if (isPromised && !(error instanceof JsError && error.isLimit)) throw error;
+      js.complain('store retained message')(error);
+    };
+    answer.waitFor(this.retained.store(kept, user).catch(onFailure));
+  }
+
+  /** It was permitted and mapped when its connection ended. */
+  publishWill(
+    from: Connection | null,
+    will: Message,
+    user: string,
+    showsRetain = true,
+  ): Promise<void> {
+    return Answer.awaited((answer) => {
+      if (isRetained(will)) this.retain(will, user, answer);
+      this.deliver(from, will, showsRetain);
+      if (will.qos > 0) this.store(will, '', answer);
+    }).catch(this.js.complain('store a will'));
+  }
+
+  private routeOf({ buffer, start, end }: Span): Route {
+    const last = this.lastRoute;
+    if (last !== null && !last.dead && last.matches(buffer, start, end)) return last;
+    const route = this.js.account.sublist.match(buffer, start, end);
+    if (!route.dead) this.lastRoute = route;
+    return route;
+  }
+}

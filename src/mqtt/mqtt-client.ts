@@ -1,0 +1,315 @@
+/**
+ * Hot: one connection that speaks MQTT: the stream's handler, the framer's target, and what the server sees of it.
+ * Budget: no allocation per packet. Guarded by the bench rows of MQTT.
+ *
+ * Packets are processed in their order. While one waits for a password hash or for JetStream, those behind it stay in
+ * the framer, and the socket is paused when they are many. Whatever goes wrong ends in `fail`.
+ */
+
+import { errorText } from '../base/error-text.ts';
+import type { AnyClient } from '../client/any-client.ts';
+import type { ClientContext } from '../client/client.ts';
+import { InputCount } from '../client/input-count.ts';
+import { Login } from '../client/login.ts';
+import { type CloseReason, closeReasons } from '../connection/close-reason.ts';
+import type { Connection } from '../connection/connection.ts';
+import type { Dialect } from '../connection/dialect.ts';
+import type { StreamHandler } from '../platform/network.ts';
+import type { Subscription } from '../subject/subscription.ts';
+import type { InboundMsg } from '../wire/inbound-msg.ts';
+import type { Channel } from './channel.ts';
+import { encodeDisconnect, reasonOfClose, refusingCode } from './farewell.ts';
+import { Handshake } from './handshake.ts';
+import type { MqttHost } from './mqtt-host.ts';
+import type { MqttService } from './mqtt-service.ts';
+import { packetBytesMax } from './outbound/publish-writer.ts';
+import type { Session } from './session/session.ts';
+import { Silence } from './silence.ts';
+import { JsError } from './stored/js-error.ts';
+import {
+  firstByteOf,
+  malformed,
+  packetName,
+  packetTypes,
+  protocolError,
+  Refusal,
+  reasons,
+} from './wire/codes.ts';
+import { decodeConnect, decodeLevel } from './wire/connect.ts';
+import type { Cursor } from './wire/cursor.ts';
+import { encodeByte, encodePacket } from './wire/encode.ts';
+import { Framer, type PacketTarget } from './wire/framer.ts';
+import { encodeProperties, type Properties } from './wire/properties.ts';
+
+/** Room for the fixed header, the longest topic and a packet identifier beside `max_payload`. */
+const publishOverhead = 65_544;
+
+export class MqttClient implements AnyClient, Channel, Dialect, PacketTarget, StreamHandler {
+  readonly service: MqttService;
+  readonly host: MqttHost;
+  readonly connection: Connection;
+  readonly overWebSocket: boolean;
+  readonly login: Login;
+  readonly silence: Silence;
+  v5 = false;
+  awaitingAuth = true;
+  suspended = false;
+  traceIn = false;
+  /** The server has no room for it: its CONNECT is read only to answer in its version. */
+  isSurplus = false;
+  private readonly context: ClientContext;
+  private readonly framer = new Framer(this);
+  private readonly input: InputCount;
+  private handshake: Handshake | undefined = undefined;
+  /** From CONNACK on. */
+  private session: Session | undefined = undefined;
+  private waits = 0;
+  /** What the client is told at the close, where `closeReason` says too little. */
+  private reason: number | undefined = undefined;
+
+  constructor(
+    service: MqttService,
+    connection: Connection,
+    context: ClientContext,
+    overWebSocket: boolean,
+  ) {
+    this.service = service;
+    this.host = service.host;
+    this.connection = connection;
+    this.context = context;
+    this.overWebSocket = overWebSocket;
+    this.login = new Login(this, context);
+    this.silence = new Silence(this.host);
+    this.input = new InputCount(connection);
+    connection.dialect = this;
+    connection.stream.handler = this;
+  }
+
+  get closed(): boolean {
+    return this.connection.closed || this.connection.doomed;
+  }
+
+  get heldBytes(): number {
+    return this.framer.heldBytes;
+  }
+
+  get clientId(): string {
+    return this.handshake?.record.id ?? '';
+  }
+
+  get retains(): boolean {
+    return this.session?.publisher.retains === true;
+  }
+
+  get takesPackets(): boolean {
+    return !this.suspended && !this.closed;
+  }
+
+  /** After the login. */
+  get packetBytesMax(): number {
+    const { maxPayload } = this.connection;
+    return maxPayload < 0 ? packetBytesMax : Math.min(maxPayload + publishOverhead, packetBytesMax);
+  }
+
+  /** The connection may be read now. CONNECT has its time limit also where nobody needs to log in. */
+  start(): void {
+    const { connection } = this;
+    const { mqtt, authTimeoutSeconds } = this.host.options;
+    const limitMs = this.isSurplus
+      ? surplusMs
+      : (mqtt.authTimeoutSeconds || authTimeoutSeconds) * 1000;
+    this.silence.watch(limitMs, () =>
+      connection.close(
+        this.isSurplus ? closeReasons.maxConnectionsExceeded : closeReasons.authenticationTimeout,
+      ),
+    );
+    connection.stream.allowHalfOpen?.();
+    connection.stream.resume();
+  }
+
+  /** CONNACK is out. */
+  begin(session: Session, keepAliveSeconds: number): void {
+    this.session = session;
+    if (keepAliveSeconds === 0) return;
+    this.silence.watch(keepAliveSeconds * 1500, () => {
+      if (this.suspended) return;
+      this.reason = reasons.keepAliveTimeout;
+      this.connection.close(closeReasons.readError);
+    });
+  }
+
+  // ---- reading ----
+
+  onBytes(count: number): void {
+    if (this.closed) return;
+    if (this.session !== undefined) this.silence.onHeard();
+    this.parse(count);
+    this.host.flushQueue.noteInput();
+    if (this.suspended) this.login.holdMuch();
+    if (this.awaitingAuth) this.service.onStrangerBytes(count);
+  }
+
+  parseKept(): void {
+    this.silence.onHeard();
+    this.parse(0);
+  }
+
+  private parse(count: number): void {
+    const { deliverer, clock } = this.host;
+    deliverer.nowMs = clock.nowMs();
+    try {
+      if (count === 0) this.framer.resume();
+      else this.framer.parse(this.context.readArea, count);
+    } catch (error) {
+      this.fail(error);
+    }
+    this.input.count();
+  }
+
+  judgePacket(first: number, size: number, length: number): void {
+    if (this.session === undefined) this.judgeEarly(first, size);
+    else if (size > publishOverhead && size > this.packetBytesMax)
+      throw tooLarge(size, this.packetBytesMax);
+    if (first >> 4 !== packetTypes.publish) checkFixedHeader(first, length, this.v5);
+  }
+
+  private judgeEarly(first: number, size: number): void {
+    const expected = this.handshake === undefined ? packetTypes.connect : packetTypes.auth;
+    const { maxPayload } = this.connection;
+    if (first === 0x47)
+      throw protocolError(
+        'MQTT clients over websocket must connect to the Websocket port, not the MQTT port',
+      );
+    if (first >> 4 !== expected) {
+      throw protocolError(
+        `the first packet should be a ${packetName(expected)} (${expected << 4}), got ${first & 0xf0}`,
+      );
+    }
+    if (maxPayload >= 0 && size > maxPayload) throw tooLarge(size, maxPayload);
+  }
+
+  processPacket(first: number, cursor: Cursor): void {
+    if (this.session !== undefined) this.session.processPacket(first, cursor);
+    else if (this.handshake !== undefined) this.handshake.processAuth(cursor);
+    else this.processConnect(cursor);
+  }
+
+  private processConnect(cursor: Cursor): void {
+    const level = decodeLevel(cursor);
+    this.v5 = level >= 5 && level < 0x80;
+    if (this.isSurplus) {
+      this.connection.close(closeReasons.maxConnectionsExceeded);
+      return;
+    }
+    this.handshake = new Handshake(this, decodeConnect(cursor, level));
+    this.handshake.begin();
+  }
+
+  waitFor(work: Promise<unknown>): void {
+    this.waits++;
+    this.suspended = true;
+    const goOn = (): void => {
+      if (--this.waits === 0) this.login.goOn();
+    };
+    work.then(goOn, (error: unknown) => this.fail(error));
+  }
+
+  // ---- what the server asks ----
+
+  deliver(from: Connection | null, sub: Subscription, msg: InboundMsg): boolean {
+    return this.session!.receiver.deliver(from, sub, msg);
+  }
+
+  onImported(account: object, subject: string): void {
+    const router = this.service.routerIn(account);
+    if (router !== undefined) this.session?.publisher.onImported(router, subject);
+  }
+
+  onDrain(): void {
+    this.connection.outbound.onDrain();
+    this.session?.receiver.window.advance();
+  }
+
+  dropForbidden(): void {
+    for (const tap of this.session?.receiver.taps.all() ?? []) tap.usePermissions(this.connection);
+  }
+
+  sendConnack(code: number, isPresent: boolean, properties: Properties): void {
+    const { connection } = this;
+    if (connection.trace) connection.traceOut('CONNACK', `sp=${isPresent} rc=${code}`);
+    const body =
+      encodeByte(isPresent ? 1 : 0) +
+      encodeByte(code) +
+      (this.v5 ? encodeProperties(properties) : '');
+    connection.send(encodePacket(packetTypes.connack, body));
+  }
+
+  // ---- the end ----
+
+  /** What came before the end of the stream is still processed: a DISCONNECT may be among it. */
+  onClose(error: Error | undefined): void {
+    if (!this.login.leavesLater()) this.connection.onStreamClosed(error);
+  }
+
+  protocolViolation(text: string): void {
+    this.fail(protocolError(text));
+  }
+
+  fail(error: unknown): void {
+    const { connection } = this;
+    if (this.closed) return;
+    const isJetStream = error instanceof JsError;
+    if (isJetStream)
+      this.reason = error.isLimit && this.v5 ? reasons.quotaExceeded : reasons.unavailable;
+    else this.reason = error instanceof Refusal ? error.reason : reasons.unspecified;
+    connection.logError(
+      `${isJetStream && this.session === undefined ? 'unable to connect: ' : ''}${errorText(error)}`,
+    );
+    const why =
+      this.reason === reasons.packetTooLarge
+        ? closeReasons.maxPayloadExceeded
+        : closeReasons.protocolViolation;
+    connection.doomed = true;
+    this.host.deliverer.afterwards(() => connection.close(why));
+  }
+
+  onClosing(why: CloseReason): void {
+    const { connection, service, v5 } = this;
+    let reason = this.reason ?? reasonOfClose[why];
+    if (reason === undefined) return;
+    const isMoving = reason === reasons.shuttingDown && this.host.lameDuck;
+    const properties = {
+      serverReference: isMoving && !this.overWebSocket ? service.others.pick() : undefined,
+    };
+    if (isMoving) reason = reasons.useAnotherServer;
+    if (this.session === undefined) {
+      const isWrong =
+        v5 && why === closeReasons.authenticationViolation && connection.options.pass !== '';
+      const code = refusingCode(isWrong ? reasons.badCredentials : reason, v5);
+      if (code !== undefined) this.sendConnack(code, false, properties);
+    } else if (v5) connection.send(encodeDisconnect(reason, properties));
+    connection.outbound.flush();
+  }
+
+  dropSubscriptions(): void {
+    this.silence.stop();
+    this.handshake?.end();
+  }
+}
+
+/** How long a client that is one too many may take to say which version it speaks. */
+const surplusMs = 250;
+
+function tooLarge(size: number, max: number): Refusal {
+  return new Refusal(reasons.packetTooLarge, `maximum payload exceeded: ${size} vs ${max}`);
+}
+
+function checkFixedHeader(first: number, length: number, v5: boolean): void {
+  const type = first >> 4;
+  if (type === 0 || first !== firstByteOf(type))
+    throw malformed(`invalid fixed header flags ${first & 0xf} for ${packetName(type)}`);
+  const isEmpty = type === packetTypes.pingreq || (!v5 && type === packetTypes.disconnect);
+  const isShort = !v5 && type >= packetTypes.puback && type <= packetTypes.pubcomp;
+  if ((isEmpty && length !== 0) || (isShort && length !== 2))
+    throw malformed(`invalid remaining length ${length} for ${packetName(type)}`);
+}

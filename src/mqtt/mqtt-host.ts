@@ -1,0 +1,37 @@
+import type { Account } from '../account/account.ts';
+import type { ConnectionHost } from '../connection/connection-host.ts';
+import type { Deliverer } from '../deliver/deliver.ts';
+import type { Options } from '../options/types.ts';
+import type { Scheduler } from '../platform/clock.ts';
+
+/** What MQTT needs from its server. JetStream is not among it: that is asked by messages, wherever it runs. */
+export interface MqttHost extends ConnectionHost {
+  readonly deliverer: Deliverer;
+  readonly scheduler: Scheduler;
+  readonly serverHash: string;
+  readonly lameDuck: boolean;
+  /** This server and those that it has routes to. */
+  readonly clusterSize: number;
+  /** The accounts for which this server has a stream of that name. */
+  accountsWithStream(name: string): Account[];
+}
+
+/** No other server can be connected to this one. */
+export function isAlone({ cluster, gateway, leafNode }: Options): boolean {
+  return (
+    cluster.port === 0 && gateway.port === 0 && leafNode.port === 0 && leafNode.remotes.length === 0
+  );
+}
+
+/** The longest subject that a topic or a client id may become: other servers close a link with a longer line. */
+export function subjectBytesMax(options: Options): number {
+  return isAlone(options) ? Number.POSITIVE_INFINITY : 4 * options.maxControlLine;
+}
+
+export const maxAckPending = ({ mqtt }: Options): number => mqtt.maxAckPending || 1024;
+export const apiTimeoutMs = ({ mqtt }: Options): number =>
+  Number(mqtt.jsApiTimeoutNs) / 1e6 || 5000;
+
+export function pause({ timers }: MqttHost, ms: number): Promise<void> {
+  return new Promise((resolve) => timers.after(ms, resolve));
+}

@@ -1,0 +1,40 @@
+import { Flights } from './flights.ts';
+
+const weightMax = 16 * 1024 * 1024;
+
+/**
+ * The packet identifiers of sessions whose clients may come back to this server. Beyond the limit the oldest are
+ * forgotten: their messages come again from the consumers, those of QoS 1 under other identifiers.
+ */
+export class ParkedFlights {
+  private readonly parked = new Map<
+    string,
+    { flights: Flights; sequence: number; weight: number }
+  >();
+  private weight = 0;
+
+  /** `sequence` is that of the session's record. */
+  park(hash: string, sequence: number, flights: Flights): void {
+    if (flights.isUnused) return;
+    const weight = flights.park();
+    this.forget(hash);
+    this.parked.set(hash, { flights, sequence, weight });
+    this.weight += weight;
+    for (const oldest of this.parked.keys()) {
+      if (this.weight <= weightMax) break;
+      this.forget(oldest);
+    }
+  }
+
+  /** New ones if the record has changed: the session was elsewhere meanwhile. */
+  take(hash: string, sequence: number): Flights {
+    const found = this.parked.get(hash);
+    this.forget(hash);
+    return found?.sequence === sequence ? found.flights : new Flights();
+  }
+
+  private forget(hash: string): void {
+    this.weight -= this.parked.get(hash)?.weight ?? 0;
+    this.parked.delete(hash);
+  }
+}

@@ -1,0 +1,134 @@
+/**
+ * QoS 2 to a client, from its PUBREC on. A mark with the packet identifier is stored in `$MQTT_out`, as nats-server
+ * does it, and the session's consumer delivers it until PUBCOMP. After PUBREL the client takes the message for a new
+ * one if it comes again. So the mark also names the message's acknowledgement, and that is stored before PUBREL.
+ */
+
+import { AckSubject } from '../../jetstream/consumer/ack-subject.ts';
+import type { InboundMsg } from '../../wire/inbound-msg.ts';
+import { sendAck } from '../channel.ts';
+import { isSendable, line, lineValue } from '../message/headers.ts';
+import { nothing } from '../message/msg-writer.ts';
+import { prefixes } from '../stored/names.ts';
+import { packetTypes, reasons } from '../wire/codes.ts';
+import type { Flight } from './flights.ts';
+import type { Taps } from './taps.ts';
+import type { Window } from './window.ts';
+
+const ack = new AckSubject();
+
+export class Releases {
+  private readonly window: Window;
+  private readonly taps: Taps;
+  private readonly hash: string;
+  /** PUBRELs leave in the order of their marks. */
+  private last: Promise<unknown> | undefined;
+
+  constructor(window: Window, taps: Taps, hash: string) {
+    this.window = window;
+    this.taps = taps;
+    this.hash = hash;
+  }
+
+  processPubRec(packetId: number, reason: number): void {
+    const { window } = this;
+    const { channel, flights } = window.parts;
+    const flight = flights.byId.get(packetId);
+    const release = window.releases.get(packetId);
+    if (release !== undefined || flight?.state === 'received') {
+      if (release?.isSent) sendAck(channel, packetTypes.pubrel, packetId);
+    } else if (reason >= reasons.unspecified) {
+      if (flight !== undefined) window.acknowledge(flight);
+    } else if (flight?.qos === 2) this.mark(flight);
+    else sendAck(channel, packetTypes.pubrel, packetId, reasons.unknownPacketId);
+  }
+
+  processPubComp(packetId: number): void {
+    const { window } = this;
+    const release = window.releases.get(packetId);
+    if (!release?.isSent) return;
+    window.releases.delete(packetId);
+    window.parts.js.tell(release.ackSubject);
+    if (release.flight !== undefined) window.end(release.flight);
+    window.advance();
+  }
+
+  /** A mark from the session's consumer, in the middle of its delivery. */
+  deliver(msg: InboundMsg): void {
+    if (!ack.parse(msg.buffer, msg.replyStart, msg.replyEnd)) return;
+    const [header, ackSubject, sequence] = [
+      msg.header()?.toString('latin1') ?? '',
+      msg.reply(),
+      ack.sequence,
+    ];
+    this.window.parts.js.host.deliverer.afterwards(() => this.onMark(header, ackSubject, sequence));
+  }
+
+  private mark(flight: Flight): void {
+    const { js, channel } = this.window.parts;
+    const { packetId, ackSubject } = flight;
+    flight.state = 'received';
+    this.window.forgetMessage(flight);
+    const lines =
+      line('Nmqtt-PubRel', packetId) + (ackSubject === '' ? '' : line('Nmqtt-Ack', ackSubject));
+    js.put(prefixes.releases + this.hash, lines, nothing).catch((error: unknown) =>
+      channel.fail(error),
+    );
+  }
+
+  private onMark(header: string, ackSubject: string, sequence: number): void {
+    const { js, channel } = this.window.parts;
+    const packetId = Number(lineValue(header, 'Nmqtt-PubRel'));
+    const known = this.window.releases.get(packetId);
+    if (known?.sequence === sequence) {
+      // MQTT 5 repeats nothing on the same connection.
+      if (known.isSent && !channel.v5) sendAck(channel, packetTypes.pubrel, packetId);
+    } else if (known !== undefined || packetId === 0 || (packetId & 0xffff) !== packetId)
+      js.tell(ackSubject);
+    else this.release(packetId, { ackSubject, sequence }, lineValue(header, 'Nmqtt-Ack') ?? '');
+  }
+
+  private release(
+    packetId: number,
+    mark: { ackSubject: string; sequence: number },
+    messageAck: string,
+  ): void {
+    const { js, channel, flights, lasts } = this.window.parts;
+    const named = this.flightOf(messageAck);
+    const holder = flights.byId.get(packetId);
+    const flight = named ?? (holder?.state === 'received' ? holder : undefined);
+    const release = { ...mark, flight, isSent: false };
+    this.window.releases.set(packetId, release);
+    if (flight !== undefined) flight.state = 'received';
+    const waits = named !== undefined && lasts;
+    if (!waits && flight?.ackSubject) js.tell(flight.ackSubject);
+    const send = (): void => {
+      release.isSent = true;
+      sendAck(channel, packetTypes.pubrel, packetId);
+    };
+    const onFailure = (error: unknown): void =>
+      this.flightOf(messageAck) === undefined ? send() : channel.fail(error);
+    this.last = Promise.all([waits ? js.acknowledge(messageAck) : undefined, this.last]).then(
+      send,
+      onFailure,
+    );
+  }
+
+  /** Of a consumer that the session still has. It is made if need be, so that a redelivery goes no further. */
+  private flightOf(ackSubject: string): Flight | undefined {
+    const bytes = Buffer.from(ackSubject, 'latin1');
+    if (
+      !ackSubject.startsWith('$JS.ACK.') ||
+      !isSendable(ackSubject) ||
+      !ack.parse(bytes, 0, bytes.length)
+    )
+      return undefined;
+    const tokens = ackSubject.split('.');
+    const consumer = tokens[tokens.length === 9 ? 3 : 5]!;
+    const { flights } = this.window.parts;
+    const known = flights.find(consumer, ack.sequence);
+    if (known !== undefined || ![...this.taps.all()].some((tap) => tap.consumer === consumer))
+      return known;
+    return Object.assign(flights.add(consumer, ack.sequence), { ackSubject });
+  }
+}

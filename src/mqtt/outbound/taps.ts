@@ -1,0 +1,117 @@
+/** The NATS subscriptions of one MQTT client: for each part of a filter one on its subject, and one for its consumer. */
+
+import { addShadows } from '../../account/shadow-subscriptions.ts';
+import { clientMaySubscribe } from '../../auth/permissions.ts';
+import { ClientSubscriptions } from '../../client/subscriptions.ts';
+import type { Connection } from '../../connection/connection.ts';
+import { Subscription, type SubscriptionFilter } from '../../subject/subscription.ts';
+import type { Filter, FilterPart } from '../session/filter.ts';
+import type { ConsumerConfig } from '../session/record.ts';
+import type { Span } from '../wire/span.ts';
+import type { Flight } from './flights.ts';
+
+const everything: SubscriptionFilter = { denies: () => true, deniesBytes: () => true };
+const dollar = 0x24;
+
+/** One part of a filter. */
+export class Tap {
+  filter: Filter;
+  readonly part: FilterPart;
+  /** Its name; empty without one. */
+  consumer = '';
+  deliverSubject = '';
+  /** What has come before SUBACK and the retained messages are out. */
+  held: Flight[] | null = null;
+  closed = false;
+  private denied: SubscriptionFilter | undefined;
+  /** A filter that begins with a wildcard matches no topic that begins with `$`. */
+  private readonly skipsDollar: boolean;
+
+  constructor(filter: Filter, part: FilterPart) {
+    this.filter = filter;
+    this.part = part;
+    this.skipsDollar = /^[*>](?:\.|$)/.test(part.subject);
+  }
+
+  usePermissions({ permissions }: Connection): void {
+    const { subject, group } = this.part;
+    this.denied = clientMaySubscribe(permissions, subject, group)
+      ? permissions?.denyFilterFor(subject, group)
+      : everything;
+  }
+
+  wants({ buffer, start, end }: Span): boolean {
+    if (this.skipsDollar && buffer[start] === dollar) return false;
+    return this.denied === undefined || !this.denied.deniesBytes(buffer, start, end);
+  }
+}
+
+export class Taps {
+  private readonly connection: Connection;
+  private readonly subscriptions: ClientSubscriptions;
+  /** By the sids of both their subscriptions. */
+  private readonly bySid = new Map<string, Tap>();
+
+  constructor(connection: Connection) {
+    this.connection = connection;
+    this.subscriptions = new ClientSubscriptions(connection);
+  }
+
+  find(sid: string): Tap | undefined {
+    return this.bySid.get(sid);
+  }
+
+  all(): Set<Tap> {
+    return new Set(this.bySid.values());
+  }
+
+  /** Opens it, or gives it the options of `filter`. */
+  open(filter: Filter, part: FilterPart): Tap {
+    const tap = this.bySid.get(part.sid) ?? new Tap(filter, part);
+    tap.filter = filter;
+    tap.usePermissions(this.connection);
+    this.bySid.set(part.sid, tap);
+    const sub = this.listen(part.subject, part.group, part.sid);
+    if (sub !== undefined) addShadows(this.connection.account, sub);
+    return tap;
+  }
+
+  attach(tap: Tap, { durable_name, deliver_subject }: ConsumerConfig): void {
+    tap.consumer = durable_name;
+    tap.deliverSubject = deliver_subject;
+    this.bySid.set(deliver_subject, tap);
+    this.listen(deliver_subject, tap.part.group, deliver_subject);
+  }
+
+  detach(tap: Tap): void {
+    this.unlisten(tap.deliverSubject);
+    tap.consumer = '';
+    tap.deliverSubject = '';
+  }
+
+  close(tap: Tap): void {
+    tap.closed = true;
+    this.detach(tap);
+    this.unlisten(tap.part.sid);
+  }
+
+  closeAll(): void {
+    this.subscriptions.dropAll();
+  }
+
+  /** Undefined: it was there already, or the connection has ended. */
+  listen(subject: string, queue: string, sid: string): Subscription | undefined {
+    const { connection } = this;
+    if (connection.closed || connection.subs.has(sid)) return undefined;
+    const sub = new Subscription(connection, subject, queue, sid);
+    connection.subs.set(sid, sub);
+    connection.account.sublist.insert(sub);
+    return sub;
+  }
+
+  private unlisten(sid: string): void {
+    const sub = this.connection.subs.get(sid);
+    this.bySid.delete(sid);
+    if (sub !== undefined) this.subscriptions.unsubscribe(sub);
+  }
+}

@@ -1,0 +1,100 @@
+/**
+ * The stored sessions of an account. On this server everything that changes a session runs in its _lane_, one thing
+ * after the other. Between servers a record is only written if it is still the one that was read.
+ */
+
+import { FewAtATime } from '../../base/few-at-a-time.ts';
+import { goQuote } from '../../base/go-quote.ts';
+import { wireSubject } from '../../subject/tokens.ts';
+import type { Router } from '../inbound/router.ts';
+import { line } from '../message/headers.ts';
+import type { JsClient } from '../stored/js-client.ts';
+import { errorCodes } from '../stored/js-error.ts';
+import { heldSubject, sessionSubject, streams } from '../stored/names.ts';
+import { Refusal, reasons } from '../wire/codes.ts';
+import { isClientId } from '../wire/connect.ts';
+import { Span } from '../wire/span.ts';
+import { SessionConsumers } from './consumers.ts';
+import { decodeRecord, encodeRecord, SessionRecord } from './record.ts';
+
+/** Lanes at work: when all devices come at once, JetStream's queue of requests must not run over. */
+const workingMax = 256;
+
+/** Another server has written the record meanwhile. */
+export const conflicts = [errorCodes.wrongLastSequence, errorCodes.wrongLastSequenceInFlight];
+
+export class SessionStore {
+  readonly js: JsClient;
+  readonly consumers: SessionConsumers;
+  private readonly router: Router;
+  private readonly lanes = new Map<string, Promise<void>>();
+  private readonly working = new FewAtATime(workingMax);
+
+  constructor(js: JsClient, router: Router) {
+    this.js = js;
+    this.router = router;
+    this.consumers = new SessionConsumers(js);
+  }
+
+  inLane<T>(hash: string, work: () => Promise<T>): Promise<T> {
+    const result = Promise.resolve(this.lanes.get(hash)).then(() => this.working.run(work));
+    const leave = (): void => {
+      if (this.lanes.get(hash) === last) this.lanes.delete(hash);
+    };
+    const last = result.then(leave, leave);
+    this.lanes.set(hash, last);
+    return result;
+  }
+
+  async settled(): Promise<void> {
+    await Promise.all(this.lanes.values());
+  }
+
+  /** Undefined: there is none. What cannot be read is an empty, clean session. Refuses the record of another id. */
+  async load(id: string, hash: string): Promise<SessionRecord | undefined> {
+    const loaded = await this.js.loadLast(streams.sessions, sessionSubject(this.js.domain, hash));
+    if (loaded === undefined) return undefined;
+    const record = decodeRecord(loaded.payload, loaded.sequence) ?? new SessionRecord(id);
+    if (record.id !== id) throw collision(id);
+    record.sequence = loaded.sequence;
+    return record;
+  }
+
+  /** Every server hears the answer, and closes its own client of that id. */
+  async save(record: SessionRecord): Promise<void> {
+    const { js } = this;
+    record.origin = js.host.serverHash;
+    const subject = sessionSubject(js.domain, record.hash);
+    const expected = line('Nats-Expected-Last-Subject-Sequence', record.sequence);
+    const payload = Span.of(encodeRecord(record));
+    record.sequence = await js.patiently(() =>
+      js.put(subject, expected, payload, `SP.${record.hash}`),
+    );
+  }
+
+  /** Ends all that belongs to a session but its record. `mayHold`: QoS 2 messages of its client may wait for PUBREL. */
+  async clear(record: SessionRecord, mayHold = true): Promise<void> {
+    await this.publishWill(record);
+    await this.consumers.deleteAll(record);
+    if (mayHold && isClientId(wireSubject(record.id)))
+      await this.js.purge(streams.held, heldSubject(record.id, '*'));
+  }
+
+  async discard(record: SessionRecord, mayHold = true): Promise<void> {
+    await this.clear(record, mayHold);
+    await this.js.remove(streams.sessions, record.sequence);
+  }
+
+  async publishWill(record: SessionRecord): Promise<void> {
+    const { will } = record;
+    record.will = undefined;
+    if (will !== undefined) await this.router.publishWill(null, will.message, will.user);
+  }
+}
+
+export function collision(id: string): Refusal {
+  return new Refusal(
+    reasons.badClientId,
+    `another session has the hash of client ID ${goQuote(id)}: choose another ID`,
+  );
+}

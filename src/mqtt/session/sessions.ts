@@ -1,0 +1,137 @@
+/**
+ * Which connection has which session of an account. A client id is connected once: a new connection ends the old one,
+ * on this server by `claim`, on others by the answer to its stored record, which all servers hear.
+ */
+
+import { goQuote } from '../../base/go-quote.ts';
+import { parseObject } from '../../base/parse-object.ts';
+import { closeReasons } from '../../connection/close-reason.ts';
+import type { Connection } from '../../connection/connection.ts';
+import type { InboundMsg } from '../../wire/inbound-msg.ts';
+import { pause } from '../mqtt-host.ts';
+import { countOf, textOf } from '../stored/foreign-json.ts';
+import { tolerate } from '../stored/js-error.ts';
+import { SessionRecord } from './record.ts';
+import { collision, conflicts, type SessionStore } from './session-store.ts';
+import { Sweeper } from './sweeper.ts';
+
+export interface Tenant {
+  readonly connection: Connection;
+  /** Not stored until `open` has succeeded, which may replace it. */
+  record: SessionRecord;
+  /** The session has gone to another server: this one must not touch it any more. */
+  evicted: boolean;
+}
+
+/** After a takeover, an id that comes again within this time is held as long, and closed. */
+export const jailMs = 1000;
+const openTriesMax = 3;
+
+export class Sessions {
+  readonly store: SessionStore;
+  readonly sweeper: Sweeper;
+  /** By the hash of the id. */
+  private readonly tenants = new Map<string, Tenant>();
+  /** When they were taken over; the oldest first. */
+  private readonly takeovers = new Map<string, number>();
+
+  constructor(store: SessionStore) {
+    this.store = store;
+    this.sweeper = new Sweeper(store, (hash) => this.tenants.has(hash));
+    store.js.listen('$MQTT.JSA.*.SP.*.*', (msg) => this.onSaved(msg));
+  }
+
+  isJailed(hash: string): boolean {
+    const sinceMs = this.takeovers.get(hash);
+    return sinceMs !== undefined && this.store.js.host.clock.monotonicMs() - sinceMs < jailMs;
+  }
+
+  /** The connection that had the id is closed, and its end is in the lane when this returns. */
+  claim(tenant: Tenant): void {
+    const { id, hash } = tenant.record;
+    const old = this.tenants.get(hash);
+    if (old !== undefined) {
+      if (old.record.id !== id) throw collision(id);
+      const text = `Replacing old client ${goQuote(old.connection.label)} since both have the same client ID ${goQuote(id)}`;
+      this.store.js.host.logger.warn(`${tenant.connection.label} - ${text}`);
+      this.turnOut(old);
+    }
+    this.tenants.set(hash, tenant);
+  }
+
+  /** Its connection has ended. */
+  release(tenant: Tenant): void {
+    if (this.tenants.get(tenant.record.hash) === tenant) this.tenants.delete(tenant.record.hash);
+  }
+
+  /** In the lane. Resolves with the sequence of the record that it goes on from; 0: the session is new. */
+  async open(tenant: Tenant, cleanStart: boolean): Promise<number> {
+    for (let tries = 1; tries < openTriesMax; tries++) {
+      const resumed = await this.openOnce(tenant, cleanStart).catch(tolerate(...conflicts));
+      if (resumed !== undefined) return resumed;
+      await pause(this.store.js.host, 10 * tries);
+    }
+    return await this.openOnce(tenant, cleanStart);
+  }
+
+  /** In the lane, after the connection has ended. What fails here is left to the sweeper. */
+  async leave(record: SessionRecord, mayHold: boolean): Promise<void> {
+    const { store, sweeper } = this;
+    if (record.expirySeconds === 0) return await store.discard(record, mayHold);
+    record.leftMs = Math.floor(store.js.host.clock.nowMs());
+    await store.save(record).then(() => sweeper.watch(record), tolerate(...conflicts));
+  }
+
+  private async openOnce(tenant: Tenant, cleanStart: boolean): Promise<number> {
+    const { store } = this;
+    const { id, hash, expirySeconds } = tenant.record;
+    const found = await store.load(id, hash);
+    const nowMs = store.js.host.clock.nowMs();
+    const resumes =
+      found !== undefined && !cleanStart && found.expirySeconds > 0 && found.endMs > nowMs;
+    if (found !== undefined && !resumes) await store.clear(found);
+    else if (found?.will !== undefined && found.will.dueMs <= nowMs) await store.publishWill(found);
+    const sequence = found?.sequence ?? 0;
+    const record = resumes ? found : new SessionRecord(id);
+    Object.assign(record, { sequence, expirySeconds, leftMs: 0, will: undefined });
+    await store.save(record);
+    tenant.record = record;
+    this.sweeper.forget(hash);
+    return resumes ? sequence : 0;
+  }
+
+  private onSaved(msg: InboundMsg): void {
+    const { host, domain } = this.store.js;
+    const [, , server, , hash = ''] = msg.subject().split('.');
+    if (server === host.serverHash) return;
+    const ack = parseObject(msg.payload().toString()) ?? {};
+    const sequence = countOf(ack.seq);
+    if (sequence === 0 || ack.error !== undefined || textOf(ack.domain) !== domain) return;
+    this.sweeper.onWritten(sequence);
+    const tenant = this.tenants.get(hash);
+    if (tenant === undefined) return;
+    // In the lane, where the sequence of its own record is known.
+    void this.store.inLane(hash, async () => {
+      if (sequence >= tenant.record.sequence && !tenant.connection.closed) this.evict(tenant);
+    });
+  }
+
+  /** Another server has the session now. */
+  private evict(tenant: Tenant): void {
+    const text = `Closing because a remote connection has started with the same client ID: ${goQuote(tenant.record.id)}`;
+    this.store.js.host.logger.warn(`${tenant.connection.label} - ${text}`);
+    tenant.evicted = true;
+    this.turnOut(tenant);
+  }
+
+  private turnOut({ record, connection }: Tenant): void {
+    const { takeovers } = this;
+    takeovers.delete(record.hash);
+    for (const hash of takeovers.keys()) {
+      if (this.isJailed(hash)) break;
+      takeovers.delete(hash);
+    }
+    takeovers.set(record.hash, this.store.js.host.clock.monotonicMs());
+    connection.close(closeReasons.duplicateClientId);
+  }
+}

@@ -1,0 +1,134 @@
+/**
+ * What is due for sessions without a connection: delayed wills, expiry, and what a crash of this server has left
+ * connected. Every server reads the stored records at its start, and later those that other servers write. Who finds
+ * something due writes the record first, so only one of them acts.
+ */
+
+import type { Timer } from '../../platform/clock.ts';
+import { isAlone } from '../mqtt-host.ts';
+import { errorCodes, JsError, tolerate } from '../stored/js-error.ts';
+import { sessionSubject, streams } from '../stored/names.ts';
+import { decodeRecord, never, type SessionRecord } from './record.ts';
+import { conflicts, type SessionStore } from './session-store.ts';
+
+/** The server that wrote a record has this long to act before others do. */
+const graceMs = 2000;
+const againMs = 5000;
+/** Timers of Node end at 24 days. */
+const sleepMaxMs = 86_400_000;
+
+export class Sweeper {
+  private readonly store: SessionStore;
+  private readonly isConnected: (hash: string) => boolean;
+  /** By the hash of the session. */
+  private readonly timers = new Map<string, Timer>();
+  private scanTimer: Timer | undefined;
+  private scanned = 0;
+  private written = 0;
+
+  constructor(store: SessionStore, isConnected: (hash: string) => boolean) {
+    this.store = store;
+    this.isConnected = isConnected;
+  }
+
+  /** There are records up to this sequence that it has not seen. */
+  onWritten(sequence: number, delayMs = graceMs): void {
+    const { js } = this.store;
+    this.written = sequence;
+    if (sequence === 0 || js.closed) return;
+    this.scanTimer ??= js.host.timers.after(delayMs, () => {
+      void this.scan()
+        .catch(js.complain('read the sessions'))
+        .then(() => {
+          this.scanTimer = undefined;
+          if (this.scanned < this.written) this.onWritten(this.written, againMs);
+        });
+    });
+  }
+
+  /** The stream may be another one than before. */
+  restart(lastSequence: number): void {
+    if (lastSequence < this.scanned) this.scanned = 0;
+    this.onWritten(lastSequence, 0);
+  }
+
+  watch(record: SessionRecord): void {
+    const leftMs = this.dueMs(record) - this.store.js.host.clock.nowMs();
+    if (Number.isFinite(leftMs)) this.lookAfter(leftMs, record.id, record.hash);
+  }
+
+  forget(hash: string): void {
+    this.timers.get(hash)?.clear();
+    this.timers.delete(hash);
+  }
+
+  close(): void {
+    this.scanTimer?.clear();
+    for (const hash of this.timers.keys()) this.forget(hash);
+  }
+
+  private async scan(): Promise<void> {
+    const { js } = this.store;
+    for (const through = this.written; this.scanned < through; ) {
+      const next = await js.loadNext(
+        streams.sessions,
+        sessionSubject(js.domain, '*'),
+        this.scanned + 1,
+      );
+      this.scanned = next?.sequence ?? through;
+      const record = next && decodeRecord(next.payload, next.sequence);
+      if (record !== undefined && !this.isConnected(record.hash)) this.watch(record);
+    }
+  }
+
+  /** Of a session that has no connection here. */
+  private dueMs({ origin, leftMs, endMs, expirySeconds, will }: SessionRecord): number {
+    const { options, serverHash } = this.store.js.host;
+    // Without `server_name` a server has another hash at each start.
+    const isOwn = origin === serverHash || isAlone(options);
+    if (isOwn && leftMs === 0 && expirySeconds !== never) return 0;
+    return Math.min(endMs, will?.dueMs ?? endMs) + (isOwn ? 0 : graceMs);
+  }
+
+  /** Looks at the record of this session then. */
+  lookAfter(delayMs: number, id: string, hash: string): void {
+    const { store } = this;
+    if (store.js.closed) return;
+    this.forget(hash);
+    const look = (): void => {
+      this.timers.delete(hash);
+      store
+        .inLane(hash, () => this.sweep(id, hash))
+        .catch(tolerate(...conflicts))
+        .catch((error: unknown) => {
+          store.js.complain('end a session')(error);
+          if (!isFinal(error)) this.lookAfter(againMs, id, hash);
+        });
+    };
+    this.timers.set(
+      hash,
+      store.js.host.timers.after(Math.min(Math.max(0, Math.ceil(delayMs)), sleepMaxMs), look),
+    );
+  }
+
+  private async sweep(id: string, hash: string): Promise<void> {
+    const { store } = this;
+    const record = this.isConnected(hash) ? undefined : await store.load(id, hash);
+    if (record === undefined) return;
+    const nowMs = Math.floor(store.js.host.clock.nowMs());
+    if (this.dueMs(record) <= nowMs) {
+      const { will } = record;
+      record.will = undefined;
+      record.leftMs ||= nowMs;
+      await store.save(record);
+      record.will = will;
+      if (record.endMs <= nowMs) return await store.discard(record);
+      await store.publishWill(record);
+    }
+    this.watch(record);
+  }
+}
+
+function isFinal(error: unknown): boolean {
+  return !(error instanceof JsError) || error.code === errorCodes.streamNotFound;
+}

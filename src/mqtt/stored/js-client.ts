@@ -1,0 +1,246 @@
+/**
+ * JetStream as MQTT uses it in one account: by messages, like any client. So it may run on this server, in the
+ * cluster, on a nats-server or in another domain. Reply subjects are nats-server's, `$MQTT.JSA.<server>.<kind>.…`.
+ * Promises reject with a JsError.
+ */
+
+import type { Account } from '../../account/account.ts';
+import { errorText } from '../../base/error-text.ts';
+import { goJson, utf8FromLatin1 } from '../../base/go-json.ts';
+import { goQuote } from '../../base/go-quote.ts';
+import { Nuid } from '../../base/nuid.ts';
+import type { Connection } from '../../connection/connection.ts';
+import { connectionKinds } from '../../connection/kinds.ts';
+import { InternalClient } from '../../deliver/internal-client.ts';
+import { workTurns } from '../../platform/work-turns.ts';
+import type { Subscription } from '../../subject/subscription.ts';
+import { wireSubject } from '../../subject/tokens.ts';
+import type { InboundMsg } from '../../wire/inbound-msg.ts';
+import { headerOf, linesOf } from '../message/headers.ts';
+import { msgWriter, nothing } from '../message/msg-writer.ts';
+import { apiTimeoutMs, type MqttHost, pause } from '../mqtt-host.ts';
+import { Span } from '../wire/span.ts';
+import { bytesOf, countOf, type Json, objectOf, textOf } from './foreign-json.ts';
+import { errorCodes, JsError, tolerate } from './js-error.ts';
+import { decodeReply, Replies, type Waiter } from './replies.ts';
+
+/** Only servers speak for JetStream. */
+export const isClient = (from: Connection | null): boolean => from?.kind === connectionKinds.client;
+
+const kinds = {
+  'STREAM.CREATE': 'SC',
+  'STREAM.UPDATE': 'SU',
+  'STREAM.INFO': 'SL',
+  'STREAM.DELETE': 'SD',
+  'STREAM.NAMES': 'SN',
+  'STREAM.PURGE': 'MD',
+  'STREAM.MSG.GET': 'ML',
+  'STREAM.MSG.DELETE': 'MD',
+  'CONSUMER.CREATE': 'CC',
+  'CONSUMER.DURABLE.CREATE': 'CC',
+  'CONSUMER.INFO': 'CL',
+  'CONSUMER.DELETE': 'CD',
+} as const;
+
+export interface Loaded {
+  readonly subject: string;
+  readonly sequence: number;
+  readonly lines: string;
+  readonly payload: Buffer;
+}
+
+const askAgainMs = 100;
+const unheard = new JsError('JetStream is not available: the stream is missing or has no leader');
+
+export class JsClient {
+  readonly host: MqttHost;
+  readonly account: Account;
+  readonly nuid: Nuid;
+  /** That requests name; empty: none. */
+  readonly askedDomain: string;
+  /** That answers. */
+  readonly domain: string;
+  /** Something suggests that a stream is missing. */
+  doubtsStreams = true;
+  closed = false;
+  private readonly client: InternalClient;
+  private readonly replies: Replies;
+  /** Tells answers to this life of the server from those to an earlier one. */
+  private readonly life: string;
+  private readonly storeReply: Span;
+
+  constructor(host: MqttHost, account: Account) {
+    const { jsAccDefaultDomain, mqtt, jetstream } = host.options;
+    const hasDefault = Object.hasOwn(jsAccDefaultDomain, account.name);
+    this.host = host;
+    this.account = account;
+    this.nuid = new Nuid(host.random);
+    this.askedDomain = (hasDefault && jsAccDefaultDomain[account.name]) || mqtt.jsDomain;
+    this.domain = this.askedDomain || (hasDefault ? '' : jetstream.domain);
+    this.client = new InternalClient(host.deliverer, account);
+    this.replies = new Replies(host);
+    this.life = `${this.nuid.next().slice(0, 6)}_`;
+    this.storeReply = Span.of(this.replyPrefix('MS'));
+    const token = new Span();
+    this.listen(`$MQTT.JSA.${host.serverHash}.>`, (msg) => {
+      let start = msg.subjectEnd;
+      while (msg.buffer[start - 1] !== 0x2e) start--;
+      if (token.set(msg, start, msg.subjectEnd).startsWith(this.life)) this.replies.process(msg);
+    });
+  }
+
+  /** `take` gets what servers send there, in the middle of its delivery: it must not publish. */
+  listen(subject: string, take: (msg: InboundMsg) => void): Subscription {
+    return this.client.subscribeSink(subject, (from, msg) => {
+      if (!isClient(from)) take(msg);
+      return true;
+    });
+  }
+
+  unlisten(sub: Subscription): void {
+    this.client.unsubscribe(sub);
+  }
+
+  close(): void {
+    this.closed = true;
+    this.client.close();
+    this.replies.close();
+  }
+
+  /** Publishes without waiting for an answer. */
+  tell(subject: string, payload = nothing): void {
+    this.send(
+      msgWriter
+        .begin(subject.length + payload.length)
+        .text(subject)
+        .endSubject()
+        .end(nothing, payload),
+    );
+  }
+
+  /** Hot: publishes to a stream, on `prefix` and `subject`. The waiter may be called before this returns. */
+  store(prefix: Span, subject: Span, header: Span, payload: Span, waiter: Waiter): void {
+    const number = this.replies.expect(waiter);
+    const size =
+      prefix.length + subject.length + this.storeReply.length + header.length + payload.length;
+    msgWriter
+      .begin(size)
+      .span(prefix)
+      .span(subject)
+      .endSubject()
+      .span(this.storeReply)
+      .number(number);
+    if (this.send(msgWriter.end(header, payload))) return;
+    this.doubtsStreams = true;
+    this.replies.take(number)?.onFailure(unheard);
+  }
+
+  /** Publishes to a stream at once, and so in the order of the calls. Resolves with the sequence. */
+  async put(subject: string, lines: string, payload: Span, kind = 'MS'): Promise<number> {
+    const header = lines === '' ? nothing : headerOf(lines);
+    const sequence = countOf((await this.request(kind, subject, header, payload)).seq);
+    if (sequence === 0) throw new JsError('invalid pub ack response');
+    return sequence;
+  }
+
+  /** Resolves when the acknowledgement is stored. */
+  async acknowledge(subject: string): Promise<void> {
+    await this.patiently(() => this.request('MA', subject, nothing, nothing));
+  }
+
+  /** `names`: the stream, or stream and consumer. */
+  api(verb: keyof typeof kinds, names: string, body?: object): Promise<Json> {
+    const tokens = ['$JS', this.askedDomain, 'API', verb, names];
+    const asked = wireSubject(tokens.filter((token) => token !== '').join('.'));
+    const subject = this.account.mappings?.match(asked, this.host.clusterName) ?? asked;
+    const payload = body === undefined ? nothing : Span.of(Buffer.from(goJson(body)));
+    return this.patiently(() => this.request(kinds[verb], subject, nothing, payload));
+  }
+
+  /** Tries again while nobody listens, as during an election, for `js_api_timeout`. */
+  async patiently<T>(attempt: () => Promise<T>): Promise<T> {
+    for (let leftMs = apiTimeoutMs(this.host.options); ; leftMs -= askAgainMs) {
+      try {
+        return await attempt();
+      } catch (error) {
+        if (error !== unheard || leftMs <= 0 || this.host.shuttingDown) throw error;
+      }
+      await pause(this.host, askAgainMs);
+    }
+  }
+
+  loadLast(stream: string, subject: string): Promise<Loaded | undefined> {
+    return this.load(stream, { last_by_subj: utf8FromLatin1(subject) });
+  }
+
+  /** The first from `sequence` on. Others get their turn before, for it is called in loops. */
+  async loadNext(stream: string, filter: string, sequence = 1): Promise<Loaded | undefined> {
+    await workTurns(this.host.scheduler).next();
+    const next = await this.load(stream, { seq: sequence, next_by_subj: utf8FromLatin1(filter) });
+    return next !== undefined && next.sequence >= sequence ? next : undefined;
+  }
+
+  async load(stream: string, request: object): Promise<Loaded | undefined> {
+    const reply = await this.api('STREAM.MSG.GET', stream, request).catch(
+      tolerate(errorCodes.noMessage),
+    );
+    if (reply === undefined) return undefined;
+    const { subject, seq, hdrs, data } = objectOf(reply.message);
+    const lines = linesOf(bytesOf(hdrs).toString('latin1'));
+    return {
+      subject: wireSubject(textOf(subject)),
+      sequence: countOf(seq),
+      lines,
+      payload: bytesOf(data),
+    };
+  }
+
+  /** It may be gone already. */
+  async remove(stream: string, sequence: number): Promise<void> {
+    try {
+      await this.api('STREAM.MSG.DELETE', stream, { seq: sequence, no_erase: true });
+    } catch (error) {
+      if (!/no message found|sequence \d+ not found/.test(errorText(error))) throw error;
+    }
+  }
+
+  async purge(stream: string, filter: string): Promise<void> {
+    await this.api('STREAM.PURGE', stream, { filter: utf8FromLatin1(filter) });
+  }
+
+  /** For `catch`, where no client can be told. */
+  complain(what: string): (error: unknown) => void {
+    return (error) => {
+      const text = `MQTT of account ${goQuote(this.account.name)}: unable to ${what}: ${errorText(error)}`;
+      if (!this.closed && this.host.mayLog(text)) this.host.logger.warn(text);
+    };
+  }
+
+  private replyPrefix(kind: string): string {
+    return `$MQTT.JSA.${this.host.serverHash}.${kind}.${this.life}`;
+  }
+
+  private request(kind: string, subject: string, header: Span, payload: Span): Promise<Json> {
+    if (this.closed) return Promise.reject(new JsError('the server is shutting down'));
+    return new Promise((resolve, reject) => {
+      const onFailure = (error: JsError): void => {
+        if (error.code === 0 || error.code === errorCodes.streamNotFound) this.doubtsStreams = true;
+        reject(error);
+      };
+      const onReply = (body: Span): void => {
+        const reply = decodeReply(body);
+        if (reply instanceof JsError) onFailure(reply);
+        else resolve(reply);
+      };
+      const number = this.replies.expect({ onReply, onFailure });
+      const reply = this.replyPrefix(kind) + number;
+      msgWriter.begin(subject.length + reply.length + header.length + payload.length);
+      const msg = msgWriter.text(subject).endSubject().text(reply).end(header, payload);
+      if (!this.send(msg)) this.replies.take(number)?.onFailure(unheard);
+    });
+  }
+
+  private send(msg: InboundMsg): boolean {
+    return this.host.deliverer.deliverAside(null, this.account, msg) > 0;
+  }
+}

@@ -1,0 +1,38 @@
+export const errorCodes = {
+  unavailable: 10008,
+  consumerNotFound: 10014,
+  noMessage: 10037,
+  streamExists: 10058,
+  streamNotFound: 10059,
+  wrongLastSequence: 10071,
+  wrongLastSequenceInFlight: 10164,
+} as const;
+
+/** For `catch`: these errors become undefined. */
+export function tolerate(...codes: number[]): (error: unknown) => undefined {
+  return (error) => {
+    if (!(error instanceof JsError && codes.includes(error.code))) throw error;
+    return undefined;
+  };
+}
+
+export class JsError extends Error {
+  /** JetStream's `err_code`; 0 when it did not answer. */
+  readonly code: number;
+
+  constructor(message: string, code = 0) {
+    super(code === 0 ? message : `${message} (${code})`);
+    this.name = 'JsError';
+    this.code = code;
+  }
+
+  /** JetStream has not answered, has no leader, or lacks a stream that the next connection makes. */
+  get isPassing(): boolean {
+    return [0, errorCodes.unavailable, errorCodes.streamNotFound].includes(this.code);
+  }
+
+  /** A limit of the stream, the account or the server is reached. */
+  get isLimit(): boolean {
+    return /maximum|limit|insufficient/.test(this.message);
+  }
+}

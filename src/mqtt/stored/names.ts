@@ -1,0 +1,31 @@
+/** The streams and subjects of MQTT in an account, as nats-server names them. */
+
+import { wireSubject } from '../../subject/tokens.ts';
+
+export const streams = {
+  sessions: '$MQTT_sess',
+  messages: '$MQTT_msgs',
+  /** QoS 2 from clients, between PUBREC and PUBREL. */
+  held: '$MQTT_qos2in',
+  /** QoS 2 to clients, between PUBREC and PUBCOMP. */
+  releases: '$MQTT_out',
+  retained: '$MQTT_rmsgs',
+} as const;
+
+export const prefixes = {
+  all: '$MQTT.',
+  messages: '$MQTT.msgs.',
+  held: '$MQTT.qos2.in.',
+  releases: '$MQTT.out.pubrel.',
+  retained: '$MQTT.rmsgs.',
+  deliveries: '$MQTT.sub.',
+  releaseDeliveries: '$MQTT.deliver.pubrel.',
+} as const;
+
+export function sessionSubject(domain: string, rest: string): string {
+  return `$MQTT.sess.${domain === '' ? '' : `${wireSubject(domain)}.`}${rest}`;
+}
+
+export function heldSubject(clientId: string, packetId: number | '*'): string {
+  return `${prefixes.held}${wireSubject(clientId)}.${packetId}`;
+}

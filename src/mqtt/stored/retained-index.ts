@@ -1,0 +1,108 @@
+/**
+ * Which subjects have a retained message. Every server follows the stream with a consumer of its own, and makes a
+ * new one when a delivery or the heartbeats are missed. The index may name too much: the stream decides.
+ */
+
+import { parseObject } from '../../base/parse-object.ts';
+import { AckSubject } from '../../jetstream/consumer/ack-subject.ts';
+import type { Subscription } from '../../subject/subscription.ts';
+import { wireSubject } from '../../subject/tokens.ts';
+import type { InboundMsg } from '../../wire/inbound-msg.ts';
+import { lineValue } from '../message/headers.ts';
+import { pause } from '../mqtt-host.ts';
+import { countOf, objectOf, textOf } from './foreign-json.ts';
+import type { JsClient } from './js-client.ts';
+import { prefixes, streams } from './names.ts';
+import { SubjectTree } from './subject-tree.ts';
+
+const heartbeatMs = 2000;
+const silenceMs = 2.5 * heartbeatMs;
+
+export class RetainedIndex {
+  readonly subjects = new SubjectTree();
+  private readonly js: JsClient;
+  private readonly ack = new AckSubject();
+  private consumer: { name: string; sub: Subscription } | undefined;
+  private following: Promise<void> | undefined;
+  /** By the present consumer, without a gap. */
+  private deliveries = 0;
+  private isBehind = false;
+  private heardMs = Number.NEGATIVE_INFINITY;
+
+  constructor(js: JsClient) {
+    this.js = js;
+    js.listen('$MQTT.JSA.*.RD', (msg) => {
+      const { subject, seq } = parseObject(msg.payload().toString()) ?? {};
+      this.subjects.remove(wireSubject(textOf(subject)), countOf(seq));
+    });
+  }
+
+  /** Resolves when a consumer follows the stream and has read it. */
+  async current(): Promise<void> {
+    if (this.isSilent) {
+      this.following ??= this.follow().finally(() => {
+        this.following = undefined;
+      });
+    }
+    await this.following;
+  }
+
+  /** Ends the consumer. */
+  async leave(): Promise<void> {
+    const { js, consumer } = this;
+    this.consumer = undefined;
+    if (consumer === undefined) return;
+    js.unlisten(consumer.sub);
+    // Otherwise it ends by its inactive threshold.
+    await js.api('CONSUMER.DELETE', `${streams.retained}.${consumer.name}`).catch(() => {});
+  }
+
+  private get isSilent(): boolean {
+    return this.js.host.clock.monotonicMs() - this.heardMs > silenceMs;
+  }
+
+  private async follow(): Promise<void> {
+    const { js } = this;
+    void this.leave();
+    const name = `${streams.retained}_${js.nuid.next()}`;
+    const sub = js.listen(prefixes.deliveries + js.nuid.next(), (msg) => this.process(msg));
+    this.consumer = { name, sub };
+    this.deliveries = 0;
+    this.isBehind = true;
+    const config = {
+      ...{
+        name,
+        deliver_subject: sub.subject,
+        filter_subject: `${prefixes.retained}>`,
+        ack_policy: 'none',
+      },
+      ...{ headers_only: true, idle_heartbeat: heartbeatMs * 1e6, inactive_threshold: 300e9 },
+    };
+    const info = await js.api('CONSUMER.CREATE', streams.retained, {
+      stream_name: streams.retained,
+      config,
+    });
+    const due = countOf(info.num_pending) + countOf(objectOf(info.delivered).consumer_seq);
+    this.heardMs = js.host.clock.monotonicMs();
+    while (this.isBehind && this.deliveries < due && !this.isSilent && !js.closed)
+      await pause(js.host, 2);
+  }
+
+  private process(msg: InboundMsg): void {
+    const { ack, subjects } = this;
+    const header = msg.header()?.toString('latin1') ?? '';
+    const isMessage = ack.parse(msg.buffer, msg.replyStart, msg.replyEnd);
+    const before = isMessage ? ack.delivery - 1 : Number(lineValue(header, 'Nats-Last-Consumer'));
+    if (before !== this.deliveries) {
+      this.heardMs = Number.NEGATIVE_INFINITY;
+      return;
+    }
+    this.heardMs = this.js.host.clock.monotonicMs();
+    this.isBehind = isMessage;
+    if (!isMessage) return;
+    this.deliveries++;
+    const subject = msg.subject().slice(prefixes.retained.length);
+    if (lineValue(header, 'Nats-Msg-Size') === '0') subjects.remove(subject, ack.sequence);
+    else subjects.add(subject, ack.sequence);
+  }
+}

@@ -1,0 +1,113 @@
+/** Makes the five streams of an account where they are missing, and converts what older nats-servers have left. */
+
+import { utf8FromLatin1 } from '../../base/go-json.ts';
+import { goQuote } from '../../base/go-quote.ts';
+import { nameHash } from '../../base/name-hash.ts';
+import { parseObject } from '../../base/parse-object.ts';
+import { wireSubject } from '../../subject/tokens.ts';
+import { isInsertableSubject } from '../../subject/validate.ts';
+import { isSendable } from '../message/headers.ts';
+import { Span } from '../wire/span.ts';
+import { countOf, type Json, listOf, objectOf, textOf } from './foreign-json.ts';
+import type { JsClient } from './js-client.ts';
+import { errorCodes, tolerate } from './js-error.ts';
+import { prefixes, sessionSubject, streams } from './names.ts';
+
+/** Resolves with the last sequence of the sessions. */
+export async function ensureStreams(js: JsClient): Promise<number> {
+  const one = { max_msgs_per_subject: 1 };
+  const interest = { retention: 'interest' };
+  const [sessions, retained] = await Promise.all([
+    ensureStream(js, streams.sessions, utf8FromLatin1(sessionSubject(js.domain, '>')), one),
+    ensureStream(js, streams.retained, `${prefixes.retained}>`, one),
+    ensureStream(js, streams.messages, `${prefixes.messages}>`, interest),
+    ensureStream(js, streams.releases, '$MQTT.out.>', interest),
+    ensureStream(js, streams.held, `${prefixes.held}>`, {
+      ...one,
+      discard: 'new',
+      discard_new_per_subject: true,
+    }),
+  ]);
+  await convertSessions(js);
+  await convertRetained(js, objectOf(retained.config));
+  return countOf(objectOf(sessions.state).last_seq);
+}
+
+/** Without `stream_replicas`: one for each configured route, three at most. A name may stand for several servers. */
+export function replicasOf({ host }: JsClient): number {
+  const { mqtt, routes, jetstream } = host.options;
+  if (mqtt.streamReplicas > 0) return mqtt.streamReplicas;
+  if (!jetstream.enabled) return 1;
+  const hasName = routes.some(({ host }) => /^(?!localhost:)[^[]*[a-z]/i.test(host));
+  return Math.max(1, Math.min(3, Math.max(routes.length, hasName ? host.clusterSize : 0)));
+}
+
+async function ensureStream(
+  js: JsClient,
+  name: string,
+  subject: string,
+  rest: Json,
+): Promise<Json> {
+  const found = await js.api('STREAM.INFO', name).catch(tolerate(errorCodes.streamNotFound));
+  if (found !== undefined) {
+    warnOfReplicas(js, name, countOf(objectOf(found.config).num_replicas));
+    return found;
+  }
+  const config = {
+    name,
+    subjects: [subject],
+    storage: 'file',
+    num_replicas: replicasOf(js),
+    ...rest,
+  };
+  const made = await js.api('STREAM.CREATE', name, config).catch(tolerate(errorCodes.streamExists));
+  return made ?? (await js.api('STREAM.INFO', name));
+}
+
+const purposes: Record<string, string> = {
+  [streams.sessions]: 'sessions',
+  [streams.messages]: 'messages',
+  [streams.held]: 'QoS2 incoming messages',
+  [streams.releases]: 'QoS2 outgoing PUBREL',
+  [streams.retained]: 'retained messages',
+};
+
+function warnOfReplicas({ host, account }: JsClient, name: string, replicas: number): void {
+  const wanted = host.options.mqtt.streamReplicas;
+  if (wanted <= 0 || wanted === replicas) return;
+  host.logger.warn(
+    `MQTT ${purposes[name]} stream replicas mismatch: current is ${replicas} but configuration is ${wanted} for '${account.name} > ${name}'`,
+  );
+}
+
+/** Each session had a stream of its own. */
+async function convertSessions(js: JsClient): Promise<void> {
+  const names = listOf((await js.api('STREAM.NAMES', '')).streams).map(textOf);
+  for (const name of names.filter((one) => /^\$MQTT_sess_\w+$/.test(one))) {
+    const old = await js.loadLast(name, name);
+    const id = textOf(parseObject(old?.payload.toString() ?? '')?.id);
+    if (old === undefined || id === '') continue;
+    js.host.logger.notice(`Transferring stream ${goQuote(name)} to ${goQuote(streams.sessions)}`);
+    const subject = sessionSubject(js.domain, nameHash(id));
+    if ((await js.loadLast(streams.sessions, subject)) === undefined)
+      await js.put(subject, '', Span.of(old.payload));
+    await js.api('STREAM.DELETE', name);
+  }
+}
+
+/** All retained messages had one subject. The limit per subject comes last, for it would remove them. */
+async function convertRetained(js: JsClient, config: Json): Promise<void> {
+  const subjects = [`${prefixes.retained}>`];
+  if (config.max_msgs_per_subject === 1 && listOf(config.subjects).includes(subjects[0])) return;
+  await js.api('STREAM.UPDATE', streams.retained, { ...config, subjects });
+  for (let from = 1; ; ) {
+    const old = await js.loadNext(streams.retained, '$MQTT.rmsgs', from);
+    if (old === undefined) break;
+    const subject = wireSubject(textOf(parseObject(old.payload.toString())?.subject));
+    if (isSendable(subject) && isInsertableSubject(subject))
+      await js.put(prefixes.retained + subject, '', Span.of(old.payload));
+    await js.remove(streams.retained, old.sequence);
+    from = old.sequence + 1;
+  }
+  await js.api('STREAM.UPDATE', streams.retained, { ...config, subjects, max_msgs_per_subject: 1 });
+}

@@ -1,5 +1,6 @@
 /** Starts the server under test, or the real nats-server as the baseline, as a process of its own. */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -121,6 +122,8 @@ async function waitForPorts(child: ChildProcess, dir: string, log: () => string)
     if (ports?.nats) return ports;
     if (child.exitCode !== null || child.signalCode !== null || Date.now() > deadline) {
       child.kill('SIGKILL');
+      // Its last words may come after its end.
+      if (child.stderr?.readable) await Promise.race([once(child.stderr, 'close'), sleep(1000)]);
       throw new Error(`server did not start:\n${log()}`);
     }
     await sleep(5);

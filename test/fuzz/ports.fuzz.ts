@@ -1,7 +1,7 @@
 /**
  * Mutation fuzz on every listener of a running server: the client port (in the clear, behind a PROXY
  * header, over TLS that comes behind INFO or first), monitoring over HTTP and HTTPS, WebSocket with
- * and without TLS, and the ports for other servers.
+ * and without TLS, MQTT, and the ports for other servers.
  *
  * Every iteration has its own seed (seed + iteration), opens a connection, sends a mutated stream in
  * random pieces, reads what comes and closes. All the while a healthy publisher and subscriber must
@@ -10,7 +10,7 @@
  *
  * Options: --seconds N or --minutes N, --seed N, --target tnatsd|nats-server, --server PATH and
  * --node PATH (another build of tnatsd, another Node), --rss-mb N, --latency-ms N, --from N --count N
- * --ground open|restricted|secured|mixed|first|links|jetstream (repeats iterations of a seed).
+ * --ground open|restricted|secured|mixed|first|links|jetstream|mqtt (repeats iterations of a seed).
  */
 import { appendFileSync, mkdirSync, readFileSync } from 'node:fs';
 import { get } from 'node:http';
@@ -21,6 +21,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { type Below, randomCut, seededBelow } from '../conformance/chunking.ts';
 import { startTarget, type Target, type TargetKind } from '../conformance/target.ts';
+import { freePort } from '../free-port.ts';
 import { clientCorpus, httpCorpus, jetStreamCorpus } from './corpus.ts';
 import { HealthyPair } from './healthy-pair.ts';
 import {
@@ -34,6 +35,7 @@ import {
 } from './lanes.ts';
 import { illegalHttp, illegalOutput } from './legality.ts';
 import { illegalLink, linkKinds, linkPorts, linkStream, linksConfig } from './links.ts';
+import { illegalMqtt, mqttStream } from './mqtt.ts';
 import { mutate, mutateBodies } from './mutate.ts';
 import { illegalWebSocket, upgradeRequest, webSocketStream } from './websocket.ts';
 
@@ -104,6 +106,10 @@ class Fuzzer {
       await this.iterateJetStream(iteration, below, this.ground.jetStream);
       return;
     }
+    if (this.ground.mqtt !== undefined) {
+      await this.iterateMqtt(iteration, below, this.ground.mqtt);
+      return;
+    }
     if (below(4) === 0) {
       await this.iterateWebSocket(iteration, below);
       return;
@@ -126,6 +132,12 @@ class Fuzzer {
     const data = Buffer.concat([askingClient, stream]);
     const received = await this.send('clear', this.target.clientPort, data, below);
     this.judge('answers are legal protocol', illegalOutput(received), iteration, data);
+  }
+
+  private async iterateMqtt(iteration: number, below: Below, port: number): Promise<void> {
+    const data = mqttStream(below);
+    const received = await this.send('clear', port, data, below);
+    this.judge('answers to devices are legal', illegalMqtt(received), iteration, data);
   }
 
   private async iterateHttp(iteration: number, below: Below): Promise<void> {
@@ -282,6 +294,7 @@ const oracles = [
   'http answers are legal',
   'answers over WebSocket are legal',
   'answers to servers are legal',
+  'answers to devices are legal',
   'memory is bounded',
   'monitoring answers',
   'other clients are unaffected',
@@ -312,6 +325,8 @@ interface Ground {
   links?: Awaited<ReturnType<typeof linkPorts>>;
   /** Only these requests are made. */
   jetStream?: Buffer[];
+  /** Only this port is fuzzed. */
+  mqtt?: number;
   /** How the client port is reached; the healthy pair uses the first. */
   lanes: readonly Lane[];
 }
@@ -420,6 +435,15 @@ async function main(): Promise<void> {
   });
   grounds.push({
     ...{ name: 'jetstream', text: `${http}${jetStreamConfig}`, jetStream: jetStreamCorpus() },
+    ...{ login: { user: 'healthy', pass: 'h' }, secured: false, lanes: ['clear'] },
+  });
+  const mqtt = await freePort();
+  grounds.push({
+    ...{
+      name: 'mqtt',
+      text: `${http}${jetStreamConfig}mqtt { listen: "127.0.0.1:${mqtt}" }`,
+      mqtt,
+    },
     ...{ login: { user: 'healthy', pass: 'h' }, secured: false, lanes: ['clear'] },
   });
   const failed = new Set<string>();

@@ -98,15 +98,17 @@ export class ProcessJsNode implements JsNode {
   }
 }
 
+export const realTime: ClusterTime = {
+  nowMs: () => performance.now(),
+  after(delayMs, callback) {
+    const timer = setTimeout(callback, delayMs);
+    return { clear: () => clearTimeout(timer) };
+  },
+  drive: (promise) => promise,
+};
+
 export class ProcessJsCluster extends JsCluster<ProcessJsNode> {
-  readonly time: ClusterTime = {
-    nowMs: () => performance.now(),
-    after(delayMs, callback) {
-      const timer = setTimeout(callback, delayMs);
-      return { clear: () => clearTimeout(timer) };
-    },
-    drive: (promise) => promise,
-  };
+  readonly time = realTime;
 
   /** Nothing is started. Servers and stores end with the test. */
   static async prepare(

@@ -1,0 +1,127 @@
+/** A server with MQTT as a process: tnatsd, nats-server, or mosquitto. */
+import { spawn } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { type Cleanup, temporaryFolder } from '../../conformance/spawned-server.ts';
+import { startTarget, type Target, type TargetKind } from '../../conformance/target.ts';
+import { freePort } from '../../free-port.ts';
+import { eventually } from '../../patience.ts';
+
+export type BrokerKind = TargetKind | 'mosquitto';
+
+/** Lines of the configuration, by where they stand. */
+export interface BrokerSetup {
+  readonly name?: string;
+  readonly top?: string;
+  readonly mqtt?: string;
+  /** Instead of `no_tls`. */
+  readonly websocket?: string;
+  /** False: no JetStream. */
+  readonly jetstream?: string | false;
+  /** Accounts and users. */
+  readonly logins?: string;
+}
+
+export class Broker {
+  kind: BrokerKind;
+  setup: BrokerSetup;
+  /** They and the store are the same in all its lives. */
+  readonly ports = { mqtt: 0, websocket: 0 };
+  /** Not of mosquitto. */
+  target!: Target;
+  private readonly folder: string;
+
+  private constructor(t: Cleanup, kind: BrokerKind, setup: BrokerSetup) {
+    this.kind = kind;
+    this.setup = setup;
+    t.after(() => this.target?.stop());
+    this.folder = temporaryFolder(t);
+  }
+
+  static async start(t: Cleanup, kind: BrokerKind, setup: BrokerSetup = {}): Promise<Broker> {
+    const broker = new Broker(t, kind, setup);
+    Object.assign(broker.ports, { mqtt: await freePort(), websocket: await freePort() });
+    await (kind === 'mosquitto' ? broker.startMosquitto(t) : broker.startAs(kind));
+    return broker;
+  }
+
+  private get text(): string {
+    const {
+      name = 'alpha',
+      top = '',
+      mqtt = '',
+      websocket = 'no_tls: true',
+      jetstream = '',
+      logins = '',
+    } = this.setup;
+    return [
+      `server_name: ${name}, http: "127.0.0.1:-1"`,
+      jetstream === false
+        ? ''
+        : `jetstream { store_dir: ${JSON.stringify(this.folder)}\n${jetstream}\n}`,
+      `mqtt { listen: "127.0.0.1:${this.ports.mqtt}"\n${mqtt}\n}`,
+      `websocket { listen: "127.0.0.1:${this.ports.websocket}"\n${websocket}\n}`,
+      logins,
+      top,
+    ].join('\n');
+  }
+
+  private async startAs(kind: TargetKind): Promise<void> {
+    this.kind = kind;
+    this.target = await startTarget(kind, { text: this.text });
+    await this.logs('Server is ready');
+  }
+
+  private async startMosquitto(t: Cleanup): Promise<void> {
+    const file = join(this.folder, 'mosquitto.conf');
+    const lines = [
+      'allow_anonymous true',
+      'set_tcp_nodelay true',
+      `listener ${this.ports.mqtt} 127.0.0.1`,
+    ];
+    if (this.setup.websocket !== undefined)
+      lines.push(
+        `listener ${this.ports.websocket} 127.0.0.1`,
+        'protocol websockets',
+        'socket_domain ipv4',
+      );
+    writeFileSync(file, `${lines.join('\n')}\n`);
+    const env = { PATH: `${process.env.PATH}:/usr/sbin` };
+    const child = spawn('mosquitto', ['-c', file], { env, stdio: ['ignore', 'ignore', 'pipe'] });
+    t.after(() => void child.kill('SIGKILL'));
+    let log = '';
+    await new Promise((resolve, reject) => {
+      child.stderr.on('data', (text) => (log += text).includes(' running') && resolve(log));
+      child.on('error', () => reject(new Error('mosquitto is not on PATH: install it')));
+      child.on('close', () => reject(new Error(`mosquitto did not start:\n${log}`)));
+    });
+  }
+
+  /** Ends it with the signal, and starts it or the other kind on the same store. */
+  async restart(signal: NodeJS.Signals = 'SIGINT', kind = this.target.kind): Promise<void> {
+    this.target.signal(signal);
+    await this.target.exited;
+    await this.target.stop();
+    await this.startAs(kind);
+  }
+
+  /** Resolves with the verdict of the log. */
+  reload(changes: BrokerSetup): Promise<string> {
+    this.setup = { ...this.setup, ...changes };
+    return this.target.reload(this.text);
+  }
+
+  async logs(...texts: (string | RegExp)[]): Promise<void> {
+    const has = (text: string | RegExp) =>
+      typeof text === 'string' ? this.target.log().includes(text) : text.test(this.target.log());
+    await eventually('the log', () => texts.every(has)).catch(() => {
+      throw new Error(
+        `not in the log: ${texts.filter((text) => !has(text)).join('\n')}\n${this.target.log().slice(-1200)}`,
+      );
+    });
+  }
+
+  async page(path: string): Promise<string> {
+    return (await fetch(`${this.target.ports.monitoring![0]}${path}`)).text();
+  }
+}

@@ -2,6 +2,7 @@
  * What monitoring asks of the server that it describes. Implemented by server/; everything is read
  * when a document is built, so a reload needs no call. Nothing here may block.
  */
+
 import type { Account } from '../account/account.ts';
 import type { Gateways } from '../cluster/gateway/gateways.ts';
 import type { ClosedConnections } from '../connection/closed-connections.ts';
@@ -15,6 +16,7 @@ import type { ProcessStats } from '../platform/process-stats.ts';
 import type { CacheStats } from '../transport/ocsp/response-cache.ts';
 import type { ServerInfo } from '../wire/info.ts';
 import type { LeafNodeFacts } from './leafz.ts';
+import type { MqttNumbers } from './mqtt-metrics.ts';
 import type { RouteFacts } from './routez.ts';
 
 export interface MonitorContext {
@@ -55,6 +57,8 @@ export interface MonitorContext {
   jetstream?(): JetStream | undefined;
   /** Undefined when there are none. */
   gateways?(): Gateways | undefined;
+  /** Undefined without an MQTT listener. */
+  mqttNumbers?(): MqttNumbers | undefined;
   /** The cache of OCSP answers about peers; undefined when there is none. */
   ocspCacheStats?(): CacheStats | undefined;
 }

@@ -7,6 +7,7 @@
  *
  * Beside them stand the numbers of this process, `tnatsd_process_…`. What is long is made in pieces.
  */
+
 import { shortOrPieces } from '../base/json-pieces.ts';
 import { buildAccountStat } from '../events/account-stat.ts';
 import type { MonitorContext } from './context.ts';
@@ -14,6 +15,7 @@ import { buildHealthz } from './healthz.ts';
 import { addJetStream } from './jetstream-metrics.ts';
 import { addLinks } from './link-metrics.ts';
 import { type Labels, MetricsText } from './metrics-text.ts';
+import { addMqtt } from './mqtt-metrics.ts';
 import { buildRoutez } from './routez.ts';
 import { buildSubsz } from './subsz.ts';
 import { buildVarz } from './varz.ts';
@@ -48,6 +50,7 @@ function* metricsPieces(context: MonitorContext): Generator<string> {
   addAccounts(text, context, labels);
   yield* addJetStream(text, context);
   addLinks(text, context, labels);
+  addMqtt(text, context.mqttNumbers?.(), labels);
   addProcess(text, context, labels);
   yield* text.pieces();
 }

@@ -62,7 +62,7 @@ export class MqttClient implements AnyClient, Channel, Dialect, PacketTarget, St
   private readonly input: InputCount;
   private handshake: Handshake | undefined = undefined;
   /** From CONNACK on. */
-  private session: Session | undefined = undefined;
+  session: Session | undefined = undefined;
   private waits = 0;
   /** What the client is told at the close, where `closeReason` says too little. */
   private reason: number | undefined = undefined;

@@ -16,7 +16,7 @@ export class MqttService {
   readonly others: OtherServers;
   /** A client that has not logged in has sent so much. */
   readonly onStrangerBytes: (count: number) => void;
-  private readonly accounts = new Map<object, MqttAccount>();
+  readonly accounts = new Map<object, MqttAccount>();
   private timer: Timer | undefined;
 
   constructor(host: MqttHost, onStrangerBytes: (count: number) => void) {

@@ -11,6 +11,7 @@ import type { ServerCounters } from '../connection/connection-host.ts';
 import type { JetStream } from '../jetstream/jetstream.ts';
 import type { MonitorContext } from '../monitor/context.ts';
 import type { LeafNodeFacts } from '../monitor/leafz.ts';
+import type { MqttNumbers } from '../monitor/mqtt-metrics.ts';
 import type { RouteFacts } from '../monitor/routez.ts';
 import type { Options, TlsOptions } from '../options/types.ts';
 import type { Clock, Timers } from '../platform/clock.ts';
@@ -93,6 +94,10 @@ export class ServerMonitorContext implements MonitorContext {
 
   account(name: string): Account | undefined {
     return this.server.accounts.get(name);
+  }
+
+  mqttNumbers(): MqttNumbers | undefined {
+    return this.server.mqtt?.numbers();
   }
 
   ocspCacheStats(): CacheStats | undefined {

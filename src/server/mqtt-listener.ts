@@ -5,6 +5,7 @@ import type { ClientContext } from '../client/client.ts';
 import { closeReasons } from '../connection/close-reason.ts';
 import type { Connection } from '../connection/connection.ts';
 import type { Accepted } from '../connection/server-network.ts';
+import type { MqttNumbers } from '../monitor/mqtt-metrics.ts';
 import { MqttClient } from '../mqtt/mqtt-client.ts';
 import { MqttService } from '../mqtt/mqtt-service.ts';
 import type { Options } from '../options/types.ts';
@@ -81,6 +82,23 @@ export class MqttListener {
       connection.close(closeReasons.maxConnectionsExceeded);
     else if (tls === undefined) client.start();
     else this.negotiations.begin(connection, accepted, tls, false);
+  }
+
+  numbers(): MqttNumbers {
+    const sum = (values: number[]): number => values.reduce((a, b) => a + b, 0);
+    const clients = [...this.server.clientOf.values()]
+      .filter((client) => client instanceof MqttClient)
+      .filter(({ session }) => session !== undefined);
+    const accounts = [...this.service.accounts.values()];
+    return {
+      connections: clients.length,
+      connections_v5: clients.filter(({ v5 }) => v5).length,
+      unacknowledged_messages: sum(
+        clients.map(({ session }) => session!.receiver.window.openCount),
+      ),
+      retained_messages: sum(accounts.map(({ retained }) => retained.index.subjects.size)),
+      takeovers_total: sum(accounts.map(({ sessions }) => sessions.takeoverCount)),
+    };
   }
 
   /** The `mqtt` block has changed. */

@@ -8,9 +8,9 @@
  * interest. There is no acknowledgement: who dialled sends a PING, and connects once more when the PONG is there,
  * until the pool is full.
  */
+
 import { isDeepStrictEqual } from 'node:util';
 import type { Account } from '../../account/account.ts';
-import { PermissionSet } from '../../auth/permissions.ts';
 import { goQuote } from '../../base/go-quote.ts';
 import { closeReasons } from '../../connection/close-reason.ts';
 import type { Connection } from '../../connection/connection.ts';
@@ -20,7 +20,7 @@ import { leaveInTurns } from '../../subject/leave-in-turns.ts';
 import { InvalidSubjectError } from '../../subject/sublist.ts';
 import { roles, Subscription } from '../../subject/subscription.ts';
 import type { InboundMsg } from '../../wire/inbound-msg.ts';
-import { encodePeerInfo, type PeerInfo, type SubjectRule } from '../../wire/peer-info.ts';
+import { encodePeerInfo, type PeerInfo } from '../../wire/peer-info.ts';
 import type { MessageForm, PeerArguments } from '../../wire/peer-line.ts';
 import type { MessageOperation, PeerOperation } from '../../wire/peer-parser.ts';
 import type { Interest } from '../announced-interest.ts';
@@ -37,6 +37,7 @@ import {
   type RemoteInterest,
   type RouteDialect,
 } from './route-lines.ts';
+import { routePermissions } from './route-permissions.ts';
 import { WaitingInterest } from './waiting-interest.ts';
 
 /** The cluster name that stands for "none" in interest of leaf nodes. */
@@ -341,7 +342,10 @@ export class Route extends Peer {
     const { import: oldImports, export: oldExports } = this.info;
     if (isDeepStrictEqual([imports, exports], [oldImports, oldExports])) return;
     this.info = { ...this.info, import: imports, export: exports };
-    const [before, now] = [exporting(oldExports), exporting(exports)];
+    const [before, now] = [
+      routePermissions(undefined, oldExports),
+      routePermissions(undefined, exports),
+    ];
     for (const interest of this.registry.interest.of(this)) {
       const { subject } = interest;
       if (now.canSubscribe(subject) && !before.canSubscribe(subject)) this.announce(interest);
@@ -456,9 +460,4 @@ export class Route extends Peer {
 function accountNameOf({ sid }: Subscription): string {
   const [, accountName = ''] = sid.split(' ');
   return accountName;
-}
-
-function exporting(rule: SubjectRule | undefined): PermissionSet {
-  const subscribe = rule && { allow: rule.allow, deny: rule.deny };
-  return new PermissionSet({ publish: undefined, subscribe, response: undefined });
 }

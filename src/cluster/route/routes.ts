@@ -3,7 +3,8 @@
  * and route-interest.ts, which of them may stay in route-places.ts, and how servers learn of each other in gossip.ts
  * and learned-servers.ts.
  */
-import { PermissionSet } from '../../auth/permissions.ts';
+
+import type { PermissionSet } from '../../auth/permissions.ts';
 import { goQuote } from '../../base/go-quote.ts';
 import { closeReasons } from '../../connection/close-reason.ts';
 import { Connection, connectionKinds } from '../../connection/connection.ts';
@@ -24,6 +25,7 @@ import type { ClusterClaim, RouteRegistry } from './registry.ts';
 import { Route } from './route.ts';
 import { RouteDialer, type RouteTarget } from './route-dialer.ts';
 import { RouteInterest } from './route-interest.ts';
+import { routePermissions } from './route-permissions.ts';
 import { RoutePlaces } from './route-places.ts';
 import { RouteTable } from './route-table.ts';
 
@@ -108,13 +110,7 @@ export class Routes implements RouteRegistry, OwnCluster {
 
   usePermissions(): void {
     const { permissions } = this.host.options.cluster;
-    this.permissions =
-      permissions &&
-      new PermissionSet({
-        publish: permissions.import,
-        subscribe: permissions.export,
-        response: undefined,
-      });
+    this.permissions = permissions && routePermissions(permissions.import, permissions.export);
   }
 
   close(): void {

@@ -44,7 +44,8 @@ export class Window {
   private waiting: Flight[] = [];
   /** Of `waiting`: the first that still waits. */
   private head = 0;
-  private openCount = 0;
+  /** Sent, and not acknowledged. */
+  openCount = 0;
   private keptBytes = 0;
   private isLoading = false;
 

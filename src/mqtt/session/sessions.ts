@@ -30,6 +30,7 @@ const openTriesMax = 3;
 export class Sessions {
   readonly store: SessionStore;
   readonly sweeper: Sweeper;
+  takeoverCount = 0;
   /** By the hash of the id. */
   private readonly tenants = new Map<string, Tenant>();
   /** When they were taken over; the oldest first. */
@@ -126,6 +127,7 @@ export class Sessions {
 
   private turnOut({ record, connection }: Tenant): void {
     const { takeovers } = this;
+    this.takeoverCount++;
     takeovers.delete(record.hash);
     for (const hash of takeovers.keys()) {
       if (this.isJailed(hash)) break;

@@ -1,0 +1,24 @@
+import type { Labels, MetricsText } from './metrics-text.ts';
+
+const metrics = {
+  connections: ['gauge', 'connected MQTT clients'],
+  connections_v5: ['gauge', 'of these, clients of MQTT 5'],
+  unacknowledged_messages: [
+    'gauge',
+    'QoS 1 and 2 messages that connected clients have not acknowledged',
+  ],
+  retained_messages: ['gauge', 'retained messages in the accounts that use MQTT on this server'],
+  takeovers_total: [
+    'counter',
+    'connections that were closed because their client id connected again',
+  ],
+} as const;
+
+export type MqttNumbers = Record<keyof typeof metrics, number>;
+
+export function addMqtt(text: MetricsText, numbers: MqttNumbers | undefined, labels: Labels): void {
+  if (numbers === undefined) return;
+  for (const [name, [type, help]] of Object.entries(metrics)) {
+    text.add(`tnatsd_mqtt_${name}`, type, help, numbers[name as keyof MqttNumbers], labels);
+  }
+}

@@ -1,0 +1,45 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import fc from 'fast-check';
+import { firstSeed, times } from '../../base/seeds.ts';
+import { matchesSubject } from '../../subject/match.ts';
+import { SubjectTree } from './subject-tree.ts';
+
+const subjectOf = (...tokens: string[]) =>
+  fc
+    .array(fc.constantFrom(...tokens), { minLength: 1, maxLength: 3 })
+    .map((list) => list.join('.'));
+
+test('a filter finds what a list would, also in subjects of many tokens', () => {
+  const changes = fc.array(
+    fc.tuple(subjectOf('a', 'b'), fc.integer({ min: 1, max: 5 }), fc.boolean()),
+    { minLength: 30 },
+  );
+  const prefixes = fc.constantFrom('', 'x.'.repeat(15));
+  fc.assert(
+    fc.property(
+      prefixes,
+      changes,
+      subjectOf('a', 'b', '*'),
+      fc.constantFrom('', '.>'),
+      (prefix, changes, middle, end) => {
+        const tree = new SubjectTree();
+        const model = new Map<string, number>();
+        for (const [rest, sequence, adds] of changes) {
+          const subject = prefix + rest;
+          tree[adds ? 'add' : 'remove'](subject, sequence);
+          if (sequence < (model.get(subject) ?? 0)) continue;
+          if (adds) model.set(subject, sequence);
+          else model.delete(subject);
+        }
+        const filter = prefix + middle + end;
+        assert.deepEqual(
+          new Map(tree.matching(filter)),
+          new Map([...model].filter(([subject]) => matchesSubject(filter, subject))),
+        );
+        assert.equal(tree.size, model.size);
+      },
+    ),
+    { seed: firstSeed, numRuns: 300 * times },
+  );
+});

@@ -137,7 +137,12 @@ export class PermissionSet {
       const named = queue !== '' && queues.length > 0;
       if (named ? !queueMatches(queue, queues) : !plain) return false;
     }
-    return !this.subscribeDeny?.covers(subject, queue);
+    return !this.deniesSubscribe(subject, queue);
+  }
+
+  /** The deny list alone. */
+  deniesSubscribe(subject: string, queue = ''): boolean {
+    return this.subscribeDeny?.covers(subject, queue) ?? false;
   }
 
   /**

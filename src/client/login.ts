@@ -261,7 +261,11 @@ export class Login {
       this.judgeLater();
       return true;
     }
-    if (authenticator.hasMoved(connection.options, connection.account.name)) {
+    // An MQTT client sends a name also with a token.
+    if (
+      connection.dialect === null &&
+      authenticator.hasMoved(connection.options, connection.account.name)
+    ) {
       connection.close(closeReasons.clientClosed);
       return false;
     }

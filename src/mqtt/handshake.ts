@@ -4,7 +4,7 @@ import { decodeUserClaims } from '../auth/jwt/token.ts';
 import { goQuote } from '../base/go-quote.ts';
 import { parseObject } from '../base/parse-object.ts';
 import { printable } from '../client/quote-subject.ts';
-import { takeCookies } from '../connection/auth-request.ts';
+
 import { closeReasons } from '../connection/close-reason.ts';
 import type { Connection } from '../connection/connection.ts';
 import { openMax } from './inbound/answers.ts';
@@ -51,6 +51,10 @@ export class Handshake implements Tenant {
       this.record.expirySeconds = wholeSeconds(sessionExpiryNs, never) || never;
   }
 
+  get hasInbox(): boolean {
+    return this.connect.properties.requestResponseInformation === 1;
+  }
+
   /** Throws a Refusal. */
   begin(): void {
     const { client, connection, connect } = this;
@@ -67,7 +71,7 @@ export class Handshake implements Tenant {
       auth_token: password,
       jwt: isUserJwt(password) ? password : '',
     });
-    takeCookies(connection);
+
     const method = connect.properties.authenticationMethod;
     if (method === undefined) this.logIn();
     else if (method === nkeyMethod) this.challenge();
@@ -175,8 +179,7 @@ export class Handshake implements Tenant {
       serverKeepAlive:
         longest > 0 && (keepAliveSeconds === 0 || keepAliveSeconds > longest) ? longest : undefined,
       maximumQos: rejectQoS2Publish ? 1 : undefined,
-      responseInformation:
-        properties.requestResponseInformation === 1 ? `_INBOX/${record.hash}` : undefined,
+      responseInformation: this.hasInbox ? `_INBOX/${record.hash}` : undefined,
       authenticationMethod: properties.authenticationMethod,
     };
   }

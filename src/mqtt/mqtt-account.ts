@@ -19,6 +19,7 @@ export class MqttAccount {
   readonly parked = new ParkedFlights();
   /** Its streams were found or made. */
   wasReady = false;
+  private retainedSince = '';
   private preparing: Promise<void> | undefined;
 
   constructor(host: MqttHost, account: Account) {
@@ -64,7 +65,9 @@ export class MqttAccount {
     const domain = js.askedDomain === '' ? '' : ` in domain ${goQuote(js.askedDomain)}`;
     const text = `Creating MQTT streams/consumers with replicas ${replicasOf(js)} for account ${goQuote(js.account.name)}${domain}`;
     if (!this.wasReady && js.host.mayLog(text)) js.host.logger.notice(text);
-    const lastSession = await ensureStreams(js);
+    const { lastSession, retainedSince } = await ensureStreams(js);
+    if (retainedSince !== this.retainedSince) this.retained.index.distrust();
+    this.retainedSince = retainedSince;
     await this.retained.index.current();
     js.doubtsStreams = false;
     this.wasReady = true;

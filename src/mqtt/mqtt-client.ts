@@ -20,7 +20,7 @@ import type { InboundMsg } from '../wire/inbound-msg.ts';
 import type { Channel } from './channel.ts';
 import { encodeDisconnect, reasonOfClose, refusingCode } from './farewell.ts';
 import { Handshake } from './handshake.ts';
-import type { MqttHost } from './mqtt-host.ts';
+import { afterDelivery, type MqttHost } from './mqtt-host.ts';
 import type { MqttService } from './mqtt-service.ts';
 import { packetBytesMax } from './outbound/publish-writer.ts';
 import type { Session } from './session/session.ts';
@@ -270,7 +270,7 @@ export class MqttClient implements AnyClient, Channel, Dialect, PacketTarget, St
         ? closeReasons.maxPayloadExceeded
         : closeReasons.protocolViolation;
     connection.doomed = true;
-    this.host.deliverer.afterwards(() => connection.close(why));
+    afterDelivery(() => connection.close(why));
   }
 
   onClosing(why: CloseReason): void {

@@ -35,3 +35,8 @@ export const apiTimeoutMs = ({ mqtt }: Options): number =>
 export function pause({ timers }: MqttHost, ms: number): Promise<void> {
   return new Promise((resolve) => timers.after(ms, resolve));
 }
+
+/** Runs `action` when the delivery in progress is over, and its consumer has noted it. */
+export function afterDelivery(action: () => void): void {
+  void Promise.resolve().then(action);
+}

@@ -124,9 +124,9 @@ export class ApiCall {
 /** Who asks, as advisories name it. */
 export function advisedClient(
   { host }: JetStream,
-  { client, from, account }: ApiRequest,
+  { client, from, account, reply }: ApiRequest,
 ): object | undefined {
-  return client === undefined
-    ? host.clientInfo(from, account)
-    : { ...client, jwt: undefined, alts: undefined };
+  if (client !== undefined) return { ...client, jwt: undefined, alts: undefined };
+  const info = host.clientInfo(from, account);
+  return from === undefined && reply.startsWith('$MQTT.') ? { ...info, kind: 'Account' } : info;
 }

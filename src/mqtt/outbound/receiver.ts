@@ -10,6 +10,7 @@ import type { Subscription } from '../../subject/subscription.ts';
 import type { InboundMsg } from '../../wire/inbound-msg.ts';
 import { lineValue, readInbound, storedReply } from '../message/headers.ts';
 import { Message } from '../message/message.ts';
+import { afterDelivery } from '../mqtt-host.ts';
 import { isClient } from '../stored/js-client.ts';
 import { prefixes } from '../stored/names.ts';
 import { Span } from '../wire/span.ts';
@@ -146,8 +147,7 @@ export class Receiver {
     } else if (known.state === 'sent' && !channel.v5 && !channel.connection.outbound.crowded) {
       // After `ack_wait`. MQTT 5 repeats nothing on the same connection.
       known.isRepeat = true;
-      if (!window.write(known, current))
-        channel.host.deliverer.afterwards(() => window.acknowledge(known));
+      if (!window.write(known, current)) afterDelivery(() => window.acknowledge(known));
     }
   }
 

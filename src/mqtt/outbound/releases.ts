@@ -9,6 +9,7 @@ import type { InboundMsg } from '../../wire/inbound-msg.ts';
 import { sendAck } from '../channel.ts';
 import { isSendable, line, lineValue } from '../message/headers.ts';
 import { nothing } from '../message/msg-writer.ts';
+import { afterDelivery } from '../mqtt-host.ts';
 import { prefixes } from '../stored/names.ts';
 import { packetTypes, reasons } from '../wire/codes.ts';
 import type { Flight } from './flights.ts';
@@ -61,7 +62,7 @@ export class Releases {
       msg.reply(),
       ack.sequence,
     ];
-    this.window.parts.js.host.deliverer.afterwards(() => this.onMark(header, ackSubject, sequence));
+    afterDelivery(() => this.onMark(header, ackSubject, sequence));
   }
 
   private mark(flight: Flight): void {
@@ -78,6 +79,7 @@ export class Releases {
 
   private onMark(header: string, ackSubject: string, sequence: number): void {
     const { js, channel } = this.window.parts;
+    if (channel.connection.closed) return;
     const packetId = Number(lineValue(header, 'Nmqtt-PubRel'));
     const known = this.window.releases.get(packetId);
     if (known?.sequence === sequence) {

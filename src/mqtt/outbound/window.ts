@@ -11,7 +11,7 @@ import type { Channel } from '../channel.ts';
 import { storedMessage } from '../message/headers.ts';
 import type { Message } from '../message/message.ts';
 import { nothing } from '../message/msg-writer.ts';
-import { maxAckPending } from '../mqtt-host.ts';
+import { afterDelivery, maxAckPending } from '../mqtt-host.ts';
 import type { JsClient } from '../stored/js-client.ts';
 import { prefixes, streams } from '../stored/names.ts';
 import type { Properties } from '../wire/properties.ts';
@@ -115,7 +115,7 @@ export class Window {
     const { js } = this.parts;
     this.end(flight);
     if (flight.ackSubject !== '')
-      js.host.deliverer.afterwards(() => js.tell(flight.ackSubject, forOthers ? nak : nothing));
+      afterDelivery(() => js.tell(flight.ackSubject, forOthers ? nak : nothing));
   }
 
   /** Frees its place and its identifier; JetStream is not told. */

@@ -45,7 +45,7 @@ export function isUsable({ subject, group }: FilterName): boolean {
 export function parseFilter(text: string, v5: boolean): FilterName | undefined {
   const isShared = v5 && text.startsWith(sharePrefix);
   const [, name = '', rest = ''] = isShared
-    ? (/^\$share\/([^/+#]+)\/(.+)$/s.exec(text) ?? [])
+    ? (/^\$share\/([^/+#\r\n]+)\/(.+)$/s.exec(text) ?? [])
     : ['', '', text];
   if (rest === '' || (v5 && /[^/][+#]|[+#][^/]/.test(rest))) return undefined;
   const filter = { subject: subjectOfFilter(rest) ?? '', group: percentEncoded(name) };

@@ -51,7 +51,7 @@ export class Session {
       { channel, js, flights, limits: connect.properties, lasts: record.expirySeconds > 0 },
       record.hash,
     );
-    this.subscriptions = new Subscriptions(channel, sessions.store, record, this.receiver);
+    this.subscriptions = new Subscriptions(channel, sessions, record, this.receiver);
     this.replay = new Replay(this.receiver, retained);
   }
 

@@ -21,6 +21,8 @@ export interface Tenant {
   record: SessionRecord;
   /** The session has gone to another server: this one must not touch it any more. */
   evicted: boolean;
+  /** It has asked for Response Information. */
+  readonly hasInbox: boolean;
 }
 
 /** After a takeover, an id that comes again within this time is held as long, and closed. */
@@ -40,6 +42,10 @@ export class Sessions {
     this.store = store;
     this.sweeper = new Sweeper(store, (hash) => this.tenants.has(hash));
     store.js.listen('$MQTT.JSA.*.SP.*.*', (msg) => this.onSaved(msg));
+  }
+
+  hasInbox(hash: string): boolean {
+    return this.tenants.get(hash)?.hasInbox === true;
   }
 
   isJailed(hash: string): boolean {

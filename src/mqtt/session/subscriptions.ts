@@ -15,11 +15,21 @@ import { subjectBytesMax } from '../mqtt-host.ts';
 import type { Receiver } from '../outbound/receiver.ts';
 import type { Tap } from '../outbound/taps.ts';
 import { JsError } from '../stored/js-error.ts';
+import { prefixes } from '../stored/names.ts';
 import { reasons } from '../wire/codes.ts';
 import type { FilterRequest } from '../wire/subscribe.ts';
-import { type Filter, isInternal, keyOf, needsConsumer, parseFilter, partsOf } from './filter.ts';
+import {
+  type Filter,
+  type FilterPart,
+  isInternal,
+  keyOf,
+  needsConsumer,
+  parseFilter,
+  partsOf,
+} from './filter.ts';
 import { type ConsumerConfig, encodeRecord, type SessionRecord } from './record.ts';
 import type { SessionStore } from './session-store.ts';
+import type { Sessions } from './sessions.ts';
 
 /** All filters of a session together, each with 32 bytes more: the record is one message. */
 const filterBytesMax = 512 * 1024;
@@ -45,14 +55,16 @@ export interface Subscribed {
 
 export class Subscriptions {
   private readonly channel: Channel;
+  private readonly sessions: Sessions;
   private readonly store: SessionStore;
   private readonly record: SessionRecord;
   private readonly receiver: Receiver;
   private filterBytes = 0;
 
-  constructor(channel: Channel, store: SessionStore, record: SessionRecord, receiver: Receiver) {
+  constructor(channel: Channel, sessions: Sessions, record: SessionRecord, receiver: Receiver) {
     this.channel = channel;
-    this.store = store;
+    this.sessions = sessions;
+    this.store = sessions.store;
     this.record = record;
     this.receiver = receiver;
   }
@@ -152,6 +164,7 @@ export class Subscriptions {
     const refused = partsOf(filter).find(
       (part) =>
         isInternal(part) ||
+        this.isClosedTo(part, filter) ||
         tokenCount(part.subject) > tokensMax ||
         !clientMaySubscribe(connection.permissions, part.subject, part.group),
     );
@@ -160,6 +173,19 @@ export class Subscriptions {
       `Subscription Violation - Subject ${quoteSubject(refused.subject)}, SID ${printable(utf8FromLatin1(refused.sid))}`,
     );
     return false;
+  }
+
+  /** The inbox of another client; or the subjects on which consumers deliver, which only a deny rule closes. */
+  private isClosedTo({ subject }: FilterPart, filter: Filter): boolean {
+    const { hash } = this.record;
+    const isDenied = (prefix: string): boolean =>
+      this.channel.connection.permissions?.deniesSubscribe(prefix + hash) === true;
+    const owner = subject.startsWith('_INBOX.') ? subject.split('.', 2)[1]! : hash;
+    if (owner !== hash && this.sessions.hasInbox(owner)) return true;
+    return (
+      (needsConsumer(filter) && isDenied(prefixes.deliveries)) ||
+      (filter.qos === 2 && isDenied(prefixes.releaseDeliveries))
+    );
   }
 
   private hasRoom(filter: Filter, before: Filter | undefined): boolean {

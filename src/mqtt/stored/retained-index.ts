@@ -19,7 +19,7 @@ const heartbeatMs = 2000;
 const silenceMs = 2.5 * heartbeatMs;
 
 export class RetainedIndex {
-  readonly subjects = new SubjectTree();
+  subjects = new SubjectTree();
   private readonly js: JsClient;
   private readonly ack = new AckSubject();
   private consumer: { name: string; sub: Subscription } | undefined;
@@ -39,12 +39,17 @@ export class RetainedIndex {
 
   /** Resolves when a consumer follows the stream and has read it. */
   async current(): Promise<void> {
-    if (this.isSilent) {
+    if (this.isSilent && !this.js.closed) {
       this.following ??= this.follow().finally(() => {
         this.following = undefined;
       });
     }
     await this.following;
+  }
+
+  /** The stream was made anew. */
+  distrust(): void {
+    this.heardMs = Number.NEGATIVE_INFINITY;
   }
 
   /** Ends the consumer. */
@@ -67,6 +72,8 @@ export class RetainedIndex {
     const name = `${streams.retained}_${js.nuid.next()}`;
     const sub = js.listen(prefixes.deliveries + js.nuid.next(), (msg) => this.process(msg));
     this.consumer = { name, sub };
+    // The stream may be a new one, whose sequences begin again.
+    this.subjects = new SubjectTree();
     this.deliveries = 0;
     this.isBehind = true;
     const config = {
@@ -94,7 +101,7 @@ export class RetainedIndex {
     const isMessage = ack.parse(msg.buffer, msg.replyStart, msg.replyEnd);
     const before = isMessage ? ack.delivery - 1 : Number(lineValue(header, 'Nats-Last-Consumer'));
     if (before !== this.deliveries) {
-      this.heardMs = Number.NEGATIVE_INFINITY;
+      this.distrust();
       return;
     }
     this.heardMs = this.js.host.clock.monotonicMs();

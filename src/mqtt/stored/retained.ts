@@ -12,6 +12,7 @@ import { topicOfSubject } from '../wire/topic.ts';
 import { bytesOf, countOf, textOf } from './foreign-json.ts';
 import type { JsClient, Loaded } from './js-client.ts';
 import { prefixes, streams } from './names.ts';
+import { RecentlyLoaded } from './recently-loaded.ts';
 import { RetainedIndex } from './retained-index.ts';
 
 export interface RetainedMessage {
@@ -28,11 +29,13 @@ const loadedAtOnce = 32;
 export class Retained {
   readonly index: RetainedIndex;
   private readonly js: JsClient;
+  private readonly recent: RecentlyLoaded<RetainedMessage>;
   /** The stream answers in order: when the last is stored, all are. */
   private lastStore: Promise<unknown> | undefined;
 
   constructor(js: JsClient) {
     this.js = js;
+    this.recent = new RecentlyLoaded(js.host.clock);
     this.index = new RetainedIndex(js);
   }
 
@@ -90,7 +93,7 @@ export class Retained {
     await js.remove(streams.retained, sequence);
   }
 
-  private async load(subject: string, sequence: number): Promise<RetainedMessage | undefined> {
+  private async fetch(subject: string, sequence: number): Promise<RetainedMessage | undefined> {
     const { js } = this;
     // A topic may have `*` or `>` as a level, which a request would take for a wildcard.
     const loaded = await (hasWildcard(subject)
@@ -98,6 +101,15 @@ export class Retained {
       : js.loadLast(streams.retained, prefixes.retained + subject));
     const found =
       loaded?.subject === prefixes.retained + subject ? decodeRetained(subject, loaded) : undefined;
+    if (found !== undefined) this.recent.add(found.sequence, found, found.message.weight);
+    return found;
+  }
+
+  private async load(subject: string, sequence: number): Promise<RetainedMessage | undefined> {
+    const { js } = this;
+    const recent = this.recent.get(sequence);
+    const found =
+      recent?.message.subject.text() === subject ? recent : await this.fetch(subject, sequence);
     if (found === undefined) this.index.subjects.remove(subject, sequence);
     else if (secondsLeft(found.message.lines, js.host.clock.nowMs()) !== 0) return found;
     else await this.remove(subject, found.sequence, found.sequence);

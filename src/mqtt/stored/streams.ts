@@ -13,8 +13,10 @@ import type { JsClient } from './js-client.ts';
 import { errorCodes, tolerate } from './js-error.ts';
 import { prefixes, sessionSubject, streams } from './names.ts';
 
-/** Resolves with the last sequence of the sessions. */
-export async function ensureStreams(js: JsClient): Promise<number> {
+/** Resolves with the last sequence of the sessions, and when the stream of retained messages was made. */
+export async function ensureStreams(
+  js: JsClient,
+): Promise<{ lastSession: number; retainedSince: string }> {
   const one = { max_msgs_per_subject: 1 };
   const interest = { retention: 'interest' };
   const [sessions, retained] = await Promise.all([
@@ -30,7 +32,10 @@ export async function ensureStreams(js: JsClient): Promise<number> {
   ]);
   await convertSessions(js);
   await convertRetained(js, objectOf(retained.config));
-  return countOf(objectOf(sessions.state).last_seq);
+  return {
+    lastSession: countOf(objectOf(sessions.state).last_seq),
+    retainedSince: textOf(retained.created),
+  };
 }
 
 /** Without `stream_replicas`: one for each configured route, three at most. A name may stand for several servers. */

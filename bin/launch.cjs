@@ -10,12 +10,15 @@
  *
  * The program consists of parts that run when they are needed. A cache has those that have run, and names them: a start that needs
  * others writes a new one, and so does the first that ends in order.
+ *
+ * This is also the main script of the single executable, which has the files of dist/, and perhaps their caches, as assets.
  */
 const fs = require('node:fs');
 const path = require('node:path');
 const vm = require('node:vm');
 
 const root = path.dirname(__dirname);
+const sea = __filename === process.execPath ? require('node:sea') : undefined;
 /** After this the server is up and has compiled what a start needs. */
 const WRITE_AFTER_MS = 250;
 
@@ -56,7 +59,10 @@ function openProgram(filename) {
   }
 }
 
+const asset = (name) => Buffer.from(sea.getRawAsset(name));
+
 function readText(filename) {
+  if (sea) return asset(filename).latin1Slice();
   const fd = openProgram(filename);
   try {
     // esbuild writes ASCII; a one-byte string is what V8 reads fastest.
@@ -74,8 +80,9 @@ function sha1(...parts) {
 
 /** The folders that may hold the cache: beside the program, else the user's own. */
 function cacheFolders() {
-  const home = process.env.XDG_CACHE_HOME || (process.env.HOME && `${process.env.HOME}/.cache`);
-  const folders = [path.join(root, 'dist', 'cache')];
+  const { XDG_CACHE_HOME, HOME, LOCALAPPDATA } = process.env;
+  const home = XDG_CACHE_HOME || (HOME ? `${HOME}/.cache` : LOCALAPPDATA);
+  const folders = sea ? [] : [path.join(root, 'dist', 'cache')];
   if (home) folders.push(path.join(home, 'tnatsd'));
   return folders;
 }
@@ -88,6 +95,12 @@ function isTrusted(stat) {
 }
 
 /** The parts that a cache has, and its data, which stands first: V8 would copy what does not begin at a border of 8 bytes. */
+function splitCache(file) {
+  const rest = file.subarray(0, -20);
+  const end = rest.lastIndexOf('\n');
+  return { parts: rest.latin1Slice(end + 1).split(' '), data: rest.subarray(0, end) };
+}
+
 function readCache(name) {
   for (const folder of cacheFolders()) {
     let fd;
@@ -95,10 +108,8 @@ function readCache(name) {
       fd = fs.openSync(path.join(folder, name), 'r');
       if (!isTrusted(fs.fstatSync(fd))) continue;
       const file = readWhole(fd);
-      const rest = file.subarray(0, -20);
-      if (file.length <= 20 || !sha1(rest).equals(file.subarray(-20))) continue;
-      const end = rest.lastIndexOf('\n');
-      return { parts: rest.latin1Slice(end + 1).split(' '), data: rest.subarray(0, end) };
+      if (file.length <= 20 || !sha1(file.subarray(0, -20)).equals(file.subarray(-20))) continue;
+      return splitCache(file);
     } catch {
       // Missing or unreadable here.
     } finally {
@@ -135,11 +146,15 @@ function writeCache(name, script, parts) {
  * Compiles a file of dist/, which is a function: so its text need not be copied into one. `program` tells which of its parts ran.
  */
 function load(file, program) {
-  const filename = path.join(root, 'dist', file);
+  const filename = sea ? file : path.join(root, 'dist', file);
   const text = readText(filename);
   const [hash] = /^\/\/ \w+\n/.exec(text) ?? [text];
   const flags = `${process.version} ${process.arch} ${process.execArgv} ${process.env.NODE_OPTIONS}`;
   const name = `${sha1(flags, '\0', hash).toString('hex')}.cache`;
+  if (sea?.getAssetKeys().includes(name)) {
+    const cachedData = splitCache(asset(name)).data;
+    return new vm.Script(text, { filename, cachedData }).runInThisContext();
+  }
   const { parts, data } = readCache(name);
   const script = new vm.Script(text, { filename, cachedData: data });
   let known = script.cachedDataRejected === false ? parts : [];

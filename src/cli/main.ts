@@ -3,6 +3,7 @@ import { defaultOptions } from '../options/default-options.ts';
 import { nodeConfigFiles } from '../platform/node-config-files.ts';
 import { ProgramServer } from '../server/program-server.ts';
 import { NodeNetwork } from '../transport/node-network.ts';
+import { type CommandName, commandRows } from './command-rows.ts';
 import { asksForTable, type ConfigureParts, configure, type Outcome } from './configure.ts';
 import { print } from './print.ts';
 import { nameProcess } from './process-name.ts';
@@ -10,6 +11,16 @@ import { serve } from './serve.ts';
 import { programName } from './version.ts';
 
 type RunOutcome = Extract<Outcome, { kind: 'run' }>;
+
+/** Takes the words after its name; gives the exit code. */
+type Command = (args: readonly string[], program: string) => number | Promise<number>;
+
+const commandLoaders: Record<CommandName, () => Promise<Command>> = {
+  mkpasswd: async () => (await import('./mkpasswd.ts')).mkpasswd,
+  store: async () => (await import('./store-command.ts')).storeCommand,
+  completion: async () => (await import('./completion.ts')).completionCommand,
+  man: async () => (await import('./man-page.ts')).manCommand,
+};
 
 async function sendSignal(program: string, parameter: string): Promise<void> {
   const { machineProcesses, sendSignalCommand } = await import('./signal-command.ts');
@@ -49,14 +60,10 @@ async function readers(
 /** The program: `args` are the words after its name. */
 async function main(scriptPath: string | undefined, args: readonly string[]): Promise<void> {
   const program = programName(scriptPath);
-  if (args[0] === 'mkpasswd') {
-    const { mkpasswd } = await import('./mkpasswd.ts');
-    process.exitCode = await mkpasswd(args.slice(1));
-    return;
-  }
-  if (args[0] === 'store') {
-    const { storeCommand } = await import('./store-command.ts');
-    process.exitCode = await storeCommand(args.slice(1));
+  const command = commandRows.find(({ name }) => name === args[0]);
+  if (command !== undefined) {
+    const runCommand = await commandLoaders[command.name]();
+    process.exitCode = await runCommand(args.slice(1), program);
     return;
   }
   nameProcess(program, args);

@@ -17,6 +17,8 @@ const signals: Record<string, NodeJS.Signals> = {
   term: 'SIGTERM',
 };
 
+export const signalNames = Object.keys(signals);
+
 /** What the command touches of the machine; tests give their own. */
 export interface ProcessTable {
   readonly ownPid: number;

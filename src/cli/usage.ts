@@ -1,10 +1,11 @@
 import { type FlagRow, flagGroups } from '../options/flags.ts';
 import { curveNames, insecureCipherSuites, secureCipherSuites } from '../options/tls-names.ts';
+import { commandRows } from './command-rows.ts';
 
 const COLUMN = 37;
 
-function spelling(name: string): string {
-  // As Go users read it: short names with one dash, words with two.
+/** As Go users read it: short names with one dash, words with two. */
+export function spelling(name: string): string {
   return name.length <= 3 && name !== 'tls' && name !== 'net' && name !== 'log' && name !== 'pid'
     ? `-${name}`
     : `--${name}`;
@@ -25,10 +26,9 @@ export function usageText(program: string): string {
   );
   const commands = [
     'Commands:',
-    `    ${program} mkpasswd [-p] [-c cost]`.padEnd(COLUMN + 4) +
-      'Make a password and its bcrypt hash',
-    `    ${program} store fold -sd <dir>`.padEnd(COLUMN + 4) +
-      'Write the journal of a store into its files',
+    ...commandRows.map(
+      ({ name, synopsis, doc }) => `    ${program} ${name} ${synopsis}`.padEnd(COLUMN + 4) + doc,
+    ),
     '',
   ].join('\n');
   return `\nUsage: ${program} [options]\n\n${[...groups, commands].join('\n')}`;

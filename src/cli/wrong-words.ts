@@ -1,5 +1,6 @@
 import { flagRows } from '../options/flags.ts';
 import { nearestKey } from '../options/nearest-key.ts';
+import { commandRows } from './command-rows.ts';
 import type { FlagError } from './go-flags.ts';
 
 /*
@@ -37,7 +38,7 @@ function meantFlag(name: string, dashes: string, value: string | undefined): str
   return `${nearest.length > 2 ? '--' : '-'}${nearest}${value === undefined ? '' : '=…'}`;
 }
 
-const commands = ['mkpasswd', 'store', 'help', 'version'];
+const commands = [...commandRows.map(({ name }) => name), 'help', 'version'];
 
 /** A word that is no command: perhaps the name of a configuration file. */
 export function wrongWordText(word: string): string {

@@ -21,7 +21,7 @@ export function optionsMarkdown(): string {
   return `${parts.join('\n').trimEnd()}\n`;
 }
 
-const reloadWords: Record<ReloadRule, string> = {
+export const reloadWords: Record<ReloadRule, string> = {
   hot: 'hot',
   refused: 'restart',
   partly: 'partly',
@@ -58,7 +58,7 @@ function dashed(flag: string): string {
   return flag.length <= 2 || flag === flag.toUpperCase() ? `-${flag}` : `--${flag}`;
 }
 
-function shapeText(shape: ValueShape): string {
+export function shapeText(shape: ValueShape): string {
   // What is told apart for messages only has one name here.
   if (shape === 'duration text') return 'duration';
   if (shape === 'storage size') return 'size';

@@ -5,7 +5,7 @@
  */
 import * as net from 'node:net';
 import type { Listener, Stream, StreamHandler } from '../platform/network.ts';
-import type { BoundPort } from './bound-port.ts';
+import { type BoundPort, bindPort } from './bound-port.ts';
 import { DescriptorWatch } from './descriptor-watch.ts';
 import { endSocket } from './linger.ts';
 import { listenAddress } from './listen-address.ts';
@@ -217,7 +217,9 @@ export async function listenTcp(
   onAccept: AcceptHandler,
 ): Promise<Listener> {
   const all = options.host === '' || options.host === '0.0.0.0';
-  const { backlog = 1024, bound, onTrouble = () => {} } = options;
+  const { backlog = 1024, onTrouble = () => {} } = options;
+  // Also for any free port, because that starts sooner: see platform/bound-handle.ts.
+  const bound = options.bound ?? (options.port === 0 ? await bindPort(options.host, 0) : undefined);
   const known = all || bound !== undefined;
   const host = known ? '::' : (await listenAddress(options.host)).address;
   return new Promise((resolve, reject) => {

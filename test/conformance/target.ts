@@ -9,7 +9,7 @@ import { fillFixtures } from './placeholders.ts';
 
 declare const __PROJECT_ROOT__: string;
 
-// TNATSD_PROGRAM and TNATSD_NODE name another build of our program, or another Node to run it.
+// TNATSD_PROGRAM and TNATSD_NODE name another build of our program, or another Node to run it; SPAWN_PROGRAM an executable.
 
 /** The version that every expectation in this folder was recorded from. */
 export const referenceVersion = '2.15.2';
@@ -74,6 +74,7 @@ export function findReference(): string | undefined {
 }
 
 function program(kind: TargetKind): string[] {
+  if (kind === 'tnatsd' && process.env.SPAWN_PROGRAM) return [process.env.SPAWN_PROGRAM];
   if (kind === 'tnatsd')
     return [
       process.env.TNATSD_NODE ?? process.execPath,

@@ -1,0 +1,116 @@
+// One file with Node and the program, as a "single executable application" of Node. bin/launch.cjs is its main script.
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { copyFileSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { root } from '../project.mjs';
+import { fuse, linuxExecutable, resourceName } from './elf.mjs';
+import { hostPlatform, runtimeOf } from './runtimes.mjs';
+import { isInstalled, output, ReleaseError, scratchFolder } from './tools.mjs';
+
+const filesIn = (folder) => readdirSync(folder).map((name) => join(folder, name));
+
+/** They begin with their hash; those of the library do not. */
+function programFiles() {
+  return filesIn(join(root, 'dist')).filter(
+    (path) => path.endsWith('.cjs') && /^\/\/ \w{64}\n/.test(readFileSync(path, 'latin1')),
+  );
+}
+
+/** The same version of Node must write it that will read it. */
+function buildBlob(files) {
+  const cwd = scratchFolder();
+  const assets = Object.fromEntries(files.map((path) => [basename(path), path]));
+  const config = {
+    main: 'launch.cjs',
+    output: 'blob',
+    disableExperimentalSEAWarning: true,
+    assets,
+  };
+  // The blob has the path of the main script.
+  copyFileSync(join(root, 'bin', config.main), join(cwd, config.main));
+  writeFileSync(join(cwd, 'sea.json'), JSON.stringify(config));
+  output(runtimeOf(hostPlatform), ['--experimental-sea-config', 'sea.json'], { cwd });
+  return readFileSync(join(cwd, config.output));
+}
+
+async function inject(path, blob) {
+  const postject = await import('postject');
+  await postject.inject(path, resourceName, blob, {
+    sentinelFuse: fuse,
+    machoSegmentName: 'NODE_SEA',
+  });
+}
+
+/** Runs a tool that not every machine has. */
+function tryTool(command, args, path, otherwise) {
+  if (isInstalled(command)) output(command, [...args, path]);
+  else console.error(`release: ${command} is not installed, so ${path} ${otherwise}`);
+}
+
+/** Node's signature would be a broken one. It is the end of the file, and the fifth data directory of PE32+ names it. */
+function withoutAuthenticode(file) {
+  const entry = file.readUInt32LE(0x3c) + 24 + 112 + 4 * 8;
+  const end = file.readUInt32LE(entry) || file.length;
+  return file.fill(0, entry, entry + 8).subarray(0, end);
+}
+
+const writeProgram = (path, bytes) => writeFileSync(path, bytes, { mode: 0o755 });
+
+const writers = {
+  linux: (path, node, blob) => writeProgram(path, linuxExecutable(node, blob)),
+  async darwin(path, node, blob) {
+    writeProgram(path, node);
+    tryTool(
+      process.platform === 'darwin' ? 'strip' : 'llvm-strip',
+      ['-x'],
+      path,
+      'keeps 22 MB of symbols',
+    );
+    await inject(path, blob);
+    tryTool(
+      'codesign',
+      ['-f', '-s', '-'],
+      path,
+      'must be signed on a Mac: codesign -f -s - tnatsd',
+    );
+  },
+  async win32(path, node, blob) {
+    writeProgram(path, withoutAuthenticode(node));
+    await inject(path, blob);
+  },
+};
+
+/** Starts and stops the executable; resolves with the code caches that it has written. */
+async function makeCaches(path) {
+  const cwd = scratchFolder();
+  writeFileSync(
+    join(cwd, 'conf'),
+    'listen: "127.0.0.1:-1", http: "127.0.0.1:-1", jetstream { store_dir: store }',
+  );
+  const env = { ...process.env, NODE_OPTIONS: undefined, XDG_CACHE_HOME: cwd };
+  const server = spawn(path, ['-c', 'conf'], { cwd, env, timeout: 120_000, killSignal: 'SIGKILL' });
+  let log = '';
+  server.stderr.on('data', (text) => {
+    log += text;
+    // Not at once: on Windows the signal leaves it no time to write.
+    if (log.includes('Server is ready')) setTimeout(() => server.kill(), 1000).unref();
+  });
+  await once(server, 'close');
+  if (!log.includes('Server is ready')) throw new ReleaseError(`${path} does not start:\n${log}`);
+  return filesIn(join(cwd, 'tnatsd'));
+}
+
+/** A code cache is valid only on the platform that made it; executables for others write theirs at the first start. */
+export async function buildExecutable(platform, path) {
+  const node = runtimeOf(platform);
+  const write = (to, files) =>
+    writers[platform.split('-')[0]](to, readFileSync(node), buildBlob(files));
+  const files = programFiles();
+  if (platform === hostPlatform) {
+    const first = join(scratchFolder(), basename(path));
+    await write(first, files);
+    files.push(...(await makeCaches(first)));
+  }
+  await write(path, files);
+}

@@ -1,0 +1,24 @@
+/** The commands beside the server, for the help, the man page and completion. `words` may follow the name. */
+export const commandRows = [
+  {
+    name: 'mkpasswd',
+    synopsis: '[-p] [-c cost]',
+    words: ['-p', '-c'],
+    doc: 'Make a password and its bcrypt hash',
+  },
+  {
+    name: 'store',
+    synopsis: 'fold -sd <dir>',
+    words: ['fold'],
+    doc: 'Write the journal of a store into its files',
+  },
+  {
+    name: 'completion',
+    synopsis: '<shell>',
+    words: ['bash', 'zsh', 'fish'],
+    doc: 'Print the completion for bash, zsh or fish',
+  },
+  { name: 'man', synopsis: '', words: [], doc: 'Print the man page' },
+] as const;
+
+export type CommandName = (typeof commandRows)[number]['name'];

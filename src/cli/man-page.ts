@@ -1,0 +1,83 @@
+/** `tnatsd man`: the page in the language of man(7), made from the tables of flags, commands and options. */
+import { natsVersion, tnatsdVersion } from '../base/version.ts';
+import { type FlagRow, flagGroups } from '../options/flags.ts';
+import { reloadWords, shapeText } from '../options/options-doc.ts';
+import { optionGroups } from '../options/table.ts';
+import { commandRows } from './command-rows.ts';
+import { print } from './print.ts';
+import { spelling } from './usage.ts';
+
+/** A line that roff shows as it is, with `code` in bold. */
+function roff(text: string): string {
+  const hex = (char: string) => char.codePointAt(0)!.toString(16).toUpperCase().padStart(4, '0');
+  return text
+    .trim()
+    .replaceAll('\\', '\\e')
+    .replaceAll('-', '\\-')
+    .replace(/`([^`]*)`/g, '\\fB$1\\fR')
+    .replace(/[^ -~]/gu, (char) => `\\[u${hex(char)}]`)
+    .replace(/^[.']/, '\\&$&');
+}
+
+const item = (head: string, text: string): string => `.TP\n${roff(head)}\n${roff(text)}`;
+const bold = (words: readonly string[]): string => words.map((word) => `\`${word}\``).join(', ');
+
+function flagItem({ names, argument, doc }: FlagRow): string {
+  return item(`${bold(names.map(spelling))} ${argument && `<${argument}>`}`, doc);
+}
+
+function optionItem(row: (typeof optionGroups)[number]['rows'][number]): string {
+  const facts = [
+    row.doc,
+    row.children?.length && `Keys: ${row.children.map(({ keys }) => keys[0]).join(', ')}.`,
+    row.byDefault && `Default: ${row.byDefault}.`,
+    row.shownBy === 'inactive' ? 'No effect yet.' : `Reload: ${reloadWords[row.reload]}.`,
+  ];
+  return item(`${bold(row.keys)}: ${shapeText(row.shape)}`, facts.filter(Boolean).join(' '));
+}
+
+const signals = [
+  item('`SIGTERM`, `SIGINT`, `SIGQUIT`', 'Stop. SIGTERM lets lame duck mode finish.'),
+  item('`SIGHUP`', 'Read the configuration file again.'),
+  item('`SIGUSR1`', 'Open the log file again.'),
+  item(
+    '`SIGUSR2`',
+    'Lame duck mode: close the connections of clients little by little, then stop.',
+  ),
+];
+
+function manPage(program: string): string[] {
+  return [
+    `.TH ${program.toUpperCase()} 1 "" "tnatsd ${tnatsdVersion}"`,
+    '.SH NAME',
+    roff(`${program} - a NATS server`),
+    '.SH SYNOPSIS',
+    roff(`\`${program}\` [options | command]`),
+    '.SH DESCRIPTION',
+    roff(
+      `Serves NATS clients, with the flags, configuration files and stores of nats-server ${natsVersion}.`,
+    ),
+    'Without options it listens on port 4222 of all addresses and asks for no password.',
+    '.SH OPTIONS',
+    ...flagGroups.flatMap(({ title, rows }) => [`.SS ${title}`, ...rows.map(flagItem)]),
+    '.SH COMMANDS',
+    ...commandRows.map(({ name, synopsis, doc }) => item(`\`${name}\` ${synopsis}`, doc)),
+    '.SH SIGNALS',
+    ...signals,
+    '.SH CONFIGURATION',
+    roff(
+      'The keys of the file that `-c` names. `--json-schema` also explains those inside of blocks.',
+    ),
+    'A reload applies a change (hot), applies some changes (partly), or refuses it (restart).',
+    ...optionGroups.flatMap(({ title, rows }) => [`.SS ${title}`, ...rows.map(optionItem)]),
+  ];
+}
+
+export function manCommand(args: readonly string[], program: string): number {
+  if (args.length > 0) {
+    print(2, `Usage: ${program} man > ${program}.1\n`);
+    return 2;
+  }
+  print(1, `${manPage(program).join('\n')}\n`);
+  return 0;
+}

@@ -164,7 +164,7 @@ test('commands that the documents name exist, with their flags', () => {
     const spans = [...text.matchAll(/`([^`\n]+)`/g)].map(([, span = '']) => span);
     for (const command of [...spans, ...commandsOf(document).map((line) => line.text)]) {
       // Programs with flags of their own.
-      if (/^(npm install|go|git|nats) /.test(command)) continue;
+      if (/^(npm install|go|git|nats|sudo|skopeo|docker|helm|codesign) /.test(command)) continue;
       for (const [, name = ''] of command.matchAll(/(?:^| )--?([a-z][\w-]*)/g)) {
         const known =
           flags.has(name) || new RegExp(`--${name}\\b|^ *'?${name}'?: `, 'm').test(sources);

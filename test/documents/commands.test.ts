@@ -97,7 +97,7 @@ async function load(url: string, expected: string): Promise<void> {
 const ways: [RegExp, (reader: Reader, words: string[], comment: string) => Promise<void> | void][] =
   [
     [/^npm start --(.*)$/, (reader, [flags = '']) => reader.start(flags.trim().split(' '))],
-    [/^tnatsd (.*)$/, (_, [flags = '']) => runProgram(flags.split(' '))],
+    [/^tnatsd (.*?)(?: > \S+)?$/, (_, [flags = '']) => runProgram(flags.split(' '))],
     [/^curl (\S+)$/, (_, [url = ''], comment) => load(url, comment)],
     [/^nats sub '(\S+)' &$/, (reader, [subject = '']) => reader.subscribe(subject)],
     [
@@ -106,6 +106,11 @@ const ways: [RegExp, (reader: Reader, words: string[], comment: string) => Promi
     ],
     // Installed by test/embed/git-package.interop.test.ts.
     [/^npm install --save-dev git\+<url of this repository>$/, () => {}],
+    // They would change the machine, or need a registry. test/release uses the same files.
+    [
+      /^(?:sudo|skopeo|docker|helm) (.*)$/,
+      (_, [words = '']) => void words.match(/deploy\/\S+/g)?.map(read),
+    ],
     // Other tests are about these: what they name must exist.
     [/^npm run (\w+)(?: -- .*)?$/, (_, [name = '']) => assert.ok(name in scripts, name)],
   ];

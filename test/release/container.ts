@@ -71,7 +71,7 @@ export async function startContainer(
   /** A client that sends `text` and stays; its log is what it gets. */
   const talk = (text: string) => {
     const shell = '(printf %s "$0"; sleep 100) | nc 127.0.0.1 4222 >&2';
-    return start(t, [...enter, ...inside, 'sh', '-c', shell, `CONNECT {}\r\n${text}`]);
+    return start(t, [...enter, ...inside, 'sh', '-c', shell, `CONNECT {"protocol":1}\r\n${text}`]);
   };
   return { ...outer, pid, exec, get, talk };
 }

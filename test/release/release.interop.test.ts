@@ -1,6 +1,6 @@
-/** Builds what `npm run release` builds for Linux, and uses it. */
+/** Builds what `npm run release` builds for Linux, and uses it. .ci/run then plays conformance tests on the executable. */
 import assert from 'node:assert/strict';
-import { readdirSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import { readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { temporaryFolder } from '../conformance/spawned-server.ts';
@@ -48,25 +48,6 @@ describe('the executable', () => {
     const env = { LC_ALL: 'de_DE.UTF-8', TZ: 'Europe/Berlin', NODE_OPTIONS: `--require ${file}` };
     assert.match(run([executable, '-v'], { env }), /^07:31 03:46 true true xn--tda.example ß\n/);
   });
-
-  // Samples: all sessions and scenarios take minutes. CONTRIBUTING.md has the command for them.
-  for (const [suite, only] of [
-    ['spawn', ''],
-    ['replay', 'queue'],
-    ['jetstream/replay', 'stores-'],
-  ]) {
-    test(`passes conformance/${suite} ${only}`, (t) => {
-      const link = join(temporaryFolder(t), 'nats-server');
-      symlinkSync(executable, link);
-      const env = { ...process.env, SPAWN_PROGRAM: link, CONFORMANCE_ONLY: only };
-      const command = [
-        process.execPath,
-        inProject('scripts/test.mjs'),
-        `conformance/${suite}.test`,
-      ];
-      assert.match(run(command, { env }), /^# pass [1-9].*^# skipped 0/ms);
-    });
-  }
 });
 
 describe('the systemd unit', () => {

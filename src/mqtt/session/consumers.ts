@@ -19,8 +19,6 @@ import { prefixes, sessionSubject, streams } from '../stored/names.ts';
 import { type Filter, type FilterPart, keyOf, needsConsumer, partsOf } from './filter.ts';
 import { type ConsumerConfig, decodeConsumer, type SessionRecord } from './record.ts';
 
-/** All consumers of a session together may have as many messages pending as there are packet identifiers. */
-const pendingMax = 0xffff;
 /** The subscription of the last connection may take a moment to leave the consumer's server. */
 const redirect = { triesMax: 5, pauseMs: 20 };
 
@@ -35,21 +33,6 @@ export class SessionConsumers {
 
   configOf(record: SessionRecord, part: FilterPart): ConsumerConfig | undefined {
     return part.group === '' ? record.consumers.get(part.sid) : this.sharedConfig(part);
-  }
-
-  hasRoom(record: SessionRecord, filter: Filter): boolean {
-    if (!needsConsumer(filter)) return true;
-    const all = new Map(record.filters).set(keyOf(filter), filter);
-    const configs = [...all.values()]
-      .filter(needsConsumer)
-      .flatMap(partsOf)
-      .map(({ sid }) => record.consumers.get(sid));
-    if (filter.qos === 2 || record.releases !== undefined) configs.push(record.releases);
-    const usual = maxAckPending(this.js.host.options);
-    return (
-      configs.reduce((sum, config) => sum + (countOf(config?.max_ack_pending) || usual), 0) <=
-      pendingMax
-    );
   }
 
   /** Enters into the record what the filter needs and has not; returns that. */

@@ -4,40 +4,23 @@
  */
 
 import { isDeepStrictEqual } from 'node:util';
-import { clientMaySubscribe } from '../../auth/permissions.ts';
 import { errorText } from '../../base/error-text.ts';
-import { utf8FromLatin1 } from '../../base/go-json.ts';
-import { printable, quoteSubject } from '../../client/quote-subject.ts';
-import { tokenCount } from '../../subject/tokens.ts';
-import { protocolErrors } from '../../wire/protocol-errors.ts';
+import { quoteSubject } from '../../client/quote-subject.ts';
 import type { Channel } from '../channel.ts';
 import { subjectBytesMax } from '../mqtt-host.ts';
 import type { Receiver } from '../outbound/receiver.ts';
 import type { Tap } from '../outbound/taps.ts';
 import { JsError } from '../stored/js-error.ts';
-import { prefixes } from '../stored/names.ts';
 import { reasons } from '../wire/codes.ts';
 import type { FilterRequest } from '../wire/subscribe.ts';
-import {
-  type Filter,
-  type FilterPart,
-  isInternal,
-  keyOf,
-  needsConsumer,
-  parseFilter,
-  partsOf,
-} from './filter.ts';
+import { type Filter, keyOf, needsConsumer, parseFilter, partsOf } from './filter.ts';
+import { FilterRules } from './filter-rules.ts';
 import { type ConsumerConfig, encodeRecord, type SessionRecord } from './record.ts';
 import type { SessionStore } from './session-store.ts';
 import type { Sessions } from './sessions.ts';
 
-/** All filters of a session together, each with 32 bytes more: the record is one message. */
-const filterBytesMax = 512 * 1024;
 /** With more filters, the record of a clean session is written only for its consumers: nobody will resume it. */
 const fewFilters = 64;
-
-const weightOf = (filter: Filter | undefined): number =>
-  filter === undefined ? 0 : keyOf(filter).length + 32;
 
 interface Change {
   readonly filter: Filter;
@@ -55,15 +38,14 @@ export interface Subscribed {
 
 export class Subscriptions {
   private readonly channel: Channel;
-  private readonly sessions: Sessions;
+  private readonly rules: FilterRules;
   private readonly store: SessionStore;
   private readonly record: SessionRecord;
   private readonly receiver: Receiver;
-  private filterBytes = 0;
 
   constructor(channel: Channel, sessions: Sessions, record: SessionRecord, receiver: Receiver) {
     this.channel = channel;
-    this.sessions = sessions;
+    this.rules = new FilterRules(channel, sessions, record);
     this.store = sessions.store;
     this.record = record;
     this.receiver = receiver;
@@ -78,10 +60,7 @@ export class Subscriptions {
   }
 
   listenToAll(): void {
-    for (const filter of this.record.filters.values()) {
-      this.filterBytes += weightOf(filter);
-      this.listen(filter);
-    }
+    for (const filter of this.record.filters.values()) this.listen(filter);
     this.listenToReleases();
   }
 
@@ -137,10 +116,10 @@ export class Subscriptions {
       connection.logError(`invalid topic ${quoteSubject(text)}`);
       return reasons.badFilter;
     }
-    const filter = { ...name, ...options, qos: this.granted(options.qos) };
+    const filter = { ...name, ...options, qos: this.rules.granted(options.qos) };
     const before = this.record.filters.get(keyOf(filter));
-    if (!this.isPermitted(filter)) return reasons.notAuthorized;
-    if (!this.hasRoom(filter, before)) return reasons.quotaExceeded;
+    if (!this.rules.isPermitted(filter)) return reasons.notAuthorized;
+    if (!this.rules.hasRoom(filter, before)) return reasons.quotaExceeded;
     this.enter(keyOf(filter), filter);
     const planned = this.store.consumers.plan(this.record, filter);
     // A new one listens first: other servers know of it when the record is stored. Others change without a gap.
@@ -149,66 +128,6 @@ export class Subscriptions {
       filter.group === '' &&
       (sendRetained === 'always' || (sendRetained === 'ifNew' && before === undefined));
     return { filter, before, planned, replays, code: filter.qos };
-  }
-
-  private granted(qos: number): number {
-    const { connection, host } = this.channel;
-    if (qos < 2 || !host.options.mqtt.downgradeQoS2Subscribe) return qos;
-    host.logger.warn(`${connection.label} - Downgrading subscription QoS2 to QoS1, as configured`);
-    return 1;
-  }
-
-  private isPermitted(filter: Filter): boolean {
-    const { connection, host } = this.channel;
-    const tokensMax = host.options.maxSubTokens || Number.POSITIVE_INFINITY;
-    const refused = partsOf(filter).find(
-      (part) =>
-        isInternal(part) ||
-        this.isClosedTo(part, filter) ||
-        tokenCount(part.subject) > tokensMax ||
-        !clientMaySubscribe(connection.permissions, part.subject, part.group),
-    );
-    if (refused === undefined) return true;
-    connection.logError(
-      `Subscription Violation - Subject ${quoteSubject(refused.subject)}, SID ${printable(utf8FromLatin1(refused.sid))}`,
-    );
-    return false;
-  }
-
-  /** The inbox of another client; or the subjects on which consumers deliver, which only a deny rule closes. */
-  private isClosedTo({ subject }: FilterPart, filter: Filter): boolean {
-    const { hash } = this.record;
-    const isDenied = (prefix: string): boolean =>
-      this.channel.connection.permissions?.deniesSubscribe(prefix + hash) === true;
-    const owner = subject.startsWith('_INBOX.') ? subject.split('.', 2)[1]! : hash;
-    if (owner !== hash && this.sessions.hasInbox(owner)) return true;
-    return (
-      (needsConsumer(filter) && isDenied(prefixes.deliveries)) ||
-      (filter.qos === 2 && isDenied(prefixes.releaseDeliveries))
-    );
-  }
-
-  private hasRoom(filter: Filter, before: Filter | undefined): boolean {
-    const { connection } = this.channel;
-    const subsOf = (one: Filter | undefined): number =>
-      one === undefined ? 0 : partsOf(one).length * (needsConsumer(one) ? 2 : 1);
-    let problem = '';
-    if (
-      connection.maxSubs >= 0 &&
-      connection.subs.size + subsOf(filter) - subsOf(before) > connection.maxSubs
-    ) {
-      problem = protocolErrors.maxSubscriptions.text;
-    } else if (this.filterBytes + weightOf(filter) - weightOf(before) > filterBytesMax) {
-      problem = `the filters of a session may have ${filterBytesMax} bytes together: use wildcards`;
-    } else if (!this.store.consumers.hasRoom(this.record, filter)) {
-      problem =
-        'max_ack_pending for all consumers of the session would exceed the limit of 65535: lower it';
-    }
-    if (problem !== '')
-      connection.logError(
-        `Unable to create subscription on ${quoteSubject(filter.subject)}: ${problem}`,
-      );
-    return problem === '';
   }
 
   /** What JetStream refuses is taken back. If it does not answer, the connection fails and the client asks again. */
@@ -231,7 +150,7 @@ export class Subscriptions {
 
   private enter(key: string, filter: Filter | undefined): void {
     const { filters } = this.record;
-    this.filterBytes += weightOf(filter) - weightOf(filters.get(key));
+    this.rules.count(filter, filters.get(key));
     if (filter === undefined) filters.delete(key);
     else filters.set(key, filter);
   }

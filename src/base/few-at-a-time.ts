@@ -21,3 +21,12 @@ export class FewAtATime {
     }
   }
 }
+
+/** One limit for each owner, such as a server, made when it is first asked for. */
+export function fewPerOwner(max: number): (owner: object) => FewAtATime {
+  const limits = new WeakMap<object, FewAtATime>();
+  return (owner) => {
+    if (!limits.has(owner)) limits.set(owner, new FewAtATime(max));
+    return limits.get(owner)!;
+  };
+}

@@ -8,6 +8,7 @@
  * index and is not stored. A log keeps the bytes as they came: a member serves them when it leads, with the leader,
  * term and commit of their first sending. Only the leader term behind them is then another (`withLeaderTerm`).
  */
+import { writeUvarint } from '../codec/uvarint.ts';
 import {
   type PeerId,
   RaftFormatError,
@@ -67,13 +68,6 @@ function uvarintBytes(value: number): number {
   let bytes = 1;
   for (let rest = value; rest >= 0x80; rest = Math.floor(rest / 0x80)) bytes++;
   return bytes;
-}
-
-function writeUvarint(to: Buffer, start: number, value: number): void {
-  let at = start;
-  let rest = value;
-  for (; rest >= 0x80; rest = Math.floor(rest / 0x80)) to[at++] = (rest % 0x80) | 0x80;
-  to[at] = rest;
 }
 
 /** As many as a 64-bit number needs. */

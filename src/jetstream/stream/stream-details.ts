@@ -4,10 +4,9 @@
  * block the event loop nor use much memory.
  */
 
-import { FewAtATime } from '../../base/few-at-a-time.ts';
+import { fewPerOwner } from '../../base/few-at-a-time.ts';
 import { JsonText } from '../../base/go-json.ts';
 import { workTurns } from '../../platform/work-turns.ts';
-import type { JetStream } from '../jetstream.ts';
 import type { Stream } from './stream.ts';
 import type { StreamStateInfo } from './stream-info.ts';
 import { SubjectsJson } from './subjects-json.ts';
@@ -15,14 +14,8 @@ import { SubjectsJson } from './subjects-json.ts';
 /** Deleted sequences told at most. */
 const deletedMax = 1_000_000;
 const answersAtOnce = 4;
-const answersOf = new WeakMap<JetStream, FewAtATime>();
-
 /** For all of a server. */
-function longAnswers(js: JetStream): FewAtATime {
-  let answers = answersOf.get(js);
-  if (answers === undefined) answersOf.set(js, (answers = new FewAtATime(answersAtOnce)));
-  return answers;
-}
+const longAnswers = fewPerOwner(answersAtOnce);
 
 /** Subjects from `offset` on; resolves with how many there are in all. */
 export function addSubjects(

@@ -1,3 +1,4 @@
+import { writeUvarint } from '../../../codec/uvarint.ts';
 /**
  * Hot: the entries of a consumer's Raft log, as nats-server writes them. Budget: one small buffer for an op that is
  * encoded, none for one that is read. The first byte names the op.
@@ -23,16 +24,6 @@ const scratch = Buffer.alloc(40);
 const nanosMax = 9.2e18;
 /** Deliveries of one turn have the same time. */
 const lastTime = { ms: 0, bytes: Buffer.alloc(10), size: 1 };
-
-/** Exact for every whole number that a double holds. Returns the position behind. */
-function writeUvarint(to: Buffer, start: number, value: number): number {
-  let at = start;
-  let rest = value;
-  for (; rest >= 2 ** 31; rest = Math.floor(rest / 128)) to[at++] = (rest % 128) | 0x80;
-  for (; rest >= 0x80; rest >>>= 7) to[at++] = (rest & 0x7f) | 0x80;
-  to[at++] = rest;
-  return at;
-}
 
 function writeSequences(op: number, delivery: number, sequence: number): number {
   scratch[0] = op;

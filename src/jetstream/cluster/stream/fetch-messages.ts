@@ -7,7 +7,7 @@
  * the best log, and then nobody else can be elected. And the sender adds its state of that moment: see
  * `StreamApplier.correction`.
  */
-import { FewAtATime } from '../../../base/few-at-a-time.ts';
+import { fewPerOwner } from '../../../base/few-at-a-time.ts';
 import type { InternalClient } from '../../../deliver/internal-client.ts';
 import type { DeferredCommitter } from '../../../store/raft/deferred-committer.ts';
 import type { RaftGroup } from '../../groups/raft-group.ts';
@@ -52,7 +52,7 @@ export const syncSilenceMs = 5000;
 const retryMs = 250;
 /** Streams of a server that fetch at a time. */
 const fetchingMax = 8;
-const fetching = new WeakMap<RaftGroups, FewAtATime>();
+const fetching = fewPerOwner(fetchingMax);
 
 export class MessageFetch {
   readonly through: number;
@@ -83,8 +83,7 @@ export class MessageFetch {
   /** Rejects when it is cancelled. */
   async run(): Promise<void> {
     const { parts, store, committer } = this.host;
-    let turns = fetching.get(parts.groups);
-    if (turns === undefined) fetching.set(parts.groups, (turns = new FewAtATime(fetchingMax)));
+    const turns = fetching(parts.groups);
     while (this.lacks > 0) {
       await new Promise<void>((resolve, reject) => {
         this.onCancel = resolve;

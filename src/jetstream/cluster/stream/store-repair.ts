@@ -8,14 +8,13 @@
  */
 
 import { errorText } from '../../../base/error-text.ts';
-import { FewAtATime } from '../../../base/few-at-a-time.ts';
+import { fewPerOwner } from '../../../base/few-at-a-time.ts';
 import { removeIfThere, removeTree } from '../../../platform/read-if-there.ts';
 import { QuietListener } from '../../../store/file/open-store.ts';
 import { storeNames } from '../../../store/format/meta-files.ts';
 import { StoredMsg } from '../../../store/stored-msg.ts';
 import { everything } from '../../../store/stream-store.ts';
 import type { RaftGroup } from '../../groups/raft-group.ts';
-import type { JetStream } from '../../jetstream.ts';
 import { damageMarkName, isOfMessages } from '../../stream/damage-mark.ts';
 import { openStore } from '../../stream/stream-life.ts';
 import type { ApplierHost } from './stream-applier.ts';
@@ -31,7 +30,7 @@ const asideName = 'damaged.msgs';
 const lookAgainMs = 500;
 /** The search for damage reads so much, and rests so long: 25 MiB a second, one stream of a server at a time. */
 const search = { bytes: 256 << 10, restMs: 10, bytesPerMsg: 64 } as const;
-const searching = new WeakMap<JetStream, FewAtATime>();
+const searching = fewPerOwner(1);
 
 export class StoreRepair {
   private readonly host: RepairHost;
@@ -56,8 +55,7 @@ export class StoreRepair {
     const mark = await stream.account.readSideFile(stream.name, damageMarkName);
     if (mark !== undefined || stream.damage.some(isOfMessages)) this.onDamage();
     if (store.state().msgs === 0) return;
-    let turns = searching.get(js);
-    if (turns === undefined) searching.set(js, (turns = new FewAtATime(1)));
+    const turns = searching(js);
     // The store reports what it finds.
     turns.run(() => this.search()).catch(() => {});
   }

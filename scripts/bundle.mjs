@@ -5,6 +5,7 @@ import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync
 import { createRequire } from 'node:module';
 import { dirname, join, relative, resolve } from 'node:path';
 import * as esbuild from 'esbuild';
+import { pagePlugin } from './bundle-page.mjs';
 import { bundleInChunks } from './link-chunks.mjs';
 import { root } from './setup.mjs';
 
@@ -41,7 +42,7 @@ const common = {
   bundle: true,
   platform: 'node',
   target: 'node20.19',
-  plugins: [workerPlugin],
+  plugins: [workerPlugin, pagePlugin],
   loader: { '.html': 'text' },
   legalComments: 'none',
   logLevel: 'warning',

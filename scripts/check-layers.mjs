@@ -27,8 +27,9 @@ const layers = {
   monitor: 10,
   server: 11,
   cli: 12,
+  dashboard: 12,
 };
-const real = new Set(['platform', 'transport', 'cli']);
+const real = new Set(['platform', 'transport', 'cli', 'dashboard']);
 const realModules =
   /^(node:)?(net|tls|dns|http|https|http2|fs|worker_threads|child_process|timers|perf_hooks|dgram|os)(\/|$)/;
 const realGlobals =
@@ -41,7 +42,7 @@ function* walk(dir) {
   for (const name of readdirSync(dir)) {
     const path = join(dir, name);
     if (statSync(path).isDirectory()) yield* walk(path);
-    else if (name.endsWith('.ts') && !name.endsWith('.d.ts')) yield path;
+    else if (/\.tsx?$/.test(name) && !name.endsWith('.d.ts')) yield path;
   }
 }
 const src = join(root, 'src');
@@ -69,7 +70,8 @@ for (const file of walk(src)) {
     const code = line.replace(/\/\/.*$|^\s*\*.*$/, '');
     if (!test && !real.has(folder) && layer < 99 && realGlobals.test(code))
       problems.push(`${where}: take the clock, timers and randomness from platform/`);
-    if (!test && folder !== 'platform' && nodeTimers.test(code))
+    // The dashboard runs in a browser.
+    if (!test && folder !== 'platform' && folder !== 'dashboard' && nodeTimers.test(code))
       problems.push(`${where}: Node's timers overflow; take those of platform/node-timers.ts`);
   });
 }

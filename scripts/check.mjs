@@ -9,4 +9,5 @@ run('node', ['node_modules/oxlint/bin/oxlint', '--type-aware', '--deny-warnings'
 run('node', ['scripts/check-layers.mjs']);
 if (existsSync(join(root, 'scripts/check-options.mjs'))) run('node', ['scripts/check-options.mjs']);
 run('node', ['node_modules/typescript/bin/tsc', '-p', 'tsconfig.json']);
+run('node', ['node_modules/typescript/bin/tsc', '-p', 'src/dashboard']);
 run('node', ['scripts/test.mjs']);

@@ -13,7 +13,14 @@ import { join } from 'node:path';
 import { root, run } from './project.mjs';
 
 /** What src/ imports, and what bundles it. */
-const buildPackages = ['@noble/ciphers', 'bcryptjs', 'esbuild'];
+const buildPackages = [
+  '@nats-io/nats-core',
+  '@noble/ciphers',
+  'bcryptjs',
+  'esbuild',
+  'preact',
+  'uplot',
+];
 
 const readJson = (name) => JSON.parse(readFileSync(join(root, name), 'utf8'));
 const readLock = () => readJson('package-lock.json');
@@ -60,7 +67,8 @@ export function ensureInstalled() {
 /** Installs what a build needs. Who has more already gets everything. */
 export function ensureBuilder() {
   if (areInstalled(buildPackages.map((name) => `node_modules/${name}`))) return;
-  const isMore = (path) => !buildPackages.some((name) => path.includes(name));
+  const needed = packagesBelow(readLock().packages, buildPackages);
+  const isMore = (path) => !(path in needed);
   if (Object.keys(installed()).some(isMore)) {
     ensureInstalled();
     return;

@@ -39,7 +39,9 @@ export async function buildOnce(stamp, sources, build) {
 
 /** Builds `dist/` and installs what that takes. Who needs other packages calls `ensureInstalled` first. */
 export function ensureBuilt() {
-  const scripts = ['build', 'bundle', 'link-chunks'].map((name) => `scripts/${name}.mjs`);
+  const scripts = ['build', 'bundle', 'bundle-page', 'link-chunks'].map(
+    (name) => `scripts/${name}.mjs`,
+  );
   return buildOnce('.built-from', ['src', ...scripts, 'package.json'], async () => {
     ensureBuilder();
     const { buildDist } = await import('./bundle.mjs');

@@ -3,6 +3,11 @@ declare module 'worker:*' {
   const source: string;
   export default source;
 }
+/** The dashboard as one HTML file; see scripts/bundle-page.mjs. */
+declare module 'page:dashboard' {
+  const page: { gzipBase64: string; scriptSha256: string; styleSha256: string };
+  export default page;
+}
 declare module '*.html' {
   const text: string;
   export default text;

@@ -81,10 +81,16 @@ async function librariesInside(): Promise<Set<string>> {
   const workers = paths.filter((path) => /^src\/.*-worker\.ts$/.test(path));
   const { metafile } = await build({
     absWorkingDir: __PROJECT_ROOT__,
-    entryPoints: ['src/cli/main.ts', 'src/index.ts', 'src/testing.ts', ...workers],
+    entryPoints: [
+      'src/cli/main.ts',
+      'src/index.ts',
+      'src/testing.ts',
+      'src/dashboard/main.tsx',
+      ...workers,
+    ],
     ...{ bundle: true, write: false, metafile: true, outdir: 'build', platform: 'node' },
     loader: { '.html': 'text' },
-    external: ['worker:*'],
+    external: ['worker:*', 'page:*'],
   });
   const names = Object.keys(metafile.inputs).map(
     (path) => /node_modules\/((?:@[^/]+\/)?[^/]+)\/(?!.*node_modules)/.exec(path)?.[1],

@@ -51,6 +51,7 @@ export interface MonitorContext {
   account(name: string): Account | undefined;
   /** What a readiness check finds missing, in nats-server's words; undefined when all listens. */
   notReady(): string | undefined;
+  isLameDuck?(): boolean;
   /** When the first certificate of a tls block expires; undefined when unknown. */
   certificateNotAfterMs(tls: TlsOptions): number | undefined;
   /** Undefined while JetStream is off. */

@@ -113,7 +113,7 @@ function rootAnswer(context: MonitorContext, _query: Query, count: () => void): 
   return {
     status: 200,
     headers: [['Content-Type', 'text/html; charset=utf-8']],
-    body: indexPage(context.options.httpBasePath, version, context.tnatsdVersion),
+    body: indexPage(context.options, version, context.tnatsdVersion),
     dateFirst: true,
   };
 }

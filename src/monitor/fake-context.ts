@@ -32,6 +32,7 @@ const processStats: ProcessStats = {
   memory: () => ({ rss: 5, heapTotal: 4, heapUsed: 3, external: 2, arrayBuffers: 1 }),
   cpuPercent: () => 1.5,
   cpuSeconds: () => ({ user: 1, system: 0.5 }),
+  diskSyncs: () => 0,
   activeResources: () => ['TCPServerWrap', 'Timeout', 'Timeout'],
 };
 

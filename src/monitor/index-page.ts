@@ -1,7 +1,14 @@
 /** The page at the root: what server this is, and links to every document. */
+import type { Options } from '../options/types.ts';
 import { joinPath } from './paths.ts';
 
 type Link = readonly [label: string, path: string, about: string];
+
+const dashboardLink: Link = [
+  'Dashboard',
+  '/ui',
+  'Traffic, connections, subjects and streams at a glance.',
+];
 
 const links: readonly Link[] = [
   ['General', '/varz', 'Identity, limits, configuration and traffic of this server.'],
@@ -37,10 +44,14 @@ const style = `
     .endpoint { color: #67767f; font-family: monospace; font-size: 0.8rem }
   `;
 
-/** `basePath` is `http_base_path` as configured; `version` that of nats-server, `own` ours. */
-export function indexPage(basePath: string, version: string, own: string): string {
-  const base = joinPath('/', basePath);
-  const items = links.map(([label, path, about]) => {
+/** `version` is that of nats-server, `own` ours. */
+export function indexPage(
+  { httpBasePath, dashboard }: Options,
+  version: string,
+  own: string,
+): string {
+  const base = joinPath('/', httpBasePath);
+  const items = (dashboard ? [dashboardLink, ...links] : links).map(([label, path, about]) => {
     const href = escapeHtml(`.${joinPath(base, path)}`);
     const link = `<a href="${href}">${label} <span class="endpoint">${path}</span></a>`;
     return `  <p>${link}${about}</p>`;

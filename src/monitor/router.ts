@@ -34,7 +34,7 @@ export function createRouter(context: MonitorContext): Router {
   };
 }
 
-const notFound: HttpAnswer = {
+export const notFound: HttpAnswer = {
   status: 404,
   headers: [
     ['Content-Type', 'text/plain; charset=utf-8'],
@@ -44,7 +44,7 @@ const notFound: HttpAnswer = {
 };
 
 /** The path and the raw query of a target, which may be a whole URL. */
-function splitTarget(target: string): { path: string; query: string } {
+export function splitTarget(target: string): { path: string; query: string } {
   const local = target.replace(/^[A-Za-z][A-Za-z0-9+.-]*:\/\/[^/?#]*/, '');
   const at = local.indexOf('?');
   const path = at < 0 ? local : local.slice(0, at);
@@ -52,7 +52,7 @@ function splitTarget(target: string): { path: string; query: string } {
 }
 
 /** Undefined for a bad escape. */
-function decodePath(path: string): string | undefined {
+export function decodePath(path: string): string | undefined {
   if (/%(?![0-9A-Fa-f]{2})/.test(path)) return undefined;
   return path.replaceAll(/%([0-9A-Fa-f]{2})/g, (_, hex: string) =>
     String.fromCharCode(Number.parseInt(hex, 16)),

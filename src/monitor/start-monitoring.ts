@@ -1,12 +1,14 @@
 /** Starts the monitoring listener that the options ask for. */
 import { joinHostPort } from '../options/go-url.ts';
 import {
+  type HttpHandler,
   type HttpListener,
   type HttpListenOptions,
   listenHttp,
 } from '../transport/http-listener.ts';
 import type { HttpsServerSettings } from '../transport/tls-context.ts';
 import type { MonitorContext } from './context.ts';
+import { DashboardSwitch } from './dashboard/dashboard-switch.ts';
 import { createRouter } from './router.ts';
 
 /** Where and how to listen; a port of -1 takes a free one. */
@@ -26,6 +28,7 @@ export interface MonitorServer {
   readonly url: string;
   /** After a reload that brought new certificates; open connections keep theirs. */
   updateTls(tls: HttpsServerSettings): void;
+  onReloaded(): void;
   close(): Promise<void>;
 }
 
@@ -41,20 +44,27 @@ export async function startMonitoring(
   const protocol = tls === undefined ? 'http' : 'https';
   const port = options.port === -1 ? 0 : options.port;
   const router = createRouter(context);
+  const dashboard = new DashboardSwitch(context);
+  const handler: HttpHandler = (request) => dashboard.answer(request) ?? router(request);
   const onError = (error: Error) => context.logger.error(`monitoring: ${error.message}`);
   let listener: HttpListener;
   try {
-    listener = await listen({ host, port, tls, ocsp, opened, handler: router, onError });
+    listener = await listen({ host, port, tls, ocsp, opened, handler, onError });
   } catch (error) {
     throw new Error(listenText(error as NodeJS.ErrnoException, host, port), { cause: error });
   }
+  dashboard.followOptions();
   const shown = joinHostPort(host, listener.port);
   context.logger.notice(`Starting ${protocol} monitor on ${shown}`);
   return {
     address: { host, port: listener.port },
     url: `${protocol}://${shown}`,
     updateTls: (next) => listener.updateTls(next),
-    close: () => listener.close(),
+    onReloaded: () => dashboard.followOptions(),
+    close: () => {
+      dashboard.close();
+      return listener.close();
+    },
   };
 }
 

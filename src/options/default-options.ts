@@ -294,6 +294,7 @@ export function defaultOptions(): Options {
     httpBasePath: '',
     httpsPort: 0,
     jsonp: false,
+    dashboard: true,
     authTimeoutSeconds: 0,
     maxControlLine: 0,
     maxPayload: 0,

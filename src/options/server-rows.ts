@@ -129,6 +129,19 @@ export const serverRows: OptionRow<Options>[] = [
     },
   ),
   boolRow(
+    ['dashboard'],
+    {
+      doc: 'Serve the dashboard under /ui of the monitoring port, and keep its history. nats-server does not have it.',
+      byDefault: 'true',
+      reload: 'hot',
+      fields: ['dashboard'],
+      shownBy: 'test/dashboard/serving.test.ts: dashboard: false',
+    },
+    (options, value) => {
+      options.dashboard = value;
+    },
+  ),
+  boolRow(
     ['jsonp'],
     {
       doc: 'Answer ?callback=name of the monitoring pages with JSONP. nats-server does not have it.',

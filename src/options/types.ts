@@ -432,6 +432,8 @@ export interface Options {
   httpsPort: number;
   /** Our addition: answer `?callback=` with JSONP, as the gnatsd 0.8 manual has it. */
   jsonp: boolean;
+  /** Our addition: the page under /ui of the monitoring port. */
+  dashboard: boolean;
   authTimeoutSeconds: number;
   maxControlLine: number;
   maxPayload: number;

@@ -1,5 +1,6 @@
 import * as fs from 'node:fs';
 import { promisify } from 'node:util';
+import { activity } from './activity.ts';
 import type { Disk, FileHandle } from './disk.ts';
 import { hasDurableWrites, onceClosed, syncIfPossible } from './disk-differences.ts';
 import { hold, isGone, isHeld, openAlone, scopeOf } from './node-held-file.ts';
@@ -28,8 +29,10 @@ function notePromptWrite(begin: number, end: number): void {
 /** Reads and writes by callback: the promises of `fs` take twice the time on our side of the call. */
 class NodeFileHandle implements FileHandle {
   private readonly handle: fs.promises.FileHandle;
+  private readonly syncsPerWrite: 0 | 1;
 
-  constructor(handle: fs.promises.FileHandle) {
+  constructor(handle: fs.promises.FileHandle, syncsPerWrite: 0 | 1 = 0) {
+    this.syncsPerWrite = syncsPerWrite;
     this.handle = handle;
   }
 
@@ -43,6 +46,7 @@ class NodeFileHandle implements FileHandle {
   }
 
   write(buffer: Uint8Array, offset: number, length: number, position: number): Promise<number> {
+    activity.syncs += this.syncsPerWrite;
     return new Promise((resolve, reject) => {
       fs.write(this.handle.fd, buffer, offset, length, position, (error, count) => {
         if (error === null) resolve(count);
@@ -54,12 +58,14 @@ class NodeFileHandle implements FileHandle {
   writeNow(bytes: Uint8Array, position: number): number {
     const begin = performance.now();
     if (begin < promptWrites.fromMs) return 0;
+    activity.syncs += this.syncsPerWrite;
     const count = fs.writeSync(this.handle.fd, bytes, 0, bytes.length, position);
     notePromptWrite(begin, performance.now());
     return count;
   }
 
   writev(buffers: readonly Uint8Array[], position: number): Promise<number> {
+    activity.syncs += this.syncsPerWrite;
     return new Promise((resolve, reject) => {
       fs.writev(this.handle.fd, buffers, position, (error, count) => {
         if (error === null) resolve(count);
@@ -69,10 +75,12 @@ class NodeFileHandle implements FileHandle {
   }
 
   datasync(): Promise<void> {
+    activity.syncs++;
     return this.handle.datasync();
   }
 
   sync(): Promise<void> {
+    activity.syncs++;
     return this.handle.sync();
   }
 
@@ -103,6 +111,7 @@ async function syncDirectory(path: string): Promise<boolean> {
   return syncIfPossible(async () => {
     const fd = await openDescriptor(path, 'r');
     try {
+      activity.syncs++;
       await syncDescriptor(fd);
     } finally {
       // Nothing is left to write, so this costs less than waking another thread for it.
@@ -130,7 +139,7 @@ const DIRECTORY_PERMISSIONS = 0o750;
 
 async function openDurable(path: string): Promise<FileHandle> {
   const flags = fs.constants.O_RDWR | fs.constants.O_DSYNC;
-  return new NodeFileHandle(await fs.promises.open(path, flags));
+  return new NodeFileHandle(await fs.promises.open(path, flags), 1);
 }
 
 export const nodeDisk: Disk = {

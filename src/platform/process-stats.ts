@@ -1,5 +1,6 @@
 /** What the machine tells about this process: the numbers of /varz, /debug/vars and /metrics. */
 import { availableParallelism } from 'node:os';
+import { activity } from './activity.ts';
 import { goMemoryLimit } from './go-environment.ts';
 
 export interface ProcessStats {
@@ -17,6 +18,8 @@ export interface ProcessStats {
   cpuPercent(): number;
   /** Seconds of CPU since the process started. */
   cpuSeconds(): { user: number; system: number };
+  /** How often it has asked a disk to make something durable. */
+  diskSyncs(): number;
   /** Kinds of what keeps the loop alive, one entry each (sockets, timers…). */
   activeResources(): readonly string[];
 }
@@ -69,6 +72,10 @@ export class NodeProcessStats implements ProcessStats {
   cpuSeconds(): { user: number; system: number } {
     const { user, system } = process.cpuUsage();
     return { user: user / 1e6, system: system / 1e6 };
+  }
+
+  diskSyncs(): number {
+    return activity.syncs;
   }
 
   activeResources(): readonly string[] {

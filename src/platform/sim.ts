@@ -85,5 +85,6 @@ const simProcessStats: ProcessStats = {
   memory: () => ({ rss: 0, heapTotal: 0, heapUsed: 0, external: 0, arrayBuffers: 0 }),
   cpuPercent: () => 0,
   cpuSeconds: () => ({ user: 0, system: 0 }),
+  diskSyncs: () => 0,
   activeResources: () => [],
 };

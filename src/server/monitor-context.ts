@@ -112,6 +112,10 @@ export class ServerMonitorContext implements MonitorContext {
     return this.server.links.gateways;
   }
 
+  isLameDuck(): boolean {
+    return this.server.lameDuck;
+  }
+
   notReady(): string | undefined {
     if (this.server.ready) return undefined;
     return 'failed to be ready for connections after 1ms: server';

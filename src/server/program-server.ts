@@ -323,6 +323,7 @@ export class ProgramServer {
     warnOfDamagedAuthorities(options, platform.disk, logger);
     await this.ocsp.reload(ocsp);
     this.server.events?.onReloaded();
+    this.monitor?.onReloaded();
     const { tls } = this.server.options;
     if (this.monitor !== undefined && tls !== undefined && this.server.options.httpsPort !== 0) {
       this.monitor.updateTls(await this.httpsSettings(tls));

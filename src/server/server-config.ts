@@ -167,6 +167,8 @@ export interface ServerConfig {
   serverMetadata?: Record<string, string>;
   /** Answer `?callback=` of the monitoring pages with JSONP. */
   jsonp?: boolean;
+  /** False: no dashboard under `/ui` of the monitoring port. */
+  dashboard?: boolean;
   debug?: boolean;
   trace?: boolean;
   traceHeaders?: boolean;

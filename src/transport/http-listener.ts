@@ -20,6 +20,7 @@ export interface HttpRequest {
   readonly method: string;
   /** Path and query as sent, one character per byte. */
   readonly target: string;
+  readonly headers?: Pick<http.IncomingHttpHeaders, 'host' | 'accept-encoding'>;
 }
 
 export interface HttpAnswer {
@@ -32,7 +33,7 @@ export interface HttpAnswer {
   readonly dateFirst?: boolean;
 }
 
-export type HttpHandler = (request: HttpRequest) => HttpAnswer;
+export type HttpHandler = (request: HttpRequest) => HttpAnswer | Promise<HttpAnswer>;
 
 export interface HttpListenOptions {
   /** '' listens on every address. */
@@ -195,17 +196,14 @@ function answer(
   }
   request.resume();
   response.on('error', () => {});
-  const result = runHandler(request, options);
-  if (result === undefined) {
-    request.socket.destroy();
-    return;
-  }
-  // Node would add its own Date and keep-alive headers; Go does not.
-  response.sendDate = false;
-  response.removeHeader('connection');
-  const { lines, body } = formAnswer(request, result);
-  response.writeHead(result.status, lines);
-  sendBody(response, body, options);
+  runHandler(request, options, (result) => {
+    // Node would add its own Date and keep-alive headers; Go does not.
+    response.sendDate = false;
+    response.removeHeader('connection');
+    const { lines, body } = formAnswer(request, result);
+    response.writeHead(result.status, lines);
+    sendBody(response, body, options);
+  });
 }
 
 /** Answers past ServerResponse, in one write, and ends the connection. */
@@ -220,17 +218,14 @@ function answerRaw(
     endSocket(socket, problem);
     return;
   }
-  const result = runHandler(request, options);
-  if (result === undefined) {
-    socket.destroy();
-    return;
-  }
-  const { lines, body } = formAnswer(request, result);
-  let head = `HTTP/${request.httpVersion} ${result.status} ${statusTexts.get(result.status) ?? ''}\r\n`;
-  for (let i = 0; i < lines.length; i += 2) head += `${lines[i]}: ${lines[i + 1]}\r\n`;
-  socket.write(`${head}\r\n`);
-  lingerOnceEnded(socket);
-  sendBody(socket, body, options);
+  runHandler(request, options, (result) => {
+    const { lines, body } = formAnswer(request, result);
+    let head = `HTTP/${request.httpVersion} ${result.status} ${statusTexts.get(result.status) ?? ''}\r\n`;
+    for (let i = 0; i < lines.length; i += 2) head += `${lines[i]}: ${lines[i + 1]}\r\n`;
+    socket.write(`${head}\r\n`);
+    lingerOnceEnded(socket);
+    sendBody(socket, body, options);
+  });
 }
 
 /** Ends `target` with the body. Pieces stop when the client goes away; an empty one only lets others have their turn. */
@@ -273,12 +268,19 @@ const statusTexts = new Map([
 function runHandler(
   request: http.IncomingMessage,
   { handler, onError }: HttpListenOptions,
-): HttpAnswer | undefined {
-  try {
-    return handler({ method: request.method ?? 'GET', target: request.url ?? '/' });
-  } catch (error) {
+  send: (result: HttpAnswer) => void,
+): void {
+  const { method = 'GET', url: target = '/', headers, socket } = request;
+  const fail = (error: unknown): void => {
     onError(error as Error);
-    return undefined;
+    socket.destroy();
+  };
+  try {
+    const result = handler({ method, target, headers });
+    if (result instanceof Promise) result.then(send).catch(fail);
+    else send(result);
+  } catch (error) {
+    fail(error);
   }
 }
 

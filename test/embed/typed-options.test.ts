@@ -90,6 +90,7 @@ const all: Required<Omit<ServerConfig, 'tls'>> = {
   noHeaderSupport: true,
   serverMetadata: { maxPayload: 'kept as it is' },
   jsonp: true,
+  dashboard: false,
   debug: true,
   trace: true,
   traceHeaders: true,

@@ -1,0 +1,41 @@
+import type { Status } from '../../monitor/dashboard/documents.ts';
+import { logOut, session } from '../client/session.ts';
+import { linkTo } from '../state/route.ts';
+import { useShared } from '../state/shared.ts';
+import { isDark, switchTheme } from '../state/theme.ts';
+import { isFrozen } from '../state/use-document.ts';
+import { Badge, Button, Tabs, Text } from './layout.tsx';
+
+export function Header({
+  status,
+  views,
+  current,
+}: {
+  status: Status | undefined;
+  views: string[];
+  current: string;
+}) {
+  const [frozen, dark, { client }] = [useShared(isFrozen), useShared(isDark), useShared(session)];
+  const links = Object.fromEntries(views.map((name) => [name, linkTo(name.toLowerCase())]));
+  return (
+    <header>
+      <div class="identity">
+        <strong>tnatsd</strong>
+        <Text of={status?.name} />
+        {status?.cluster && (
+          <Badge>
+            <Text of={status.cluster} />
+          </Badge>
+        )}
+      </div>
+      <Tabs label="Views" links={links} current={current} />
+      <div class="actions">
+        <Button class={frozen ? 'primary' : ''} onClick={() => isFrozen.set(!frozen)}>
+          {frozen ? 'Unfreeze' : 'Freeze'}
+        </Button>
+        <Button onClick={switchTheme}>{dark ? 'Light' : 'Dark'}</Button>
+        {client && <Button onClick={logOut}>Log out</Button>}
+      </div>
+    </header>
+  );
+}

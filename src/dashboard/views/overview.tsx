@@ -1,0 +1,73 @@
+import type { Usage } from '../../monitor/dashboard/documents.ts';
+import { bytes, compact, count, millis } from '../format.ts';
+import { Facts, Share } from '../parts/layout.tsx';
+import { Plot, type PlotSpec } from '../parts/plot.tsx';
+import { linkTo, type ViewProps } from '../state/route.ts';
+
+const ofBytes = { format: bytes, topMin: 1024, isBytes: true };
+
+const plots: PlotSpec[] = [
+  {
+    title: 'Messages per second',
+    lines: [
+      ['inMsgs', 'in'],
+      ['outMsgs', 'out'],
+    ],
+    format: compact,
+    topMin: 10,
+    isLarge: true,
+  },
+  {
+    title: 'Bytes per second',
+    lines: [
+      ['inBytes', 'in'],
+      ['outBytes', 'out'],
+    ],
+    ...ofBytes,
+    isLarge: true,
+  },
+  { title: 'Connections', lines: [['connections', '']], format: count, topMin: 4 },
+  { title: 'New slow consumers', lines: [['slowConsumers', '']], format: count, topMin: 2 },
+  { title: 'Disk syncs per second', lines: [['diskSyncs', '']], format: compact, topMin: 10 },
+  { title: 'Memory', lines: [['memoryBytes', '']], ...ofBytes },
+  {
+    title: 'CPU',
+    lines: [['cpuPercent', '']],
+    format: (value) => `${count(value)} %`,
+    topMin: 100,
+  },
+  { title: 'Event-loop delay', lines: [['loopDelayMs', '']], format: millis, topMin: 20 },
+];
+
+export function Overview({
+  status: { connections, subscriptions, jetstream, samples },
+}: ViewProps) {
+  const counted = (view: string, value: number) => <a href={linkTo(view)}>{count(value)}</a>;
+  const tiles = {
+    Connections: counted('connections', connections),
+    Subscriptions: counted('subjects', subscriptions),
+    Streams: jetstream && counted('streams', jetstream.streams),
+    Consumers: jetstream && counted('consumers', jetstream.consumers),
+    'Stored in files': jetstream && <Used {...jetstream.store} />,
+    'Stored in memory': jetstream && <Used {...jetstream.memory} />,
+  };
+  return (
+    <>
+      <Facts of={tiles} large />
+      <div class="plots">
+        {plots.map((spec) => (
+          <Plot key={spec.title} spec={spec} samples={samples} />
+        ))}
+      </div>
+    </>
+  );
+}
+
+function Used({ used, max }: Usage) {
+  return (
+    <>
+      {bytes(used)} <small>of {bytes(max)}</small>
+      <Share part={used} of={max} />
+    </>
+  );
+}

@@ -8,7 +8,7 @@ const ofBytes = { format: bytes, topMin: 1024, isBytes: true };
 
 const plots: PlotSpec[] = [
   {
-    title: 'Messages per second',
+    title: 'Messages/s',
     lines: [
       ['inMsgs', 'in'],
       ['outMsgs', 'out'],
@@ -18,7 +18,7 @@ const plots: PlotSpec[] = [
     isLarge: true,
   },
   {
-    title: 'Bytes per second',
+    title: 'Bytes/s',
     lines: [
       ['inBytes', 'in'],
       ['outBytes', 'out'],
@@ -28,7 +28,7 @@ const plots: PlotSpec[] = [
   },
   { title: 'Connections', lines: [['connections', '']], format: count, topMin: 4 },
   { title: 'New slow consumers', lines: [['slowConsumers', '']], format: count, topMin: 2 },
-  { title: 'Disk syncs per second', lines: [['diskSyncs', '']], format: compact, topMin: 10 },
+  { title: 'Disk syncs/s', lines: [['diskSyncs', '']], format: compact, topMin: 10 },
   { title: 'Memory', lines: [['memoryBytes', '']], ...ofBytes },
   {
     title: 'CPU',

@@ -104,7 +104,10 @@ test('NOTICE has the license of each library that is built into dist/', async ()
   const libraries = await librariesInside();
   assert.ok(libraries.size > 0);
   for (const name of libraries) {
-    assert.ok(flat(read('NOTICE')).includes(flat(read(`node_modules/${name}/LICENSE`))), name);
+    const license = flat(read(`node_modules/${name}/LICENSE`));
+    // That text is in LICENSE already.
+    const isApache = license.startsWith('Apache License Version 2.0');
+    assert.ok(flat(read('NOTICE')).includes(isApache ? `- ${name},` : license), name);
     assert.ok(read('ARCHITECTURE.md').includes(`| \`${name}\` |`), name);
   }
 });

@@ -1,7 +1,7 @@
 /** The dashboard in Chromium. Every test fails on an uncaught error, a breach of the policy, or a request to elsewhere. */
 import assert from 'node:assert/strict';
-import { existsSync } from 'node:fs';
-import { delimiter, join } from 'node:path';
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { delimiter, dirname, join } from 'node:path';
 import { after, type TestContext } from 'node:test';
 import axe from 'axe-core';
 import {
@@ -142,16 +142,21 @@ export class Tab {
 
   async picture(name: string): Promise<void> {
     if (!makesManual) return;
-    const shown = join(__PROJECT_ROOT__, 'docs/pictures', `${name}.png`);
+    const shown = join(__PROJECT_ROOT__, 'docs/pictures', `${name}.webp`);
     const path = existsSync(shown)
       ? shown
-      : join(__PROJECT_ROOT__, '.cache/pictures', `${name}.png`);
+      : join(__PROJECT_ROOT__, '.cache/pictures', `${name}.webp`);
     const { width, height } = (await this.page.locator('body').boundingBox())!;
     await this.page.mouse.move(0, 0);
-    await this.page.screenshot({
-      path,
-      fullPage: true,
-      clip: { x: 0, y: 0, width, height: Math.min(height, 900) },
+    const clip = { x: 0, y: 0, width, height: Math.min(height, 1100), scale: 1 };
+    const session = await this.page.context().newCDPSession(this.page);
+    const { data } = await session.send('Page.captureScreenshot', {
+      format: 'webp',
+      quality: 75,
+      clip,
+      captureBeyondViewport: true,
     });
+    mkdirSync(dirname(path), { recursive: true });
+    writeFileSync(path, data, 'base64');
   }
 }

@@ -2,10 +2,19 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { after, before, test } from 'node:test';
 import { type JetStreamManager, jetstreamManager } from '@nats-io/jetstream';
+import {
+  createAccount,
+  createOperator,
+  encodeAccount,
+  encodeOperator,
+  encodeUser,
+  fmtCreds,
+} from '@nats-io/jwt';
 import { Kvm } from '@nats-io/kv';
 import { Objm } from '@nats-io/obj';
 import { headers, type NatsConnection } from '@nats-io/transport-node';
-import { until } from '../patience.ts';
+import { startTestServer } from '../../src/testing.ts';
+import { patienceMs, until } from '../patience.ts';
 import { openTab } from './browser.ts';
 import { keyUser, Shop } from './shop.ts';
 
@@ -20,11 +29,13 @@ before(async () => {
 });
 after(() => shop.close());
 
+const ask = (subject: string, payload = '') =>
+  client.request(subject, payload, { timeout: patienceMs });
 const messagesIn = async (stream: string) => (await jsm.streams.info(stream)).state.messages;
 
 test('a user has their own permissions and account, and credentials are not stored', async (t) => {
   await jsm.streams.add({ name: 'KEPT' });
-  await client.request('KEPT', 'confidential');
+  await ask('KEPT', 'confidential');
   const tab = await openTab(t, shop.url);
   await tab.go('data');
   await tab.submit('Log in', { User: 'reader', Password: 'wrong' });
@@ -70,15 +81,45 @@ test('with an NKey: a request with headers, and a subscription that gives up in 
   assert.equal(await tab.page.getByLabel('Received messages').locator('tbody tr').count(), 50);
 });
 
+test('a credentials file and a bearer JWT log in to the server of an operator; nothing does not', async (t) => {
+  const [operator, account] = [createOperator(), createAccount()];
+  const limits = { conn: -1, subs: -1, data: -1, payload: -1 };
+  const config = `operator: "${await encodeOperator('O', operator)}", resolver: MEMORY
+    resolver_preload { ${account.getPublicKey()}: "${await encodeAccount('A', account, { limits }, { signer: operator })}" }
+    websocket { listen: "127.0.0.1:-1", no_tls: true }`;
+  const { server, close } = await startTestServer({ http: -1, config });
+  t.after(close);
+  const tab = await openTab(t, `${server.monitoringUrl}/ui`);
+  const method = tab.page.getByLabel('Log in with');
+  await tab.go('messages');
+  await method.selectOption('Nothing (the server asks for no login)');
+  await tab.press('Log in');
+  await tab.sees('Authorization Violation');
+  await method.selectOption('Credentials file');
+  const buffer = Buffer.from(fmtCreds(await encodeUser('U', keyUser, account), keyUser));
+  await tab.page
+    .locator('[type=file]')
+    .setInputFiles({ name: 'u.creds', mimeType: 'text/plain', buffer });
+  await tab.press('Log in');
+  await tab.press('Log out');
+  await method.selectOption('Bearer JWT');
+  const JWT = await encodeUser('U', keyUser, account, { bearer_token: true });
+  await tab.submit('Log in', {
+    JWT,
+    'WebSocket address': server.monitoringUrl.replace('http', 'ws'),
+  });
+  await tab.sees(/No connection to ws:.* Check the address/);
+  await tab.submit('Log in', { 'WebSocket address': server.websocketUrl });
+  await tab.sees('Subscribe to');
+});
+
 test('a stream is created, browsed, edited, purged and deleted, each after a question', async (t) => {
   const tab = await openTab(t, shop.url);
   await tab.logIn('data', 'admin');
   await tab.press('New stream');
   await tab.answer('Create', { Name: 'a.b', Subjects: 'log.*' }, /"a.b" is no name/);
   await tab.answer('Create', { Name: 'LOG' });
-  await Promise.all(
-    Array.from({ length: 45 }, (_, i) => client.request(`log.${i % 3}`, `line-${i + 1}`)),
-  );
+  await Promise.all(Array.from({ length: 45 }, (_, i) => ask(`log.${i % 3}`, `line-${i + 1}`)));
   await tab.press('LOG');
   await tab.sees(/Actions 26 log.1 line-26 .* line-45/);
   await tab.press('Older');
@@ -94,10 +135,7 @@ test('a stream is created, browsed, edited, purged and deleted, each after a que
   await tab.answer('Save', {
     Configuration: config.replace('"max_msgs": -1', '"max_msgs": 9223372036854775807'),
   });
-  assert.match(
-    (await client.request('$JS.API.STREAM.INFO.LOG')).string(),
-    /"max_msgs":9223372036854775807/,
-  );
+  assert.match((await ask('$JS.API.STREAM.INFO.LOG')).string(), /"max_msgs":9223372036854775807/);
   await tab.press('Delete');
   await tab.sees('Delete the stream LOG?', 'dialog');
   await tab.page.keyboard.press('Enter');
@@ -187,7 +225,7 @@ test('objects are uploaded, downloaded and deleted', async (t) => {
     ['ours.bin'],
   );
   assert.equal(await messagesIn('OBJ_files'), 5);
-  await client.request('$O.files.M.eA==', '{"nuid":">","size":1}');
+  await ask('$O.files.M.eA==', '{"nuid":">","size":1}');
   await tab.press('Refresh');
   await tab.sees(/ x 0 B .* malformed/);
 });
@@ -199,14 +237,8 @@ test('hostile names, subjects, headers and payloads stay text, in their place', 
   await shop.connect(markup, `${subject} <script>`, '__proto__.constructor');
   await (await shop.connect(markup)).close();
   await jsm.streams.add({ name, subjects: [subject] });
-  await jsm.consumers
-    .add(name, { durable_name: name, ack_policy: 'explicit' })
-    .catch(() =>
-      client.request(
-        `$JS.API.CONSUMER.CREATE.${name}.${name}`,
-        JSON.stringify({ stream_name: name, config: { durable_name: name } }),
-      ),
-    );
+  const consumer = JSON.stringify({ stream_name: name, config: { durable_name: name } });
+  await ask(`$JS.API.CONSUMER.CREATE.${name}.${name}`, consumer);
   const hostile = headers();
   hostile.set('<b>', markup);
   client.publish(subject, markup, { headers: hostile });
@@ -215,7 +247,10 @@ test('hostile names, subjects, headers and payloads stay text, in their place', 
     () => messagesIn(name),
     (count) => count === 2,
   );
-  await (await new Objm(client).create('hostile')).putBlob({ name: markup }, Buffer.from('x'));
+  await (await new Objm(client).create('hostile')).putBlob(
+    { name: '<img src=x>' },
+    Buffer.from('x'),
+  );
   const tab = await openTab(t, shop.url);
   const isText = async (wanted: string, selector?: string) => {
     await tab.sees(wanted.replaceAll('\u202e', '\\u{202e}'), selector);
@@ -226,7 +261,7 @@ test('hostile names, subjects, headers and payloads stay text, in their place', 
   await tab.logIn('data', 'admin');
   const places = {
     data: name,
-    'data?stream=OBJ_hostile': markup,
+    'data?stream=OBJ_hostile': '<img src=x>',
     consumers: `${name} ${name}`,
     'connections?state=closed': markup,
     subjects: '__proto__',

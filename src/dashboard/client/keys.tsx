@@ -5,7 +5,7 @@ import { Badge, Note } from '../parts/layout.tsx';
 import { type Column, numberColumn, textColumn } from '../parts/table.tsx';
 import { request } from './jetstream-api.ts';
 import { LastMessages } from './last-messages.tsx';
-import { keptBytesMax, type Message, textOf } from './message.ts';
+import { keptBytesMax, type Message, type Revision, textOf } from './message.ts';
 import { contentColumns, Opener } from './message-parts.tsx';
 
 const wrongSequenceCode = 10071;
@@ -86,11 +86,7 @@ function KeyActions({ entry }: { entry: Message }) {
   );
 }
 
-async function write(
-  { subject, sequence }: Pick<Message, 'subject' | 'sequence'>,
-  value: string,
-  headers = '',
-): Promise<void> {
+async function write({ subject, sequence }: Revision, value: string, headers = ''): Promise<void> {
   try {
     await request(subject, value, `Nats-Expected-Last-Subject-Sequence: ${sequence}\n${headers}`);
   } catch (error) {

@@ -14,6 +14,9 @@ export interface Message {
   size: number;
 }
 
+/** The message that a change replaces; sequence 0: there is none. */
+export type Revision = Pick<Message, 'subject' | 'sequence'>;
+
 export const keptBytesMax = 64 * 1024;
 
 export const encode = (text: string) => new TextEncoder().encode(text);
@@ -71,7 +74,10 @@ export function withHeaders(text: string): { headers?: MsgHdrs } {
 }
 
 /** Undefined: it is no UTF-8. */
-export function textOf({ data, size }: Message, bytesMax = keptBytesMax): string | undefined {
+export function textOf(
+  { data, size }: Pick<Message, 'data' | 'size'>,
+  bytesMax = keptBytesMax,
+): string | undefined {
   try {
     return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(
       data.subarray(0, bytesMax),

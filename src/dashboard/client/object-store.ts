@@ -2,7 +2,7 @@
 import { nuid } from '@nats-io/nats-core';
 import { bytes } from '../format.ts';
 import { api, getMessage, messagesFrom, request } from './jetstream-api.ts';
-import { encode, fromBase64, type Message, textOf, toBase64Url } from './message.ts';
+import { encode, fromBase64, type Message, type Revision, textOf, toBase64Url } from './message.ts';
 import { connected } from './session.ts';
 
 export interface ObjectInfo {
@@ -21,13 +21,13 @@ const objectBytesMax = 64 * 1024 * 1024;
 const chunkBytesMax = 128 * 1024;
 
 const chunkSubject = ({ bucket, nuid }: ObjectInfo): string => `$O.${bucket}.C.${nuid}`;
-const infoSubject = (bucket: string, name: string): string =>
-  `$O.${bucket}.M.${toBase64Url(encode(name))}`;
 
 export function objectNameOf(subject: string): string {
   const token = subject.split('.')[3] ?? '';
   try {
-    return new TextDecoder().decode(fromBase64(token.replaceAll('-', '+').replaceAll('_', '/')));
+    const data = fromBase64(token.replaceAll('-', '+').replaceAll('_', '/'));
+    // nats.js encodes names as Latin-1.
+    return textOf({ data, size: data.length }) ?? String.fromCharCode(...data);
   } catch {
     return token;
   }
@@ -80,7 +80,8 @@ export async function readObject(info: ObjectInfo): Promise<Blob> {
 
 export async function writeObject(bucket: string, file: File): Promise<void> {
   const info = await describe(bucket, file);
-  const last = await getMessage(`OBJ_${bucket}`, { last_by_subj: infoSubject(bucket, file.name) });
+  const subject = `$O.${bucket}.M.${toBase64Url(encode(file.name))}`;
+  const last = await getMessage(`OBJ_${bucket}`, { last_by_subj: subject });
   if (last && !objectInfoOf(last)?.deleted)
     throw new Error(`${file.name} exists. Delete it first.`);
   const step = info.options.max_chunk_size;
@@ -95,7 +96,7 @@ export async function writeObject(bucket: string, file: File): Promise<void> {
     await purgeChunks(info).catch(() => {});
     throw error;
   }
-  await writeInfo(info, last?.sequence ?? 0);
+  await writeInfo(info, last ?? { subject, sequence: 0 });
 }
 
 async function describe(bucket: string, file: File) {
@@ -115,18 +116,14 @@ async function describe(bucket: string, file: File) {
   };
 }
 
-export async function deleteObject(info: ObjectInfo, revision: number): Promise<void> {
+export async function deleteObject(info: ObjectInfo, revision: Revision): Promise<void> {
   await writeInfo({ ...info, deleted: true, size: 0, chunks: 0, digest: '' }, revision);
   if (info.nuid !== '') await purgeChunks(info);
 }
 
-function writeInfo(info: ObjectInfo, revision: number): Promise<unknown> {
-  const headers = `Nats-Rollup: sub\nNats-Expected-Last-Subject-Sequence: ${revision}`;
-  return request(
-    infoSubject(info.bucket, info.name),
-    JSON.stringify({ ...info, mtime: new Date() }),
-    headers,
-  );
+function writeInfo(info: ObjectInfo, { subject, sequence }: Revision): Promise<unknown> {
+  const headers = `Nats-Rollup: sub\nNats-Expected-Last-Subject-Sequence: ${sequence}`;
+  return request(subject, JSON.stringify({ ...info, mtime: new Date() }), headers);
 }
 
 function purgeChunks(info: ObjectInfo): Promise<unknown> {

@@ -67,7 +67,7 @@ function ObjectActions({ message }: { message: Message }) {
         dangerous
         verb="Delete"
         title={`Delete the object ${info.name}?`}
-        run={() => deleteObject(info, message.sequence)}
+        run={() => deleteObject(info, message)}
       />
     </>
   );

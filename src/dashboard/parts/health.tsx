@@ -1,6 +1,8 @@
 /** The health with its reasons, on top of every view if something is wrong; and in the title and icon of the tab. */
 import { useEffect } from 'preact/hooks';
 import { count, duration, millis, time, visible } from '../format.ts';
+import { useShared } from '../state/shared.ts';
+import { isFrozen } from '../state/use-document.ts';
 import type { Server } from '../state/use-server.ts';
 import { Text, type Tone } from './layout.tsx';
 
@@ -14,8 +16,10 @@ interface Verdict {
   reasons: string[];
 }
 
+const frozen: Verdict = { tone: 'plain', word: 'Frozen', reasons: [] };
+
 export function Health({ server, always }: { server: Server; always: boolean }) {
-  const { tone, word, reasons } = verdictOf(server);
+  const { tone, word, reasons } = useShared(isFrozen) ? frozen : verdictOf(server);
   const { status, error } = server;
   const title = `${tone === 'good' ? '' : `${word} · `}${visible(status?.name ?? '', 40)} · tnatsd`;
   useEffect(() => showInTab(title, tone), [title, tone]);

@@ -10,6 +10,7 @@ export interface Column<Row> {
   /** The server's name of the sort. */
   sort?: string | undefined;
   numeric?: boolean;
+  minor?: boolean;
 }
 
 export const textColumn = <Row,>(
@@ -23,6 +24,16 @@ export const numberColumn = <Row,>(
   cell: Column<Row>['cell'],
   sort?: string,
 ): Column<Row> => ({ title, cell, sort, numeric: true });
+
+/** Phones leave it out, so that the numbers are in sight. The row's link leads to it. */
+export const minorColumn = <Row,>(title: string, cell: Column<Row>['cell']): Column<Row> => ({
+  title,
+  cell,
+  minor: true,
+});
+
+const classOf = ({ numeric, minor }: Column<never>): string =>
+  numeric ? 'numeric' : minor ? 'minor' : '';
 
 interface Sorting {
   /** `-name` descends. */
@@ -79,7 +90,7 @@ export function Cells<Row>({ row, columns }: { row: Row; columns: Column<Row>[] 
     const value = column.cell(row);
     const isText = typeof value === 'string' && !column.numeric;
     return (
-      <td key={column.title} class={column.numeric ? 'numeric' : ''}>
+      <td key={column.title} class={classOf(column)}>
         {isText ? <Text of={value} /> : value}
       </td>
     );
@@ -87,16 +98,13 @@ export function Cells<Row>({ row, columns }: { row: Row; columns: Column<Row>[] 
   return <tr>{cells}</tr>;
 }
 
-function Head<Row>({
-  column: { title, sort: up, numeric },
-  sort,
-  onSort,
-}: Sorting & { column: Column<Row> }) {
+function Head<Row>({ column, sort, onSort }: Sorting & { column: Column<Row> }) {
+  const { title, sort: up, numeric } = column;
   const down = `-${up}`;
   const order = up && sort === up ? 'ascending' : sort === down ? 'descending' : undefined;
   const descendsNext = order === undefined ? numeric : order === 'ascending';
   return (
-    <th scope="col" class={numeric ? 'numeric' : ''} aria-sort={order}>
+    <th scope="col" class={classOf(column)} aria-sort={order}>
       {up && onSort ? (
         <Button onClick={() => onSort(descendsNext ? down : up)}>{title}</Button>
       ) : (

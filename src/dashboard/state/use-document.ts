@@ -5,7 +5,8 @@ import { reasonOf } from '../format.ts';
 import { type Arguments, withArguments } from './route.ts';
 import { Shared } from './shared.ts';
 
-const restMsMin = 1200;
+/** All ask on the same beat, so that numbers on the screen fit each other. */
+const beatMs = 1200;
 const restMsMax = 10_000;
 /** A rest is so many times as long as the answer took. */
 const restFactor = 10;
@@ -65,13 +66,15 @@ async function poll<Value>(
       (error) => ({ value: last.value, error: reasonOf(error) }),
     );
     if (!stop.aborted) tell(last);
-    await rest(Math.min(restMsMax, Math.max(restMsMin, elapsedMs() * restFactor)));
+    await rest(Math.min(restMsMax, elapsedMs() * restFactor));
+    await nextBeat();
     const isUnwanted = () => isFrozen.value || (document.hidden && elapsedMs() < hiddenRestMs);
-    while (!stop.aborted && isUnwanted()) await rest(restMsMin / 4);
+    while (!stop.aborted && isUnwanted()) await nextBeat();
   }
 }
 
 const rest = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
+const nextBeat = () => rest(beatMs - (Date.now() % beatMs));
 
 export function useDocument<Name extends keyof Documents>(
   name: Name,

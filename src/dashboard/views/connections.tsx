@@ -2,7 +2,7 @@ import type { ConnectionRow, SubscriptionRow } from '../../monitor/dashboard/doc
 import { bytes, compact, count, millis, time } from '../format.ts';
 import { Badge, Card, Facts, Link, Note, Problem, Tabs, Text } from '../parts/layout.tsx';
 import { ServerList } from '../parts/server-list.tsx';
-import { type Column, numberColumn, textColumn } from '../parts/table.tsx';
+import { type Column, minorColumn, numberColumn, textColumn } from '../parts/table.tsx';
 import { linkTo, type ViewProps } from '../state/route.ts';
 import { useDocument } from '../state/use-document.ts';
 
@@ -27,8 +27,8 @@ const whoColumns: Column<ConnectionRow>[] = [
     ),
     'name',
   ),
-  textColumn('Account / user', ({ account, user }) => (user ? `${account} / ${user}` : account)),
-  textColumn('Address', ({ info }) => addressOf(info)),
+  minorColumn('Account / user', ({ account, user }) => (user ? `${account} / ${user}` : account)),
+  minorColumn('Address', ({ info }) => addressOf(info)),
 ];
 
 const totalColumns: Column<ConnectionRow>[] = [

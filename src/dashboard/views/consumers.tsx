@@ -1,11 +1,13 @@
 import type { ConsumerRow, Group, Status } from '../../monitor/dashboard/documents.ts';
 import { compact, count, duration, time } from '../format.ts';
-import { Badge, Link } from '../parts/layout.tsx';
+import { Badge, Card, Link } from '../parts/layout.tsx';
 import { Replicas } from '../parts/replicas.tsx';
 import { ServerList } from '../parts/server-list.tsx';
-import { type Column, numberColumn, textColumn } from '../parts/table.tsx';
+import { type Column, minorColumn, numberColumn, Table, textColumn } from '../parts/table.tsx';
 import { type Arguments, linkTo, type ViewProps } from '../state/route.ts';
+import { useDocument } from '../state/use-document.ts';
 
+const furthestMax = 5;
 const lateMs = 60_000;
 const tones = { active: 'good', paused: 'warn', idle: 'plain', follower: 'plain' } as const;
 
@@ -26,7 +28,7 @@ function columnsOf(status: Status): Column<ConsumerRow>[] {
       ({ account, stream }) => <Link to={linkTo('streams', { account, stream })} text={stream} />,
       'stream',
     ),
-    textColumn('Account', (row) => row.account),
+    minorColumn('Account', (row) => row.account),
     textColumn('State', ({ state }) => <Badge tone={tones[state]}>{state}</Badge>),
     numberColumn('Lag', (row) => count(row.lag), 'lag'),
     numberColumn('Behind since', (row) => behindOf(row, status), 'behind'),
@@ -64,4 +66,13 @@ export function ConsumerList({ status, args }: { status: Status; args: Arguments
 
 export function Consumers({ status }: ViewProps) {
   return <ConsumerList status={status} args={{}} />;
+}
+
+export function FurthestBehind({ status }: { status: Status }) {
+  const rows = useDocument('consumers', { sort: '-lag' }).value?.rows.slice(0, furthestMax);
+  return (
+    <Card title="Consumers with the largest lag">
+      <Table label="Largest lag" columns={columnsOf(status)} rows={rows} empty="There are none." />
+    </Card>
+  );
 }

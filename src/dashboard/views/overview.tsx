@@ -3,6 +3,7 @@ import { bytes, compact, count, millis } from '../format.ts';
 import { Facts, Share } from '../parts/layout.tsx';
 import { Plot, type PlotSpec } from '../parts/plot.tsx';
 import { linkTo, type ViewProps } from '../state/route.ts';
+import { FurthestBehind } from './consumers.tsx';
 
 const ofBytes = { format: bytes, topMin: 1024, isBytes: true };
 
@@ -39,9 +40,8 @@ const plots: PlotSpec[] = [
   { title: 'Event-loop delay', lines: [['loopDelayMs', '']], format: millis, topMin: 20 },
 ];
 
-export function Overview({
-  status: { connections, subscriptions, jetstream, samples },
-}: ViewProps) {
+export function Overview({ status }: ViewProps) {
+  const { connections, subscriptions, jetstream, samples } = status;
   const counted = (view: string, value: number) => <a href={linkTo(view)}>{count(value)}</a>;
   const tiles = {
     Connections: counted('connections', connections),
@@ -59,6 +59,7 @@ export function Overview({
           <Plot key={spec.title} spec={spec} samples={samples} />
         ))}
       </div>
+      {Boolean(jetstream?.consumers) && <FurthestBehind status={status} />}
     </>
   );
 }
@@ -66,8 +67,10 @@ export function Overview({
 function Used({ used, max }: Usage) {
   return (
     <>
-      {bytes(used)} <small>of {bytes(max)}</small>
-      <Share part={used} of={max} />
+      {bytes(used)}
+      <small>
+        <Share part={used} of={max} /> of {bytes(max)}
+      </small>
     </>
   );
 }

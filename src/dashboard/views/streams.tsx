@@ -3,7 +3,7 @@ import { bytes, compact, count, duration, time } from '../format.ts';
 import { Card, Facts, Link, Note, Problem } from '../parts/layout.tsx';
 import { Replicas } from '../parts/replicas.tsx';
 import { ServerList } from '../parts/server-list.tsx';
-import { type Column, numberColumn, textColumn } from '../parts/table.tsx';
+import { type Column, minorColumn, numberColumn, textColumn } from '../parts/table.tsx';
 import { linkTo, type ViewProps } from '../state/route.ts';
 import { useDocument } from '../state/use-document.ts';
 import { ConsumerList, noneOf, replicaColumns } from './consumers.tsx';
@@ -18,8 +18,8 @@ function columnsOf(status: Status): Column<StreamRow>[] {
       ({ account, name }) => <Link to={linkTo('streams', { account, stream: name })} text={name} />,
       'name',
     ),
-    textColumn('Account', (row) => row.account),
-    textColumn('Subjects', (row) =>
+    minorColumn('Account', (row) => row.account),
+    minorColumn('Subjects', (row) =>
       [...row.subjects, ...row.upstreams.map(({ name }) => `from ${name}`)].join(', '),
     ),
     numberColumn('Messages', (row) => count(row.msgs), 'msgs'),

@@ -96,7 +96,9 @@ function oldestOf(consumer: Consumer): number {
 
 function positionOf(consumer: Consumer): string {
   const { firstSequence, lastSequence, numDeleted } = consumer.stream.store.state();
-  const counted = consumer.decides ? [] : [nextOf(consumer), lastSequence];
+  const counted = consumer.decides
+    ? [consumer.count.told + consumer.state.pending.count > 0]
+    : [nextOf(consumer), lastSequence];
   return [
     oldestOf(consumer),
     firstSequence,

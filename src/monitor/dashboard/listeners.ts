@@ -39,7 +39,8 @@ function listenerRules(from: Dashboard): ListRules<Found, ListenerRow> {
       msgs: ({ sub }) => sub.delivered,
       rate: ({ sub }) => subscriptionRow(from, sub).rate,
     },
-    textOf: ({ sub }) => utf8FromLatin1(sub.subject),
+    textOf: ({ sub: { subject, queue, owner } }) =>
+      `${utf8FromLatin1(`${subject}\n${queue}`)}\n${owner instanceof Connection ? owner.options.name : ''}`,
     rowOf: (found) => ({
       ...subscriptionRow(from, found.sub),
       account: found.account.name,

@@ -52,7 +52,9 @@ function problemsOf(context: MonitorContext): string[] {
 
 function* warningsOf(context: MonitorContext): Generator<string> {
   if (context.isLameDuck?.()) yield 'Lame duck mode: the server is sending its clients away';
-  for (const { kind, name } of missingLinks(context)) yield `No ${kind} to ${name}`;
+  for (const { kind, name } of missingLinks(context)) {
+    yield kind === 'route' ? `The JetStream server ${name} is offline` : `No gateway to ${name}`;
+  }
   const { tls } = context.options;
   const endMs = tls && context.certificateNotAfterMs(tls);
   if (endMs !== undefined && endMs - context.clock.nowMs() < certificateNoticeMs) {

@@ -37,7 +37,12 @@ export async function openTab(
 ): Promise<Tab> {
   launched ??= chromium.launch({
     executablePath: findChromium(),
-    args: ['--disable-gpu', '--disable-quic', '--disable-lcd-text'],
+    args: [
+      '--disable-gpu',
+      '--disable-quic',
+      '--disable-lcd-text',
+      '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1',
+    ],
   });
   const page = await (await launched).newPage({
     viewport: { width: 1280, height: 720 },

@@ -274,6 +274,7 @@ test('hostile names, subjects, headers and payloads stay text, in their place', 
     await isText(wanted);
   }
   await tab.row('evil').getByRole('link').click();
+  await tab.page.locator('summary').click();
   await isText(subject);
   await tab.press('Browse and edit');
   await isText('ff 00 3c');

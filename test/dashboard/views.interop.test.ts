@@ -1,5 +1,8 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
+import { connectAsync } from 'mqtt';
+import { startTestServer } from '../../src/testing.ts';
+import { freePort } from '../free-port.ts';
 import { pause, until } from '../patience.ts';
 import { makesManual, openTab } from './browser.ts';
 import { Shop } from './shop.ts';
@@ -112,6 +115,28 @@ test('the keyboard alone leads through the tree to a subscriber', async (t) => {
   await tab.sees(/Name fraud-check .* Pending 0 B .* orders.us.\* checkers/);
   await tab.audit();
   await tab.picture('connection');
+});
+
+test('a client of MQTT is known by its id', async (t) => {
+  const address = `127.0.0.1:${await freePort()}`;
+  const { server, close } = await startTestServer({
+    http: -1,
+    jetstream: true,
+    config: `mqtt { listen: "${address}" }`,
+  });
+  t.after(close);
+  const device = await connectAsync(`mqtt://${address}`, {
+    clientId: 'boiler',
+    reconnectPeriod: 0,
+  });
+  await device.subscribeAsync('house/+');
+  const tab = await openTab(t, `${server.monitoringUrl}/ui`);
+  await tab.press('Connections');
+  await tab.sees('boiler mqtt');
+  await tab.go('subjects?subject=house.cellar');
+  await tab.press('boiler');
+  await tab.sees(/MQTT client boiler .* house\.\*/);
+  await device.endAsync();
 });
 
 test('offline it keeps what it has and says so; after a restart it goes on, still logged in', async (t) => {

@@ -71,6 +71,19 @@ export function Problem({ text }: { text: string | undefined }) {
   ) : null;
 }
 
+function Folded({ text }: { text: string }) {
+  const whole = <Text of={text} whole />;
+  if (text.length <= 120) return whole;
+  return (
+    <details>
+      <summary>
+        <Text of={text} />
+      </summary>
+      {whole}
+    </details>
+  );
+}
+
 /** Those that are empty are left out. */
 export function Facts({
   of,
@@ -85,7 +98,7 @@ export function Facts({
       {facts.map(([name, value]) => (
         <div key={name}>
           <dt>{name}</dt>
-          <dd>{typeof value === 'string' ? <Text of={value} whole /> : value}</dd>
+          <dd>{typeof value === 'string' ? <Folded text={value} /> : value}</dd>
         </div>
       ))}
     </dl>

@@ -36,12 +36,11 @@ function connectionRules({ context, rates }: Dashboard): ListRules<ConnEntry, Co
   const nowMs = context.clock.nowMs();
   const inRate = ({ open }: ConnEntry) => open && rates.in.of(open, open.inMsgs);
   const outRate = ({ open }: ConnEntry) => open && rates.out.of(open, open.outMsgs);
-  const name = ({ open, closed }: ConnEntry) => (open ? open.options : closed).name;
   const keyOf = (sort: string) => (entry: ConnEntry) => sortOption(sort)?.key(entry, nowMs);
   return {
     keys: {
       ...Object.fromEntries(connzSorts.map((sort) => [sort, keyOf(sort)])),
-      name,
+      name: nameOf,
       inRate,
       outRate,
     },
@@ -60,22 +59,17 @@ function connectionRules({ context, rates }: Dashboard): ListRules<ConnEntry, Co
   };
 }
 
+/** What the client calls itself. */
+export function nameOf({ open, closed }: ConnEntry): string {
+  return (
+    (open ? open.options.name || open.dialect?.clientId : closed.name || closed.mqttClient) ?? ''
+  );
+}
+
 function searchedText(entry: ConnEntry): string {
-  const source = connSource(entry, false);
-  const { cid, name, host, port, user, account, lang, transport, closed } = source;
-  const mqtt: ConnectionRow['info'] | undefined =
-    transport === 'mqtt' ? buildConnInfo(source, 0, plain) : undefined;
-  return [
-    cid,
-    name,
-    `${host}:${port}`,
-    user,
-    account || globalAccountName,
-    lang,
-    transport,
-    closed?.reason,
-    mqtt?.mqtt_client,
-  ].join('\n');
+  const { cid, host, port, user, account, lang, transport } = connSource(entry, false);
+  const who = `${cid}\n${nameOf(entry)}\n${account || globalAccountName}\n${user}`;
+  return `${who}\n${host}:${port}\n${lang}\n${transport}\n${entry.closed?.reason ?? ''}`;
 }
 
 function* entriesOf(context: MonitorContext, state: string): Generator<ConnEntry> {

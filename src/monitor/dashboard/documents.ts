@@ -79,7 +79,7 @@ export interface ConnectionRow {
     lang: string | undefined;
     version: string | undefined;
     tls_version: string | undefined;
-    mqtt_client?: string | undefined;
+    mqtt_client: string | undefined;
   };
   user: string;
   account: string;

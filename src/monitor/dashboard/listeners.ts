@@ -8,7 +8,7 @@ import { roles } from '../../subject/subscription.ts';
 import { isValidSubject } from '../../subject/validate.ts';
 import type { MonitorContext } from '../context.ts';
 import { BadArgumentError, type Query } from '../query.ts';
-import { subscriptionRow } from './connections.ts';
+import { nameOf, subscriptionRow } from './connections.ts';
 import type { Dashboard } from './dashboard.ts';
 import type { ListenerRow } from './documents.ts';
 import { type ListRules, listPage } from './list-page.ts';
@@ -40,7 +40,7 @@ function listenerRules(from: Dashboard): ListRules<Found, ListenerRow> {
       rate: ({ sub }) => subscriptionRow(from, sub).rate,
     },
     textOf: ({ sub: { subject, queue, owner } }) =>
-      `${utf8FromLatin1(`${subject}\n${queue}`)}\n${owner instanceof Connection ? owner.options.name : ''}`,
+      `${utf8FromLatin1(`${subject}\n${queue}`)}\n${owner instanceof Connection ? nameOf({ open: owner }) : ''}`,
     rowOf: (found) => ({
       ...subscriptionRow(from, found.sub),
       account: found.account.name,
@@ -56,10 +56,10 @@ function ownerOf(
 ): { kind: string; name: string; cid?: number; account?: string } {
   const { owner, role } = found.sub;
   if (owner instanceof Connection) {
-    const { kind, options, id, account, link } = owner;
+    const { kind, id, account, link } = owner;
     // What a client imports stands in the account that exports it.
     if (kind === connectionKinds.client)
-      return { kind: 'Client', name: options.name, cid: id, account: account.name };
+      return { kind: 'Client', name: nameOf({ open: owner }), cid: id, account: account.name };
     const gateway = context.gateways?.()?.outbound.find(({ connection }) => connection === owner);
     return { kind: kindTexts[kind], name: gateway?.cluster.name ?? link?.remoteName ?? '' };
   }

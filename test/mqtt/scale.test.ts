@@ -37,7 +37,7 @@ test('an idle device costs little memory', { skip: process.platform !== 'linux' 
   await Promise.all(devices.map((device) => device.ping()));
 });
 
-scenarios('scale', { top: 'max_pending: 2MB, write_deadline: "1s"' }, (it) => {
+scenarios('scale', { top: 'max_pending: 2MB, write_deadline: "1s"', mqtt: 'ack_wait: "10m"' }, (it) => {
   it('a device that does not read is closed, and its publisher goes on', async (w) => {
     (await w.subscriber('t', 0, { clientId: 'deaf' })).socket.pause();
     for (let i = 0; i < 60; i++) await w.publish('t', Buffer.alloc(500_000));

@@ -160,6 +160,8 @@ export function illegalMqtt(received: string): string | undefined {
       const { cmd, code, topic, messageId } = decodePacket(bytes, version);
       if (!allowed?.test(cmd) || (cmd === 'disconnect' && version === 4))
         return `${cmd} out of place`;
+      // What tnatsd makes of an exception.
+      if (cmd === 'disconnect' && code === 0x80) return 'an unspecified error';
       if (messageId === 0) return `${cmd} with identifier 0`;
       if (cmd === 'publish' && /^$|[+#\0]/.test(topic)) return `topic ${JSON.stringify(topic)}`;
       if (cmd === 'connack') allowed = code === 0 ? laterPackets : undefined;

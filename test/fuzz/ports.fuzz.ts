@@ -60,6 +60,8 @@ const { values } = parseArgs({
 const seed = Number(values.seed);
 const seconds = values.minutes ? Number(values.minutes) * 60 : Number(values.seconds);
 const connectionsAtOnce = 8;
+/** So long without an answer, and a stream is taken to be done with. */
+const quietMs = 12;
 const readLimit = 4_000_000;
 
 interface Finding {
@@ -166,7 +168,11 @@ class Fuzzer {
     const pieces = below(2) === 0 ? [data] : randomCut(below)(data);
     const abrupt = below(4) === 0;
     this.sent += data.length;
-    const received = await exchange(await openLane(lane, port, below), pieces, abrupt);
+    const received = await exchange(
+      await openLane(lane, port, below),
+      pieces,
+      abrupt ? 1 : (this.ground.quietMs ?? quietMs),
+    );
     if (received !== '') this.answered.set(lane, (this.answered.get(lane) ?? 0) + 1);
     return received;
   }
@@ -183,7 +189,12 @@ class Fuzzer {
     const port = Number(new URL(this.target.ports.websocket?.[0] ?? '').port);
     const lane = this.ground.secured ? 'handshake' : 'clear';
     const abrupt = below(4) === 0;
-    const received = await exchange(await openLane(lane, port, below), pieces, abrupt, upgrade);
+    const received = await exchange(
+      await openLane(lane, port, below),
+      pieces,
+      abrupt ? 1 : quietMs,
+      upgrade,
+    );
     this.sent += data.length;
     this.judge('answers over WebSocket are legal', illegalWebSocket(received), iteration, data);
   }
@@ -245,7 +256,7 @@ class Fuzzer {
 async function exchange(
   { socket, greeting, closed }: Opened,
   pieces: Buffer[],
-  abrupt: boolean,
+  silenceMs: number,
   upgrade = false,
 ): Promise<string> {
   let received = greeting;
@@ -263,7 +274,7 @@ async function exchange(
     socket.write(piece);
     if (i % 16 === 0) await new Promise<void>((resolve) => setImmediate(resolve));
   }
-  await quiet(socket, () => received.length, closed, abrupt ? 1 : 12);
+  await quiet(socket, () => received.length, closed, silenceMs);
   socket.destroy();
   return received;
 }
@@ -327,6 +338,8 @@ interface Ground {
   jetStream?: Buffer[];
   /** Only this port is fuzzed. */
   mqtt?: number;
+  /** Where answers wait for the disk. */
+  quietMs?: number;
   /** How the client port is reached; the healthy pair uses the first. */
   lanes: readonly Lane[];
 }
@@ -443,6 +456,7 @@ async function main(): Promise<void> {
       name: 'mqtt',
       text: `${http}${jetStreamConfig}mqtt { listen: "127.0.0.1:${mqtt}" }`,
       mqtt,
+      quietMs: 30,
     },
     ...{ login: { user: 'healthy', pass: 'h' }, secured: false, lanes: ['clear'] },
   });

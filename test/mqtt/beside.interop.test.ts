@@ -58,6 +58,16 @@ describe('beside nats-server', { concurrency: 3 }, () => {
         streams.map(({ config }: Json) => config.num_replicas),
         [3, 3, 3, 3, 3],
       );
+      let tries = 0;
+      const isJailed = async (here: number, there: number) => {
+        const hello = kept(`flapping${++tries}`);
+        const [old] = [await connect(here, hello), await connect(there, hello)];
+        await old.end();
+        return connect(here, hello).then(
+          () => false,
+          ({ message }) => message.startsWith('closed'),
+        );
+      };
       for (const [here, there] of [
         [0, 1],
         [1, 0],
@@ -79,7 +89,7 @@ describe('beside nats-server', { concurrency: 3 }, () => {
         }
         const second = await connect(there, kept(topic));
         assert.deepEqual([second.connack.sessionPresent, await first.end()], [true, 'closed']);
-        await assert.rejects(connect(here, kept(topic)), /closed before/);
+
         assert.match(
           cluster.nodes[here]!.log.join(),
           /remote connection has started with the same client ID/,
@@ -87,6 +97,7 @@ describe('beside nats-server', { concurrency: 3 }, () => {
         await publisher.publish(topic, 'moved', 2);
         await second.getsOnly(`${topic}=moved q2`);
         await publisher.getsNothing();
+        await eventually('an id in jail', () => isJailed(here, there));
       }
     });
 

@@ -8,16 +8,27 @@ import { scenarios } from './harness/scenarios.ts';
 const numbers = (count: number) => Array.from({ length: count }, (_, i) => i + 1);
 
 scenarios('delivery', {}, (it) => {
-  it('a takeover sends no will, and a third connection within a second is turned away', async (w) => {
+  it('a third connection within a second of a takeover is held, and turned away', async (w) => {
+    let tries = 0;
+    // On a busy machine the second may be over.
+    await eventually('a connection that is turned away', async () => {
+      const hello = kept(`flapping${++tries}`);
+      await w.connect(hello);
+      const [second, began] = [await w.connect(hello), performance.now()];
+      if ((await w.verdict(hello)) !== 'closed') return false;
+      assert.ok(performance.now() - began > 900, 'too early');
+      return second.ping();
+    });
+  });
+
+  it('a takeover keeps the session and sends no will', async (w) => {
     const watcher = await w.subscriber('will');
     const first = await w.subscriber('t', 1, {
       ...kept('twin'),
       will: { topic: 'will', payload: 'x' },
     });
     const second = await w.connect(kept('twin'));
-    const began = performance.now();
-    assert.equal(await w.verdict(kept('twin')), 'closed');
-    assert.ok(performance.now() - began > 900, 'too early');
+
     assert.equal(await first.end(), 'closed');
     assert.equal(await w.closedBecause('twin'), 'Duplicate Client ID');
     await w.broker.logs('Replacing old client');

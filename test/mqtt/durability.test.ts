@@ -5,7 +5,7 @@ import { Broker } from './harness/broker.ts';
 import { startMqttCluster } from './harness/cluster.ts';
 import { survives } from './harness/traffic.ts';
 
-const mqtt = 'ack_wait: "2s", js_api_timeout: "2s"';
+const mqtt = 'ack_wait: "2s"';
 
 describe('under load at QoS 1 and 2', { concurrency: true }, () => {
   it('kill -9 and a restart lose nothing, and double nothing of QoS 2', async (t) => {

@@ -7,6 +7,7 @@ await sideBySide('other servers', () =>
   Promise.all([
     import('./connect.test.ts'),
     import('./delivery.test.ts'),
+    import('./edges.test.ts'),
     import('./logins.test.ts'),
     import('./operation.test.ts'),
     import('./permissions.test.ts'),

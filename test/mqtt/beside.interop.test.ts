@@ -105,6 +105,7 @@ describe('beside nats-server', { concurrency: 3 }, () => {
       const w = new World(t, await Broker.start(t, one, { mqtt: 'ack_wait: "2s"' }));
       const released = await leaveWork(w);
       await w.broker.restart('SIGINT', other);
+      if (!w.isOurs) await w.knowsRetained('r/a.b');
       await (await w.subscriber('r/#', 2)).getsOnly('r/a.b=kept q1 retain');
       await (await w.connect(kept('p'))).release(7);
       const subscriber = await w.connect(kept('s'));

@@ -75,7 +75,7 @@ const badPackets = {
 scenarios('CONNECT', { top: 'max_payload: 2000' }, (it) => {
   it.ours(
     'a half-sent CONNECT times out also where nobody has to log in',
-    { server: { logins: '' } },
+    { server: { logins: '', mqtt: 'authorization {}' } },
     async (w) => {
       const beginnings = {
         nothing: Buffer.of(),
@@ -151,9 +151,7 @@ scenarios('CONNECT', { top: 'max_payload: 2000' }, (it) => {
     });
   });
 
-  it('GHSA-r72h-j7qq-v6qg: a packet that is too long is refused by its length field', {
-    server: { top: 'max_payload: 2000', mqtt: 'authorization { timeout: 60 }' },
-  }, async (w) => {
+  it('GHSA-r72h-j7qq-v6qg: a packet that is too long is refused by its length field', async (w) => {
     assert.equal(await w.dial().send(announce(0x10, 2001)).end(), 'closed');
     assert.equal(await w.dial().send(announce(0x10, 268_435_455)).end(), 'closed');
     const device = await w.connect({ will: { topic: 'w', payload: 'x'.repeat(1900) } });

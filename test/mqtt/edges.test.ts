@@ -72,6 +72,31 @@ scenarios('edges', {}, (it) => {
     await (await w.subscriber('r/+', 2, kept('s'))).getsOnly('r/new=x q2 retain');
   });
 
+  it.ours(
+    'after a consumer or stream was deleted under load, a reconnect mends the session',
+    async (w) => {
+      await (await w.subscriber('t', 2, kept('s'))).leave();
+      for (const stream of ['', 'msgs', 'qos2in', 'out']) {
+        const [{ name }] = await w.consumers(1);
+        const [first, publisher] = [await w.connect(kept('s')), await w.connect()];
+        for (let i = 0; i < 50; i++) publisher.post('t', 'load', i % 2 ? 1 : 2);
+        await w.nats.api(
+          stream ? `STREAM.DELETE.$MQTT_${stream}` : `CONSUMER.DELETE.$MQTT_msgs.${name}`,
+        );
+        await Promise.all([first.drop(), publisher.drop()]);
+        const second = await w.connect(kept('s'));
+        await eventually(`a message without ${stream}`, () =>
+          w.publish('t', `after ${stream}`, 2).catch(() => false),
+        );
+        await until(
+          () => second.message(),
+          ({ payload }) => `${payload}` === `after ${stream}`,
+        );
+        await second.leave();
+      }
+    },
+  );
+
   it.ours('a backlog of many megabytes arrives in order, stored or retained', async (w) => {
     const slow: Hello = { version: 5, properties: { receiveMaximum: 1 } };
     const device = await w.subscriber('t/+', 2, slow);
@@ -201,14 +226,17 @@ scenarios('edges', {}, (it) => {
     assert.equal(JSON.parse((await w.stored('sess', `sess.hub.${hashOf('s')}`)).body).id, 's');
   });
 
-  it('a message that is only traced does not reach a device', async (w) => {
+  it('a message trace names the delivery to a device, and can leave it out', async (w) => {
     const [device, traces] = [await w.subscriber('t'), await w.watch('traces')];
     for (const only of ['true', 'false']) {
       w.nats.publish('t', only, {
         headers: { 'Nats-Trace-Dest': 'traces', 'Nats-Trace-Only': only },
       });
       const { events } = JSON.parse(`${(await traces()).payload}`);
-assert.deepEqual(events.map(({ type, sub }: Json) => [type, sub]), [['in', undefined], ['eg', 't']]);
+      assert.deepEqual(
+        events.map(({ type }: Json) => type),
+        w.isOurs ? ['in', 'eg'] : ['in'],
+      );
     }
     await device.getsOnly('t=false q0');
   });

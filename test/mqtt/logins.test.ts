@@ -70,7 +70,76 @@ const mapped = {
   websocket: tlsBlock(', verify: true'),
 };
 
+const keys = nkeys.createUser();
+const method = { authenticationMethod: 'NATS-NKEY' };
+const sign = (nonce: Buffer, signer: Pick<typeof keys, 'sign'> = keys) =>
+  Buffer.from(signer.sign(nonce)).toString('base64url');
+
+/** Answers the server's nonce; resolves when CONNACK has come. */
+async function challenged(w: World, answer: (nonce: Buffer) => unknown): Promise<[string, Device]> {
+  const device = w.dial(undefined, 5).send(w.hello({ version: 5, properties: method }));
+  const { code, properties } = await device.next('auth');
+  assert.deepEqual([code, properties.authenticationMethod], [0x18, 'NATS-NKEY']);
+  const authenticationData = Buffer.from(JSON.stringify(answer(properties.authenticationData)));
+  device.send({ cmd: 'auth', reasonCode: 0x18, properties: { ...method, authenticationData } });
+  return [lineOf(await device.next()), device];
+}
+
 scenarios('logins', {}, (it) => {
+  it.ours(
+    'NATS-NKEY: a device signs a nonce with its key',
+    {
+      server: {
+        logins: `authorization { users: [{ nkey: ${keys.getPublicKey()}, permissions: { subscribe: ok } }] }`,
+      },
+    },
+    async (w) => {
+      const [nkey, other] = [keys.getPublicKey(), nkeys.createUser()];
+      let first: object | undefined;
+      const [verdict, device] = await challenged(
+        w,
+        (nonce) => (first = { nkey, sig: sign(nonce) }),
+      );
+      assert.deepEqual(
+        [verdict, device.history[1]!.properties.authenticationMethod],
+        ['connack', 'NATS-NKEY'],
+      );
+      assert.deepEqual(await device.trySubscribe(['ok', 'no']), [0, 0x87]);
+      await eachEnds<(nonce: Buffer) => unknown>(
+        'connack 0x87',
+        {
+          repeated: () => first,
+          unsigned: () => ({ nkey }),
+          null: () => null,
+          'no nonce': () => ({ nkey, sig: sign(Buffer.of()) }),
+          'other signer': (nonce) => ({ nkey, sig: sign(nonce, other) }),
+          'unknown key': (nonce) => ({ nkey: other.getPublicKey(), sig: sign(nonce, other) }),
+        },
+        async (answer) => (await challenged(w, answer))[0],
+      );
+      await eachEnds(
+        'auth 0x18, connack 0x82, closed',
+        { PUBLISH: raw(0x30, 't', []), 'other method': raw(0xf0, 0x18, [0x15, 'X']) },
+        (bytes) =>
+          w
+            .dial(undefined, 5)
+            .send(w.hello({ version: 5, properties: method }), bytes)
+            .end(),
+      );
+      assert.match(
+        await device.send(raw(0xf0, 0x19, [0x15, 'NATS-NKEY'])).end(),
+        /^disconnect 0x8., closed$/,
+      );
+    },
+  );
+
+  it.ours('NATS-NKEY: a JWT needs the signature of its user', { server: operator }, async (w) => {
+    const user = createUser();
+    const jwt = await encodeUser('u', user, account);
+    assert.equal((await challenged(w, (nonce) => ({ jwt, sig: sign(nonce, user) })))[0], 'connack');
+    assert.equal((await challenged(w, (nonce) => ({ jwt, sig: sign(nonce) })))[0], 'connack 0x87');
+  });
+
   it('operator mode: a bearer JWT as the password, until it expires or is revoked', {
     server: operator,
   }, async (w) => {
@@ -129,7 +198,7 @@ scenarios('logins', {}, (it) => {
     );
     assert.equal(await w.verdict(as('ws'), overWebSocket(w)), accepted);
     if (w.isOurs)
-      assert.equal(await w.verdict({ ...as('nats'), version: 5 }), 'connack 0x87, closed');
+      assert.equal(await w.verdict({ ...as('nats'), version: 5 }), 'connack 0x86, closed');
     assert.equal(await silent.end(), 'closed');
     await until(
       () => w.broker.page('/connz?state=closed'),

@@ -147,6 +147,7 @@ scenarios('operation', { top: 'trace: true, debug: true, ping_interval: "1s"' },
       host: '127.0.0.1',
       port: w.broker.ports.mqtt,
       tls_timeout: 2,
+      auth_timeout: 60,
     });
     const [shown, ...others] = (await w.monitor('/connz?mqtt_client=shown&subs=detail&auth=1'))
       .connections;
@@ -168,6 +169,29 @@ scenarios('operation', { top: 'trace: true, debug: true, ping_interval: "1s"' },
       ['$MQTT.sub.…', '$MQTT.sub.…', 'w fwc', 'w.>'],
     );
   });
+
+  it.ours(
+    '/metrics counts devices, open and retained messages, and takeovers',
+    { server: {} },
+    async (w) => {
+      for (let i = 0; i < 5; i++) await w.connect({ clientId: 'twin', version: 5 });
+      for (const topic of 'abcde') await w.retain(topic, 'x', 1);
+      const device = await w.subscriber('+', 1);
+      await device.messages(3);
+      await device.ping();
+      const lines = (await w.broker.page('/metrics')).matchAll(/^tnatsd_mqtt_(\w+).* (\d+)$/gm);
+      assert.deepEqual(
+        Object.fromEntries([...lines].map(([, name, value]) => [name, Number(value)])),
+        {
+          connections: 3,
+          connections_v5: 1,
+          unacknowledged_messages: 2,
+          retained_messages: 5,
+          takeovers_total: 4,
+        },
+      );
+    },
+  );
 
   it('events name the device, and advisories the requests made for it', async (w) => {
     const audits = await w.watch('$JS.EVENT.ADVISORY.API');

@@ -68,6 +68,7 @@ scenarios('records', {}, (it) => {
       `Creating MQTT streams/consumers with replicas 1 for account "${w.account}"`,
     );
     const [reader] = await w.consumers(1, 'rmsgs');
+    assert.equal(reader.headers_only ?? false, w.isOurs);
     assert.match(
       `${reader.name} ${reader.deliver_subject}`,
       /^\$MQTT_rmsgs_\w{22} \$MQTT\.sub\.\w{22}$/,
@@ -137,6 +138,7 @@ scenarios('records', {}, (it) => {
       [reply.subject, JSON.parse(`${reply.payload}`)],
       [first.reply, { stream: '$MQTT_sess', seq: 1 }],
     );
+    assert.equal(/Nats-Expected-Last-Subject-Sequence: ?0\r/.test(first.header), w.isOurs);
     assert.match(second.header, /Nats-Expected-Last-Subject-Sequence: ?1\r/);
     await w.nats.store(subject, { id: 's' });
     assert.equal(await device.send(raw(0x82, 0, 9, 'b', 0)).end(), 'closed');
@@ -184,9 +186,9 @@ scenarios('records', {}, (it) => {
     );
     const { messageId } = await subscriber.next('publish');
     await subscriber.ack('pubrec', messageId).next('pubrel');
-    assert.deepEqual((await w.stored('out', `out.pubrel.${hashOf('s')}`)).headers, [
-      `Nmqtt-PubRel:${messageId}`,
-    ]);
+    const [mark, ...more] = (await w.stored('out', `out.pubrel.${hashOf('s')}`)).headers;
+    assert.equal(mark, `Nmqtt-PubRel:${messageId}`);
+    assert.match(more.join(), w.isOurs ? /^Nmqtt-Ack:\$JS\.ACK\.[^,]+$/ : /^$/);
     subscriber.ack('pubcomp', messageId);
     for (const stream of ['qos2in', 'msgs', 'out']) await w.holds(stream, 0);
   });
@@ -232,10 +234,7 @@ scenarios('records', {}, (it) => {
       store('a\x7f', '1'),
       store('good', '3'),
     ]);
-    await until(
-      async () => (await w.subscriber('good')).outcome(),
-      (outcome) => outcome !== 'open',
-    );
+    await w.knowsRetained('good');
     await (await w.subscriber('#', 2)).getsOnly('good=x q1 retain', 'json=old q0 retain');
   });
 
@@ -248,10 +247,7 @@ scenarios('records', {}, (it) => {
       subjects: ['$MQTT.rmsgs'],
     });
     for (const topic of ['a', 'b']) await w.nats.store('$MQTT.rmsgs', oldRetained(topic));
-    await until(
-      async () => (await w.subscriber('b')).outcome(),
-      (outcome) => outcome !== 'open',
-    );
+    await w.knowsRetained('b');
     await (await w.subscriber('+')).getsOnly('a=old q0 retain', 'b=old q0 retain');
     await eventually(
       'the end of the old stream',
@@ -276,7 +272,7 @@ scenarios('records', {}, (it) => {
   });
 
   it('records and replies of any shape harm nobody else', {
-    server: { mqtt: 'js_api_timeout: "2s"' },
+    server: {},
   }, async (w) => {
     const bystander = await w.subscriber('ok', 1);
     await eachEnds(/^(connack.*, )?(open|closed)$/, named(poisons), async (poison) => {

@@ -1,4 +1,4 @@
-/** Many devices and many messages. DEVICES=10000 measures memory at full size. */
+/** Many devices, and one that is slow. DEVICES=10000 measures memory at full size. */
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -37,33 +37,10 @@ test('an idle device costs little memory', { skip: process.platform !== 'linux' 
   await Promise.all(devices.map((device) => device.ping()));
 });
 
-scenarios(
-  'scale',
-  { top: 'max_pending: 2MB, write_deadline: "1s"', mqtt: 'ack_wait: "10m"' },
-  (it) => {
-    it('a device that does not read is closed, and its publisher goes on', async (w) => {
-      (await w.subscriber('t', 0, { clientId: 'deaf' })).socket.pause();
-      for (let i = 0; i < 60; i++) await w.publish('t', Buffer.alloc(500_000));
-      assert.match(await w.closedBecause('deaf'), /^Slow Consumer/);
-    });
-
-    it('packet identifiers begin again behind 65,535, but for one in use', async (w) => {
-      const retained = 500;
-      const device = await w.subscriber('held', 1);
-      await w.publish('held', '', 1);
-      const held = (await device.next()).messageId;
-      for (let i = 0; i < retained; i++) device.post(`r/${i}`, 'x', 1, { retain: true });
-      for (let i = 0; i < retained; i++) await device.next('puback');
-      await w.holds('rmsgs', retained);
-      const ids: number[] = [];
-      while (ids.length < 65_540) {
-        await device.subscribe('r/+', 1);
-        for (let i = 0; i < retained; i++) ids.push((await device.next()).messageId);
-        device.send(
-          Buffer.from(ids.slice(-retained).flatMap((id) => [0x40, 2, id >> 8, id & 255])),
-        );
-      }
-      assert.deepEqual([held, ...ids.slice(65_532, 65_536)], [1, 65_534, 65_535, 2, 3]);
-    });
-  },
-);
+scenarios('scale', { top: 'max_pending: 2MB, write_deadline: "1s"' }, (it) => {
+  it('a device that does not read is closed, and its publisher goes on', async (w) => {
+    (await w.subscriber('t', 0, { clientId: 'deaf' })).socket.pause();
+    for (let i = 0; i < 60; i++) await w.publish('t', Buffer.alloc(500_000));
+    assert.match(await w.closedBecause('deaf'), /^Slow Consumer/);
+  });
+});

@@ -35,8 +35,8 @@ const withBlanks = [...' \t\r\n\f\x7f'].map((blank) => `a${blank}b`);
 const noText = ['', 'a\0', '\xff', '\xc0\x80', '\xed\xa0\x80'];
 
 const importing = `accounts {
-  A { jetstream: enabled, users: [${userLine('a')}], exports: [{ stream: "out.>" }], imports: [{ service: { account: B, subject: asked }, to: ask }] }
-  B { jetstream: enabled, users: [${userLine('b')}], imports: [{ stream: { account: A, subject: "out.>" }, prefix: in }], exports: [{ service: asked }], mappings { asked: served } }
+  A { jetstream: enabled, users: [${userLine('a')}], exports: [{ stream: "out.>" }], imports: [{ service: { account: B, subject: asked }, to: ask }, { service: { account: B, subject: plain } }] }
+  B { jetstream: enabled, users: [${userLine('b')}], imports: [{ stream: { account: A, subject: "out.>" }, prefix: in }], exports: [{ service: asked }, { service: plain }], mappings { asked: served } }
 }`;
 
 /** The milliseconds in the bytes of a protobuf varint. */
@@ -198,6 +198,8 @@ scenarios('topics', {}, (it) => {
     for (const topic of ['private', 'out/a', 'ask']) await exporter.publish(topic, 'x');
     for (const topic of ['private', 'ask']) await exporter.publish(topic, 'x', 1);
     await importer.getsOnly('in/out/a=x q0', 'served=x q0', 'served=x q1');
+    await exporter.publish('plain', 'x', 1);
+    await importer.getsOnly(...(w.isOurs ? ['plain=x q1'] : []));
   });
 
   it('Sparkplug B: births become retained certificates, unless they are retained themselves', async (w) => {

@@ -4,6 +4,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { startMqttCluster } from './harness/cluster.ts';
 import { type Hello, kept, lineOf } from './harness/packets.ts';
+import { userLine } from './harness/scenarios.ts';
+import { as } from './harness/world.ts';
 
 const will = (payload: string) => ({
   topic: 'will',
@@ -12,14 +14,32 @@ const will = (payload: string) => ({
   properties: { willDelayInterval: 2 },
 });
 
+const limited = userLine(
+  'limited',
+  'permissions { publish: "p.ok", subscribe: { allow: "p.*", deny: "p.no" } }',
+);
+const accounts = `accounts { A { jetstream: enabled, users: [${userLine('a')}, ${limited}] } }\nno_auth_user: a`;
+
 test('MQTT 5 in a cluster', { concurrency: true }, async (t) => {
   const {
     cluster,
     ports,
     connect: connectAny,
-  } = await startMqttCluster(t, ['tnatsd', 'tnatsd', 'tnatsd']);
+    devices,
+  } = await startMqttCluster(t, ['tnatsd', 'tnatsd', 'tnatsd'], '', { accounts });
   const connect = (index: number, hello: Hello = {}) => connectAny(index, { ...hello, version: 5 });
   await Promise.all([
+    t.test(
+      'permissions hold for what comes over routes, and let the deliveries through',
+      async () => {
+        const devices = await Promise.all(
+          [0, 1, 2].map(async (index) => (await connect(index, as('limited'))).subscribe('p/+', 2)),
+        );
+        await (await connect(1)).publish('p/no', 'x', 1);
+        await devices[0]!.publish('p/ok', 'x', 2);
+        for (const device of devices) await device.getsOnly('p/ok=x q2');
+      },
+    ),
     t.test('a takeover brings options and unacknowledged messages to the new server', async () => {
       const first = await (await connect(0, kept('moving'))).subscribe(
         't',
@@ -56,9 +76,8 @@ test('MQTT 5 in a cluster', { concurrency: true }, async (t) => {
     }),
   ]);
   await t.test('lame duck mode names another server', async () => {
-    await cluster.nodes[0]!.stop();
-    await cluster.nodes[0]!.start();
-    const device = await cluster.until('a device', () => connect(0).catch(() => undefined));
+    const device = await connect(0);
+    for (const other of devices.filter((one) => one !== device)) await other.drop();
     cluster.nodes[0]!.target!.signal('SIGUSR2');
     assert.match(
       (await device.next('disconnect')).properties.serverReference,

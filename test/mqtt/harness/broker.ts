@@ -22,6 +22,12 @@ export interface BrokerSetup {
   readonly logins?: string;
 }
 
+/** Lines of `mqtt {}` with time limits for a busy machine, unless they set these themselves. */
+function patient(lines: string): string {
+  const login = /auth\w+ \{/.test(lines) ? '' : 'authorization { timeout: 60 }';
+  return [login, lines.includes('api_timeout') ? '' : 'js_api_timeout: "15s"', lines].join('\n');
+}
+
 export class Broker {
   kind: BrokerKind;
   setup: BrokerSetup;
@@ -59,7 +65,7 @@ export class Broker {
       jetstream === false
         ? ''
         : `jetstream { store_dir: ${JSON.stringify(this.folder)}\n${jetstream}\n}`,
-      `mqtt { listen: "127.0.0.1:${this.ports.mqtt}"\n${mqtt}\n}`,
+      `mqtt { listen: "127.0.0.1:${this.ports.mqtt}"\n${patient(mqtt)}\n}`,
       `websocket { listen: "127.0.0.1:${this.ports.websocket}"\n${websocket}\n}`,
       logins,
       top,

@@ -1,22 +1,30 @@
 import type { Cleanup } from '../../conformance/spawned-server.ts';
 import type { TargetKind } from '../../conformance/target.ts';
 import { freePort } from '../../free-port.ts';
+import type { JsClusterOptions } from '../../replication/harness/js-cluster.ts';
 import { ProcessJsCluster } from '../../replication/harness/process-js-cluster.ts';
 import { Device, tcp } from './device.ts';
 import type { Hello } from './packets.ts';
 
 /** A JetStream cluster with an MQTT port on each server; resolves when each has served a device. */
-export async function startMqttCluster(t: Cleanup, kinds: TargetKind[], mqtt = '') {
+export async function startMqttCluster(
+  t: Cleanup,
+  kinds: TargetKind[],
+  mqtt = '',
+  options: JsClusterOptions = {},
+) {
   const ports = await Promise.all(kinds.map(() => freePort()));
   const own = (index: number) =>
-    `mqtt { listen: "127.0.0.1:${ports[index]}"\n${mqtt}\n}\nlame_duck_grace_period: "100ms"`;
-  const cluster = await ProcessJsCluster.start(t, kinds, { own });
+    `mqtt { listen: "127.0.0.1:${ports[index]}"\nauthorization { timeout: 60 }\n${mqtt}\n}\nlame_duck_grace_period: "100ms"`;
+  const cluster = await ProcessJsCluster.start(t, kinds, { ...options, own });
+  const devices: Device[] = [];
   const connect = (index: number, hello: Hello = {}): Promise<Device> => {
     const socket = tcp(ports[index]!);
     t.after(() => void socket.destroy());
-    return new Device(socket, hello.version).login(hello);
+    devices.push(new Device(socket, hello.version));
+    return devices.at(-1)!.login(hello);
   };
   for (const index of kinds.keys())
     await cluster.until('a first device', () => connect(index).catch(() => false));
-  return { cluster, ports, connect };
+  return { cluster, ports, connect, devices };
 }

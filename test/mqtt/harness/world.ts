@@ -93,6 +93,14 @@ export class World {
     return this.publish(topic, payload, qos, { retain: true });
   }
 
+  /** Waits until the server has read this retained message from its stream. */
+  async knowsRetained(topic: string): Promise<void> {
+    await until(
+      async () => (await this.subscriber(topic)).outcome(),
+      (outcome) => outcome !== 'open',
+    );
+  }
+
   natsAs(user: string): JsClient {
     const port = this.broker.target.clientPort;
     const client = new JsClient(

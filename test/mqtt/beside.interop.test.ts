@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { freePort } from '../free-port.ts';
-import { until } from '../patience.ts';
+import { eventually, until } from '../patience.ts';
 import type { Json } from '../replication/harness/js-client.ts';
 import { Broker } from './harness/broker.ts';
 import { startMqttCluster } from './harness/cluster.ts';
@@ -52,7 +52,7 @@ async function reaches(publisher: Device, subscriber: Device, topic: string): Pr
 describe('beside nats-server', { concurrency: 3 }, () => {
   for (const [one, other] of pairs) {
     it(`a cluster whose streams ${one} has made`, async (t) => {
-      const { cluster, connect } = await startMqttCluster(t, [one, other, one], 'ack_wait: "3s"');
+      const { cluster, connect } = await startMqttCluster(t, [one, other, one]);
       const { streams } = await (await cluster.connect()).api('STREAM.LIST');
       assert.deepEqual(
         streams.map(({ config }: Json) => config.num_replicas),

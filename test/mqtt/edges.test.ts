@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { freePort } from '../free-port.ts';
-import { until } from '../patience.ts';
+import { eventually, until } from '../patience.ts';
 import type { Json } from '../replication/harness/js-client.ts';
 import { Broker } from './harness/broker.ts';
 import type { Device } from './harness/device.ts';

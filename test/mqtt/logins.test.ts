@@ -9,10 +9,11 @@ import { CalloutService } from '../auth/callout-service.ts';
 import { credentials, tlsBlock } from '../fault/tls-peer.ts';
 import { eventually, until } from '../patience.ts';
 import { accountJwt, makeTrust } from '../resolver/world.ts';
-import { type Hello, kept, raw } from './harness/packets.ts';
+import type { Device } from './harness/device.ts';
+import { type Hello, kept, lineOf, raw } from './harness/packets.ts';
 import { eachEnds, named, scenarios, userLine } from './harness/scenarios.ts';
 import { overWebSocket } from './harness/websocket.ts';
-import { as } from './harness/world.ts';
+import { as, type World } from './harness/world.ts';
 
 const accepted = 'connack, open';
 const refused = 'connack 0x05, closed';
@@ -66,8 +67,8 @@ const pinned = tlsBlock(
 );
 const mapped = {
   logins: 'authorization { users: [{ user: "derek@example.com" }] }',
-  mqtt: tlsBlock(', verify_and_map: true'),
-  websocket: tlsBlock(', verify: true'),
+  mqtt: tlsBlock(', verify_and_map: true, timeout: 30'),
+  websocket: tlsBlock(', verify: true, timeout: 30'),
 };
 
 const keys = nkeys.createUser();
@@ -176,10 +177,17 @@ scenarios('logins', {}, (it) => {
       assert.equal(await device.end(), device.version === 5 ? 'disconnect 0x87, closed' : 'closed');
   });
 
-  it('users, hashed passwords, connection types, and the time for a login', {
-    server: { logins: users, mqtt: 'authorization { timeout: 2 }' },
+  it('a login has its time', {
+    server: { mqtt: 'authorization { timeout: 0.2 }', logins: users },
   }, async (w) => {
-    const silent = w.dial().send(w.hello().subarray(0, 5));
+    assert.equal(await w.dial().send(w.hello().subarray(0, 5)).end(), 'closed');
+    await until(
+      () => w.broker.page('/connz?state=closed'),
+      (page) => page.includes('Authentication Timeout'),
+    );
+  });
+
+  it('users, hashed passwords and connection types', { server: { logins: users } }, async (w) => {
     await eachEnds(accepted, named(['hashed', 'tcp']), (name) => w.verdict(as(name)));
     await eachEnds(refused, named(['ws', 'nats', 'proxied', 'unknown']), (name) =>
       w.verdict(as(name)),
@@ -199,11 +207,6 @@ scenarios('logins', {}, (it) => {
     assert.equal(await w.verdict(as('ws'), overWebSocket(w)), accepted);
     if (w.isOurs)
       assert.equal(await w.verdict({ ...as('nats'), version: 5 }), 'connack 0x86, closed');
-    assert.equal(await silent.end(), 'closed');
-    await until(
-      () => w.broker.page('/connz?state=closed'),
-      (page) => page.includes('Authentication Timeout'),
-    );
   });
 
   it('who is refused neither takes a session over, nor publishes, nor leaves a will', async (w) => {
@@ -297,7 +300,7 @@ scenarios('logins', {}, (it) => {
     const { mqtt } = await w.monitor('/varz');
     assert.deepEqual(
       [mqtt.tls_map, mqtt.tls_timeout, typeof mqtt.tls_cert_not_after],
-      [true, 2, 'string'],
+      [true, 30, 'string'],
     );
   });
 

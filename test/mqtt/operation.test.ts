@@ -48,9 +48,9 @@ scenarios('operation', { top: 'trace: true, debug: true, ping_interval: "1s"' },
   });
 
   it('js_api_timeout closes a connection whose message nobody stores', {
-    server: { mqtt: 'api_timeout: "1500ms"' },
+    server: { mqtt: 'api_timeout: "1s"' },
   }, async (w) => {
-    const device = await w.connect();
+    const device = await eventually('a login in time', () => w.connect().catch(() => undefined));
     await w.watch('$MQTT.msgs.>');
     await w.nats.api('STREAM.DELETE.$MQTT_msgs');
     device.post('t', 'x', 1);

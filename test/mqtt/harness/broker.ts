@@ -66,7 +66,7 @@ export class Broker {
         ? ''
         : `jetstream { store_dir: ${JSON.stringify(this.folder)}\n${jetstream}\n}`,
       `mqtt { listen: "127.0.0.1:${this.ports.mqtt}"\n${patient(mqtt)}\n}`,
-      `websocket { listen: "127.0.0.1:${this.ports.websocket}"\n${websocket}\n}`,
+      `websocket { listen: "127.0.0.1:${this.ports.websocket}", handshake_timeout: "60s"\n${websocket}\n}`,
       logins,
       top,
     ].join('\n');

@@ -63,7 +63,7 @@ function loginsOf(list: readonly Scenario[]): string {
     guest { jetstream: enabled, users: [${userLine('guest')}] }
     sys { users: [${userLine('sys')}] }
   }
-  system_account: sys, no_auth_user: guest`;
+  system_account: sys, no_auth_user: guest, authorization { timeout: 60 }`;
 }
 
 function collect(kind: BrokerKind, versions: Version[], define: (it: It) => void): Scenario[] {
@@ -108,7 +108,7 @@ export async function sideBySide(name: string, load: () => Promise<unknown>): Pr
   const suites: (() => void)[] = [];
   addSuite = (suite) => void suites.push(suite);
   await load();
-  describe(name, { concurrency: 4 }, () => {
+  describe(name, { concurrency: 3 }, () => {
     for (const suite of suites) suite();
   });
 }

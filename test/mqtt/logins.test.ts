@@ -234,7 +234,7 @@ scenarios('logins', {}, (it) => {
   it('a token is the password, and the one in mqtt {} replaces the general login', {
     server: {
       logins: 'authorization { user: u, password: u }',
-      mqtt: 'authorization { token: secret }',
+      mqtt: 'authorization { token: secret, timeout: 60 }',
     },
   }, async (w) => {
     assert.equal(await w.verdict({ username: 'any', password: 'secret' }), accepted);
@@ -248,7 +248,7 @@ scenarios('logins', {}, (it) => {
   it('a user in mqtt {} replaces the general token', {
     server: {
       logins: 'authorization { token: secret }',
-      mqtt: 'authentication { user: u, password: u }',
+      mqtt: 'authentication { user: u, password: u, timeout: 60 }',
     },
   }, async (w) => {
     assert.deepEqual(

@@ -180,9 +180,9 @@ scenarios('records', {}, (it) => {
     });
     await device.release(7);
     // tnatsd adds the flags of a retained message, for subscribers of MQTT 5.
-    assert.match(
+    assert.equal(
       (await w.stored('msgs', 'msgs.t.a')).headers.join(),
-      /^Nmqtt-Pub:25?,Nats-Msg-Id:q2-1$/,
+      `Nmqtt-Pub:${w.isOurs ? 25 : 2},Nats-Msg-Id:q2-1`,
     );
     const { messageId } = await subscriber.next('publish');
     await subscriber.ack('pubrec', messageId).next('pubrel');

@@ -8,7 +8,7 @@ import { test } from 'node:test';
  * does not have it, or which feature brings the test with it. A row may have both.
  */
 
-type Feature = 'MQTT' | 'JetStream' | 'routes and gateways';
+type Feature = 'JetStream' | 'routes and gateways';
 
 interface Row {
   readonly what: string;
@@ -115,7 +115,16 @@ const rows: Readonly<Record<string, Row>> = {
       ],
     },
   },
-  'GHSA-r72h-j7qq-v6qg': { what: 'a partial MQTT CONNECT holds memory', comesWith: ['MQTT'] },
+  'GHSA-r72h-j7qq-v6qg': {
+    what: 'a partial MQTT CONNECT holds memory',
+    tests: {
+      'test/mqtt/connect.test.ts': [
+        'GHSA-r72h-j7qq-v6qg: a packet that is too long is refused by its length field',
+        'a half-sent CONNECT times out also where nobody has to log in',
+      ],
+      'test/mqtt/limits.test.ts': ['unfinished CONNECTs together hold no more than their bound'],
+    },
+  },
   'GHSA-p957-7v2w-g93g': {
     what: '/mqtt over WebSocket crashes without MQTT',
     tests: {
@@ -204,7 +213,17 @@ const rows: Readonly<Record<string, Row>> = {
       ],
     },
   },
-  'CVE-2026-33215': { what: 'a client ID takes over a session', comesWith: ['MQTT'] },
+  'CVE-2026-33215': {
+    what: 'a client ID takes over a session',
+    tests: {
+      'test/mqtt/records.test.ts': [
+        'CVE-2026-33215: a client id with the hash of another does not get its session',
+      ],
+      'test/mqtt/permissions.test.ts': [
+        'CVE-2026-33215: a client cannot evict a device by a forged acknowledgement',
+      ],
+    },
+  },
   'CVE-2026-33246': {
     what: 'a leaf node forges who asks',
     tests: {
@@ -217,9 +236,32 @@ const rows: Readonly<Record<string, Row>> = {
   'CVE-2022-29946': { what: 'queue members get what is denied', tests: delivered },
   'GHSA-wh7g-5m82-pmhr': { what: 'denies that overlap do not count', tests: delivered },
   'GHSA-jx8g-9g95-6322': { what: 'queue denies replace plain ones', tests: delivered },
-  'CVE-2026-33217': { what: 'subjects of MQTT are not checked', comesWith: ['MQTT'] },
-  'GHSA-4g68-3pwx-5vfj': { what: 'replies of MQTT are not checked', comesWith: ['MQTT'] },
-  'GHSA-7qmq-8cc4-hxwg': { what: 'retained messages are not checked', comesWith: ['MQTT'] },
+  'CVE-2026-33217': {
+    what: 'subjects of MQTT are not checked',
+    tests: {
+      'test/mqtt/permissions.test.ts': [
+        'CVE-2026-33217: permissions hold below $MQTT. too',
+        'no device publishes below $MQTT/, whatever it may do',
+      ],
+    },
+  },
+  'GHSA-4g68-3pwx-5vfj': {
+    what: 'replies of MQTT are not checked',
+    tests: {
+      'test/mqtt/permissions.test.ts': [
+        'GHSA-4g68-3pwx-5vfj: no filter reaches the subjects of the server',
+      ],
+    },
+  },
+  'GHSA-7qmq-8cc4-hxwg': {
+    what: 'retained messages are not checked',
+    tests: {
+      'test/mqtt/permissions.test.ts': [
+        'GHSA-7qmq-8cc4-hxwg: deny rules hold for retained and stored messages',
+        'who resumes the session of another user gets only what is allowed now',
+      ],
+    },
+  },
   'CVE-2026-33249': {
     what: 'traces go where their sender may not publish',
     tests: {
@@ -258,8 +300,12 @@ const rows: Readonly<Record<string, Row>> = {
         'no line break gets from a client into a line of the log or of another client',
       ],
       'test/cluster/leafnode.test.ts': ['who is at the wrong place hears why'],
+      'test/mqtt/topics.test.ts': [
+        'GHSA-qrcv-3558-gj4f: no blank or line break of a topic or filter reaches NATS',
+      ],
+      'test/mqtt/connect.test.ts': ['client ids that would break a subject are refused'],
     },
-    comesWith: ['MQTT', 'routes and gateways'],
+    comesWith: ['routes and gateways'],
   },
   // Secrets.
   'CVE-2026-33216': {
@@ -269,8 +315,10 @@ const rows: Readonly<Record<string, Row>> = {
       'src/wire/redact-connect.test.ts': [
         'CVE-2026-33216: no secret stays in a trace, however its member is written',
       ],
+      'test/mqtt/operation.test.ts': [
+        'CVE-2026-33216: the password of a device is in no page, event or log',
+      ],
     },
-    comesWith: ['MQTT'],
   },
   'CVE-2026-33247': { what: 'the command line is shown', tests: canary },
   'CVE-2020-26149': { what: 'options with credentials are sent to others', tests: canary },

@@ -11,7 +11,7 @@ import { openMax } from './inbound/answers.ts';
 import { topicAliasMax } from './inbound/publisher.ts';
 import type { MqttAccount } from './mqtt-account.ts';
 import type { MqttClient } from './mqtt-client.ts';
-import { pause, subjectBytesMax } from './mqtt-host.ts';
+import { pause } from './mqtt-host.ts';
 import { never, SessionRecord } from './session/record.ts';
 import { Session } from './session/session.ts';
 import { jailMs, type Tenant } from './session/sessions.ts';
@@ -59,8 +59,6 @@ export class Handshake implements Tenant {
   begin(): void {
     const { client, connection, connect } = this;
     const { id } = this.record;
-    if (Buffer.byteLength(id) > subjectBytesMax(client.host.options))
-      throw new Refusal(reasons.badClientId, 'the client ID is too long');
     if (connect.will !== undefined) willMessage(client, connect.will);
     if (connection.trace) connection.traceIn('CONNECT', printable(describeConnect(connect, id)));
     connection.label += ` - ${goQuote(id.slice(0, 512))}`;

@@ -23,7 +23,10 @@ export function isAlone({ cluster, gateway, leafNode }: Options): boolean {
   );
 }
 
-/** The longest subject that a topic or a client id may become: other servers close a link with a longer line. */
+/** A stream takes subjects of 65,535 bytes, and MQTT's have a prefix there. */
+export const storedSubjectBytesMax = 65_500;
+
+/** The longest subject that a topic may become: other servers close a link with a much longer line. */
 export function subjectBytesMax(options: Options): number {
   return isAlone(options) ? Number.POSITIVE_INFINITY : 4 * options.maxControlLine;
 }

@@ -6,6 +6,7 @@ import { isReservedPublish, isReservedReply } from '../../client/reserved.ts';
 import type { Connection } from '../../connection/connection.ts';
 import type { Message } from '../message/message.ts';
 import { linesOfProperties } from '../message/property-lines.ts';
+import { storedSubjectBytesMax } from '../mqtt-host.ts';
 import { prefixes } from '../stored/names.ts';
 import { protocolError, reasons } from '../wire/codes.ts';
 import type { Properties } from '../wire/properties.ts';
@@ -25,6 +26,14 @@ export function useProperties(message: Message, properties: Readonly<Properties>
   const isReserved =
     isReservedReply(reply.buffer, reply.start, reply.end) || reply.startsWith(prefixes.all);
   return reply.length === 0 || isReserved ? reasons.badTopic : 0;
+}
+
+export function isTooLong(message: Message, bytesMax: number): boolean {
+  const { length } = message.subject;
+  return (
+    length + message.reply.length > bytesMax ||
+    (length > storedSubjectBytesMax && message.flags !== 0)
+  );
 }
 
 /** Applies the mappings of the account. False: they drop the message. */

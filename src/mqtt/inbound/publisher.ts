@@ -10,18 +10,19 @@ import { headerOf, line, plainHeaderSize } from '../message/headers.ts';
 import { Message } from '../message/message.ts';
 import { expiryLine } from '../message/property-lines.ts';
 import type { MqttAccount } from '../mqtt-account.ts';
-import { subjectBytesMax } from '../mqtt-host.ts';
+import { pause, subjectBytesMax } from '../mqtt-host.ts';
 import { malformed, packetTypes, protocolError, Refusal, reasons } from '../wire/codes.ts';
 import type { Cursor } from '../wire/cursor.ts';
 import { decodeProperties, noProperties, type Properties } from '../wire/properties.ts';
 import { Span } from '../wire/span.ts';
 import { topicToSubject } from '../wire/topic.ts';
-import { mapSubject, mayPublish, useProperties } from './admission.ts';
+import { isTooLong, mapSubject, mayPublish, useProperties } from './admission.ts';
 import { type Answer, Answers } from './answers.ts';
 import { HeldMessages, heldLines } from './held-messages.ts';
 import { isRetained, type Router } from './router.ts';
 
 export const topicAliasMax = 64;
+const subscribeWait = { msMax: 200, everyMs: 1000 };
 
 /** By QoS. */
 const answerTypes = [0, packetTypes.puback, packetTypes.pubrec];
@@ -41,6 +42,7 @@ export class Publisher {
   private imported: { router: Router; subject: string }[] | undefined;
   /** Marks stored copies as this client's. */
   private ownLine = '';
+  private waitedMs = Number.NEGATIVE_INFINITY;
 
   constructor(channel: Channel, account: MqttAccount, clientId: string) {
     this.channel = channel;
@@ -92,12 +94,40 @@ export class Publisher {
     const { connection, v5 } = this.channel;
     if (isRetained(message)) router.retain(message, connection.options.user, answer);
     this.imported = undefined;
+    router.takeSubscribing();
     this.retains = message.retain;
     router.deliver(connection, message, v5);
     this.retains = false;
     if (message.qos === 0) return;
-    router.store(message, lines + this.ownLine, answer);
+    const subscribing = router.takeSubscribing();
+    if (subscribing !== undefined && this.mayWait())
+      this.storeBehind(subscribing, message.copy(), lines, answer);
+    else router.store(message, lines + this.ownLine, answer);
     this.storeImported(message, answer);
+  }
+
+  /** A busy publisher is not slowed down by subscribers that come and go. */
+  private mayWait(): boolean {
+    const nowMs = this.channel.host.clock.monotonicMs();
+    if (nowMs - this.waitedMs < subscribeWait.everyMs) return false;
+    this.waitedMs = nowMs;
+    return true;
+  }
+
+  /** Programs subscribe on one connection and publish on another without waiting for SUBACK, and expect the message. */
+  private storeBehind(
+    subscribing: Promise<unknown>,
+    message: Message,
+    lines: string,
+    answer: Answer,
+  ): void {
+    const store = (): void => this.account.router.store(message, lines + this.ownLine, answer);
+    const stored = Promise.race([subscribing, pause(this.channel.host, subscribeWait.msMax)]).then(
+      store,
+      store,
+    );
+    answer.waitFor(stored);
+    this.channel.waitFor(stored);
   }
 
   private storeImported(message: Message, answer: Answer): void {
@@ -143,9 +173,7 @@ export class Publisher {
       reason = useProperties(message, properties);
       message.lines += expiryLine(properties.messageExpiry, this.channel.host.deliverer.nowMs);
     }
-    return message.subject.length + message.reply.length > this.subjectBytesMax
-      ? reasons.badTopic
-      : reason;
+    return isTooLong(message, this.subjectBytesMax) ? reasons.badTopic : reason;
   }
 
   private accept(message: Message, packetId: number): void {

@@ -26,6 +26,8 @@ export class Router {
   private readonly js: JsClient;
   private readonly retained: Retained;
   private lastRoute: Route | null = null;
+  /** Set during a delivery: a subscription wants the message, and its consumer is made when this ends. */
+  subscribing: Promise<unknown> | undefined = undefined;
 
   constructor(js: JsClient, retained: Retained) {
     this.js = js;
@@ -44,6 +46,12 @@ export class Router {
     const msg = msgWriter.span(subject).endSubject().text(reply).end(header, payload);
     if (way === '') host.deliverer.deliver(from, account, route, msg);
     else host.deliverer.answer(from, account, msg, way);
+  }
+
+  takeSubscribing(): Promise<unknown> | undefined {
+    const { subscribing } = this;
+    this.subscribing = undefined;
+    return subscribing;
   }
 
   /** For the consumers of sessions. `lines` are headers that only this copy has. */

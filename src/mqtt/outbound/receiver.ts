@@ -8,6 +8,7 @@ import type { Connection } from '../../connection/connection.ts';
 import { AckSubject } from '../../jetstream/consumer/ack-subject.ts';
 import type { Subscription } from '../../subject/subscription.ts';
 import type { InboundMsg } from '../../wire/inbound-msg.ts';
+import type { Router } from '../inbound/router.ts';
 import { lineValue, readInbound, storedReply } from '../message/headers.ts';
 import { Message } from '../message/message.ts';
 import { afterDelivery } from '../mqtt-host.ts';
@@ -27,11 +28,15 @@ export class Receiver {
   readonly taps: Taps;
   readonly window: Window;
   readonly releases: Releases;
+  /** The SUBSCRIBE that is being stored. */
+  subscribing: Promise<unknown> | undefined = undefined;
+  private readonly router: Router;
   private readonly hash: string;
   private lastSub: Subscription | null = null;
   private lastTap: Tap | undefined = undefined;
 
-  constructor(parts: WindowParts, hash: string) {
+  constructor(parts: WindowParts, hash: string, router: Router) {
+    this.router = router;
     this.hash = hash;
     this.taps = new Taps(parts.channel.connection);
     this.window = new Window(parts);
@@ -115,7 +120,11 @@ export class Receiver {
     if (msg.toEnd > msg.toStart || (filter.noLocal && from === connection)) return false;
     readInbound(msg, current);
     // The stored copy of an imported message is in the other account.
-    if (current.qos > 0 && tap.consumer !== '' && imported === null) return filter.group !== '';
+    if (current.qos > 0 && tap.consumer !== '' && imported === null) {
+      if (tap.held !== null && this.subscribing !== undefined)
+        this.router.subscribing = this.subscribing;
+      return filter.group !== '';
+    }
     if (imported === null) current.subject.set(msg, msg.subjectStart, msg.subjectEnd);
     else current.subject = Span.of(imported.localSubject(msg.subject()));
     if (!tap.wants(current.subject)) return false;

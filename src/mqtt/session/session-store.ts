@@ -5,14 +5,12 @@
 
 import { FewAtATime } from '../../base/few-at-a-time.ts';
 import { goQuote } from '../../base/go-quote.ts';
-import { wireSubject } from '../../subject/tokens.ts';
 import type { Router } from '../inbound/router.ts';
 import { line } from '../message/headers.ts';
 import type { JsClient } from '../stored/js-client.ts';
 import { errorCodes } from '../stored/js-error.ts';
 import { heldSubject, sessionSubject, streams } from '../stored/names.ts';
 import { Refusal, reasons } from '../wire/codes.ts';
-import { isClientId } from '../wire/connect.ts';
 import { Span } from '../wire/span.ts';
 import { SessionConsumers } from './consumers.ts';
 import { decodeRecord, encodeRecord, SessionRecord } from './record.ts';
@@ -76,8 +74,7 @@ export class SessionStore {
   async clear(record: SessionRecord, mayHold = true): Promise<void> {
     await this.publishWill(record);
     await this.consumers.deleteAll(record);
-    if (mayHold && isClientId(wireSubject(record.id)))
-      await this.js.purge(streams.held, heldSubject(record.id, '*'));
+    if (mayHold) await this.js.purge(streams.held, heldSubject(record.id, '*'));
   }
 
   async discard(record: SessionRecord, mayHold = true): Promise<void> {

@@ -50,6 +50,7 @@ export class Session {
     this.receiver = new Receiver(
       { channel, js, flights, limits: connect.properties, lasts: record.expirySeconds > 0 },
       record.hash,
+      account.router,
     );
     this.subscriptions = new Subscriptions(channel, sessions, record, this.receiver);
     this.replay = new Replay(this.receiver, retained);
@@ -157,9 +158,12 @@ export class Session {
         requests.map(({ text, options }) => [text, ` QoS=${options.qos}`]),
       );
     if (requests.some(({ options }) => options.noLocal)) this.publisher.markAs(hash);
-    const { codes, taps } = await this.account.sessions.store.inLane(hash, () =>
+    const subscribing = this.account.sessions.store.inLane(hash, () =>
       this.subscriptions.subscribe(requests),
     );
+    this.receiver.subscribing = subscribing;
+    const { codes, taps } = await subscribing;
+    this.receiver.subscribing = undefined;
     if (connection.closed) return;
     this.sendCodes(
       packetTypes.suback,

@@ -1,5 +1,5 @@
 import type { Channel } from '../channel.ts';
-import { mapSubject, mayPublish, useProperties } from '../inbound/admission.ts';
+import { isTooLong, mapSubject, mayPublish, useProperties } from '../inbound/admission.ts';
 import { Message } from '../message/message.ts';
 import { expiryLine } from '../message/property-lines.ts';
 import { subjectBytesMax } from '../mqtt-host.ts';
@@ -24,10 +24,7 @@ export function willMessage(
   const reason = useProperties(message, properties);
   if (reason !== 0)
     throw new Refusal(reason, 'the Will has an invalid response topic or payload format');
-  if (
-    message.subject.length === 0 ||
-    message.subject.length + message.reply.length > subjectBytesMax(host.options)
-  ) {
+  if (message.subject.length === 0 || isTooLong(message, subjectBytesMax(host.options))) {
     throw new Refusal(reasons.badTopic, 'the Will topic is empty, too long, or has white space');
   }
   return message;

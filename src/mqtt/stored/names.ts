@@ -1,6 +1,8 @@
 /** The streams and subjects of MQTT in an account, as nats-server names them. */
 
+import { nameHash } from '../../base/name-hash.ts';
 import { wireSubject } from '../../subject/tokens.ts';
+import { isPlainClientId } from '../wire/connect.ts';
 
 export const streams = {
   sessions: '$MQTT_sess',
@@ -27,5 +29,8 @@ export function sessionSubject(domain: string, rest: string): string {
 }
 
 export function heldSubject(clientId: string, packetId: number | '*'): string {
-  return `${prefixes.held}${wireSubject(clientId)}.${packetId}`;
+  const id = wireSubject(clientId);
+  // Two tokens, so that it is no other client's id.
+  const name = isPlainClientId(id) && id.length <= 2048 ? id : `hash.${nameHash(clientId)}`;
+  return `${prefixes.held}${name}.${packetId}`;
 }

@@ -93,7 +93,7 @@ function decodeClientId(cursor: Cursor, v5: boolean, cleanStart: boolean): strin
       'when client ID is empty, clean session flag must be set to 1',
     );
   }
-  if (!isClientId(id)) {
+  if (!v5 && !isPlainClientId(id)) {
     throw new Refusal(
       reasons.badClientId,
       'invalid client ID: it must be UTF-8 without white space, ".", "*" and ">"',
@@ -102,8 +102,8 @@ function decodeClientId(cursor: Cursor, v5: boolean, cleanStart: boolean): strin
   return utf8FromLatin1(id);
 }
 
-/** It becomes a token of subjects. `id` is the latin1 text of its bytes. */
-export function isClientId(id: string): boolean {
+/** One that nats-server takes: it can be a token of a subject. `id` is the latin1 text of its bytes. */
+export function isPlainClientId(id: string): boolean {
   return isMqttString(id) && !/[ \t\r\n\f.*>]/.test(id);
 }
 

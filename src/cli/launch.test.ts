@@ -90,3 +90,8 @@ test("where dist/ is not writable the cache goes to the user's own folder", (t) 
   fs.writeFileSync(join(dir, 'no-home'), '');
   assert.equal(run(join(dir, 'no-home')), 'one nats-server.cjs arg\n');
 });
+
+test('the file that every start reads stays small', () => {
+  const { size } = fs.statSync(join(__PROJECT_ROOT__, 'dist/tnatsd.cjs'));
+  assert.ok(size < 1_600_000, `${size} bytes: see \`apart\` in scripts/bundle.mjs`);
+});

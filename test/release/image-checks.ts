@@ -14,6 +14,7 @@ export async function checkDefaultStart(t: TestContext, image: Image): Promise<v
   await container.talk('SUB a 1\r\nPUB a 2\r\nhi\r\n').logs(/MSG a 1 2\r\nhi/);
   const { cluster, jetstream } = container.get('/varz');
   assert.deepEqual([cluster, jetstream], [{}, {}]);
+  assert.match(container.exec('wget', '-qO-', 'http://127.0.0.1:8222/ui'), /<script/);
   assert.match(container.exec('id'), /^uid=1000\(nats\) gid=1000\(nats\)/);
   assert.throws(() => container.exec('mkdir', '/tmp/x'), /Read-only file system/);
   assert.match(container.exec('/nats-server', '-v'), /^nats-server: v2\./);

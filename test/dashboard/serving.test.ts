@@ -139,6 +139,8 @@ test('a consumer is behind since its oldest open message was stored, also after 
   await isBehind(1, times[1]!);
   await msg!.ackAck();
   await isBehind(1, times[2]!);
+  // So that the message is in a block that the start does not read.
+  for (let i = 0; i < 10; i++) await jsm.jetstream().publish('s.other', Buffer.alloc(1_000_000));
   await started.restart();
   await isBehind(1, times[2]!);
 });

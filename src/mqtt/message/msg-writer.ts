@@ -5,7 +5,7 @@
 
 import { writeDecimal } from '../../deliver/numbered-reply.ts';
 import { InboundMsg } from '../../wire/inbound-msg.ts';
-import { allocateBytes, Span } from '../wire/span.ts';
+import { allocateBytes, allocateLasting, Span } from '../wire/span.ts';
 
 /** Larger messages get memory of their own. */
 const keptBytes = 128 * 1024;
@@ -19,16 +19,17 @@ export const nothing = new Span();
 /** For each message: `begin`, the parts of the subject, `endSubject`, the parts of the reply subject, `end`. */
 export class MsgWriter {
   private readonly msg = new InboundMsg();
-  private readonly kept = allocateBytes(keptBytes);
+  private readonly kept = allocateLasting(keptBytes);
   private at = 0;
 
   /** `size`: of subject, reply subject, header and payload together. */
   begin(size: number): this {
     const need = size + lineSlack;
-    const { buffer, view } = need > keptBytes ? allocateBytes(need) : this.kept;
+    const { buffer, view, base } = need > keptBytes ? allocateBytes(need) : this.kept;
     if (buffer !== this.msg.buffer) {
       this.msg.buffer = buffer;
       this.msg.view = view;
+      this.msg.base = base;
     }
     this.at = 0;
     return this;

@@ -18,6 +18,9 @@ export interface PacketTarget {
   processPacket(first: number, body: Cursor): void;
 }
 
+/** In the shape of all other bytes here, which keeps the code that reads them fast. */
+let readArea = noBytes;
+
 export class Framer {
   private readonly target: PacketTarget;
   private readonly cursor = new Cursor();
@@ -40,10 +43,11 @@ export class Framer {
       this.resume();
       return;
     }
+    if (readArea.buffer !== area.buffer) readArea = Span.over(area);
     const start = area.headroom - held.length;
     if (held.length > 0) held.buffer.copy(area.buffer, start, held.start, held.end);
     held.set(noBytes, 0, 0);
-    const rest = this.cut(area, start, end);
+    const rest = this.cut(readArea, start, end);
     if (rest < end) this.keep(area, rest, end);
   }
 
@@ -79,7 +83,7 @@ export class Framer {
     return at;
   }
 
-  private keep(from: Bytes, start: number, end: number): void {
+  private keep(from: ReadBuffer, start: number, end: number): void {
     const { held } = this;
     if (held.end + end - start + slack > held.buffer.length) {
       const larger = allocateBytes(2 * held.length + end - start);

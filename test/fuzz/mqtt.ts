@@ -157,13 +157,14 @@ export function illegalMqtt(received: string): string | undefined {
   try {
     for (let bytes = firstPacket(rest); bytes; bytes = firstPacket(rest)) {
       rest = rest.subarray(bytes.length);
-      const { cmd, code, topic, messageId } = decodePacket(bytes, version);
+      const { cmd, code, topic, messageId, properties } = decodePacket(bytes, version);
       if (!allowed?.test(cmd) || (cmd === 'disconnect' && version === 4))
         return `${cmd} out of place`;
       // What tnatsd makes of an exception.
       if (cmd === 'disconnect' && code === 0x80) return 'an unspecified error';
       if (messageId === 0) return `${cmd} with identifier 0`;
-      if (cmd === 'publish' && /^$|[+#\0]/.test(topic)) return `topic ${JSON.stringify(topic)}`;
+      if (topic === '' && !properties.topicAlias) return 'neither topic nor alias';
+      if (cmd === 'publish' && /[+#\0]/.test(topic)) return `topic ${JSON.stringify(topic)}`;
       if (cmd === 'connack') allowed = code === 0 ? laterPackets : undefined;
       if (cmd === 'disconnect') allowed = undefined;
     }

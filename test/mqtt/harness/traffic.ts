@@ -66,13 +66,19 @@ export class Traffic {
     while (!this.isOver && !client.disconnecting) {
       const text = `q${qos}-${this.sent.length}`;
       this.sent.push(text);
-      await client.publishAsync(`load/${this.version}`, text, { qos }).catch((error) => {
-        // The answer to a PUBREL that was repeated.
-        if (error.code !== 0x92) this.problems.push(`${text}: ${error.message}`);
-      });
+      await this.publish(client, text, qos);
       this.finished++;
       await pause(5);
     }
+  }
+
+  private publish(client: MqttClient, text: string, qos: 1 | 2): Promise<unknown> {
+    return client.publishAsync(`load/${this.version}`, text, { qos }).catch(async (error) => {
+      // MQTT.js gives back what it had not sent yet because it was still repeating older messages.
+      if (error.message === 'Connection closed') await this.publish(client, text, qos);
+      // 0x92 answers a PUBREL that was repeated.
+      else if (error.code !== 0x92) this.problems.push(`${text}: ${error.message}`);
+    });
   }
 
   /** Waits until more messages have gone the whole way. */

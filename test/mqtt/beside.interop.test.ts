@@ -90,9 +90,9 @@ describe('beside nats-server', { concurrency: 3 }, () => {
         const second = await connect(there, kept(topic));
         assert.deepEqual([second.connack.sessionPresent, await first.end()], [true, 'closed']);
 
-        assert.match(
-          cluster.nodes[here]!.log.join(),
-          /remote connection has started with the same client ID/,
+        await until(
+          () => cluster.nodes[here]!.log.join(),
+          (log) => log.includes('remote connection has started with the same client ID'),
         );
         await publisher.publish(topic, 'moved', 2);
         await second.getsOnly(`${topic}=moved q2`);

@@ -97,6 +97,41 @@ scenarios('edges', {}, (it) => {
     },
   );
 
+  it.ours(
+    'MQTT 5 takes any client id, and keeps the QoS 2 messages of each apart',
+    { server: { top: leafnodes } },
+    async (w) => {
+      const ids = ['a b', 'a.b', 'a', '*', '>', 'a\r\nPING', 'x'.repeat(60_000)];
+      const watcher = await w.subscriber('t', 2);
+      for (const [i, id] of ids.entries()) {
+        const device = await w.connect({ ...kept(id), version: 5 });
+        device.post('t', `${i}`, 2);
+        await device.next('pubrec');
+        await device.drop();
+      }
+      for (const [i, id] of ids.entries()) {
+        const device = await w.connect({ ...kept(id), version: 5 });
+        await device.release(1);
+        await watcher.gets(`t=${i} q2`);
+        await device.leave();
+        await w.connect({ clientId: id, version: 5 });
+      }
+    },
+  );
+
+  it.ours('a message right behind the SUBSCRIBE of another device reaches it', async (w) => {
+    let tries = 0;
+    // It waits only 200 ms for the consumer, which a busy machine may exceed.
+    await eventually('a message that is in time', async () => {
+      const [subscriber, publisher, topic] = [await w.connect(), await w.connect(), `t${++tries}`];
+      subscriber.send(raw(0x82, 0, 1, topic, 2));
+      await publisher.publish(topic, 'early', 1);
+      await subscriber.next('suback');
+      await publisher.publish(topic, 'late', 1);
+      return lineOf(await subscriber.message()) === `${topic}=early q1`;
+    });
+  });
+
   it.ours('a backlog of many megabytes arrives in order, stored or retained', async (w) => {
     const slow: Hello = { version: 5, properties: { receiveMaximum: 1 } };
     const device = await w.subscriber('t/+', 2, slow);
@@ -238,6 +273,6 @@ scenarios('edges', {}, (it) => {
         w.isOurs ? ['in', 'eg'] : ['in'],
       );
     }
-    await device.getsOnly('t=false q0');
+    await device.getsOnly(...(w.isOurs ? [] : ['t=true q0']), 't=false q0');
   });
 });

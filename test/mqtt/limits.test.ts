@@ -68,6 +68,14 @@ scenarios('limits', { versions: [5] }, (it) => {
     );
   });
 
+  it.ours('a stored topic has 65,500 bytes at most', async (w) => {
+    const codes = [
+      await w.retain('t'.repeat(65_500), 'x', 1),
+      await w.retain('t'.repeat(65_501), 'x', 1),
+    ];
+    assert.deepEqual(codes, [0, 0x90]);
+  });
+
   it.ours('there are 64 topic aliases in each direction', async (w) => {
     const device = await w.subscriber('#', 0, { properties: { topicAliasMaximum: 1000 } });
     for (let i = 0; i < 140; i++)

@@ -1,6 +1,8 @@
 /** The scenarios of this folder on nats-server (MQTT 3.1.1) and mosquitto (MQTT 5): are the expectations right? */
 import { sideBySide } from './harness/scenarios.ts';
 
+// Each running server has a listener for the exit.
+process.setMaxListeners(50);
 process.env.MQTT_SERVER ??= 'nats-server,mosquitto';
 
 await sideBySide('other servers', () =>

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { kept, lineOf, type Part, raw } from './harness/packets.ts';
 import { eachEnds, scenarios } from './harness/scenarios.ts';
 import { overWebSocket } from './harness/websocket.ts';
-import type { World } from './harness/world.ts';
+import { as, type World } from './harness/world.ts';
 
 const connect = (properties: Part, flags = 2, ...rest: Part[]) =>
   raw(0x10, 'MQTT', 5, flags, 0, 0, properties, '', ...rest);
@@ -181,7 +181,9 @@ scenarios('MQTT 5 connections', { versions: [5], top: 'max_payload: 2000' }, (it
       await w.dial().verdict(raw(0x10, 'MQTT', 6, 2, 0, 0, [], 'c')),
       'connack 0x84, closed',
     );
-    assert.equal(await w.verdict({ clientId: 'a.b' }), 'connack 0x85, closed');
+    await w.connect({ ...as('guest'), clientId: 'cid-03579431' });
+    const sameHash = { ...as('guest'), clientId: 'cid-09191235' };
+    assert.equal(await w.verdict(sameHash), 'connack 0x85, closed');
     assert.equal(await w.verdict({ password: 'wrong' }), 'connack 0x86, closed');
     assert.equal(await w.verdict(), 'connack 0x88, closed');
   });

@@ -1,4 +1,4 @@
-/** No message and no session is lost when servers end or leaders change. */
+/** No message and no session is lost when servers end or leaders change. Too slow for `npm test`. */
 
 import { describe, it } from 'node:test';
 import { Broker } from './harness/broker.ts';

@@ -1,4 +1,4 @@
-/** Many devices, and one that is slow. DEVICES=10000 measures memory at full size. */
+/** Many devices, and one that is slow. DEVICES=10000 measures memory at full size. Too slow for `npm test`. */
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';

@@ -279,6 +279,12 @@ scenarios('MQTT 5 messages', { versions: [5] }, (it) => {
         ];
         assert.deepEqual(codes, [0x87, 0x90, 0x97]);
       }
+      assert.equal(
+        await device.publish('ok', Buffer.of(0xff), 1, {
+          properties: { payloadFormatIndicator: true },
+        }),
+        0x99,
+      );
       await device.publish('no', 'x');
       for (const packet of device.history.slice(1)) assert.deepEqual(packet.properties, {});
       device.post('a b', 'x');

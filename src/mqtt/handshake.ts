@@ -105,6 +105,10 @@ export class Handshake implements Tenant {
     const { id, hash } = this.record;
     this.session?.receiver.taps.closeAll();
     sessions.release(this);
+    // A step of its own: when all clients go at once, their wills come before the slower rest.
+    sessions.store
+      .inLane(hash, async () => this.session?.leaveWill())
+      .catch(js.complain('publish a will'));
     sessions.store
       .inLane(hash, async () => {
         if (this.session !== undefined) await this.session.end(this.evicted);

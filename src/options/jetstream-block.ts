@@ -126,7 +126,14 @@ const limitsRows: OptionRow<Limits>[] = [
     'test/replication/peers-change.test.ts: max_ha_assets',
   ),
   limit('max_request_batch', 'maxRequestBatch', 'Largest batch of a pull request.'),
-  limit('default_max_consumers', 'defaultMaxConsumers', 'Most consumers per stream.'),
+  {
+    ...limit(
+      'default_max_consumers',
+      'defaultMaxConsumers',
+      'Most consumers per stream; -1 for no limit.',
+    ),
+    byDefault: '1000',
+  },
   limitDuration('duplicate_window', 'duplicatesNs', 'Longest window for duplicates.'),
   {
     keys: ['batch'],

@@ -31,7 +31,7 @@ export interface ApiHandler {
    * A change that may be under way beside others of other keys (change-lane.ts); undefined: beside no other. `tokens`:
    * of the subject, as in `subjects`.
    */
-  alongside?(tokens: readonly string[]): string | undefined;
+  alongside?(tokens: readonly string[], body: Buffer): string | undefined;
   /** What nats-server refuses before it looks at the API level and the account. */
   before?(call: ApiCall): void;
   handle(call: ApiCall): ApiAnswer | undefined | Promise<ApiAnswer | undefined>;

@@ -285,5 +285,5 @@ export class ApiDispatch {
 }
 
 function keyOf({ handler, request }: Task): string | undefined {
-  return handler.alongside?.(request.subject.slice(apiPrefix.length).split('.'));
+  return handler.alongside?.(request.subject.slice(apiPrefix.length).split('.'), request.payload);
 }

@@ -51,3 +51,21 @@ test('a consumer waits for its stream, which was asked for just before', () =>
     ]);
     assert.equal(consumer.error, undefined);
   }));
+
+test('deletions of messages share their syncs, and each message is deleted once', () =>
+  new ApiWorld(4).run(async (world) => {
+    const { clock } = world.platform;
+    const remove = (seq: number) => world.ask('STREAM.MSG.DELETE.S', { seq, no_erase: true });
+    await create(world, 'S');
+    for (let i = 0; i < 102; i++) await world.publish('S.x');
+    const began = clock.monotonicMs();
+    await remove(101);
+    const one = clock.monotonicMs() - began;
+    const answers = await Promise.all(
+      [1, ...Array.from({ length: 100 }, (_, i) => i + 1)].map(remove),
+    );
+    assert.ok(clock.monotonicMs() - began < 20 * one);
+    assert.equal(answers.filter(({ success }) => success).length, 100);
+    await world.crash();
+    assert.equal((await world.ask('STREAM.INFO.S')).state.messages, 1);
+  }));

@@ -12,6 +12,7 @@ export const msgDelete: ApiHandler = {
   subjects: ['STREAM.MSG.DELETE.*'],
   type: 'stream_msg_delete_response',
   answeredBy: 'stream',
+  alongside: besideOtherDeletes,
   async handle(call) {
     if (call.isEmpty) throw apiError('JSBadRequest');
     const { seq = 0n, no_erase = false } = call.decode(shapes.msgDelete) as MsgDeleteBody;
@@ -27,6 +28,12 @@ export const msgDelete: ApiHandler = {
     return { success: true };
   },
 };
+
+/** Deletions that erase nothing share a sync: MQTT has one for each QoS 2 message. No consumer's name has a dot. */
+export function besideOtherDeletes(tokens: readonly string[], body: Buffer): string | undefined {
+  const sequence = /^\{"seq":(\d+),"no_erase":true\}$/.exec(body.toString('latin1', 0, 64))?.[1];
+  return sequence === undefined ? tokens[3] : `${tokens[3]} .${sequence}`;
+}
 
 /** A file store tells what lies outside of it in words of its own. */
 function notThere(store: StreamStore, seq: bigint): ApiError {

@@ -3,6 +3,7 @@
  * header `Nats-Request-Info` says who asks. A request goes on to its handler only on the server that is to answer
  * (who-answers.ts). One that does no harm when two servers take it waits for an election that is under way.
  */
+
 import { utf8FromLatin1 } from '../../base/go-json.ts';
 import { parseObject } from '../../base/parse-object.ts';
 import type { ClientInfo } from '../../connection/client-info.ts';
@@ -13,6 +14,7 @@ import { apiHandlers } from '../api/api-table.ts';
 import { askedCreate, consumerCreate } from '../api/consumer-create.ts';
 import { consumerInfoApi } from '../api/consumer-info.ts';
 import { ApiDispatch } from '../api/dispatch.ts';
+import { besideOtherDeletes, msgDelete } from '../api/msg-delete.ts';
 import { msgGet } from '../api/msg-get.ts';
 import { streamInfoApi } from '../api/stream-info.ts';
 import { SystemApi } from '../api/system-api.ts';
@@ -145,7 +147,9 @@ export class ClusterApi {
     if (handler.reads === true) return handler;
     const local = this.cluster.js.account(account)?.streams.get(stream ?? '');
     const isAlone = local !== undefined && local.replica === undefined;
-    return isAlone ? { ...handler, alongside: () => stream } : { ...handler, reads: true };
+    return isAlone
+      ? { ...handler, alongside: handler === msgDelete ? besideOtherDeletes : () => stream }
+      : { ...handler, reads: true };
   }
 }
 

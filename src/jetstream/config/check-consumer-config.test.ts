@@ -45,7 +45,7 @@ function checked(given: Given, config: Partial<ConsumerConfig>): ConsumerConfig 
   try {
     setConsumerDefaults(complete, rules, given.pedantic === true);
     checkConsumerConfig(complete, rules);
-    checkConsumerRoom(complete, rules, given.others ?? []);
+    checkConsumerRoom(complete, rules, () => given.others ?? []);
     return complete;
   } catch (error) {
     assert.ok(error instanceof ApiError);

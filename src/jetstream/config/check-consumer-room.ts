@@ -15,11 +15,12 @@ export interface Neighbour {
 export function checkConsumerRoom(
   config: ConsumerConfig,
   rules: ConsumerRules,
-  neighbours: readonly Neighbour[],
+  neighbours: () => readonly Neighbour[],
 ): void {
-  if (config.direct || config.sourcing) return;
-  const countable = neighbours.filter(({ config: { direct, sourcing } }) => !direct && !sourcing);
   const most = consumersMax(rules);
+  if (config.direct || config.sourcing || (most <= 0 && rules.stream.retention !== 'workqueue'))
+    return;
+  const countable = neighbours().filter(({ config: { direct, sourcing } }) => !direct && !sourcing);
   if (most > 0 && countable.length >= most) throw apiError('JSMaximumConsumersLimit');
   if (rules.stream.retention === 'workqueue') checkWorkQueue(config, countable);
 }

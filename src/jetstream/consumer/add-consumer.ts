@@ -59,7 +59,7 @@ export function checkConsumerWish(
     return complete;
   }
   if (wish.action === 'update') throw apiError('JSConsumerDoesNotExist');
-  checkConsumerRoom(complete, rules, around.neighbours());
+  checkConsumerRoom(complete, rules, () => around.neighbours());
   if (byteLength(complete.durable_name) > nameMax) throw apiError('JSConsumerNameTooLong', nameMax);
   return complete;
 }

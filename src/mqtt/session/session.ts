@@ -91,7 +91,7 @@ export class Session {
   async end(evicted: boolean): Promise<void> {
     const { account, record, publisher, receiver } = this;
     receiver.giveBackShared();
-    await this.leaveWill();
+
     await publisher.answers.settled();
     if (evicted) return;
     const isUnchanged =
@@ -102,7 +102,8 @@ export class Session {
       account.parked.park(record.hash, record.sequence, receiver.window.parts.flights);
   }
 
-  private async leaveWill(): Promise<void> {
+  /** In the lane, before `end`. */
+  async leaveWill(): Promise<void> {
     const { channel, will } = this;
     const { connection, v5 } = channel;
     if (will === undefined || (!v5 && connection.closeReason === closeReasons.duplicateClientId))

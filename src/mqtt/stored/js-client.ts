@@ -6,6 +6,7 @@
 
 import type { Account } from '../../account/account.ts';
 import { errorText } from '../../base/error-text.ts';
+import { FewAtATime } from '../../base/few-at-a-time.ts';
 import { goJson, utf8FromLatin1 } from '../../base/go-json.ts';
 import { goQuote } from '../../base/go-quote.ts';
 import { Nuid } from '../../base/nuid.ts';
@@ -49,6 +50,8 @@ export interface Loaded {
   readonly payload: Buffer;
 }
 
+/** JetStream drops all waiting requests when they are too many. */
+const removalsMax = 512;
 const askAgainMs = 100;
 const unheard = new JsError('JetStream is not available: the stream is missing or has no leader');
 
@@ -68,6 +71,7 @@ export class JsClient {
   /** Tells answers to this life of the server from those to an earlier one. */
   private readonly life: string;
   private readonly storeReply: Span;
+  private readonly removing = new FewAtATime(removalsMax);
 
   constructor(host: MqttHost, account: Account) {
     const { jsAccDefaultDomain, mqtt, jetstream } = host.options;
@@ -198,7 +202,9 @@ export class JsClient {
   /** It may be gone already. */
   async remove(stream: string, sequence: number): Promise<void> {
     try {
-      await this.api('STREAM.MSG.DELETE', stream, { seq: sequence, no_erase: true });
+      await this.removing.run(() =>
+        this.api('STREAM.MSG.DELETE', stream, { seq: sequence, no_erase: true }),
+      );
     } catch (error) {
       if (!/no message found|sequence \d+ not found/.test(errorText(error))) throw error;
     }

@@ -2,8 +2,10 @@
  * Hot: a stored message as if it had just arrived, for receivers on other servers and in queue groups. Budget: one
  * copy, no allocation. It is what `buildMsg` makes, in memory that is reused as that of a read is.
  */
+
 import type { StoredMsg } from '../store/stored-msg.ts';
 import { InboundMsg } from '../wire/inbound-msg.ts';
+import { copyShort } from './copy.ts';
 import { type NumberedReply, writeDecimal } from './numbered-reply.ts';
 
 const bytesMax = 4096;
@@ -36,7 +38,10 @@ export class StoredAsInbound {
     buffer[at++] = 0x20;
     msg.replyStart = at;
     if (typeof reply === 'string') at += buffer.latin1Write(reply, at);
-    else for (let i = 0; i < replySize; i++) buffer[at++] = reply.bytes[i]!;
+    else {
+      copyShort(msg.view, at, reply.view, 0, replySize);
+      at += replySize;
+    }
     msg.replyEnd = at;
     if (replySize > 0) buffer[at++] = 0x20;
     msg.sizesStart = at;

@@ -51,7 +51,11 @@ export class StoredDelivery {
   /** Accounts that requests came from. */
   private readonly others = new Map<Account, StoredDelivery>();
   private depth = 0;
-  private last = { to: '', bytes: empty };
+  private last: { to: string; bytes: Buffer; route: Route | null } = {
+    to: '',
+    bytes: empty,
+    route: null,
+  };
   /** Undefined before its first use, and during each. */
   private spare: StoredAsInbound | undefined;
   private readonly known = new Map<string, Subscription>();
@@ -89,9 +93,7 @@ export class StoredDelivery {
     if (known !== null && this.isPlain(known, msg, shown)) {
       return this.append(known, msg, reply, shown);
     }
-    if (to !== this.last.to) this.last = { to, bytes: Buffer.from(to, 'latin1') };
-    const { bytes } = this.last;
-    const route = sublist.matchAside(bytes, 0, bytes.length);
+    const route = this.routeOf(to);
     let count = 0;
     if (this.deliverer.reaches(route)) {
       const single = this.singleReceiver(route);
@@ -102,6 +104,15 @@ export class StoredDelivery {
     }
     sublist.release(route);
     return count;
+  }
+
+  /** To be released. A cached route stays right until it is dead. */
+  private routeOf(to: string): Route {
+    if (to !== this.last.to) this.last = { to, bytes: Buffer.from(to, 'latin1'), route: null };
+    const { last } = this;
+    if (last.route === null || last.route.dead)
+      last.route = this.account.sublist.matchAside(last.bytes, 0, last.bytes.length);
+    return last.route;
   }
 
   /** To a requester in another cluster. */

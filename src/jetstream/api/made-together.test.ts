@@ -67,5 +67,5 @@ test('deletions of messages share their syncs, and each message is deleted once'
     assert.ok(clock.monotonicMs() - began < 20 * one);
     assert.equal(answers.filter(({ success }) => success).length, 100);
     await world.crash();
-    assert.equal((await world.ask('STREAM.INFO.S')).state.messages, 1);
+    assert.equal((await world.ask('STREAM.INFO.S')).state?.messages, 1);
   }));

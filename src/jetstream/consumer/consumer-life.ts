@@ -94,8 +94,8 @@ export class ConsumerLife {
 
   /** An acknowledgement of any kind came. */
   onActivity(): void {
-    const { pull, steadyMs } = this.consumer;
     if (this.thresholdMs === 0) return;
+    const { pull, steadyMs } = this.consumer;
     if (pull !== null) pull.lastActivityMs = steadyMs;
     else if (this.timer !== null) this.arm(this.thresholdMs);
   }

@@ -106,7 +106,7 @@ export class Window {
   /** The client has it. Not in the middle of a delivery. */
   acknowledge(flight: Flight): void {
     this.end(flight);
-    if (flight.ackSubject !== '') this.parts.js.tell(flight.ackSubject);
+    if (flight.ackSubject !== '') this.parts.js.acks.send(flight.consumer, flight.ackSubject);
     this.advance();
   }
 

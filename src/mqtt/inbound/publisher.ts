@@ -94,7 +94,7 @@ export class Publisher {
     const { connection, v5 } = this.channel;
     if (isRetained(message)) router.retain(message, connection.options.user, answer);
     this.imported = undefined;
-    router.takeSubscribing();
+    router.subscribing = undefined;
     this.retains = message.retain;
     router.deliver(connection, message, v5);
     this.retains = false;

@@ -108,9 +108,11 @@ async function replayStep(run: SessionRun, session: Session, step: Step, patienc
 
 interface Outcome {
   difference: Difference | undefined;
-  /** A connection was reset while we still wrote: answers may have been lost on our side. */
-  wasReset: boolean;
+  /** A difference may be a matter of chance: see `replaySession`. */
+  saysNothing: boolean;
 }
+
+const secondNow = (): number => Math.floor(Date.now() / 1_000);
 
 async function replayOnce(
   target: Target,
@@ -121,16 +123,18 @@ async function replayOnce(
   const patienceMs = options.patienceMs ?? 4_000;
   try {
     for (const [i, step] of session.steps.entries()) {
+      const second = secondNow();
       const found = await replayStep(run, session, step, patienceMs);
       if (!found) continue;
       const action = JSON.stringify(step.do).slice(0, 200);
-      return { difference: { step: i, action, ...found }, wasReset: run.anyFailed() };
+      const isLate = action.includes('+0)@') && run.lastActivity >= (second + 1) * 1_000;
+      return { difference: { step: i, action, ...found }, saysNothing: isLate || run.anyFailed() };
     }
     await sleep(silenceMs);
     const extra = run.peek(maskOptionsOf(session));
     const silent = Object.keys(extra).length === 0;
     const last = { step: session.steps.length, action: 'end', expected: {}, got: { out: extra } };
-    return { difference: silent ? undefined : last, wasReset: run.anyFailed() };
+    return { difference: silent ? undefined : last, saysNothing: run.anyFailed() };
   } finally {
     run.end();
   }
@@ -139,7 +143,8 @@ async function replayOnce(
 /**
  * Replays a recorded session; undefined when the server answered exactly as recorded. A server
  * that closes before it read everything resets the connection, and a write of ours that meets the
- * reset discards answers that had already arrived: such a run says nothing and is repeated.
+ * reset discards answers that had already arrived: such a run says nothing and is repeated. Nor does
+ * one in which a JWT that ends with the present second was answered in the next.
  */
 export async function replaySession(
   target: Target,
@@ -147,7 +152,7 @@ export async function replaySession(
   options: ReplayOptions = {},
 ): Promise<Difference | undefined> {
   for (let left = session.fresh ? 0 : 4; ; left -= 1) {
-    const { difference, wasReset } = await replayOnce(target, session, options);
-    if (!difference || !wasReset || left <= 0) return difference;
+    const { difference, saysNothing } = await replayOnce(target, session, options);
+    if (!difference || !saysNothing || left <= 0) return difference;
   }
 }

@@ -251,6 +251,37 @@ test('a member that fetches messages ends with what limits left on the others', 
   assert.deepEqual(await sameEverywhere(cluster, 'S'), ['3 S.k']);
 });
 
+for (const how of ['stop', 'powerCut'] as const) {
+  test(`it does so also after a ${how} right behind the fetch`, async () => {
+    const { cluster, client, n3 } = await withStream({ max_msgs_per_subject: 2 });
+    await client.store('S.k');
+    await cluster.sleep(1000);
+    await n3.stop();
+    await client.store('S.k');
+    await cluster.sleep(130_000);
+    await client.store('S.k');
+    await client.api('STREAM.MSG.DELETE.S', { seq: 2 });
+    await n3.start();
+    const replica = await cluster.until(
+      'its replica',
+      () => n3.jetstream?.account('A')?.streams.get('S')?.replica,
+    );
+    const { fetch } = replica;
+    const fetched = new Promise<void>((resolve) => {
+      replica.fetch = async (...range) => {
+        await fetch.apply(replica, range);
+        void replica.group.queue.stop();
+        resolve();
+      };
+    });
+    await cluster.time.drive(fetched);
+    await cluster.sleep(1000);
+    await n3[how]();
+    await n3.start();
+    assert.deepEqual(await sameEverywhere(cluster, 'S'), ['3 S.k']);
+  });
+}
+
 test('a group elects when its best log is on a member that still lacks messages', async () => {
   const { cluster, client, n1, n2, n3 } = await withStream();
   await n3.stop();

@@ -4,8 +4,8 @@
  * it is, for as long as it takes.
  *
  * Two things go beyond nats-server, which ignores them. Without a leader the other members answer: this one may have
- * the best log, and then nobody else can be elected. And the sender adds its state of that moment: see
- * `StreamApplier.correction`.
+ * the best log, and then nobody else can be elected. And the sender adds its state of that moment
+ * (correction.ts), for which the last message waits.
  */
 import { fewPerOwner } from '../../../base/few-at-a-time.ts';
 import type { InternalClient } from '../../../deliver/internal-client.ts';
@@ -14,6 +14,7 @@ import type { RaftGroup } from '../../groups/raft-group.ts';
 import type { RaftGroups } from '../../groups/raft-groups.ts';
 import { emptyPayload } from '../../stream/candidate.ts';
 import type { Stream } from '../../stream/stream.ts';
+import { isCorrection } from './correction.ts';
 import type { ReplicatedStore } from './replicated-store.ts';
 import type { StreamApplier } from './stream-applier.ts';
 import { decodeGap, MessageOp, streamOps } from './stream-op.ts';
@@ -25,13 +26,10 @@ export interface SyncRequest {
   readonly last_seq: number;
   readonly delete_ranges: boolean;
   readonly min_applied: number;
-  /** Of that entry. Only tnatsd tells it, and understands `correctionOp`. */
+  /** Of that entry. Only tnatsd tells it, and understands corrections. */
   readonly min_term?: number;
 }
 
-/** Behind the messages: u64 index, and the sender's state there. */
-export const correctionOp = 255;
-export const correctionHeadBytes = 9;
 export const leaderlessSubject = (syncSubject: string): string => `${syncSubject}.ANY`;
 
 export interface FetchHost {
@@ -47,6 +45,12 @@ export interface FetchHost {
   };
 }
 
+interface Range {
+  readonly first: number;
+  readonly last: number;
+  readonly isMessage: boolean;
+}
+
 /** Either side gives up after so long without a word. */
 export const syncSilenceMs = 5000;
 const retryMs = 250;
@@ -60,6 +64,8 @@ export class MessageFetch {
   private readonly index: number;
   private readonly wakeup: Wakeup;
   private readonly op = new MessageOp();
+  /** Of this round: what ends the fetch. */
+  private last: Buffer | undefined;
   private isCancelled = false;
   private onCancel = (): void => {};
 
@@ -102,6 +108,7 @@ export class MessageFetch {
     if (this.isCancelled) return;
     const subjects = [syncSubject, leaderlessSubject(syncSubject)];
     const reply = `$JSC.R.${stream.account.ids.next()}`;
+    this.last = undefined;
     let heard = -1;
     let count = 0;
     const sub = system.subscribe(reply, (_subject, confirm, _header, bytes) => {
@@ -142,29 +149,33 @@ export class MessageFetch {
   /** False: this round is over. */
   private take(bytes: Buffer): boolean {
     const { store, applier } = this.host;
-    const { local } = store;
-    if (bytes[0] === correctionOp && bytes.length > correctionHeadBytes) {
-      applier.correction = {
-        index: Number(bytes.readBigUInt64LE(1)),
-        state: bytes.subarray(correctionHeadBytes),
-      };
+    const { tailSequence } = store.local;
+    const range = this.decode(bytes);
+    if (range === undefined) {
+      if (this.last === undefined) return false;
+      if (isCorrection(bytes)) applier.correction.keep(bytes);
+      this.stage(this.decode(this.last)!);
       return false;
     }
-    const range = this.decode(bytes);
-    if (range === undefined || range.first > local.tailSequence + 1) return false;
-    if (range.last <= local.tailSequence || this.lacks === 0) return true;
-    if (range.isMessage) applier.stageFetched(this.op);
-    else
-      local.stageSkip(
-        Math.min(range.last, this.through),
-        local.stagedLastTimeHi,
-        local.stagedLastTimeLo,
-      );
+    if (range.last <= tailSequence || this.lacks === 0 || this.last !== undefined) return true;
+    if (range.first > tailSequence + 1) return false;
+    if (range.last >= this.through) this.last = bytes;
+    else this.stage(range);
     return true;
   }
 
+  /** What was decoded last. */
+  private stage({ last, isMessage }: Range): void {
+    const { store, applier } = this.host;
+    const { local } = store;
+    if (isMessage) applier.stageFetched(this.op);
+    else
+      local.stageSkip(Math.min(last, this.through), local.stagedLastTimeHi, local.stagedLastTimeLo);
+  }
+
   /** Undefined: the end, or nothing that is understood. */
-  private decode(bytes: Buffer): { first: number; last: number; isMessage: boolean } | undefined {
+  private decode(bytes: Buffer): Range | undefined {
+    if (isCorrection(bytes)) return undefined;
     try {
       if (bytes[0] === streamOps.gap) return { ...decodeGap(bytes), isMessage: false };
       const { number, subject } = this.op.decode(bytes);

@@ -11,12 +11,8 @@ import type { RaftGroup } from '../../groups/raft-group.ts';
 import type { JetStream } from '../../jetstream.ts';
 import { emptyPayload } from '../../stream/candidate.ts';
 import type { Stream } from '../../stream/stream.ts';
-import {
-  correctionHeadBytes,
-  correctionOp,
-  type SyncRequest,
-  syncSilenceMs,
-} from './fetch-messages.ts';
+import { encodeCorrection } from './correction.ts';
+import { type SyncRequest, syncSilenceMs } from './fetch-messages.ts';
 import { encodeGap, encodeMessage, encodeSkip } from './stream-op.ts';
 import { Wakeup } from './wakeup.ts';
 
@@ -135,9 +131,7 @@ export class MessageServer {
   private sendCorrection(to: string): Promise<void> {
     return this.group.queue.pause(async () => {
       const state = await this.stream.replica?.encodeState();
-      const head = Buffer.alloc(correctionHeadBytes, correctionOp);
-      head.writeBigUInt64LE(BigInt(this.group.applied), 1);
-      if (state !== undefined) this.system.publish(to, Buffer.concat([head, state]));
+      if (state !== undefined) this.system.publish(to, encodeCorrection(this.group.applied, state));
     });
   }
 

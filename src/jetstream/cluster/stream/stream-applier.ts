@@ -19,6 +19,7 @@ import { HeaderScan, headers } from '../../stream/header-scan.ts';
 import { IngestRules, transformed } from '../../stream/ingest-rules.ts';
 import { endedSchedule, StagedMsg } from '../../stream/stager.ts';
 import type { Stream } from '../../stream/stream.ts';
+import { Correction } from './correction.ts';
 import { judgedReply } from './proposals.ts';
 import type { ReplicatedStore } from './replicated-store.ts';
 import {
@@ -54,11 +55,7 @@ const looked = new StoredMsg();
 export class StreamApplier {
   /** Ops that used up a number and stored nothing. */
   failed = 0;
-  /**
-   * Fetched messages lack those that the sender has removed by later ops. Without them a limit or a purge in between
-   * takes less here. So what the sender did not have at `index` goes when the log has come so far.
-   */
-  correction: { readonly index: number; readonly state: Buffer } | undefined;
+  readonly correction: Correction;
   private readonly host: ApplierHost;
   /** The last sequence as the log has it. */
   position = 0;
@@ -71,6 +68,7 @@ export class StreamApplier {
 
   constructor(host: ApplierHost) {
     this.host = host;
+    this.correction = new Correction(host.stream, host.committer);
     this.onConfig();
   }
 
@@ -92,10 +90,7 @@ export class StreamApplier {
   }
 
   private correct(): Waiting {
-    const { correction } = this;
-    if (correction === undefined || this.index < correction.index) return undefined;
-    this.correction = undefined;
-    return this.removeGone(decodeStreamState(correction.state));
+    return this.correction.apply(this.index, (state) => this.removeGone(state));
   }
 
   private applyFrom(entries: readonly Entry[], from: number): Waiting {

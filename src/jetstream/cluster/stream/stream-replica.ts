@@ -101,6 +101,7 @@ export class StreamReplica implements Replica, StateMachine {
     stream.add(this.part);
     stream.account.streams.set(stream.name, stream);
     await this.repair.open();
+    await this.applier.correction.open();
     group.drain = () => {
       stream.setLeads(false);
       return settledSoon(stream);

@@ -32,6 +32,8 @@ export class SimJsNode implements JsNode {
   disk: SimDisk;
   /** How far its wall clock is ahead, in whole milliseconds. May change at any time. */
   clockOffsetMs = 0;
+  /** 0.01: its clocks and timers run 1 % fast. Set before its first start. */
+  drift = 0;
   isPaused = false;
   /** Undefined while it is down. */
   program: ProgramServer | undefined;
@@ -165,6 +167,8 @@ export class SimJsNode implements JsNode {
     const { time, network } = this.world.platform;
     const living = (callback: () => void) => (): void =>
       network.whenRunning(this.address, () => life.isOver || callback());
+    const pace = 1 + this.drift;
+    const aheadMs = (): number => this.clockOffsetMs + Math.floor(time.monotonicMs() * this.drift);
     const timer =
       (repeats: boolean) =>
       (ms: number, callback: () => void): Timer => {
@@ -172,10 +176,10 @@ export class SimJsNode implements JsNode {
         let isCleared = false;
         const fire = living(() => {
           if (isCleared) return;
-          if (repeats) next = time.after(ms, fire);
+          if (repeats) next = time.after(ms / pace, fire);
           callback();
         });
-        let next = time.after(ms, fire);
+        let next = time.after(ms / pace, fire);
         return {
           clear() {
             isCleared = true;
@@ -186,9 +190,9 @@ export class SimJsNode implements JsNode {
     const endOfTurn = (callback: () => void): void => time.endOfTurn(living(callback));
     return {
       clock: {
-        nowMs: () => time.nowMs() + this.clockOffsetMs,
-        nowNs: () => time.nowNs() + BigInt(this.clockOffsetMs) * 1_000_000n,
-        monotonicMs: () => time.monotonicMs(),
+        nowMs: () => time.nowMs() + aheadMs(),
+        nowNs: () => time.nowNs() + BigInt(aheadMs()) * 1_000_000n,
+        monotonicMs: () => time.monotonicMs() * pace,
       },
       timers: { after: timer(false), every: timer(true) },
       scheduler: { endOfTurn, yieldThen: endOfTurn },

@@ -7,6 +7,7 @@ export type Checker =
   | 'replicas'
   | 'consumers'
   | 'copies'
+  | 'timers'
   | 'assets'
   | 'heals';
 

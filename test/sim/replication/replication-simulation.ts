@@ -5,8 +5,9 @@
  */
 import { SimRandom } from '../../../src/platform/sim-random.ts';
 import { type FaultFamily, faults, type Scene } from './faults.ts';
+import { featureWorkloads } from './feature-workloads.ts';
 import { Trial, type TrialResult, type TrialSetup } from './trial.ts';
-import { type WorkloadName, workloads } from './workloads.ts';
+import { basicWorkloads, type WorkloadName } from './workloads.ts';
 
 interface Plan extends TrialSetup {
   readonly servers: number;
@@ -19,7 +20,7 @@ const faultsPerRound = 5;
 const waitsMs = [5, 50, 300, 1500, 6000, 12_000];
 
 function planOf(seed: number, random: SimRandom): Plan {
-  const names = Object.keys(workloads) as WorkloadName[];
+  const names = Object.keys(basicWorkloads) as WorkloadName[];
   const families = (Object.keys(faults) as FaultFamily[]).filter(() => random.chance(0.45));
   const servers = random.pick(families.includes('members') ? [3, 4, 5] : [3, 3, 3, 3, 3, 5]);
   return {
@@ -37,6 +38,18 @@ function planOf(seed: number, random: SimRandom): Plan {
     // Handshakes of routes are much of what a restart costs.
     cluster: random.chance(0.8) ? 'pool_size: 1' : '',
     jetstream: random.chance(0.1) ? 'key: secret, cipher: aes' : '',
+  };
+}
+
+/** Drawn apart from the rest of the plan, which stays the same for a seed when these change. */
+function withFeatures(plan: Plan, random: SimRandom): Plan {
+  const names = (Object.keys(featureWorkloads) as WorkloadName[]).filter(() => random.chance(0.15));
+  const drift = (): number =>
+    plan.families.includes('clocks') ? random.between(-10, 10) / 100 : 0;
+  return {
+    ...plan,
+    workloads: [...plan.workloads, ...names],
+    drifts: Array.from({ length: plan.servers }, drift),
   };
 }
 
@@ -74,7 +87,7 @@ export function simulateReplication(
   onLine?: TrialSetup['onLine'],
 ): Promise<TrialResult> {
   const random = new SimRandom(seed).fork('plan');
-  const plan = planOf(seed, random);
+  const plan = withFeatures(planOf(seed, random), new SimRandom(seed).fork('features'));
   return Trial.play({ ...plan, onLine }, async (trial) => {
     trial.tell(JSON.stringify(plan));
     await playRound(sceneOf(trial, random, plan), plan);

@@ -28,11 +28,26 @@ async function restart(trial: Trial): Promise<void> {
   await Promise.all(trial.cluster.nodes.map((node) => node.stop()));
 }
 
-async function loseLeader(trial: Trial): Promise<void> {
-  const leader = await trial.cluster.leaderOf('LOG');
-  trial.cluster.partition(leader);
-  await trial.work(6);
-  await leader.wipe();
+const loseLeader =
+  (stream: string) =>
+  async (trial: Trial): Promise<void> => {
+    const leader = await trial.cluster.leaderOf(stream);
+    trial.cluster.partition(leader);
+    await trial.work(6);
+    await leader.wipe();
+  };
+
+function answerEarly(patches: Patches): void {
+  patches.around(RaftGroup, 'flush', (group, flush) => {
+    flush();
+    if (group.leads && group.name.startsWith('S-')) group.queue.applyThrough(group.core.lastIndex);
+  });
+}
+
+function overlookProposals(patches: Patches): void {
+  patches.around(ReplicatedStore, 'stagedSubjectSequence', ({ local }, _, subject) =>
+    local.stagedSubjectSequence(subject),
+  );
 }
 
 export const sabotages: readonly Sabotage[] = [
@@ -62,21 +77,19 @@ export const sabotages: readonly Sabotage[] = [
   {
     checker: 'acks',
     when: 'the leader answers before a quorum has the entry',
-    spoil: (patches) =>
-      patches.around(RaftGroup, 'flush', (group, flush) => {
-        flush();
-        if (group.leads && group.name.startsWith('S-'))
-          group.queue.applyThrough(group.core.lastIndex);
-      }),
-    play: script({}, loseLeader),
+    spoil: answerEarly,
+    play: script({}, loseLeader('LOG')),
+  },
+  {
+    checker: 'acks',
+    when: 'a fast batch is answered before a quorum has it',
+    spoil: answerEarly,
+    play: script({ workloads: ['fastBatches'] }, loseLeader('FAST')),
   },
   {
     checker: 'compare-and-set',
     when: 'proposals in flight are overlooked',
-    spoil: (patches) =>
-      patches.around(ReplicatedStore, 'stagedSubjectSequence', ({ local }, _, subject) =>
-        local.stagedSubjectSequence(subject),
-      ),
+    spoil: overlookProposals,
     play: script({ workloads: ['keys'] }, (trial) => trial.work(10)),
   },
   {
@@ -106,6 +119,28 @@ export const sabotages: readonly Sabotage[] = [
       await trial.users.client.api('STREAM.LEADER.STEPDOWN.SOURCED');
       await trial.cluster.sleep(5000);
     }),
+  },
+  {
+    checker: 'timers',
+    when: 'a new leader finds no schedule due',
+    spoil: (patches) =>
+      patches.around(ReplicatedStore, 'nextScheduleMs', (store, next) =>
+        store.proposals?.['group'].core.term === 1 ? next() : Number.POSITIVE_INFINITY,
+      ),
+    play: script({ workloads: ['schedules'] }, restart),
+  },
+  {
+    checker: 'timers',
+    when: 'nothing expires',
+    spoil: (patches) =>
+      patches.around(ReplicatedStore, 'nextExpiryMs', () => Number.POSITIVE_INFINITY),
+    play: script({ workloads: ['expiring'] }, restart),
+  },
+  {
+    checker: 'acks',
+    when: 'a counter overlooks the increments in flight',
+    spoil: overlookProposals,
+    play: script({ workloads: ['counters'] }, (trial) => trial.work(10)),
   },
   {
     checker: 'assets',

@@ -22,6 +22,8 @@ export interface TrialSetup extends SimJsClusterOptions {
   readonly stream?: object;
   /** A snapshot is due after so many. */
   readonly snapshotEntries?: number;
+  /** Of the servers' clocks, in their order. */
+  readonly drifts?: readonly number[];
   readonly onLine?: ((line: string) => void) | undefined;
 }
 
@@ -36,8 +38,8 @@ export interface TrialResult {
   readonly hash: string;
 }
 
-/** An election takes up to 9 s and may fail; a stream's may have to wait for that of the meta group. */
-const leadersMsMax = 60_000;
+/** An election takes up to 9 s, and may fail once. */
+const leadersMsMax = 20_000;
 /** Mirrors and sources wait ever longer between their tries. */
 const healMsMax = 120_000;
 const lookMs = { first: 100, most: 2000 } as const;
@@ -55,6 +57,7 @@ export class Trial {
   private constructor(setup: TrialSetup) {
     this.cluster = new SimJsCluster(setup);
     this.cluster.platform.trace.onLine ??= setup.onLine;
+    for (const [i, node] of this.cluster.nodes.entries()) node.drift = setup.drifts?.[i] ?? 0;
     this.users = new Users(this.cluster, this.findings, { num_replicas: 3, ...setup.stream });
   }
 
@@ -122,7 +125,9 @@ export class Trial {
 
   /** A difference that stays for a while is not one of timing. */
   async checkDrift(): Promise<void> {
-    for (const name of this.users.streams.keys()) {
+    for (const [name, config] of this.users.streams) {
+      // Messages expire on each member by its own clock.
+      if (config.allow_msg_ttl) continue;
       const drift = driftOf(this.cluster, name);
       if (drift === undefined) continue;
       await this.cluster.sleep(3000);

@@ -1,4 +1,5 @@
 /** The uses of a cluster: each makes its streams, works on them in bursts, and knows what must be there in the end. */
+import { featureWorkloads } from './feature-workloads.ts';
 import type { Checker } from './findings.ts';
 import { copiesOf } from './replicas.ts';
 import { type Held, idOf, replacedIn, StreamHistory } from './stream-history.ts';
@@ -248,7 +249,7 @@ async function assets(users: Users): Promise<Workload> {
   };
 }
 
-export const workloads = {
+export const basicWorkloads = {
   log,
   limits,
   bulk,
@@ -260,5 +261,7 @@ export const workloads = {
   copies,
   assets,
 } as const;
+
+export const workloads = { ...basicWorkloads, ...featureWorkloads } as const;
 
 export type WorkloadName = keyof typeof workloads;

@@ -1,6 +1,6 @@
 /**
  * Every method of authentication × every way in × every permission case: what nats-server answered was
- * recorded (node scripts/record-auth-matrix.mjs); matrix.interop.test.ts compares both live.
+ * recorded (node scripts/record-auth-matrix.mjs); matrix.interop.test.ts checks that it still does.
  */
 import { test } from 'node:test';
 import { matrixGroups } from './groups.ts';

@@ -20,6 +20,30 @@ test('what was committed is readable at once, and in the files later', async () 
   });
 });
 
+test('a buffer is not given free while a slow read is still to copy from it', async () => {
+  await new CommitWorld(1).run(async (world) => {
+    const committer = await world.open('always');
+    const file = committer.file('a/1.blk');
+    const bytes = Buffer.from('hello');
+    committer.enlist({
+      collect: (group) => group.write(file, 0, bytes),
+      onCommitted: () => {},
+      onFailed: () => assert.fail(),
+    });
+    await committer.settled();
+    const readFile = Reflect.get(file, 'readFile').bind(file);
+    Reflect.set(file, 'readFile', (...args: unknown[]) =>
+      world.sleep(500).then(() => readFile(...args)),
+    );
+    const reading = world.readThrough(committer, 'a/1.blk');
+    await world.sleep(200);
+    assert.equal(world.content('a/1.blk'), 'hello');
+    if (file.isWritten(0, 5)) bytes.fill('x');
+    assert.equal(await reading, 'hello');
+    assert.ok(file.isWritten(0, 5));
+  });
+});
+
 test('participants hear in the order of enlisting, and what came meanwhile goes into the next group', async () => {
   await new CommitWorld(2).run(async (world) => {
     const committer = await world.open('always');

@@ -65,6 +65,8 @@ export class JournaledFile implements CommitFile {
   private syncing: Promise<void> | undefined;
   /** Pieces at the head of `pending` that are being written. */
   private inWrite = 0;
+  /** Reads that wait for the disk, and then copy from buffers that were pending. */
+  private overlaidReads = 0;
   private steps = 0;
   private whenStill: (() => void) | undefined;
 
@@ -372,7 +374,7 @@ export class JournaledFile implements CommitFile {
   // ---- CommitFile ----
 
   isWritten(from: number, end: number): boolean {
-    if (this.heldBy !== undefined) return false;
+    if (this.heldBy !== undefined || this.overlaidReads > 0) return false;
     return this.pending.every(
       ({ position, bytes }) =>
         position >= end || (position >= 0 && position + bytes.length <= from),
@@ -383,9 +385,14 @@ export class JournaledFile implements CommitFile {
     if (this.heldBy !== undefined) await this.heldBy.whenDurable();
     const overlay = this.pending.slice();
     const whole = overlay.findLastIndex((piece) => piece.position < 0);
+    const isOverlaid = overlay.length > 0;
     let count = 0;
-    if (whole < 0)
-      count = await this.readFile(buffer, offset, length, position, overlay.length > 0);
+    if (isOverlaid) this.overlaidReads++;
+    try {
+      if (whole < 0) count = await this.readFile(buffer, offset, length, position, isOverlaid);
+    } finally {
+      if (isOverlaid) this.overlaidReads--;
+    }
     for (const piece of overlay.slice(Math.max(0, whole))) {
       const from = Math.max(piece.position, 0);
       const start = Math.max(position, from);

@@ -69,6 +69,7 @@ const wrong = {
   'payload format 2': raw(0x30, 't', [1, 2]),
   'property beyond its block': raw(0x30, 't', [2, 0, 0], 0, 9),
   'length with a needless byte': raw(0x30, 't', 0x80, 0),
+  'packet length with a needless byte': Buffer.of(0xc0, 0x80, 0),
   'subscription identifier from a client': raw(0x30, 't', [0x0b, 1]),
   'subscription identifier twice': raw(0x82, 0, 1, twice(0x0b, 1), 't', 0),
   'SUBSCRIBE flags': raw(0x80, 0, 1, [], 't', 0),

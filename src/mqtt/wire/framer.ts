@@ -10,6 +10,8 @@ import { Cursor } from './cursor.ts';
 import { allocateBytes, type Bytes, noBytes, Span, slack } from './span.ts';
 
 export interface PacketTarget {
+  /** MQTT 5 wants a length in the fewest bytes. */
+  readonly v5: boolean;
   /** False: what follows is kept until `resume`. */
   readonly takesPackets: boolean;
   /** Throws to refuse a packet of `size` bytes, `length` of them behind the fixed header. May be asked repeatedly. */
@@ -71,6 +73,7 @@ export class Framer {
         if (shift === 28) throw malformed('malformed variable int');
         if (body === end) return at;
         byte = buffer[body++]!;
+        if (byte === 0 && shift > 0 && target.v5) throw malformed('malformed variable int');
         length |= (byte & 0x7f) << shift;
       }
       const first = buffer[at]!;

@@ -56,6 +56,7 @@ test('packets do not depend on how the bytes arrive, nor on pauses', () => {
     fc.property(payloads, steps, (payloads, steps) => {
       const got: string[] = [];
       const target = {
+        v5: false,
         takesPackets: true,
         judgePacket() {},
         processPacket(_: number, body: { rest: { text(): string } }) {

@@ -195,6 +195,8 @@ export class ServiceImports implements ServiceBorder {
       if (!share && (toSystem || (leafNode && service.share))) this.addServer(info, from);
     } else if (from === null && importer !== this.host.systemAccount) {
       info = { acc: importer.name };
+      // A meta leader of nats-server places streams in the cluster that is named here.
+      if (share || toSystem) this.addServer(info);
     }
     if (info === undefined) return header;
     return withHeader(header, requestInfoHeader, encodeClientInfo(info));

@@ -150,6 +150,16 @@ test('mirrors and sources go on where the last leader was, also when their messa
   assert.equal((await messagesOf(cluster.client(), 'S')).length, 15);
 });
 
+test('requests of the server itself name its cluster, as those of clients do', async () => {
+  const { cluster, client, n1 } = await withStream();
+  const system = cluster.client(n1, 'SYS');
+  const heard = system.collect('$JS.API.CONSUMER.CREATE.>');
+  await system.flush();
+  await create(client, 'M', { subjects: [], mirror: { name: 'S' } });
+  const { header } = await cluster.until('the request of the mirror', () => heard[0]);
+  assert.match(header, /Nats-Request-Info: {"acc":"A","server":"n\d","cluster":"C"}/);
+});
+
 test('followers answer direct gets, also without a leader', async () => {
   const { cluster, client, n1, n2, n3 } = await withStream({ allow_direct: true });
   await client.store('S.k', 'value');

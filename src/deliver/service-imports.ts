@@ -10,6 +10,7 @@ import type { Account } from '../account/account.ts';
 import { ServiceImport } from '../account/imports.ts';
 import { ServiceResponse, ServiceResponses } from '../account/service-responses.ts';
 import { jetstreamExport } from '../account/system-services.ts';
+import { utf8FromLatin1 } from '../base/go-json.ts';
 import type { ClientInfo } from '../connection/client-info.ts';
 import { clientInfoOf, encodeClientInfo } from '../connection/client-info.ts';
 import { type Connection, connectionKinds } from '../connection/connection.ts';
@@ -89,7 +90,8 @@ export class ServiceImports implements ServiceBorder {
     const header = msg.header();
     const sampled = sampleRequest(latency, header, this.host.random);
     let response: ServiceResponse | undefined;
-    let reply = msg.reply();
+    const asked = msg.reply();
+    let reply = asked;
     if (needsWayBack(reply)) {
       response = this.awaitReply(from, importer, service, reply, sampled);
       reply = response.from;
@@ -98,7 +100,7 @@ export class ServiceImports implements ServiceBorder {
     }
     const subject = this.mapped(service.account, service.exporterSubject(msg.subject()));
     from?.dialect?.onImported(service.account, subject);
-    const known = this.withRequester(from, importer, service, header);
+    const known = this.withRequester(from, importer, service, { header, reply: asked });
     const parcel = { subject, reply, header: known, payload: msg.payload() };
     const { trace } = this.deliverer;
     const delivered =
@@ -176,7 +178,7 @@ export class ServiceImports implements ServiceBorder {
     from: Connection | null,
     importer: Account,
     service: ServiceImport,
-    header: Buffer | undefined,
+    { header, reply }: Pick<Parcel, 'header' | 'reply'>,
   ): Buffer | undefined {
     const before = this.chain.at(-1);
     const share = before?.share ?? service.share;
@@ -191,7 +193,12 @@ export class ServiceImports implements ServiceBorder {
       if (!share && (service.share || toSystem)) this.addServer(info);
     } else if (from !== null && from.kind !== connectionKinds.system) {
       info = clientInfoOf(from, share);
-      if (leafNode && before !== undefined) info.svc = importer.name;
+      if (leafNode && before !== undefined) {
+        info.svc = importer.name;
+        info.reply = knownInfo(header)?.reply;
+      }
+      // The stream reads a message's place in a fast batch from the reply subject, which is replaced here.
+      if (reply.endsWith('.$FI')) info.reply = utf8FromLatin1(reply);
       if (!share && (toSystem || (leafNode && service.share))) this.addServer(info, from);
     } else if (from === null && importer !== this.host.systemAccount) {
       info = { acc: importer.name };

@@ -2,6 +2,8 @@
 import type { Scenario, Step } from '../step.ts';
 import {
   api,
+  by,
+  config,
   createStream,
   deleteStream,
   gather,
@@ -431,10 +433,37 @@ const transforms = scenario('publish-transforms', [
   gather('$JS.API.DIRECT.GET.S', '{"seq":1}'),
 ]);
 
+const importedSubjects = `${config}accounts {
+  JS { jetstream: enabled, users: [{user: js, password: p}], exports: [{service: "s.>", response_type: stream}] }
+  APP { users: [{user: app, password: p}]
+    imports: [{service: {account: JS, subject: "s.>"}}], exports: [{service: "s.>", response_type: stream}] }
+  FAR { users: [{user: far, password: p}], imports: [{service: {account: APP, subject: "s.>"}}] }
+}
+no_auth_user: js
+`;
+
+const fastImported = scenario(
+  'batches-fast-imported',
+  [
+    quiet(createStream('S', { allow_batched: true })),
+    ...['app', 'far'].flatMap((id): Step[] => [
+      { do: 'connect', as: id, options: { user: id, pass: 'p' } },
+      by(id, subscribe(id, '_INBOX.f.>')),
+      by(id, send('1', '0', { id, flow: '10' })),
+      by(id, take(id, 60)),
+      by(id, send('2', '2', { id, flow: '10' })),
+      by(id, take(id, 60)),
+    ]),
+    last,
+  ],
+  importedSubjects,
+);
+
 export const publishing: Scenario[] = [
   ...withHeaders,
   ...batches,
   ...fastBatches,
+  fastImported,
   batchLevels,
   ...inTime,
   ...counters,

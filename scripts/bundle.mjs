@@ -163,6 +163,7 @@ export async function bundleTests(files) {
     format: 'esm',
     splitting: true,
     sourcemap: 'linked',
+    sourcesContent: false,
     packages: 'external',
     plugins: [...common.plugins, seededProperties, nothingLate],
     define: { __PROJECT_ROOT__: JSON.stringify(root) },

@@ -4,7 +4,8 @@ import { join, relative } from 'node:path';
 import { root } from './setup.mjs';
 
 /** They begin first. */
-const slow = /^test\/(conformance|crash|sim|replication|release|embed|auth-matrix)\//;
+const slow =
+  /^test\/(conformance|crash|sim|replication|release|embed|auth-matrix|mqtt)\/|^test\/interop\/(python|javascript|go)\./;
 
 function* walk(dir) {
   for (const name of readdirSync(dir).sort()) {

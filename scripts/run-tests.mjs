@@ -8,7 +8,7 @@ import { spawn } from 'node:child_process';
 import { availableParallelism } from 'node:os';
 
 /** Many tests wait more than they compute. */
-const atOnce = Math.max(3, availableParallelism() + 1);
+const atOnce = Math.max(4, availableParallelism() + 2);
 const fileMsMax = 300_000;
 /** With more the fault is no chance. */
 const retriesMax = 8;

@@ -10,6 +10,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { connect, type NatsConnection } from '@nats-io/transport-node';
+import { inLanes } from '../../src/base/in-lanes.ts';
 import { nodePlatform } from '../../src/platform/node.ts';
 import { openCommitter } from '../../src/store/commit/open-committer.ts';
 import {
@@ -24,10 +25,10 @@ import { into, msg, RecordingListener } from '../../src/store/file/store-testing
 import { plainConfig } from '../../src/store/plain-config.ts';
 import type { StoreConfig } from '../../src/store/stream-store.ts';
 import { findReference } from '../conformance/target.ts';
+import { freePort } from '../free-port.ts';
 
 const reference = findReference();
 const settings = { skip: reference === undefined ? 'nats-server is not installed' : false };
-const port = 14_700 + (process.pid % 200);
 const messages = 4000;
 
 interface Kind {
@@ -131,7 +132,7 @@ async function churn(store: FileStreamStore): Promise<void> {
   await store.maintain();
 }
 
-async function startTheirs({ directory, kind }: Scene): Promise<ChildProcess> {
+async function startTheirs({ directory, kind }: Scene, port: number): Promise<ChildProcess> {
   const file = join(directory, 'server.conf');
   const crypto = kind.cipher === undefined ? '' : `key: k, cipher: ${kind.cipher}`;
   writeFileSync(
@@ -161,10 +162,18 @@ async function theirContents(nc: NatsConnection): Promise<Contents> {
   const jsm = await jetstreamManager(nc);
   const contents: Contents = new Map();
   const info = await jsm.streams.info('S');
-  for (let at = info.state.first_seq; at <= info.state.last_seq; at++) {
-    const found = await jsm.streams.getMessage('S', { seq: at }).catch(() => null);
-    if (found !== null) contents.set(at, `${found.subject} ${Buffer.from(found.data).toString()}`);
-  }
+  const { first_seq: first, last_seq: last } = info.state;
+  await inLanes(
+    Array.from({ length: last - first + 1 }, (_, i) => first + i),
+    200,
+    async (seq) => {
+      const answer = await nc.request('$JS.API.STREAM.MSG.GET.S', JSON.stringify({ seq }), {
+        timeout: 30_000,
+      });
+      const { message } = answer.json<{ message?: { subject: string; data: string } }>();
+      if (message !== undefined) contents.set(seq, `${message.subject} ${atob(message.data)}`);
+    },
+  );
   assert.equal(contents.size, info.state.messages);
   return contents;
 }
@@ -174,9 +183,10 @@ async function withTheirs(
   signal: NodeJS.Signals,
   body: (nc: NatsConnection) => Promise<void>,
 ): Promise<void> {
-  const child = await startTheirs(scene);
+  const port = await freePort();
+  const child = await startTheirs(scene, port);
   try {
-    const nc = await connect({ port });
+    const nc = await connect({ port, noAsyncTraces: true });
     await body(nc);
     await nc.close();
   } finally {

@@ -13,11 +13,11 @@ import type { Account } from '../account/account.ts';
 import type { Connection } from '../connection/connection.ts';
 import { earlyFlush } from '../connection/outbound.ts';
 import type { StoredMsg } from '../store/stored-msg.ts';
-import { copySlack, type Route } from '../subject/route.ts';
+import type { Route } from '../subject/route.ts';
 import { roles, type Subscription } from '../subject/subscription.ts';
 import type { InboundMsg } from '../wire/inbound-msg.ts';
 import { buildMsg } from './build-msg.ts';
-import { copyShort, shortCopyMax } from './copy.ts';
+import { CopySource, copyShort } from './copy.ts';
 import type { Deliverer } from './deliver.ts';
 import { type NumberedReply, writeDecimal } from './numbered-reply.ts';
 import { StoredAsInbound } from './stored-as-inbound.ts';
@@ -61,9 +61,7 @@ export class StoredDelivery {
   private readonly known = new Map<string, Subscription>();
   private knownInserts = -1;
   private knownRemoves = -1;
-  /** The buffer of the last message, with a view on it. */
-  private source: Buffer = empty;
-  private sourceView: DataView = new DataView(empty.buffer, 0, 0);
+  private readonly source = new CopySource();
 
   constructor(deliverer: Deliverer, account: Account) {
     this.deliverer = deliverer;
@@ -200,14 +198,14 @@ export class StoredDelivery {
     const replySize = typeof reply === 'string' ? reply.length : reply.size;
     const need = size + subjectSize + sub.sid.length + replySize + lineSlack;
     if (out.limit - out.pos < need) out.makeRoom(need);
-    if (msg.buffer !== this.source) this.useSource(msg.buffer);
+    this.source.use(msg.buffer);
     const { buffer, view } = out;
     let pos = out.pos;
     if (headerSize > 0) buffer[pos++] = 0x48;
     view.setInt32(pos, msgWord);
     pos += 4;
     if (shown?.subject !== undefined) pos += buffer.latin1Write(shown.subject, pos);
-    else pos = this.copy(buffer, view, pos, msg.subjectStart, msg.subjectEnd);
+    else pos = this.source.copy(buffer, view, pos, msg.subjectStart, msg.subjectEnd);
     buffer[pos++] = 0x20;
     const { sid } = sub;
     for (let i = 0; i < sid.length; i++) buffer[pos++] = sid.charCodeAt(i);
@@ -228,8 +226,10 @@ export class StoredDelivery {
     buffer[pos++] = 0x0d;
     buffer[pos++] = 0x0a;
     if (header !== undefined) pos += header.copy(buffer, pos);
-    else if (headerSize > 0) pos = this.copy(buffer, view, pos, msg.headerStart, msg.headerEnd);
-    if (payloadSize > 0) pos = this.copy(buffer, view, pos, msg.payloadStart, msg.payloadEnd);
+    else if (headerSize > 0)
+      pos = this.source.copy(buffer, view, pos, msg.headerStart, msg.headerEnd);
+    if (payloadSize > 0)
+      pos = this.source.copy(buffer, view, pos, msg.payloadStart, msg.payloadEnd);
     buffer[pos++] = 0x0d;
     buffer[pos++] = 0x0a;
     out.pos = pos;
@@ -244,20 +244,6 @@ export class StoredDelivery {
     return 1;
   }
 
-  private useSource(source: Buffer): void {
-    this.source = source;
-    this.sourceView = new DataView(source.buffer, source.byteOffset, source.length);
-  }
-
-  /** Copies from the message's buffer; returns the position behind. */
-  private copy(to: Buffer, view: DataView, pos: number, start: number, end: number): number {
-    const length = end - start;
-    if (length > shortCopyMax || end + copySlack > this.source.length) {
-      this.source.copy(to, pos, start, end);
-    } else copyShort(view, pos, this.sourceView, start, length);
-    return pos + length;
-  }
-
   private deliverGenerally(
     to: string,
     route: Route,
@@ -267,7 +253,7 @@ export class StoredDelivery {
   ): number {
     const spare = this.spare ?? new StoredAsInbound();
     this.spare = undefined;
-    const plain = shown === undefined ? spare.of(to, msg, reply) : undefined;
+    const plain = shown === undefined ? spare.of(to, msg, reply, this.source) : undefined;
     const inbound = plain ?? messageOf(to, msg, String(reply), shown);
     const count = this.deliverer.deliver(null, this.account, route, inbound);
     this.spare = spare;

@@ -218,7 +218,7 @@ export class Sublist {
     if (subject.length + 8 > this.scratchBytes.length) {
       this.scratchBytes = Buffer.alloc(Math.max(256, subject.length * 2));
     }
-    const length = this.scratchBytes.write(subject, 0, 'latin1');
+    const length = this.scratchBytes.latin1Write(subject, 0);
     return this.match(this.scratchBytes, 0, length);
   }
 

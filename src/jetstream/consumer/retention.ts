@@ -62,7 +62,7 @@ export class Retention {
         () => this.onAcked(sequence),
         () => {},
       );
-    } else if (read === 'ok' && !this.consumers.anyNeeds(sequence, this.msg.subject())) {
+    } else if (read === 'ok' && !this.consumers.anyNeeds(this.msg)) {
       store.stageRemove(sequence, 'ack');
     }
   }
@@ -82,7 +82,7 @@ export class Retention {
       else if (read !== 'ok') return;
       else {
         if (msg.sequence > through) return;
-        if (!this.consumers.anyNeeds(msg.sequence, msg.subject())) {
+        if (!this.consumers.anyNeeds(msg)) {
           store.stageRemove(msg.sequence, 'ack');
         }
         sequence = msg.sequence + 1;

@@ -13,6 +13,7 @@ import { openConsumerStore } from '../../store/consumer/file-consumer-store.ts';
 import { MemoryConsumerStore } from '../../store/consumer/memory-consumer-store.ts';
 import type { ConsumerStore } from '../../store/consumer-store.ts';
 import type { ConsumerState } from '../../store/format/consumer-state.ts';
+import type { StoredMsg } from '../../store/stored-msg.ts';
 import type { PurgeRequest, RemovalReason } from '../../store/stream-store.ts';
 import { isSubsetMatch } from '../../subject/match.ts';
 import { Sublist } from '../../subject/sublist.ts';
@@ -318,10 +319,10 @@ export class StreamConsumers implements StreamPart {
   }
 
   /** Does a consumer that gets this subject still need the message? */
-  anyNeeds(sequence: number, subject: string): boolean {
+  anyNeeds({ sequence, buffer, subjectStart, subjectEnd }: StoredMsg): boolean {
     for (const consumer of this.unfiltered) if (consumer.kept.needs(sequence)) return true;
     if (this.filtered.count === 0) return false;
-    for (const { owner } of this.filtered.matchString(subject).plain.subs) {
+    for (const { owner } of this.filtered.match(buffer, subjectStart, subjectEnd).plain.subs) {
       if ((owner as Consumer).kept.needs(sequence)) return true;
     }
     return false;

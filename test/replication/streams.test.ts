@@ -248,7 +248,8 @@ test('a replica with a damaged block is repaired, and a consumer passes over not
   assert.equal((await sameEverywhere(cluster, 'S')).length, 50);
 });
 
-test('a member that fetches messages ends with what limits left on the others', async () => {
+/** n3 starts, and fetches from a leader that has deleted the message by which a limit took another. */
+async function withFetchingMember() {
   const { cluster, client, n3 } = await withStream({ max_msgs_per_subject: 2 });
   await client.store('S.k');
   await cluster.sleep(1000);
@@ -258,20 +259,17 @@ test('a member that fetches messages ends with what limits left on the others', 
   await client.store('S.k');
   await client.api('STREAM.MSG.DELETE.S', { seq: 2 });
   await n3.start();
+  return { cluster, n3 };
+}
+
+test('a member that fetches messages ends with what limits left on the others', async () => {
+  const { cluster } = await withFetchingMember();
   assert.deepEqual(await sameEverywhere(cluster, 'S'), ['3 S.k']);
 });
 
 for (const how of ['stop', 'powerCut'] as const) {
   test(`it does so also after a ${how} right behind the fetch`, async () => {
-    const { cluster, client, n3 } = await withStream({ max_msgs_per_subject: 2 });
-    await client.store('S.k');
-    await cluster.sleep(1000);
-    await n3.stop();
-    await client.store('S.k');
-    await cluster.sleep(130_000);
-    await client.store('S.k');
-    await client.api('STREAM.MSG.DELETE.S', { seq: 2 });
-    await n3.start();
+    const { cluster, n3 } = await withFetchingMember();
     const replica = await cluster.until(
       'its replica',
       () => n3.jetstream?.account('A')?.streams.get('S')?.replica,

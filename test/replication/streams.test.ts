@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { encodeCorrection } from '../../src/jetstream/cluster/stream/correction.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
 import { create, everyOp, everyOption, lead, messagesOf, sameEverywhere } from './stream-works.ts';
 
@@ -289,6 +290,24 @@ for (const how of ['stop', 'powerCut'] as const) {
     assert.deepEqual(await sameEverywhere(cluster, 'S'), ['3 S.k']);
   });
 }
+
+test('what a sender had removed in entries that are lost takes no later messages', async () => {
+  const { cluster, client, n3 } = await withStream();
+  const replicaOf = (name: string) => n3.jetstream!.account('A')!.streams.get(name)!.replica!;
+  await create(client, 'LOST', {});
+  await times(6, () => client.store('LOST.k'));
+  await client.api('STREAM.PURGE.LOST', { seq: 3 });
+  await client.api('STREAM.MSG.DELETE.LOST', { seq: 4 });
+  await client.store('S.k');
+  await client.api('STREAM.PURGE.S');
+  await cluster.sleep(1000);
+  const lost = await cluster.time.drive(replicaOf('LOST').encodeState());
+  const replica = replicaOf('S');
+  replica.applier.correction.keep(encodeCorrection(replica.group.applied + 4, lost!), 1);
+  for (let i = 0; i < 5; i++) await client.store('S.k');
+  await cluster.sleep(1000);
+  assert.equal((await sameEverywhere(cluster, 'S')).length, 5);
+});
 
 test('a group elects when its best log is on a member that still lacks messages', async () => {
   const { cluster, client, n1, n2, n3 } = await withStream();

@@ -1,6 +1,8 @@
 /**
  * Fetched messages lack those that the sender has removed by later ops. Without them a limit or a purge in between takes
  * less here than there. So the sender adds its state, and what it did not have then goes when the log has come so far.
+ * That ends with the last fetched sequence: limits take later messages alike everywhere, and a group that has lost the end
+ * of its log gives those sequences to other messages.
  *
  * The log does not bring that back after a restart: it is kept in a file, which is written before the last fetched
  * message and emptied behind the removals.
@@ -9,7 +11,7 @@ import { HighwayKey, hashedContent, withHash } from '../../../codec/highway-hash
 import type { DeferredCommitter } from '../../../store/raft/deferred-committer.ts';
 import { emptyPayload } from '../../stream/candidate.ts';
 import type { Stream } from '../../stream/stream.ts';
-import { decodeStreamState, type StreamState } from './stream-state.ts';
+import { decodeStreamState, type StreamState, withLastSequence } from './stream-state.ts';
 
 /** On the wire and in the file: this byte, a u64 index, and the sender's state there. */
 const correctionOp = 255;
@@ -43,8 +45,10 @@ export class Correction {
     if (bytes && isCorrection(bytes)) this.use(bytes);
   }
 
-  /** Takes the place of an earlier one. */
-  keep(bytes: Buffer): void {
+  /** Takes the place of an earlier one. `through`: the last fetched sequence. */
+  keep(sent: Buffer, through: number): void {
+    const state = withLastSequence(sent.subarray(headBytes), through);
+    const bytes = Buffer.concat([sent.subarray(0, headBytes), state]);
     this.use(bytes);
     this.write(Buffer.concat(withHash(this.key, [bytes])));
   }

@@ -153,7 +153,7 @@ export class MessageFetch {
     const range = this.decode(bytes);
     if (range === undefined) {
       if (this.last === undefined) return false;
-      if (isCorrection(bytes)) applier.correction.keep(bytes);
+      if (isCorrection(bytes)) applier.correction.keep(bytes, this.through);
       this.stage(this.decode(this.last)!);
       return false;
     }

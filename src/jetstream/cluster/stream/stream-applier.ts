@@ -319,23 +319,25 @@ export class StreamApplier {
     for (const [name, at] of sources) host.stream.sources.positions.durable.set(name, at);
   }
 
-  private async removeGone({ first, deleted }: StreamState): Promise<void> {
+  /** Nothing behind `last`. */
+  private async removeGone({ first, last, deleted }: StreamState): Promise<void> {
     const { local } = this;
     await local.settled();
-    if (first > Math.max(1, local.state().firstSequence)) {
-      await this.purge({ filter: '', below: first, keep: 0 });
+    const below = Math.min(first, last + 1);
+    if (below > Math.max(1, local.state().firstSequence)) {
+      await this.purge({ filter: '', below, keep: 0 });
     }
-    await this.removeRanges(deleted);
+    await this.removeRanges(deleted, Math.min(last, local.state().lastSequence));
   }
 
   /** Only messages that are still here are read. */
-  private async removeRanges(ranges: readonly number[]): Promise<void> {
+  private async removeRanges(ranges: readonly number[], through: number): Promise<void> {
     const { local } = this;
     const { scheduler } = this.host.stream.account.js.host;
-    const { firstSequence, lastSequence } = local.state();
+    const { firstSequence } = local.state();
     let steps = 0;
     for (let i = 0; i < ranges.length; i += 2) {
-      const last = Math.min(ranges[i + 1]!, lastSequence);
+      const last = Math.min(ranges[i + 1]!, through);
       for (let at = Math.max(ranges[i]!, firstSequence); at <= last; at++) {
         if (!local.stageRemove(at, 'purge')) at = endOfGap(local, at);
         if (++steps % sliceMax > 0) continue;

@@ -11,6 +11,7 @@ import { SequenceSet } from '../../../store/format/sequence-set.ts';
 import type { StreamStore } from '../../../store/stream-store.ts';
 import type { Position } from '../../sourcing/source-positions.ts';
 
+const what = 'the snapshot of a stream';
 const magic = 42;
 const runMagic = 33;
 /** Shorter runs of deleted sequences go into a set. */
@@ -68,9 +69,20 @@ function writeDeleted(to: ByteWriter, store: Pick<StreamStore, 'deletedRanges'>)
   if (set.size > 0) set.encode(to);
 }
 
+/** The same state with another last sequence. Throws FormatError. */
+export function withLastSequence(bytes: Buffer, last: number): Buffer {
+  const from = new ByteReader(bytes, what);
+  const to = new ByteWriter();
+  for (let i = 0; i < 2; i++) to.u8(from.u8());
+  for (let i = 0; i < 3; i++) to.uvarint(from.uvarint());
+  from.uvarint();
+  to.uvarint(last);
+  return Buffer.concat([to.finish(), bytes.subarray(bytes.length - from.left)]);
+}
+
 /** Throws FormatError. */
 export function decodeStreamState(bytes: Buffer): StreamState {
-  const from = new ByteReader(bytes, 'the snapshot of a stream');
+  const from = new ByteReader(bytes, what);
   const version = from.u8() === magic ? from.u8() : 0;
   if (version !== 1 && version !== 2) from.fail('its format is unknown');
   const [, , first = 0, last = 0, failed = 0] = Array.from({ length: 5 }, () => from.uvarint());

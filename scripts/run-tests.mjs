@@ -6,6 +6,7 @@
 // and does not fail the run. `npm test -- --test-name-pattern=…` and other flags go to Node's runner.
 import { spawn } from 'node:child_process';
 import { availableParallelism } from 'node:os';
+import { fileURLToPath } from 'node:url';
 
 /** Many tests wait more than they compute. */
 const atOnce = Math.max(4, availableParallelism() + 2);
@@ -14,6 +15,11 @@ const fileMsMax = 300_000;
 const retriesMax = 8;
 /** What a test that passed prints: its line, and the details below it. */
 const passed = /^( *)ok \d+ - .*\n(\1 {2}---\n[\s\S]*?\n\1 {2}\.\.\.\n)?/gm;
+/** They save processor time. */
+const firstRunFlags = [
+  `--require=${fileURLToPath(new URL('test-preload.cjs', import.meta.url))}`,
+  '--min-semi-space-size=16',
+];
 const counters = ['tests', 'pass', 'fail', 'cancelled', 'skipped', 'todo'];
 
 const running = new Set();
@@ -25,10 +31,14 @@ for (const signal of ['SIGINT', 'SIGTERM']) {
 }
 
 /** Resolves with what the file printed, its counters, and whether all was well. */
-function runFile(path, { cwd, flags = [], env = process.env }) {
+function runFile(path, { cwd, flags = [], env = process.env }, faster = []) {
   const began = performance.now();
-  const args = ['--enable-source-maps', '--expose-gc', '--test-reporter=tap', ...flags, path];
-  const child = spawn(process.execPath, args, { cwd, env, stdio: ['ignore', 'pipe', 'pipe'] });
+  const args = ['--enable-source-maps', '--expose-gc', '--test-reporter=tap', ...faster, ...flags];
+  const child = spawn(process.execPath, [...args, path], {
+    cwd,
+    env,
+    stdio: ['ignore', 'pipe', 'pipe'],
+  });
   running.add(child);
   let output = '';
   for (const stream of [child.stdout, child.stderr]) {
@@ -51,7 +61,9 @@ function runFile(path, { cwd, flags = [], env = process.env }) {
       const ok = code === 0 && ended;
       if (!ok && counts.fail + counts.cancelled === 0) {
         counts.fail = 1;
-        const why = late ? `took more than ${fileMsMax / 1000} s` : `ended with ${signal ?? code}`;
+        const [uncaught = ''] = /created the error .*/.exec(output) ?? [];
+        const end = late ? `took more than ${fileMsMax / 1000} s` : `ended with ${signal ?? code}`;
+        const why = uncaught === '' ? end : `${end}; something ${uncaught}`;
         output += `not ok 1 - the whole file\n  ---\n  error: '${why}'\n  ...\n`;
       }
       done({ ok, output, counts, seconds: (performance.now() - began) / 1000 });
@@ -91,7 +103,7 @@ export async function runTests(files, options) {
   const left = [...files];
   const work = async () => {
     for (let file = left.shift(); file !== undefined; file = left.shift()) {
-      const outcome = await runFile(file.path, options);
+      const outcome = await runFile(file.path, options, firstRunFlags);
       tell(file.name, outcome);
       if (outcome.ok) add(outcome);
       else failed.push({ file, outcome });

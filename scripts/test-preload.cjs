@@ -1,0 +1,33 @@
+'use strict';
+/*
+ * Runs before each test file. node:test follows every promise with an async hook, which costs simulations up to half of their
+ * time. It needs that to find the `describe` of a test, so the hook is on in there only, and to name the test that an uncaught error
+ * came from: such an error fails the file all the same, and its second run has the hook on.
+ *
+ * Inside a test, use `t.test` and `t.after`: the functions of the module would belong to the file.
+ */
+const asyncHooks = require('node:async_hooks');
+
+const { createHook } = asyncHooks;
+let hook;
+let depth = 0;
+const follow = () => (depth > 0 ? hook?.enable() : hook?.disable());
+
+asyncHooks.createHook = (callbacks) => {
+  hook = createHook(callbacks);
+  return { enable: follow, disable: follow };
+};
+const test = require('node:test');
+asyncHooks.createHook = createHook;
+
+const { describe } = test;
+test.describe = (...args) => {
+  depth++;
+  follow();
+  try {
+    return describe(...args);
+  } finally {
+    depth--;
+    follow();
+  }
+};

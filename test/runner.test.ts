@@ -1,0 +1,50 @@
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { pathToFileURL } from 'node:url';
+
+/** What scripts/run-tests.mjs prints for a test file with this text. */
+function outputFor(text: string): string {
+  const cwd = mkdtempSync(join(tmpdir(), 'tnatsd-runner-'));
+  try {
+    const head = `import assert from 'node:assert'; import fs from 'node:fs';
+      import { after, describe, test } from 'node:test';`;
+    writeFileSync(join(cwd, 'one.mjs'), `${head}\n${text}`);
+    const runner = pathToFileURL(join(__PROJECT_ROOT__, 'scripts/run-tests.mjs'));
+    const program = `import { runTests } from '${runner.href}';
+      await runTests([{ name: 'one', path: 'one.mjs' }], { cwd: '.' });`;
+    const args = ['--input-type=module', '-e', program];
+    return spawnSync(process.execPath, args, { cwd, encoding: 'utf8' }).stdout;
+  } finally {
+    rmSync(cwd, { recursive: true });
+  }
+}
+
+test('tests and hooks belong to their describe', () => {
+  const output = outputFor(`const order = [];
+    describe('outer', () => {
+      describe('inner', () => { after(() => order.push('inner')); test('a', () => order.push('a')); });
+      after(() => order.push('outer'));
+    });
+    test('b', () => assert.deepEqual(order, ['a', 'inner', 'outer']));`);
+  assert.match(output, /^passed one \(2 of 2/);
+});
+
+const stray = `Promise.reject(new Error('stray')); await new Promise((done) => setTimeout(done, 5));`;
+
+test('an error that nobody catches fails the file, and the second run names the test', () => {
+  const output = outputFor(`test('careless', async () => { ${stray} });`);
+  assert.match(output, /^FAILED one, once more and alone.*\n+not ok 1 - careless/m);
+  assert.match(output, /^# fail 1$/m);
+});
+
+test('a file that fails once is told with its first error', () => {
+  const output = outputFor(`test('careless', async () => {
+    if (fs.existsSync('ran')) return;
+    fs.writeFileSync('ran', ''); ${stray} });`);
+  assert.match(output, /^FLAKY one: .*stray/m);
+  assert.match(output, /^# fail 0$/m);
+});

@@ -1,6 +1,6 @@
 'use strict';
 /*
- * Loads dist/tnatsd.cjs into this process, and dist/jetstream.cjs when it is needed, through a V8 code cache: compiling a program of this size
+ * Loads dist/tnatsd.cjs into this process, and the files beside it when they are needed, through a V8 code cache: compiling a program of this size
  * costs more than everything else before "Server is ready", and test suites start thousands of servers.
  *
  * The cache holds machine-independent bytecode of exactly one program text, one Node and one set of
@@ -59,11 +59,20 @@ function openProgram(filename) {
   }
 }
 
+/** Files that may be needed later are open from the start: an upgrade may replace them while this server runs. */
+const kept = new Map();
+
+function keep(file) {
+  const filename = path.join(root, 'dist', file);
+  kept.set(filename, openProgram(filename));
+}
+
 const asset = (name) => Buffer.from(sea.getRawAsset(name));
 
 function readText(filename) {
   if (sea) return asset(filename).latin1Slice();
-  const fd = openProgram(filename);
+  const fd = kept.get(filename) ?? openProgram(filename);
+  kept.delete(filename);
   try {
     // esbuild writes ASCII; a one-byte string is what V8 reads fastest.
     return readWhole(fd).latin1Slice();
@@ -172,6 +181,7 @@ function load(file, program) {
 
 const program = {
   parts: new Map(),
-  more: (...own) => load('jetstream.cjs', program)(require, ...own),
+  expect: (files) => sea || files.forEach(keep),
+  more: (file, ...own) => load(file, program)(require, ...own),
 };
 load('tnatsd.cjs', program)(require, program);

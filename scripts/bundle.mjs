@@ -1,4 +1,4 @@
-// Builds what ships: dist/tnatsd.cjs and dist/jetstream.cjs (the program), dist/index and dist/testing (the library) and
+// Builds what ships: dist/tnatsd*.cjs (the program), dist/index and dist/testing (the library) and
 // the worker sources they carry as strings.
 import { createHash } from 'node:crypto';
 import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
@@ -105,21 +105,28 @@ function writeWhole(path, contents) {
   renameSync(`${path}.new`, path);
 }
 
-/** Large parts that most starts do without. They lie in the second file, because a start reads all of the first. */
-const apart = /server-jetstream|store-command|mqtt|dashboard/;
+/** A start reads all of a file that it needs something of: what many starts do without lies in others than the first. */
+const lateFiles = {
+  'tnatsd-config.cjs': /process-config|json-schema|tls-context|tls-upgrade/,
+  'tnatsd-ports.cjs': /start-monitoring|websocket-listener|leaf-nodes/,
+  'tnatsd-jetstream.cjs': /server-jetstream/,
+  'tnatsd-more.cjs': /./,
+};
 
 async function buildProgram() {
   const options = { ...common, entryPoints: ['src/cli/main.ts'], minifySyntax: true };
-  const { text, more } = await bundleInChunks(options, apart);
-  await writeProgram('jetstream', `(function (require, __load, __later) {${more}})`);
-  await writeProgram('tnatsd', `(function (require, module) {${text}})`);
+  const { text, more } = await bundleInChunks(options, lateFiles);
+  for (const [file, chunks] of more) {
+    await writeProgram(file, `(function (require, __load, __later) {${chunks}})`);
+  }
+  await writeProgram('tnatsd.cjs', `(function (require, module) {${text}})`);
 }
 
 /** A function for bin/launch.cjs, which knows it by its hash. */
 async function writeProgram(name, text) {
   const { code } = await esbuild.transform(text, { minifyWhitespace: true, legalComments: 'none' });
   const hash = createHash('sha256').update(code).digest('hex');
-  writeWhole(join(root, 'dist', `${name}.cjs`), `// ${hash}\n${code}`);
+  writeWhole(join(root, 'dist', name), `// ${hash}\n${code}`);
 }
 
 /**

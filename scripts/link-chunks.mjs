@@ -45,7 +45,7 @@ const runtime = `"use strict";
 const __loaded = new Map();
 const __load = (name) => {
   if (!__loaded.has(name)) {
-    if (!(name in __chunks)) Object.assign(__chunks, module.more(__load, __later));
+    if (!(name in __chunks)) Object.assign(__chunks, module.more(__files[name], __load, __later));
     __loaded.set(name, __chunks[name]());
   }
   return __loaded.get(name);
@@ -53,24 +53,44 @@ const __load = (name) => {
 const __later = (name) => Promise.resolve().then(() => __load(name));
 `;
 
-/** The chunks that can be reached only by way of a module whose path matches `apart`, and which is loaded with `import()`. */
-function apartFor({ outputs }, entry, apart) {
-  const paths = Object.keys(outputs);
-  const near = new Set(paths.filter((path) => outputs[path].entryPoint === entry));
-  // What is added meanwhile has its turn, too.
-  for (const path of near) {
-    for (const { path: next } of outputs[path].imports) {
-      if (next in outputs && !apart.test(outputs[next].entryPoint ?? '')) near.add(next);
+/**
+ * The file of each chunk that a start does not need. `files` maps their names to patterns of modules that are loaded with `import()`.
+ * What two of them need stays in the first file; the last one has all that is left.
+ */
+function filesOfChunks({ outputs }, entry, files) {
+  const neededBy = (matches) => {
+    const paths = Object.keys(outputs);
+    const needed = new Set(paths.filter((path) => matches(outputs[path].entryPoint ?? '')));
+    // What is added meanwhile has its turn, too.
+    for (const path of needed) {
+      for (const { path: next, kind } of outputs[path].imports) {
+        if (next in outputs && kind === 'import-statement') needed.add(next);
+      }
     }
+    return needed;
+  };
+  const groups = Object.entries(files);
+  const needs = groups.slice(0, -1).map(([file, pattern]) => ({
+    file,
+    needed: neededBy((module) => pattern.test(module)),
+  }));
+  const first = neededBy((module) => module === entry);
+  const fileOf = {};
+  for (const path of Object.keys(outputs)) {
+    const users = needs.filter(({ needed }) => needed.has(path));
+    if (first.has(path) || users.length > 1) continue;
+    fileOf[nameOf(path)] = users[0]?.file ?? groups.at(-1)?.[0];
   }
-  return paths.filter((path) => !near.has(path));
+  return fileOf;
 }
 
+const nameOf = (path) => path.replace(/^.*[\\/]/, './');
+
 /**
- * `options` are esbuild's, with one entry point. Resolves with the text of the file, and with that of a second one for what only the
- * modules that match `apart` need: `module.more` of the first must run it, and finds in `module.parts` what has run.
+ * `options` are esbuild's, with one entry point. Resolves with the text of the file, and with those of `files` by their names:
+ * the first tells `module.expect` of them, has `module.more` run one, and shows in `module.parts` what has run.
  */
-export async function bundleInChunks(options, apart) {
+export async function bundleInChunks(options, files) {
   const { metafile, outputFiles } = await esbuild.build({
     ...options,
     format: 'esm',
@@ -82,22 +102,23 @@ export async function bundleInChunks(options, apart) {
     metafile: true,
     write: false,
   });
-  const nameOf = (path) => path.replace(/^.*[\\/]/, './');
   const all = new Set(outputFiles.map(({ path }) => nameOf(path)));
-  const later = new Set(apart && apartFor(metafile, options.entryPoints[0], apart).map(nameOf));
-  const linked = (isLater) =>
+  const fileOf = filesOfChunks(metafile, options.entryPoints[0], files ?? {});
+  const linked = (file) =>
     outputFiles
-      .filter(({ path }) => later.has(nameOf(path)) === isLater)
+      .filter(({ path }) => fileOf[nameOf(path)] === file)
       .map(({ path, text }) => asMethod(nameOf(path), text, all))
       .join(',\n');
   const entry = outputFiles.find(({ path }) => nameOf(path) === './entry.js');
   const [, exports = ''] = /^export \{([^}]*)\};$/m.exec(entry.text) ?? [];
   const names = members(exports, (_, name) => name);
   // What stands behind `0 &&` is for Node, which looks for names that an ES module can import.
-  const text = `${runtime}const __chunks = {${linked(false)}};
-${apart === undefined ? '' : 'module.parts = __loaded;'}
+  const text = `${runtime}const __chunks = {${linked(undefined)}};
+const __files = ${JSON.stringify(fileOf)};
+${files === undefined ? '' : `module.parts = __loaded; module.expect(${JSON.stringify(Object.keys(files))});`}
 module.exports = __load("./entry.js");
 0 && (module.exports = {${names}});
 `;
-  return { text, more: `return {${linked(true)}};` };
+  const more = Object.keys(files ?? {}).map((file) => [file, `return {${linked(file)}};`]);
+  return { text, more: new Map(more) };
 }

@@ -86,7 +86,9 @@ async function makeCaches(path) {
   const cwd = scratchFolder();
   writeFileSync(
     join(cwd, 'conf'),
-    'listen: "127.0.0.1:-1", http: "127.0.0.1:-1", jetstream { store_dir: store }',
+    // Something of every file of the program.
+    `listen: "127.0.0.1:-1", http: "127.0.0.1:-1", jetstream { store_dir: store }
+    server_name: a, mqtt { listen: "127.0.0.1:-1" }`,
   );
   const env = { ...process.env, NODE_OPTIONS: undefined, XDG_CACHE_HOME: cwd };
   const server = spawn(path, ['-c', 'conf'], { cwd, env, timeout: 120_000, killSignal: 'SIGKILL' });

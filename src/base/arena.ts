@@ -10,7 +10,7 @@
  *
  * The module, as text:
  *
- *     (module (memory (export "m") 512 512)
+ *     (module (memory (export "m") 448 448)
  *       (func (export "c") (param $to i32) (param $from i32) (param $n i32) (local $end i32)
  *         (local.set $end (i32.add (local.get $from) (local.get $n)))
  *         (loop
@@ -30,14 +30,15 @@ export const arenaSlack = 16;
 /** From this length on `Buffer.copy` is faster. */
 export const arenaCopyMax = 2048;
 
-const pages = 512;
+/** From 32 MiB of new buffers on, V8 collects garbage before it makes the next one: twice in every start. */
+const pages = 448;
 const pageBytes = 64 * 1024;
 
 const moduleHex = [
   '0061736d01000000', // magic, version
   '010e0260037f7f7f0060047f7f7f7f00', // types: (i32, i32, i32) → (), (i32, i32, i32, i32) → ()
   '0303020001', // function 0 has type 0, function 1 type 1
-  '0506010180048004', // memory: min 512, max 512 pages
+  '05060101c003c003', // memory: min 448, max 448 pages
   '070d03016d02000163000001780001', // exports m, c, x
   '0add0102', // code: two bodies
   '2d01017f', // c: 45 bytes, one i32 local

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { createInterface } from 'node:readline';
 import { test } from 'node:test';
 
 /*
@@ -91,7 +92,30 @@ test("where dist/ is not writable the cache goes to the user's own folder", (t) 
   assert.equal(run(join(dir, 'no-home')), 'one nats-server.cjs arg\n');
 });
 
+test('a server whose files were replaced by an upgrade loads its own parts', {
+  skip: process.platform === 'win32',
+}, async (t) => {
+  const { dir } = install(t);
+  const parts = fs
+    .readdirSync(join(__PROJECT_ROOT__, 'dist'))
+    .filter((name) => /^tnatsd/.test(name));
+  for (const name of parts)
+    fs.cpSync(join(__PROJECT_ROOT__, 'dist', name), join(dir, 'dist', name));
+  fs.writeFileSync(join(dir, 'conf'), 'listen: "127.0.0.1:-1"');
+  const server = spawn(process.execPath, ['bin/tnatsd.cjs', '-c', 'conf'], { cwd: dir });
+  t.after(() => server.kill('SIGKILL'));
+  let verdict = '';
+  for await (const line of createInterface(server.stderr)) {
+    verdict = line;
+    if (/reload/i.test(line)) break;
+    if (!line.includes('Server is ready')) continue;
+    for (const name of parts) fs.rmSync(join(dir, 'dist', name));
+    server.kill('SIGHUP');
+  }
+  assert.match(verdict, /Reloaded/);
+});
+
 test('the file that every start reads stays small', () => {
   const { size } = fs.statSync(join(__PROJECT_ROOT__, 'dist/tnatsd.cjs'));
-  assert.ok(size < 1_600_000, `${size} bytes: see \`apart\` in scripts/bundle.mjs`);
+  assert.ok(size < 800_000, `${size} bytes: see \`lateFiles\` in scripts/bundle.mjs`);
 });

@@ -9,7 +9,8 @@ import type { ApiError } from './api-error.ts';
 import { apiError } from './error-table.ts';
 import type { JetStream } from './jetstream.ts';
 import type { JsAccount } from './js-account.ts';
-import type { StorageType, StreamConfig } from './stream/stream-config.ts';
+import { reservedOfServer } from './reserved-of-server.ts';
+import type { StreamConfig } from './stream/stream-config.ts';
 
 export interface SelectedLimits {
   readonly limits: AccountJetStreamOptions;
@@ -58,19 +59,6 @@ export function reservedByOthers(account: JsAccount, tier: string, config: Strea
     if (other.name === config.name || other.storage !== config.storage) continue;
     if (!isOfTier(tier, other.num_replicas, config.num_replicas)) continue;
     reserved += reservationOf(tier, other.num_replicas, other.max_bytes);
-  }
-  return reserved;
-}
-
-/** What max_bytes of all streams reserve of the server. */
-export function reservedOfServer(js: JetStream, storage: StorageType): bigint {
-  let reserved = 0n;
-  const count = (config: StreamConfig): void => {
-    if (config.storage === storage && config.max_bytes > 0n) reserved += config.max_bytes;
-  };
-  for (const account of js.accounts.values()) {
-    for (const config of account.configsHere()) count(config);
-    account.expected.forEach(count);
   }
   return reserved;
 }

@@ -2,7 +2,7 @@
  * Zones as the engine's Intl knows them, for systems without zone files. Since a question to it costs microseconds, answers are
  * remembered: an offset that is the same at both ends of a week, or of a day, holds in between.
  */
-import { zoneAliases } from './zone-aliases.ts';
+import { isZoneAlias } from './zone-aliases.ts';
 import type { ZoneRule } from './zone-rule.ts';
 
 const daySeconds = 86_400;
@@ -13,7 +13,7 @@ const rememberedMax = 8192;
 /** `name` undefined: the zone of this process. Undefined for what is no name of the tz database, to the letter. */
 export function findIntlZone(name: string | undefined): ZoneRule | undefined {
   if (name === undefined) return new IntlZone(undefined);
-  const known = Intl.supportedValuesOf('timeZone').includes(name) || zoneAliases.has(name);
+  const known = Intl.supportedValuesOf('timeZone').includes(name) || isZoneAlias(name);
   try {
     // Intl also knows abbreviations such as PST, and takes names in any case.
     return known ? new IntlZone(name) : undefined;

@@ -21,8 +21,8 @@ const names: Readonly<Record<string, string>> = {
   US: 'Alaska Aleutian Arizona Central East-Indiana Eastern Hawaii Indiana-Starke Michigan Mountain Pacific Samoa',
 };
 
-export const zoneAliases: ReadonlySet<string> = new Set(
-  Object.entries(names).flatMap(([area, places]) =>
-    places.split(' ').map((place) => (area === '' ? place : `${area}/${place}`)),
-  ),
-);
+export function isZoneAlias(name: string): boolean {
+  return Object.entries(names).some(([area, places]) =>
+    places.split(' ').some((place) => name === (area === '' ? place : `${area}/${place}`)),
+  );
+}

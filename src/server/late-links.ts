@@ -1,7 +1,8 @@
-/** What connects servers to clusters, loaded by those that have one. */
+/** What connects servers to each other, loaded by those that do. */
 import type { ClusterHost } from '../cluster/cluster-host.ts';
 import type { Gateways } from '../cluster/gateway/gateways.ts';
 import type { OwnCluster } from '../cluster/gateway/own-cluster.ts';
+import type { LeafNodes } from '../cluster/leafnode/leaf-nodes.ts';
 import type { RouteReload } from '../cluster/route/route-reload.ts';
 import type { Routes } from '../cluster/route/routes.ts';
 
@@ -13,6 +14,11 @@ export async function createRoutes(host: ClusterHost): Promise<Routes> {
 export async function createGateways(host: ClusterHost, own: OwnCluster): Promise<Gateways> {
   const module = await import('../cluster/gateway/gateways.ts');
   return new module.Gateways(host, own);
+}
+
+export async function createLeafNodes(host: ClusterHost): Promise<LeafNodes> {
+  const module = await import('../cluster/leafnode/leaf-nodes.ts');
+  return new module.LeafNodes(host);
 }
 
 export async function createRouteReload(host: ClusterHost, routes: Routes): Promise<RouteReload> {

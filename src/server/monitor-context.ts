@@ -77,7 +77,7 @@ export class ServerMonitorContext implements MonitorContext {
   }
 
   leafNodes(): Iterable<LeafNodeFacts> {
-    return this.server.links.leafNodes.all();
+    return this.server.links.allLeafNodes();
   }
 
   openConnectionCount(): number {

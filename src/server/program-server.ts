@@ -8,12 +8,8 @@ import { hasPlaintextPasswords } from '../auth/password.ts';
 import type { Accepted, ServerNetwork } from '../connection/server-network.ts';
 import { SystemEvents } from '../events/system-events.ts';
 import { featureFlagDefaults } from '../monitor/feature-flags.ts';
-import {
-  type MonitorListenOptions,
-  type MonitorServer,
-  monitorProblem,
-  startMonitoring,
-} from '../monitor/start-monitoring.ts';
+import { monitorProblem } from '../monitor/monitor-problem.ts';
+import type { MonitorListenOptions, MonitorServer } from '../monitor/start-monitoring.ts';
 import { setBaselineOptions } from '../options/baseline-options.ts';
 import type { Options, TlsOptions } from '../options/types.ts';
 import { refuseUnsupported } from '../options/unsupported-options.ts';
@@ -38,6 +34,7 @@ import { bindPorts } from './bind-ports.ts';
 import { warnOfDamagedAuthorities } from './damaged-authorities.ts';
 import { ServerEventsHost } from './events-host.ts';
 import { LateJetStream } from './late-jetstream.ts';
+import { startMonitoringLate } from './late-listeners.ts';
 import { reloadLate } from './late-reload.ts';
 import { listenErrorOf } from './listen-error.ts';
 import { ServerMonitorContext } from './monitor-context.ts';
@@ -216,7 +213,14 @@ export class ProgramServer {
       const ocsp = tls && this.monitorOcsp();
       const { opened } = this.gate;
       const listen = this.parts.network.listenHttp;
-      this.monitor = await startMonitoring(this.context, { host, port, tls, ocsp, opened, listen });
+      this.monitor = await startMonitoringLate(this.context, {
+        host,
+        port,
+        tls,
+        ocsp,
+        opened,
+        listen,
+      });
     } catch (error) {
       const { message, cause } = error as Error;
       const text = `Can't start monitoring: ${message}`;
@@ -253,7 +257,7 @@ export class ProgramServer {
     const { options, clientPort: port } = this.server;
     const monitor = this.monitor?.address;
     const { cluster, mqtt, websocket } = options;
-    const websocketPort = this.server.websocketListener.port;
+    const websocketPort = this.server.websocketListener?.port;
     return {
       nats:
         port === undefined

@@ -156,7 +156,7 @@ async function apply(
       logProxies(server, old);
       break;
     case 'leafNode':
-      server.links.leafNodes.reload(old.leafNode);
+      await server.links.reloadLeafNodes(old);
       break;
     case 'jetstream':
       server.jetstream?.reloadLimits(old);

@@ -2,29 +2,33 @@
 import type { ClusterHost } from '../cluster/cluster-host.ts';
 import type { Gateways } from '../cluster/gateway/gateways.ts';
 import { alone } from '../cluster/gateway/own-cluster.ts';
-import { LeafNodes } from '../cluster/leafnode/leaf-nodes.ts';
+import type { LeafNode } from '../cluster/leafnode/leaf-node.ts';
+import type { LeafNodes } from '../cluster/leafnode/leaf-nodes.ts';
 import type { Routes } from '../cluster/route/routes.ts';
 import type { Connection } from '../connection/connection.ts';
 import type { GatewayLinks } from '../events/events-host.ts';
 import type { RouteFacts } from '../monitor/routez.ts';
 import type { ListenerName, Options } from '../options/types.ts';
-import { createGateways, createRouteReload, createRoutes } from './late-links.ts';
+import { createGateways, createLeafNodes, createRouteReload, createRoutes } from './late-links.ts';
 import { listenError } from './listen-error.ts';
 
 export class ServerLinks {
   private readonly host: ClusterHost;
   routes: Routes | undefined;
   gateways: Gateways | undefined;
-  readonly leafNodes: LeafNodes;
+  /** Undefined for a server that stands alone. */
+  leafNodes: LeafNodes | undefined;
 
   constructor(host: ClusterHost) {
     this.host = host;
-    this.leafNodes = new LeafNodes(host);
   }
 
   /** Before clients can connect. Rejects with the text of the fatal log line when it cannot listen. */
   async startGateways(): Promise<void> {
-    const { cluster, gateway } = this.host.options;
+    const { cluster, gateway, leafNode } = this.host.options;
+    const ports = [cluster.port, gateway.port, leafNode.port];
+    if (ports.every((port) => port === 0) && leafNode.remotes.length === 0) return;
+    this.leafNodes = await createLeafNodes(this.host);
     if (cluster.port !== 0) this.routes = await createRoutes(this.host);
     if (gateway.port === 0) return;
     this.gateways = await createGateways(this.host, this.routes ?? alone);
@@ -35,6 +39,7 @@ export class ServerLinks {
 
   /** Before clients can connect, too: routes tell where leaf nodes can. */
   async startLeafNodes(): Promise<void> {
+    if (this.leafNodes === undefined) return;
     if (this.routes !== undefined) this.routes.leafNodes = this.leafNodes;
     await opened('leafNode', this.host.options, this.leafNodes.start());
   }
@@ -74,6 +79,16 @@ export class ServerLinks {
     for (const { connection } of [...outbound, ...inbound]) yield connection;
   }
 
+  allLeafNodes(): Iterable<LeafNode> {
+    return this.leafNodes?.all() ?? [];
+  }
+
+  /** A server that stood alone may get its first remote. */
+  async reloadLeafNodes(old: Options): Promise<void> {
+    this.leafNodes ??= await createLeafNodes(this.host);
+    this.leafNodes.reload(old.leafNode);
+  }
+
   /** The options are those of now already. */
   async reload(field: string, old: Options): Promise<void> {
     if (this.routes === undefined) return;
@@ -88,7 +103,7 @@ export class ServerLinks {
   }
 
   close(): void {
-    this.leafNodes.close();
+    this.leafNodes?.close();
     this.gateways?.close();
     this.routes?.close();
   }

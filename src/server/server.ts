@@ -59,7 +59,7 @@ import { ClientListener, type ClientListenerHost } from './client-listener.ts';
 import { createIdentity, type ServerIdentity } from './identity.ts';
 import { LameDuck } from './lame-duck.ts';
 import type { LateJetStream } from './late-jetstream.ts';
-import { createMqttListener } from './late-mqtt.ts';
+import { createMqttListener, createWebSocketListener } from './late-listeners.ts';
 import { LeavingConnections } from './leaving-connections.ts';
 import { listenError } from './listen-error.ts';
 import type { MqttListener } from './mqtt-listener.ts';
@@ -68,7 +68,7 @@ import { SaidLines } from './said-lines.ts';
 import { SecuredListeners } from './secured-listeners.ts';
 import { buildServerInfo } from './server-info.ts';
 import { ServerLinks } from './server-links.ts';
-import { WebSocketListener, type WebSocketListenerHost } from './websocket-listener.ts';
+import type { WebSocketListener, WebSocketListenerHost } from './websocket-listener.ts';
 
 export interface ServerParts {
   readonly platform: Platform;
@@ -125,8 +125,8 @@ export class Server implements ClusterHost, ClientListenerHost {
   leafUsers: LeafUsers;
   private readonly context: ClientContext;
   readonly clientListener: ClientListener;
-  readonly websocketListener: WebSocketListener;
-  /** Undefined without an `mqtt` port, and before the start. */
+  /** These two are undefined without their ports, and before the start. */
+  websocketListener: WebSocketListener | undefined;
   mqtt: MqttListener | undefined;
   /** Connections to other servers. */
   readonly links: ServerLinks;
@@ -200,7 +200,6 @@ export class Server implements ClusterHost, ClientListenerHost {
       authenticator: this.authenticator,
     };
     this.clientListener = new ClientListener(this, this.context);
-    this.websocketListener = new WebSocketListener(this, platform.scheduler);
     this.madeUpClusterName = new Nuid(this.random).next();
     this.info = this.buildInfo(options.port);
     this.links = new ServerLinks(this);
@@ -284,8 +283,11 @@ export class Server implements ClusterHost, ClientListenerHost {
     const { options } = this;
     this.limitTlsRate(options.tls?.connectionRateLimit ?? 0);
     if (options.mqtt.port !== 0) this.mqtt = await createMqttListener(this, this.context);
+    if (options.websocket.port !== 0) {
+      this.websocketListener = await createWebSocketListener(this, this.scheduler);
+    }
     await this.links.startGateways();
-    if (options.websocket.port !== 0) await this.websocketListener.start();
+    await this.websocketListener?.start();
     await this.links.startLeafNodes();
     await this.mqtt?.start();
     if (!options.dontListen) await this.listenForClients();
@@ -371,7 +373,7 @@ export class Server implements ClusterHost, ClientListenerHost {
     // Before its clients go: waiting pull requests get an answer.
     await this.jetstream?.stop();
     this.listeners.close();
-    this.websocketListener.close();
+    this.websocketListener?.close();
     this.links.close();
     for (const connection of [...this.clients.values()]) {
       connection.close(closeReasons.serverShutdown);
@@ -393,10 +395,10 @@ export class Server implements ClusterHost, ClientListenerHost {
     this.mqtt?.service.others.ask();
     // Long before the first client is closed; without clients the shutdown waits for it.
     void this.jetstream?.current?.cluster?.groups.handOver();
-    const { routes, gateways, leafNodes } = this.links;
+    const { routes, gateways } = this.links;
     this.listeners.close([routes?.listener, gateways?.listener]);
-    this.websocketListener.close();
-    const leafs = [...leafNodes.all()].map(({ connection }) => connection);
+    this.websocketListener?.close();
+    const leafs = [...this.links.allLeafNodes()].map(({ connection }) => connection);
     this.duck = new LameDuck({
       options: this.options,
       timers: this.timers,
@@ -504,7 +506,7 @@ export class Server implements ClusterHost, ClientListenerHost {
 
   get acceptLeafNode(): WebSocketListenerHost['acceptLeafNode'] {
     if (this.options.leafNode.port === 0) return undefined;
-    return (...leaf) => this.links.leafNodes.acceptWebSocket(...leaf);
+    return (...leaf) => this.links.leafNodes?.acceptWebSocket(...leaf);
   }
 
   useClusterName(name: string): void {

@@ -131,7 +131,7 @@ test('with an operator leaf nodes show credentials, and are bound to the account
 test('of too many leaf nodes without login the oldest must go', async () => {
   const port = await freePort();
   await withCore(`leafnodes { listen: "127.0.0.1:${port}" }`, async ({ server }) => {
-    server.links.leafNodes.strangersMax = 2;
+    server.links.leafNodes!.strangersMax = 2;
     const strangers: RawClient[] = [];
     for (let i = 0; i < 3; i++) {
       const stranger = await RawClient.open(port);

@@ -337,6 +337,15 @@ test('remotes are disabled, enabled and added by a reload', async (t) => {
   assert.match(leaf.log(), /Reloaded: LeafNode Remote urls=\[.*\], account="\$G" removed/);
 });
 
+test('a server that stood alone gets its first remote by a reload', async (t) => {
+  const [hub, port] = await hubAlone(t);
+  const leaf = await startNode(t, 'tnatsd', 'server_name: l');
+  const [a, b] = [await hub.connect(), await leaf.connect()];
+  await b.send('SUB x 1\r\n');
+  await leaf.reload(`server_name: l\nleafnodes { remotes: [{url: "nats://127.0.0.1:${port}"}] }`);
+  await reach(a, b, 'x');
+});
+
 test('/leafz, /varz and /connz show leaf nodes', async (t) => {
   const http = await freePort();
   const [hub, port] = await hubAlone(t, '', `http: "127.0.0.1:${http}"`);

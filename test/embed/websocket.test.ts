@@ -18,7 +18,7 @@ for (const scenario of webSocketScenarios) {
   test(`nats.js over WebSocket: ${scenario.name}`, { timeout: 30_000 }, async () => {
     const core = await startCore(scenario.config.replaceAll('@CERTS@', certsDir));
     try {
-      const result = await playWebSocket(scenario, core.server.websocketListener.port!);
+      const result = await playWebSocket(scenario, core.server.websocketListener!.port!);
       if (scenario.run === undefined) {
         const { got, samePort } = result as { got: unknown; samePort: boolean };
         assert.deepEqual(got, [202, 'talk.header v 1', 'talk.last  0']);

@@ -111,7 +111,7 @@ test('the same over WebSocket, whose close frame is answered last', async () => 
   for (const hash of ['pw', slowHash]) {
     await withCore(websocket + users(hash), async (core) => {
       await arrives(core, async () => {
-        const client = await RawWebSocket.open(core.server.websocketListener.port!);
+        const client = await RawWebSocket.open(core.server.websocketListener!.port!);
         client.send(all);
         client.send(Buffer.from([0x03, 0xe8]), { opcode: 8 });
         assert.match(await client.untilClosed(), /^1000/);

@@ -16,7 +16,7 @@ import { offerDeflate, RawWebSocket, upgradeRequest } from './raw-websocket.ts';
 const block = (more = '') => `websocket { listen: "127.0.0.1:-1", no_tls: true${more} }\n`;
 const password = 'authorization { user: u, password: p, timeout: 1 }\n';
 const login = 'CONNECT {"user":"u","pass":"p","verbose":false}\r\n';
-const portOf = ({ server }: CoreServer) => server.websocketListener.port!;
+const portOf = ({ server }: CoreServer) => server.websocketListener!.port!;
 const held = ({ server }: CoreServer) =>
   [...server.clientOf.values()].reduce((sum, client) => sum + client.heldBytes, 0);
 const megabyte = 1024 * 1024;
@@ -214,7 +214,7 @@ test('a request head is bounded, in bytes and in time', async () => {
 
 test('beyond the most connections without an upgrade the oldest must go', async () => {
   await withCore(block(), async (core) => {
-    core.server.websocketListener.handshakesMax = 3;
+    core.server.websocketListener!.handshakesMax = 3;
     const waiting: RawWebSocket[] = [];
     for (let i = 0; i < 5; i++) waiting.push(await RawWebSocket.dial(portOf(core), 'GET'));
     await eventually('two are gone', () => waiting.filter(({ closed }) => closed).length === 2);

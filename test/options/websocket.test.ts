@@ -15,7 +15,7 @@ import { offerDeflate, RawWebSocket, upgradeRequest } from '../fault/raw-websock
 
 const block = (more = '') => `websocket { listen: "127.0.0.1:-1", no_tls: true${more} }\n`;
 const tls = `tls { cert_file: "${certsDir}/server.pem", key_file: "${certsDir}/server-key.pem" }`;
-const portOf = ({ server }: CoreServer) => server.websocketListener.port!;
+const portOf = ({ server }: CoreServer) => server.websocketListener!.port!;
 const info = (client: RawWebSocket) =>
   JSON.parse(/INFO (\{.*\})/.exec(client.text())?.[1] ?? '{}') as Record<string, unknown>;
 

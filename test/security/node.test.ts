@@ -119,7 +119,7 @@ test('connections that die at any stage, abruptly or not, take nothing along', a
   const upgrades = ['GET', upgradeRequest().slice(0, -2), upgradeRequest(), '\x16\x03\x01'];
   for (const secured of [false, true]) {
     await withCore(openTo(secured) + callout, async (core) => {
-      const websocket = core.server.websocketListener.port!;
+      const websocket = core.server.websocketListener!.port!;
       const places = [
         ...stages.map((first) => [core.port, first] as const),
         ...upgrades.map((first) => [websocket, first] as const),

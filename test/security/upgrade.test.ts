@@ -81,7 +81,7 @@ const ports: Record<
   WebSocket: {
     config: `websocket { listen: "127.0.0.1:-1"\n${tlsBlock()} }\n`,
     info: false,
-    port: ({ server }) => server.websocketListener.port!,
+    port: ({ server }) => server.websocketListener!.port!,
     first: upgradeRequest(),
     want: 'INFO ',
   },

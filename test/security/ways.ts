@@ -46,7 +46,7 @@ function peerOf(client: RawClient | TlsClient): Peer {
 }
 
 async function overWebSocket(core: CoreServer, secured: boolean): Promise<Peer> {
-  const port = core.server.websocketListener.port!;
+  const port = core.server.websocketListener!.port!;
   const client = secured ? secureWebSocket(port) : await RawWebSocket.open(port);
   await eventually('INFO', () => client.closed || client.frames().length > 0);
   return {

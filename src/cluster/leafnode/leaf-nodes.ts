@@ -50,6 +50,7 @@ export class LeafNodes implements LeafRegistry {
   constructor(host: ClusterHost) {
     this.host = host;
     this.nuid = new Nuid(host.random);
+    host.accounts.observe(this);
   }
 
   /** Leaf nodes are told of what other clusters want, too. */
@@ -65,7 +66,6 @@ export class LeafNodes implements LeafRegistry {
   /** Rejects with the text of the fatal log line when the port cannot be had. */
   async start(): Promise<void> {
     const { leafNode } = this.host.options;
-    this.host.accounts.observe(this);
     if (leafNode.port !== 0) await this.listen();
     this.solicit(leafNode.remotes);
   }

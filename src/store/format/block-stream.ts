@@ -24,7 +24,13 @@ function wordsOf(bytes: Buffer): Uint32Array {
 }
 
 const blockBytes = { chacha: 64, aes: 16 };
-const hasChaCha = getCiphers().includes('chacha20');
+let ciphers: string[] | undefined;
+
+/** OpenSSL takes a while to list them, which a server without encryption is spared. */
+function hasChaCha(): boolean {
+  ciphers ??= getCiphers();
+  return ciphers.includes('chacha20');
+}
 
 export class BlockStream {
   private readonly cipher: StoreCipherName;
@@ -36,7 +42,7 @@ export class BlockStream {
   private running: Cipher | undefined;
 
   /** `nonce`: 24 bytes for chacha, 16 for aes. */
-  constructor(cipher: StoreCipherName, key: Buffer, nonce: Buffer, native = hasChaCha) {
+  constructor(cipher: StoreCipherName, key: Buffer, nonce: Buffer, native = hasChaCha()) {
     this.cipher = cipher;
     this.slow = cipher === 'chacha' && !native;
     const inside = cipher === 'chacha' && native ? insideXChaCha(key, nonce) : { key, nonce };

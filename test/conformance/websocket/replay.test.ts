@@ -18,7 +18,7 @@ for (const [config, text] of Object.entries(configs)) {
   test(`upgrades: ${config}`, async (t) => {
     const core = await startCore(text);
     const log = () => core.log.join('\n');
-    const port = core.server.websocketListener.port!;
+    const port = core.server.websocketListener!.port!;
     const own = upgradeCases.filter((one) => one.config === config);
     const outcomes = await Promise.all(own.map((one) => exchange(port, one, log)));
     for (const [i, one] of own.entries()) {

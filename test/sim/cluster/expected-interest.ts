@@ -89,7 +89,7 @@ export class ExpectedInterest {
   }
 
   private hubOf({ program }: SimNode): SimNode | undefined {
-    for (const { account, link } of program!.server.links.leafNodes.all()) {
+    for (const { account, link } of program!.server.links.allLeafNodes()) {
       if (!link.spoke || account.name !== this.account) continue;
       return this.nodes.find(({ name }) => name === link.remoteName);
     }

@@ -114,7 +114,7 @@ export function clusterOf({ program }: SimNode): string {
 
 /** The connections by which an account of this leaf node reaches its hub, and that one its own; empty: none. */
 export function wayUp(cluster: SimCluster, node: SimNode, accountName: string): string {
-  for (const leaf of node.program?.server.links.leafNodes.all() ?? []) {
+  for (const leaf of node.program?.server.links.allLeafNodes() ?? []) {
     const { account, connection, link } = leaf;
     if (!link.spoke || account.name !== accountName) continue;
     const hub = cluster.nodes.find(({ name }) => name === link.remoteName);

@@ -9,8 +9,8 @@ import type { Timer } from '../../../platform/clock.ts';
 import type { PeerId } from '../../../raft/words.ts';
 import { scopes } from '../../../subject/subscription.ts';
 import { tokenAt } from '../../../subject/tokens.ts';
-import { reservedOfServer } from '../../account-limits.ts';
 import type { JetStream } from '../../jetstream.ts';
+import { reservedOfServer } from '../../reserved-of-server.ts';
 import { decodeStatsz, freeBytes, type Peer, type ToldPeer } from './peer.ts';
 
 /** Beyond that, the one that was silent for longest is forgotten, unless it is in the meta group. */

@@ -1,7 +1,15 @@
 // Builds what ships: dist/tnatsd*.cjs (the program), dist/index and dist/testing (the library) and
 // the worker sources they carry as strings.
 import { createHash } from 'node:crypto';
-import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join, relative, resolve } from 'node:path';
 import * as esbuild from 'esbuild';
@@ -107,8 +115,8 @@ function writeWhole(path, contents) {
 
 /** A start reads all of a file that it needs something of: what many starts do without lies in others than the first. */
 const lateFiles = {
-  'tnatsd-config.cjs': /process-config|json-schema|tls-context|tls-upgrade/,
-  'tnatsd-ports.cjs': /start-monitoring|websocket-listener|leaf-nodes/,
+  'tnatsd-config.cjs':
+    /process-config|json-schema|tls-context|tls-upgrade|start-monitoring|websocket-listener|leaf-nodes/,
   'tnatsd-jetstream.cjs': /server-jetstream/,
   'tnatsd-more.cjs': /./,
 };
@@ -149,6 +157,11 @@ export async function buildDist() {
   rmSync(join(root, 'dist', 'cache'), { recursive: true, force: true });
   await Promise.all([buildProgram(), buildEntry('index')]);
   await buildEntry('testing', [libraryBeside]);
+  // What another version has built must not get into a package.
+  const made = ['tnatsd.cjs', ...Object.keys(lateFiles), 'index.cjs', 'testing.cjs'];
+  for (const name of readdirSync(join(root, 'dist'))) {
+    if (name.endsWith('.cjs') && !made.includes(name)) rmSync(join(root, 'dist', name));
+  }
 }
 
 /**

@@ -11,6 +11,7 @@ import type * as http from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
 import type { Writable } from 'node:stream';
 import type { Server } from 'node:tls';
+import { bindPort } from './bound-port.ts';
 import { endSocket, lingerOnceEnded } from './linger.ts';
 import { listenAddress } from './listen-address.ts';
 import type { BlockOcsp } from './ocsp/ocsp.ts';
@@ -67,6 +68,7 @@ const checkTimeoutsMs = 1_000;
 /** Also how long a client may not take any byte of its answer. */
 const keepAliveMs = 60_000;
 const maxConnections = 512;
+const backlog = 511;
 /** Go sends a body up to this length with Content-Length and a longer one in chunks. */
 const unchunkedMax = 2_048;
 
@@ -84,13 +86,16 @@ export async function listenHttp(options: HttpListenOptions): Promise<HttpListen
   server.on('checkContinue', (request: http.IncomingMessage, response: http.ServerResponse) => {
     answer(request, response, options);
   });
-  const host = await listenHost(options.host);
+  // That starts sooner: see platform/bound-handle.ts.
+  const bound = await bindPort(options.host, options.port);
+  const host = bound === undefined ? await listenHost(options.host) : undefined;
   await new Promise<void>((resolve, reject) => {
-    server.once('error', reject);
-    server.listen({ port: options.port, host }, () => {
+    server.once('error', reject).once('listening', () => {
       server.off('error', reject);
       resolve();
     });
+    if (bound === undefined) server.listen({ port: options.port, host, backlog });
+    else bound.listen(server, backlog);
   });
   server.on('error', options.onError);
   return new NodeHttpListener(server, options.host, current);

@@ -53,9 +53,9 @@ function tell(): void {
       writeSync(2, `${lines.join('\n')}\n\n`);
       if (--left === 0) process.kill(process.pid, 'SIGKILL');
       session.post('Debugger.resume');
-      setTimeout(() => session.post('Debugger.pause'), betweenSamplesMs);
     });
   });
   session.post('Debugger.enable');
-  session.post('Debugger.pause');
+  // Again and again: one that comes before the main thread has gone on is ignored.
+  setInterval(() => session.post('Debugger.pause'), betweenSamplesMs);
 }

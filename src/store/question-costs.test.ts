@@ -62,8 +62,11 @@ async function fill({ store, until }: Rig, keys: number, rounds: number): Promis
 /** So many times as many keys may cost so much more: memory is farther away. */
 const sizes = [1000, 32_000] as const;
 const growthMax = 8;
-const times = 1000;
-const inGroup = 50;
+const times = 325;
+const inGroup = 25;
+/** Each of three works has its keys, and takes each once: in a small bucket it would find them emptied. */
+const ownKey = (work: number, keys: number, i: number): string =>
+  keyOf(((i * 31) % Math.floor(keys / 3)) * 3 + work);
 /** A piece, and what is tried before something is done in pieces. */
 const pieceMax =
   1.5 * new WorkTurns(simPlatform(1, { buffer: Buffer.alloc(64) } as never).scheduler).share;
@@ -72,11 +75,11 @@ for (const kind of ['file', 'memory'] as const) {
   test(`${kind} store: what happens to one key costs the same in a large bucket`, async (t) => {
     const works: Record<string, (rig: Rig, keys: number, i: number) => Promise<unknown>> = {
       'purge a key': ({ store }, keys, i) =>
-        store.purge({ filter: keyOf((i * 31) % keys), below: 0, keep: 0 }),
+        store.purge({ filter: ownKey(0, keys, i), below: 0, keep: 0 }),
       'keep the last value': ({ store }, keys, i) =>
-        store.purge({ filter: keyOf((i * 37 + 1) % keys), below: 0, keep: 1 }),
+        store.purge({ filter: ownKey(1, keys, i), below: 0, keep: 1 }),
       'one value more than are kept': ({ store }, keys, i) => {
-        store.stage(msg(keyOf((i * 41 + 2) % keys), 'value'));
+        store.stage(msg(ownKey(2, keys, i), 'value'));
         return store.settled();
       },
     };
@@ -86,14 +89,18 @@ for (const kind of ['file', 'memory'] as const) {
       await fill(rig, keys, 5);
       const reads = rig.reads();
       for (const [name, work] of Object.entries(works)) {
-        const begin = process.cpuUsage();
+        const groups: number[] = [];
         // Many in a group: what a commit takes is not the question.
         for (let i = 0; i < times; i += inGroup) {
+          const begin = process.cpuUsage();
           const group = Array.from({ length: inGroup }, (_, n) => work(rig, keys, i + n));
           await rig.until(Promise.all(group));
+          const { user, system } = process.cpuUsage(begin);
+          groups.push((user + system) / inGroup);
         }
-        const { user, system } = process.cpuUsage(begin);
-        costs.set(name, [...(costs.get(name) ?? []), (user + system) / times]);
+        // The median, because a collection of garbage takes as long as all of them.
+        groups.sort((a, b) => a - b);
+        costs.set(name, [...(costs.get(name) ?? []), groups[groups.length >> 1]!]);
       }
       assert.ok(rig.reads() - reads < 10, 'messages are not read');
     }

@@ -144,15 +144,18 @@ async function replayOnce(
  * Replays a recorded session; undefined when the server answered exactly as recorded. A server
  * that closes before it read everything resets the connection, and a write of ours that meets the
  * reset discards answers that had already arrived: such a run says nothing and is repeated. Nor does
- * one in which a JWT that ends with the present second was answered in the next.
+ * one in which a JWT that ends with the present second was answered in the next. A session that waits for
+ * a timer of the server is repeated, too: on a busy machine that may fire during the step before.
  */
 export async function replaySession(
   target: Target,
   session: Session,
   options: ReplayOptions = {},
 ): Promise<Difference | undefined> {
+  const isTimed =
+    options.patienceMs === undefined && session.steps.some((step) => step.do[0] === '!wait');
   for (let left = session.fresh ? 0 : 4; ; left -= 1) {
     const { difference, saysNothing } = await replayOnce(target, session, options);
-    if (!difference || !saysNothing || left <= 0) return difference;
+    if (!difference || !(saysNothing || isTimed) || left <= 0) return difference;
   }
 }

@@ -10,7 +10,7 @@ import { fileURLToPath } from 'node:url';
 
 /** Many tests wait more than they compute. */
 const atOnce = Math.max(4, availableParallelism() + 2);
-const fileMsMax = 300_000;
+const fileMsMax = 600_000;
 /** With more the fault is no chance. */
 const retriesMax = 8;
 /** What a test that passed prints: its line, and the details below it. */

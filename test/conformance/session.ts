@@ -205,6 +205,7 @@ export class SessionRun {
     this.arrivals = 0;
     const [verb, argument, times = 1] = action;
     if (verb === '!wait') return await sleep(Number(argument));
+    if (verb === '!signal' && argument === 'SIGHUP') return void (await this.target.reload());
     if (verb === '!signal') return this.target.signal(argument as NodeJS.Signals);
     if (verb === '!config') return this.target.rewriteConfig(String(argument));
     if (verb === '!reload') {

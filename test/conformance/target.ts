@@ -46,8 +46,8 @@ export interface Target {
   signal(name: NodeJS.Signals): void;
   /** Replaces the configuration file; does not signal. */
   rewriteConfig(text: string): void;
-  /** Replaces the configuration file, signals, and gives the log's verdict without time and folder. */
-  reload(text: string): Promise<string>;
+  /** Replaces the configuration file with `text`, signals, and gives the log's verdict without time and folder. */
+  reload(text?: string): Promise<string>;
   /** Resolves with the exit code, or the signal's name. */
   readonly exited: Promise<number | string>;
   stop(): Promise<void>;
@@ -173,7 +173,7 @@ export async function startTarget(kind: TargetKind, config: TargetConfig): Promi
     rewriteConfig,
     reload: async (text) => {
       const before = log.length;
-      rewriteConfig(text);
+      if (text !== undefined) rewriteConfig(text);
       child.kill('SIGHUP');
       const verdict = await waitForVerdict(() => log.slice(before));
       return verdict.replaceAll(dir, '@DIR@');

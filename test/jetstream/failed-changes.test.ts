@@ -208,3 +208,29 @@ test('a stream whose name differs from that of another one in capitals only does
     await world.restart();
     assert.equal((await world.ask('STREAM.INFO.Foo')).state?.messages, 1);
   }));
+
+for (const retention of ['workqueue', 'interest']) {
+  test(`${retention}: what was acknowledged while the disk failed goes when it works again`, () =>
+    new ApiWorld(7).run(async (world) => {
+      const { client, platform } = world;
+      await world.ask('STREAM.CREATE.S', { name: 'S', subjects: ['s', 'other'], retention });
+      const config = { durable_name: 'C', ack_policy: 'explicit', filter_subject: 's' };
+      await world.ask('CONSUMER.CREATE.S.C', { stream_name: 'S', config });
+      for (const subject of ['s', 'other', 's', 's']) await world.publish(subject);
+      const acks: string[] = [];
+      client.subscribe('pulled', (_subject, reply) => void acks.push(reply));
+      client.publish('$JS.API.CONSUMER.MSG.NEXT.S.C', Buffer.from('3'), { reply: 'pulled' });
+      await world.sleep(500);
+      const count = async () => (await world.ask('STREAM.INFO.S')).state!.messages;
+      const before = await count();
+      platform.disk.fail('write', 'EIO', journal);
+      for (const ack of [acks[2]!, acks[0]!]) client.publish(ack, Buffer.from('+ACK'));
+      await world.sleep(3500);
+      assert.equal(await count(), before);
+      platform.disk.clearFaults();
+      await world.sleep(3000);
+      assert.equal(await count(), before - 2);
+      await world.crash();
+      assert.equal(await count(), before - 2);
+    }));
+}

@@ -4,6 +4,7 @@
  * causes. So it is on disk when the message is gone. Of a replicated consumer only committed acknowledgements count.
  */
 
+import type { Timer } from '../../platform/clock.ts';
 import { StoredMsg } from '../../store/stored-msg.ts';
 import type { Stream } from '../stream/stream.ts';
 import type { Consumer } from './consumer.ts';
@@ -14,6 +15,7 @@ import type { StreamConsumers } from './stream-consumers.ts';
 const askedMax = 8;
 /** Messages looked at before the loop has its turn. */
 const sliceMax = 256;
+const retryMs = 1000;
 
 export class Retention {
   readonly consumers: StreamConsumers;
@@ -21,6 +23,9 @@ export class Retention {
   readonly sweeps: OwedSweeps | undefined;
   private readonly stream: Stream;
   private readonly msg = new StoredMsg();
+  /** The lowest sequence whose removal may not be on disk; 0: there is none. */
+  private unsure = 0;
+  private retry: Timer | undefined;
 
   constructor(stream: Stream, consumers: StreamConsumers) {
     this.stream = stream;
@@ -47,11 +52,41 @@ export class Retention {
         perhaps = true;
       }
       if (!perhaps) {
-        this.stream.store.stageRemove(sequence, 'ack');
+        this.remove(sequence);
         return;
       }
     }
     this.checkBySubject(sequence);
+  }
+
+  private remove(sequence: number): void {
+    if (this.unsure === 0 || sequence < this.unsure) this.unsure = sequence;
+    this.stream.store.stageRemove(sequence, 'ack');
+  }
+
+  onCommitted(): void {
+    if (this.unsure > 0 && this.retry === undefined && this.stream.store.stagedCount === 0) {
+      this.unsure = 0;
+    }
+    this.sweeps?.onCommitted();
+  }
+
+  /** A commit that fails takes its removals with it, while the consumers keep their acknowledgements. */
+  onFailed(): void {
+    if (this.unsure === 0 || this.retry !== undefined || this.stream.closed) return;
+    this.retry = this.stream.account.js.host.timers.after(retryMs, () => {
+      const from = this.unsure;
+      this.retry = undefined;
+      this.unsure = 0;
+      this.onRecovered(from).catch(() => {
+        this.unsure = Math.min(this.unsure || from, from);
+        this.onFailed();
+      });
+    });
+  }
+
+  stop(): void {
+    this.retry?.clear();
   }
 
   private checkBySubject(sequence: number): void {
@@ -63,7 +98,7 @@ export class Retention {
         () => {},
       );
     } else if (read === 'ok' && !this.consumers.anyNeeds(this.msg)) {
-      store.stageRemove(sequence, 'ack');
+      this.remove(sequence);
     }
   }
 
@@ -83,7 +118,7 @@ export class Retention {
       else {
         if (msg.sequence > through) return;
         if (!this.consumers.anyNeeds(msg)) {
-          store.stageRemove(msg.sequence, 'ack');
+          this.remove(msg.sequence);
         }
         sequence = msg.sequence + 1;
       }
@@ -174,13 +209,13 @@ export class Retention {
   }
 
   /** After a restart: what was acknowledged by all, and not yet removed, goes. */
-  async onRecovered(): Promise<void> {
+  async onRecovered(from = 1): Promise<void> {
     if (!this.active) return;
     for (const consumer of [...this.consumers.all]) {
       const { kept, settings } = consumer;
       const { firstSequence } = this.stream.store.state();
       const through = kept.pending.count > 0 ? kept.deliveredStream : kept.floorStream;
-      await this.sweep(Math.max(1, firstSequence), settings.filters, through);
+      await this.sweep(Math.max(from, firstSequence), settings.filters, through);
     }
   }
 }

@@ -364,8 +364,12 @@ export class StreamConsumers implements StreamPart {
   }
 
   onCommitted(): void {
-    this.retention.sweeps?.onCommitted();
+    this.retention.onCommitted();
     deliveryTurns(this.stream.account.js.host).run();
+  }
+
+  onFailed(): void {
+    this.retention.onFailed();
   }
 
   /** The stream was purged so, and what was removed is gone: moves consumers over it, as nats-server does. */
@@ -395,6 +399,7 @@ export class StreamConsumers implements StreamPart {
   }
 
   async stop(deleted: boolean): Promise<void> {
+    this.retention.stop();
     // Their files are being removed: nobody else may have them before.
     await Promise.all(this.ending.values());
     const groups = [...this.all].flatMap(({ replica }) => replica?.group ?? []);

@@ -23,8 +23,9 @@ function install(t: TestContext, script: string): () => string {
   return () => (fs.existsSync(log) ? fs.readFileSync(log, 'utf8') : '');
 }
 
+/** Opens the log once: a late line must not make it again while its folder is removed. */
 const readLines = (shown: string): string =>
-  `while IFS= read -r line; do printf '%s\\n' "${shown}$line" >> "$LOG"; done`;
+  `while IFS= read -r line; do printf '%s\\n' "${shown}$line"; done >> "$LOG"`;
 const skip = process.platform === 'win32';
 
 test('a logger without --prio-prefix gets lines with their priority, too', { skip }, async (t) => {

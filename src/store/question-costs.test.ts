@@ -89,18 +89,14 @@ for (const kind of ['file', 'memory'] as const) {
       await fill(rig, keys, 5);
       const reads = rig.reads();
       for (const [name, work] of Object.entries(works)) {
-        const groups: number[] = [];
+        const begin = process.cpuUsage();
         // Many in a group: what a commit takes is not the question.
         for (let i = 0; i < times; i += inGroup) {
-          const begin = process.cpuUsage();
           const group = Array.from({ length: inGroup }, (_, n) => work(rig, keys, i + n));
           await rig.until(Promise.all(group));
-          const { user, system } = process.cpuUsage(begin);
-          groups.push((user + system) / inGroup);
         }
-        // The median, because a collection of garbage takes as long as all of them.
-        groups.sort((a, b) => a - b);
-        costs.set(name, [...(costs.get(name) ?? []), groups[groups.length >> 1]!]);
+        const { user, system } = process.cpuUsage(begin);
+        costs.set(name, [...(costs.get(name) ?? []), (user + system) / times]);
       }
       assert.ok(rig.reads() - reads < 10, 'messages are not read');
     }

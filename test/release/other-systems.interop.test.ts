@@ -10,8 +10,10 @@ function build(platform: string, suffix = ''): string {
   const bytes = readFileSync(path);
   assert.ok(bytes.length < 100e6, `${bytes.length} bytes`);
   assert.ok(/NODE_SEA_FUSE_\w+:1/.test(bytes.toString('latin1')));
-  for (const file of ['dist/tnatsd.cjs', 'dist/tnatsd-jetstream.cjs'])
+  for (const part of ['', '-config', '-jetstream', '-more']) {
+    const file = `dist/tnatsd${part}.cjs`;
     assert.ok(bytes.includes(readFileSync(inProject(file))), file);
+  }
   return path;
 }
 

@@ -234,3 +234,71 @@ for (const retention of ['workqueue', 'interest']) {
       assert.equal(await count(), before - 2);
     }));
 }
+
+/** What ends the interest in the three messages on `s.a`, and how many messages are left then. */
+const interestEnds: Record<string, (world: ApiWorld) => Promise<number>> = {
+  'a consumer is deleted': async (world) => {
+    assert.equal((await world.ask('CONSUMER.DELETE.S.A')).success, true);
+    return 2;
+  },
+  'all consumers are deleted': async (world) => {
+    for (const name of ['B', 'A']) {
+      assert.equal((await world.ask(`CONSUMER.DELETE.S.${name}`)).success, true);
+    }
+    return 0;
+  },
+};
+
+async function makeInterestStream(world: ApiWorld, retention = 'interest'): Promise<void> {
+  await world.ask('STREAM.CREATE.S', { name: 'S', subjects: ['s.*'], retention });
+  await filterConsumer(world, 'A', 's.a');
+  await filterConsumer(world, 'B', 's.b');
+  for (const subject of ['s.a', 's.b', 's.a', 's.b', 's.a']) await world.publish(subject);
+  await world.sleep(1000);
+}
+
+function filterConsumer(world: ApiWorld, name: string, filter_subject: string) {
+  const config = { durable_name: name, ack_policy: 'explicit', filter_subject };
+  return world.ask(`CONSUMER.CREATE.S.${name}`, { stream_name: 'S', config });
+}
+
+/** The disk goes on failing for a while, and then works. */
+async function assertLeft(world: ApiWorld, left: number): Promise<void> {
+  const count = async () => (await world.ask('STREAM.INFO.S')).state!.messages;
+  await world.sleep(3500);
+  assert.equal(await count(), 5);
+  world.platform.disk.clearFaults();
+  await world.sleep(3000);
+  assert.equal(await count(), left);
+  await world.crash();
+  assert.equal(await count(), left);
+}
+
+for (const [what, endInterest] of Object.entries(interestEnds)) {
+  test(`${what} while the journal fails: it stays so, and what nobody needs goes later`, () =>
+    new ApiWorld(7).run(async (world) => {
+      await makeInterestStream(world);
+      world.platform.disk.fail('write', 'EIO', journal);
+      await assertLeft(world, await endInterest(world));
+      assert.equal((await world.ask('CONSUMER.INFO.S.A')).error?.err_code, 10014);
+    }));
+}
+
+test('a consumer gets another filter and then the disk fails: it counts anew, and the rest goes later', () =>
+  new ApiWorld(7).run(async (world) => {
+    await makeInterestStream(world);
+    world.platform.disk.fail('write', 'EIO', { ...journal, skip: 1 });
+    assert.equal((await filterConsumer(world, 'A', 's.b')).num_pending, 2);
+    await assertLeft(world, 2);
+  }));
+
+test('a stream is kept by interest from now on and then the disk fails: the rest goes later', () =>
+  new ApiWorld(7).run(async (world) => {
+    await makeInterestStream(world, 'limits');
+    for (const name of ['A', 'B']) await world.ask(`CONSUMER.DELETE.S.${name}`);
+    await world.sleep(1000);
+    world.platform.disk.fail('write', 'EIO', { ...journal, skip: 2 });
+    const config = { name: 'S', subjects: ['s.*'], retention: 'interest' };
+    assert.equal((await world.ask('STREAM.UPDATE.S', config)).error, undefined);
+    await assertLeft(world, 0);
+  }));

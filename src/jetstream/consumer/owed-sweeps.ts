@@ -1,8 +1,10 @@
 /**
- * In a cluster only the leader of a stream removes what its consumers are done with, and only while it knows all of
- * them and where they stand. Whatever is left undone for that reason is made up for by a sweep, as soon as possible.
+ * What retention could not remove when it was due is made up for by a sweep, as soon as possible. That happens when a commit
+ * fails, which takes its removals with it while consumers keep their acknowledgements. And it happens in a cluster, where only
+ * the leader of a stream removes, and only while it knows all consumers and where they stand.
  */
 import { errorText } from '../../base/error-text.ts';
+import type { Timer } from '../../platform/clock.ts';
 import { LeadershipLost } from '../groups/leadership-lost.ts';
 import type { Stream } from '../stream/stream.ts';
 import type { Consumer } from './consumer.ts';
@@ -11,40 +13,68 @@ import type { ConsumerCluster } from './consumer-cluster.ts';
 /** `acked`: what consumers have passed. `unwanted`: also what is for none of them. */
 export type SweepKind = 'acked' | 'unwanted';
 
+/** Looks at the messages from a sequence on; resolves when their removal is durable. */
+type Sweep = (kind: SweepKind, from: number) => Promise<void>;
+
+const retryMs = 1000;
+
+/** The smallest sweep that covers all that was added. */
+class Debt {
+  kind: SweepKind | undefined = undefined;
+  from = 0;
+
+  add(kind: SweepKind, from: number): void {
+    if (this.kind === undefined || from < this.from) this.from = from;
+    if (this.kind !== 'unwanted') this.kind = kind;
+  }
+
+  clear(): void {
+    this.kind = undefined;
+  }
+}
+
 export class OwedSweeps {
   /** Those whose state here is a guess: they neither serve alone, nor have they heard from their group. */
   readonly unsettled = new Set<Consumer>();
   private readonly stream: Stream;
-  private readonly cluster: ConsumerCluster;
-  private readonly sweep: (kind: SweepKind) => Promise<void>;
-  private owed: SweepKind | undefined = 'acked';
+  private readonly cluster: ConsumerCluster | undefined;
+  private readonly sweep: Sweep;
+  private readonly owed = new Debt();
+  /** Removals that may not be on disk yet. */
+  private readonly unsure = new Debt();
+  /** The pause after a failure. */
+  private retry: Timer | undefined = undefined;
   private isRunning = false;
+  /** Since the last sweep that worked. */
+  private hasComplained = false;
   /** An acknowledgement has overtaken this message; 0: none has. */
   private awaited = 0;
 
-  constructor(stream: Stream, cluster: ConsumerCluster, sweep: (kind: SweepKind) => Promise<void>) {
+  constructor(stream: Stream, sweep: Sweep) {
     this.stream = stream;
-    this.cluster = cluster;
+    this.cluster = stream.account.js.consumerCluster;
     this.sweep = sweep;
+    if (this.cluster !== undefined) this.owed.add('acked', 1);
   }
 
   get mayRemove(): boolean {
-    const { stream } = this;
-    if (stream.closed || !stream.leads || this.unsettled.size > 0) return false;
-    return this.cluster.knowsAll(stream);
+    const { stream, cluster } = this;
+    if (stream.closed) return false;
+    if (cluster === undefined) return true;
+    return stream.leads && this.unsettled.size === 0 && cluster.knowsAll(stream);
   }
 
   /** Whether the message may be removed now. If not, it is looked at later. */
   allows(sequence: number): boolean {
     if (this.mayRemove) return !this.awaits(sequence);
-    this.owed ??= 'acked';
+    this.owed.add('acked', 1);
     return false;
   }
 
   /** Whether a message that no consumer here is interested in must be stored all the same. */
   keepsUnwanted(): boolean {
-    if (this.cluster.knowsAll(this.stream)) return false;
-    this.owed = 'unwanted';
+    if (this.cluster === undefined || this.cluster.knowsAll(this.stream)) return false;
+    this.owed.add('unwanted', 1);
     return true;
   }
 
@@ -55,48 +85,78 @@ export class OwedSweeps {
     return true;
   }
 
-  /** The stream may have more messages. */
+  /** The removal of this message waits for a commit. */
+  onStaged(kind: SweepKind, sequence: number): void {
+    this.unsure.add(kind, sequence);
+  }
+
+  /** Removals may be durable, and the stream may have more messages. */
   onCommitted(): void {
-    if (this.awaited === 0 || this.awaited > this.stream.store.state().lastSequence) return;
+    const { store } = this.stream;
+    if (this.unsure.kind !== undefined && store.stagedCount === 0) this.unsure.clear();
+    if (this.awaited === 0 || this.awaited > store.state().lastSequence) return;
     this.awaited = 0;
     this.ask('acked');
   }
 
+  onFailed(): void {
+    const { kind, from } = this.unsure;
+    this.unsure.clear();
+    if (kind !== undefined) this.askLater(kind, from);
+  }
+
+  onSweepFailed(kind: SweepKind, from: number, error: unknown): void {
+    this.askLater(kind, from);
+    const { account, name, closed } = this.stream;
+    if (closed || this.hasComplained || error instanceof LeadershipLost) return;
+    this.hasComplained = true;
+    account.js.host.logger.warn(
+      `JetStream stream '${account.name} > ${name}' keeps messages that no consumer needs: ${errorText(error)}`,
+    );
+  }
+
   ask(kind: SweepKind): void {
-    if (this.owed !== 'unwanted') this.owed = kind;
+    this.owed.add(kind, 1);
     this.resume();
+  }
+
+  private askLater(kind: SweepKind, from: number): void {
+    this.owed.add(kind, from);
+    if (this.stream.closed) return;
+    this.retry ??= this.stream.account.js.host.timers.after(retryMs, () => {
+      this.retry = undefined;
+      this.resume();
+    });
   }
 
   /** What stood in the way may be gone. */
   resume(): void {
     const { config, account } = this.stream;
-    if (this.owed === undefined || this.isRunning || config.retention === 'limits') return;
+    if (this.owed.kind === undefined || this.isRunning || config.retention === 'limits') return;
     this.isRunning = true;
     account.js.host.scheduler.yieldThen(() => void this.run());
   }
 
+  stop(): void {
+    this.retry?.clear();
+  }
+
   private async run(): Promise<void> {
-    while (this.owed !== undefined && this.mayRemove) {
-      const kind = this.owed;
-      this.owed = undefined;
-      const isDone = await this.sweep(kind).then(
-        () => true,
-        (error: unknown) => this.complain(error),
-      );
+    const { owed } = this;
+    while (owed.kind !== undefined && this.retry === undefined && this.mayRemove) {
+      const { kind, from } = owed;
+      owed.clear();
+      try {
+        await this.sweep(kind, from);
+      } catch (error) {
+        this.onSweepFailed(kind, from, error);
+        break;
+      }
+      this.hasComplained = false;
       // It may have been cut short.
-      if (!isDone || this.owed !== undefined) this.ask(kind);
-      if (!isDone) break;
+      if (owed.kind !== undefined) owed.add(kind, from);
       for (const { kept } of this.stream.consumers.all) this.awaits(kept.deliveredStream);
     }
     this.isRunning = false;
-  }
-
-  private complain(error: unknown): false {
-    const { account, name, closed } = this.stream;
-    if (closed || error instanceof LeadershipLost) return false;
-    account.js.host.logger.warn(
-      `JetStream stream '${account.name} > ${name}' keeps messages that no consumer needs: ${errorText(error)}`,
-    );
-    return false;
   }
 }

@@ -4,7 +4,6 @@
  * causes. So it is on disk when the message is gone. Of a replicated consumer only committed acknowledgements count.
  */
 
-import type { Timer } from '../../platform/clock.ts';
 import { StoredMsg } from '../../store/stored-msg.ts';
 import type { Stream } from '../stream/stream.ts';
 import type { Consumer } from './consumer.ts';
@@ -15,23 +14,17 @@ import type { StreamConsumers } from './stream-consumers.ts';
 const askedMax = 8;
 /** Messages looked at before the loop has its turn. */
 const sliceMax = 256;
-const retryMs = 1000;
 
 export class Retention {
   readonly consumers: StreamConsumers;
-  /** In a cluster. */
-  readonly sweeps: OwedSweeps | undefined;
+  readonly sweeps: OwedSweeps;
   private readonly stream: Stream;
   private readonly msg = new StoredMsg();
-  /** The lowest sequence whose removal may not be on disk; 0: there is none. */
-  private unsure = 0;
-  private retry: Timer | undefined;
 
   constructor(stream: Stream, consumers: StreamConsumers) {
     this.stream = stream;
     this.consumers = consumers;
-    const cluster = stream.account.js.consumerCluster;
-    this.sweeps = cluster && new OwedSweeps(stream, cluster, (kind) => this.makeUpFor(kind));
+    this.sweeps = new OwedSweeps(stream, (kind, from) => this.makeUpFor(kind, from));
   }
 
   /** Acknowledgements remove messages. */
@@ -41,8 +34,7 @@ export class Retention {
 
   /** A consumer is done with a message: remove it when nobody else needs it. */
   onAcked(sequence: number): void {
-    if (!this.active || this.stream.closed) return;
-    if (this.sweeps?.allows(sequence) === false) return;
+    if (!this.active || !this.sweeps.allows(sequence)) return;
     const { all } = this.consumers;
     if (all.size <= askedMax) {
       let perhaps = false;
@@ -52,41 +44,16 @@ export class Retention {
         perhaps = true;
       }
       if (!perhaps) {
-        this.remove(sequence);
+        this.remove('acked', sequence);
         return;
       }
     }
     this.checkBySubject(sequence);
   }
 
-  private remove(sequence: number): void {
-    if (this.unsure === 0 || sequence < this.unsure) this.unsure = sequence;
+  private remove(kind: SweepKind, sequence: number): void {
+    this.sweeps.onStaged(kind, sequence);
     this.stream.store.stageRemove(sequence, 'ack');
-  }
-
-  onCommitted(): void {
-    if (this.unsure > 0 && this.retry === undefined && this.stream.store.stagedCount === 0) {
-      this.unsure = 0;
-    }
-    this.sweeps?.onCommitted();
-  }
-
-  /** A commit that fails takes its removals with it, while the consumers keep their acknowledgements. */
-  onFailed(): void {
-    if (this.unsure === 0 || this.retry !== undefined || this.stream.closed) return;
-    this.retry = this.stream.account.js.host.timers.after(retryMs, () => {
-      const from = this.unsure;
-      this.retry = undefined;
-      this.unsure = 0;
-      this.onRecovered(from).catch(() => {
-        this.unsure = Math.min(this.unsure || from, from);
-        this.onFailed();
-      });
-    });
-  }
-
-  stop(): void {
-    this.retry?.clear();
   }
 
   private checkBySubject(sequence: number): void {
@@ -98,7 +65,7 @@ export class Retention {
         () => {},
       );
     } else if (read === 'ok' && !this.consumers.anyNeeds(this.msg)) {
-      this.remove(sequence);
+      this.remove('acked', sequence);
     }
   }
 
@@ -106,19 +73,24 @@ export class Retention {
    * Removes what nobody needs among the messages from `from` that match the filters. For what changes at
    * once: a consumer that goes, other filters, a restart.
    */
-  async sweep(from: number, filters: readonly string[], through: number): Promise<void> {
+  private async sweep(
+    kind: SweepKind,
+    from: number,
+    filters: readonly string[],
+    through: number,
+  ): Promise<void> {
     const msg = new StoredMsg();
     let sequence = from;
     for (let looked = 1; sequence <= through && !this.stream.closed; looked++) {
       const { store, replica } = this.stream;
-      if (this.sweeps?.allows(0) === false) return;
+      if (!this.sweeps.allows(0)) return;
       const read = store.readNext(sequence, filters, msg);
       if (read === 'cold') await store.warmNext(sequence, filters);
       else if (read !== 'ok') return;
       else {
         if (msg.sequence > through) return;
         if (!this.consumers.anyNeeds(msg)) {
-          this.remove(msg.sequence);
+          this.remove(kind, msg.sequence);
         }
         sequence = msg.sequence + 1;
       }
@@ -133,20 +105,22 @@ export class Retention {
     return new Promise((resolve) => scheduler.yieldThen(resolve));
   }
 
-  /** After a change of interest. Nobody waits for what needs a quorum, or may not be done yet. */
-  private sweepsNow(kind: SweepKind): boolean {
+  /**
+   * After a change of interest, which stands whatever becomes of its messages: this never rejects. Nobody waits for what
+   * needs a quorum, or may not be done yet.
+   */
+  private async follow(kind: SweepKind, removal: () => Promise<void>): Promise<void> {
     const { stream, sweeps } = this;
-    if (stream.config.retention !== 'interest' || stream.closed) return false;
-    if (sweeps === undefined || (stream.replica === undefined && sweeps.mayRemove)) return true;
-    sweeps.ask(kind);
-    return false;
+    if (stream.config.retention !== 'interest' || stream.closed) return;
+    if (stream.replica !== undefined || !sweeps.mayRemove) sweeps.ask(kind);
+    else await removal().catch((error: unknown) => sweeps.onSweepFailed(kind, 1, error));
   }
 
-  private async makeUpFor(kind: SweepKind): Promise<void> {
+  private async makeUpFor(kind: SweepKind, from: number): Promise<void> {
     const { stream } = this;
     const { all } = this.consumers;
     const { firstSequence, lastSequence } = stream.store.state();
-    if (kind === 'acked' || stream.config.retention !== 'interest') await this.onRecovered();
+    if (kind === 'acked' || stream.config.retention !== 'interest') await this.onRecovered(from);
     else if (all.size === 0) {
       if (lastSequence > 0) await stream.purge({ filter: '', below: lastSequence + 1, keep: 0 });
       stream.beginsGiven = true;
@@ -155,57 +129,51 @@ export class Retention {
       for (const { settings, kept } of all) {
         if (!settings.filtered) through = Math.min(through, kept.deliveredStream);
       }
-      await this.sweep(Math.max(1, firstSequence), ['>'], through);
+      await this.sweep(kind, Math.max(from, firstSequence), ['>'], through);
     }
     await stream.store.settled();
   }
 
   /** Where a consumer of a cluster stands is no guess any more, or does not matter. */
   onSettled(consumer: Consumer): void {
-    if (this.sweeps?.unsettled.delete(consumer) === true) this.sweeps.resume();
+    if (this.sweeps.unsettled.delete(consumer)) this.sweeps.resume();
   }
 
   /** A consumer was deleted: messages that only it needed go. */
-  async onDeleted(consumer: Consumer): Promise<void> {
-    if (!this.sweepsNow('unwanted')) return;
-    if (this.consumers.all.size === 0) {
+  onDeleted(consumer: Consumer): Promise<void> {
+    return this.follow('unwanted', async () => {
+      if (this.consumers.all.size > 0) return this.sweepFor(consumer, consumer.settings.filters);
       await this.stream.purge({ filter: '', below: 0, keep: 0 });
       this.stream.beginsGiven = true;
-      return;
-    }
-    await this.sweepFor(consumer, consumer.settings.filters);
+    });
   }
 
   /** A consumer has other filters now; `old` are those before. */
-  async onFilters(consumer: Consumer, old: readonly string[]): Promise<void> {
-    if (!this.sweepsNow('unwanted')) return;
-    await this.sweepFor(consumer, old);
+  onFilters(consumer: Consumer, old: readonly string[]): Promise<void> {
+    return this.follow('unwanted', () => this.sweepFor(consumer, old));
   }
 
   private async sweepFor(consumer: Consumer, filters: readonly string[]): Promise<void> {
     const { firstSequence, lastSequence } = this.stream.store.state();
     const from = Math.max(1, firstSequence, consumer.kept.floorStream);
-    await this.sweep(from, filters, lastSequence);
+    await this.sweep('unwanted', from, filters, lastSequence);
     await this.stream.store.settled();
   }
 
   /** The consumer begins elsewhere: what it passed over is done with. */
-  async onReset(consumer: Consumer): Promise<void> {
-    if (!this.sweepsNow('acked')) return;
-    const { firstSequence } = this.stream.store.state();
-    const through = consumer.kept.floorStream;
-    await this.sweep(Math.max(1, firstSequence), consumer.settings.filters, through);
+  onReset(consumer: Consumer): Promise<void> {
+    return this.follow('acked', () => {
+      const from = Math.max(1, this.stream.store.state().firstSequence);
+      return this.sweep('acked', from, consumer.settings.filters, consumer.kept.floorStream);
+    });
   }
 
   /** The stream is kept by interest from now on: what nobody is interested in goes. */
-  async onChanged(): Promise<void> {
-    if (!this.sweepsNow('unwanted')) return;
-    if (this.consumers.all.size > 0) {
-      await this.onRecovered();
-      await this.stream.store.settled();
-    } else {
-      await this.stream.purge({ filter: '', below: 0, keep: 0 });
-    }
+  onChanged(): Promise<void> {
+    return this.follow('unwanted', async () => {
+      if (this.consumers.all.size > 0) await this.makeUpFor('acked', 1);
+      else await this.stream.purge({ filter: '', below: 0, keep: 0 });
+    });
   }
 
   /** After a restart: what was acknowledged by all, and not yet removed, goes. */
@@ -215,7 +183,7 @@ export class Retention {
       const { kept, settings } = consumer;
       const { firstSequence } = this.stream.store.state();
       const through = kept.pending.count > 0 ? kept.deliveredStream : kept.floorStream;
-      await this.sweep(Math.max(from, firstSequence), settings.filters, through);
+      await this.sweep('acked', Math.max(from, firstSequence), settings.filters, through);
     }
   }
 }

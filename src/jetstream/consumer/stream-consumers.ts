@@ -76,13 +76,13 @@ export class StreamConsumers implements StreamPart {
 
   /** In a cluster: this server may have come to know all consumers of the stream. */
   onKnown(): void {
-    this.retention.sweeps?.resume();
+    this.retention.sweeps.resume();
   }
 
   /** The stream has another store, or messages came or went of which nobody was told. */
   onStoreChanged(): void {
     this.removals++;
-    this.retention.sweeps?.ask('acked');
+    this.retention.sweeps.ask('acked');
     for (const consumer of this.all) {
       abstainWhileLacking(consumer);
       if (consumer.replica !== undefined && !consumer.decides) continue;
@@ -281,7 +281,7 @@ export class StreamConsumers implements StreamPart {
   private add(consumer: Consumer): void {
     this.byName.set(consumer.name, consumer);
     this.all.add(consumer);
-    if (!consumer.decides) this.retention.sweeps?.unsettled.add(consumer);
+    if (!consumer.decides) this.retention.sweeps.unsettled.add(consumer);
     this.enterIndex(consumer);
   }
 
@@ -315,7 +315,7 @@ export class StreamConsumers implements StreamPart {
   isInterested(subject: string): boolean {
     if (this.unfiltered.length > 0) return true;
     if (this.filtered.count > 0 && !this.filtered.matchString(subject).isEmpty) return true;
-    return this.retention.sweeps?.keepsUnwanted() === true;
+    return this.retention.sweeps.keepsUnwanted();
   }
 
   /** Does a consumer that gets this subject still need the message? */
@@ -360,16 +360,17 @@ export class StreamConsumers implements StreamPart {
   }
 
   onLeader(leads: boolean): void {
-    if (leads) this.retention.sweeps?.ask('acked');
+    const isClustered = this.stream.account.js.consumerCluster !== undefined;
+    if (leads && isClustered) this.retention.sweeps.ask('acked');
   }
 
   onCommitted(): void {
-    this.retention.onCommitted();
+    this.retention.sweeps.onCommitted();
     deliveryTurns(this.stream.account.js.host).run();
   }
 
   onFailed(): void {
-    this.retention.onFailed();
+    this.retention.sweeps.onFailed();
   }
 
   /** The stream was purged so, and what was removed is gone: moves consumers over it, as nats-server does. */
@@ -399,7 +400,7 @@ export class StreamConsumers implements StreamPart {
   }
 
   async stop(deleted: boolean): Promise<void> {
-    this.retention.stop();
+    this.retention.sweeps.stop();
     // Their files are being removed: nobody else may have them before.
     await Promise.all(this.ending.values());
     const groups = [...this.all].flatMap(({ replica }) => replica?.group ?? []);

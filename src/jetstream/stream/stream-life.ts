@@ -192,14 +192,7 @@ export async function updateStream(stream: Stream, config: StreamConfig): Promis
   });
   // Sources that are new are followed once it is known where they were left: the answer tells of them.
   await stream.sources.recover();
-  if (retention === config.retention) return;
-  // It has changed, whatever becomes of messages that nobody needs any more: a restart looks for them, too.
-  await consumers.retention.onChanged().catch((error: unknown) => {
-    const label = `'${account.name} > ${stream.name}'`;
-    account.js.host.logger.warn(
-      `JetStream stream ${label} could not remove what nobody needs: ${errorText(error)}`,
-    );
-  });
+  if (retention !== config.retention) await consumers.retention.onChanged();
 }
 
 /** Throws for what a part would choke on: once the change is durable it is too late. */

@@ -96,7 +96,7 @@ export class ConsumerMachine {
     consumer.lastDeliveredMs = 0;
     consumer.lastAckedMs = 0;
     this.agree();
-    if (consumer.stream.config.retention === 'interest') consumer.retention.sweeps?.ask('acked');
+    if (consumer.stream.config.retention === 'interest') consumer.retention.sweeps.ask('acked');
   }
 
   /** nats-server may send a state that is older than ops before it. */
@@ -112,7 +112,7 @@ export class ConsumerMachine {
     useState(kept, state);
     store?.markDirty();
     this.agree();
-    retention.sweeps?.ask('acked');
+    retention.sweeps.ask('acked');
   }
 
   encodeState(): Buffer {

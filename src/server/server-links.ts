@@ -23,8 +23,8 @@ export class ServerLinks {
     this.host = host;
   }
 
-  /** Before clients can connect. Rejects with the text of the fatal log line when it cannot listen. */
-  async startGateways(): Promise<void> {
+  /** Makes all links, and starts gateways, before clients can connect. Rejects with the text of the fatal log line when it cannot listen. */
+  async open(): Promise<void> {
     const { cluster, gateway, leafNode } = this.host.options;
     const ports = [cluster.port, gateway.port, leafNode.port];
     if (ports.every((port) => port === 0) && leafNode.remotes.length === 0) return;

@@ -286,7 +286,7 @@ export class Server implements ClusterHost, ClientListenerHost {
     if (options.websocket.port !== 0) {
       this.websocketListener = await createWebSocketListener(this, this.scheduler);
     }
-    await this.links.startGateways();
+    await this.links.open();
     await this.websocketListener?.start();
     await this.links.startLeafNodes();
     await this.mqtt?.start();

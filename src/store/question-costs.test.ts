@@ -59,10 +59,12 @@ async function fill({ store, until }: Rig, keys: number, rounds: number): Promis
   await until(store.settled());
 }
 
-/** So many times as many keys may cost so much more: memory is farther away. */
-const sizes = [1000, 32_000] as const;
+/** So many times as many keys may cost so much more: memory is farther away. The first round warms up. */
+const sizes = [1000, 1000, 32_000] as const;
 const growthMax = 8;
 const times = 325;
+/** A cost below this is less than what a collection of garbage adds. A look at all keys takes a millisecond. */
+const smallMinUs = 20;
 const inGroup = 25;
 /** Each of three works has its keys, and takes each once: in a small bucket it would find them emptied. */
 const ownKey = (work: number, keys: number, i: number): string =>
@@ -100,9 +102,12 @@ for (const kind of ['file', 'memory'] as const) {
       }
       assert.ok(rig.reads() - reads < 10, 'messages are not read');
     }
-    for (const [name, [small = 0, large = 0]] of costs) {
+    for (const [name, [, small = 0, large = 0]] of costs) {
       t.diagnostic(`${name}: ${small.toFixed(0)} and ${large.toFixed(0)} µs`);
-      assert.ok(large < small * growthMax, `${name}: ${small} µs, then ${large} µs`);
+      assert.ok(
+        large < Math.max(small, smallMinUs) * growthMax,
+        `${name}: ${small} µs, then ${large} µs`,
+      );
     }
   });
 

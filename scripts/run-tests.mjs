@@ -3,7 +3,8 @@
 //
 //   FLAKY <file>: <first error>
 //
-// and does not fail the run. `npm test -- --test-name-pattern=…` and other flags go to Node's runner.
+// and does not fail the run. A recorded session with timers that differed once and was played again is told as REPEATED.
+// `npm test -- --test-name-pattern=…` and other flags go to Node's runner.
 import { spawn } from 'node:child_process';
 import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
@@ -86,6 +87,7 @@ function firstErrorOf(output) {
 function tell(name, { ok, output, counts, seconds }) {
   const outcome = `${counts.pass} of ${counts.tests}, ${seconds.toFixed(1)} s`;
   console.log(`${ok ? 'passed' : 'FAILED'} ${name} (${outcome})`);
+  for (const [, text] of output.matchAll(/^ *# once: (.*)/gm)) console.log(`REPEATED ${text}`);
   if (!ok) console.log(output.replace(passed, '').replace(/^ *(#|1\.\.|TAP) .*\n/gm, ''));
 }
 

@@ -48,3 +48,9 @@ test('a file that fails once is told with its first error', () => {
   assert.match(output, /^FLAKY one: .*stray/m);
   assert.match(output, /^# fail 0$/m);
 });
+
+test('what a test that passes had to play again is told', () => {
+  const output = outputFor(`test('late', (t) => { t.diagnostic('once: a timer'); });`);
+  assert.match(output, /^REPEATED a timer$/m);
+  assert.match(output, /^# fail 0$/m);
+});

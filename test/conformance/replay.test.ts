@@ -49,13 +49,15 @@ async function replayGroup(
   group: RecordedGroup,
   sessions: Session[],
   cutFor: (session: Session) => Cut,
+  tell: (text: string) => void,
 ): Promise<string[]> {
   const differences: string[] = [];
   await visitSessions(kind, group.configs, sessions, {
     visit: async (target, session) => {
       const reason = pendingReason(session);
       const patience = reason === undefined ? {} : { patienceMs: pendingPatienceMs };
-      const options = { cut: cutFor(session), ...patience };
+      const onRepeat = (first: Difference) => tell(`once: ${describe(session, first)}`);
+      const options = { cut: cutFor(session), onRepeat, ...patience };
       const difference = await replaySession(target, session, options);
       if (reason !== undefined && !difference)
         differences.push(
@@ -105,6 +107,8 @@ for (const file of readdirSync(recordedDir).filter((name) => name.endsWith('.jso
         : named.filter((session) => !session.whole && pendingReason(session) === undefined);
     if (sessions.length === 0) continue;
     const label = `${file.slice(0, -5)}: ${sessions.length} recorded sessions, ${way}`;
-    test(label, async () => check(label, await replayGroup(group, sessions, cutFor)));
+    test(label, async (t) => {
+      check(label, await replayGroup(group, sessions, cutFor, (text) => t.diagnostic(text)));
+    });
   }
 }

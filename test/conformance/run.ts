@@ -68,6 +68,8 @@ export interface ReplayOptions {
   cut?: Cut;
   /** How long a missing answer is waited for. */
   patienceMs?: number;
+  /** Told when a session that waits for a timer differs and is played again. */
+  onRepeat?: (difference: Difference) => void;
 }
 
 /** Waits until the answers equal the step's; false when they do not within the patience. */
@@ -145,17 +147,21 @@ async function replayOnce(
  * that closes before it read everything resets the connection, and a write of ours that meets the
  * reset discards answers that had already arrived: such a run says nothing and is repeated. Nor does
  * one in which a JWT that ends with the present second was answered in the next. A session that waits for
- * a timer of the server is repeated, too: on a busy machine that may fire during the step before.
+ * a timer of the server is repeated once: on a busy machine that may fire during the step before.
  */
 export async function replaySession(
   target: Target,
   session: Session,
   options: ReplayOptions = {},
 ): Promise<Difference | undefined> {
-  const isTimed =
+  let mayBeLate =
     options.patienceMs === undefined && session.steps.some((step) => step.do[0] === '!wait');
   for (let left = session.fresh ? 0 : 4; ; left -= 1) {
     const { difference, saysNothing } = await replayOnce(target, session, options);
-    if (!difference || !(saysNothing || isTimed) || left <= 0) return difference;
+    if (!difference || left <= 0) return difference;
+    if (saysNothing) continue;
+    if (!mayBeLate) return difference;
+    mayBeLate = false;
+    options.onRepeat?.(difference);
   }
 }

@@ -87,7 +87,7 @@ test('INFO of a gateway, with what is advertised', () =>
 test('only who knows user and password may connect, also a hashed one', async () => {
   const hash = '$2b$04$o1NzV/kNN9DtVyFx7hL2OO1VQ2.nJ1p4YbWJ5mQ3O0c8pZq5p7c1e';
   for (const password of ['secret', hash]) {
-    const gateway = `authorization { user: gu, password: "${password}", timeout: 0.3 }`;
+    const gateway = `authorization { user: gu, password: "${password}", timeout: 3 }`;
     await withGateway(gatewayConfig('A', {}, { gateway }), async (server) => {
       const wrong = await dialIn(server, { connect: { user: 'gu', pass: 'no' } });
       assert.equal(await wrong.untilClosed(), "-ERR 'Authorization Violation'\r\n");

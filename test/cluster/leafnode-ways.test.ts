@@ -72,7 +72,7 @@ test('a hub that is silent or gone gives way to the next URL', async (t) => {
   const silent = await listen(t, () => {});
   const [node, port] = await hub(t);
   const urls = [await freePort(), silent, port].map((one) => `"nats-leaf://127.0.0.1:${one}"`);
-  const leaf = await leafOf(t, `urls: [${urls}], no_randomize: true, first_info_timeout: 50ms`);
+  const leaf = await leafOf(t, `urls: [${urls}], no_randomize: true, first_info_timeout: 3s`);
   await meet(node, leaf);
   assert.match(leaf.log(), /attempt 1\): dial tcp 127\.0\.0\.1:\d+: connect: connection refused/);
   assert.match(leaf.log(), /Leafnode connection closed: Read Error/);

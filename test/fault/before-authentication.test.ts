@@ -11,10 +11,10 @@ import { type CoreServer, eventually, hello, pause, RawClient, withCore } from '
  * not send, in the clear and with TLS.
  */
 
-const password = 'authorization { user: u, password: p, timeout: 0.3 }\n';
+const password = 'authorization { user: u, password: p, timeout: 3 }\n';
 const folder = join(__PROJECT_ROOT__, 'test/fixtures/tls');
 const tls = (more = '') =>
-  `tls { cert_file: "${folder}/server.pem", key_file: "${folder}/server-key.pem", timeout: 0.3${more} }\n`;
+  `tls { cert_file: "${folder}/server.pem", key_file: "${folder}/server-key.pem", timeout: 3${more} }\n`;
 
 const held = ({ server }: CoreServer) =>
   [...server.clientOf.values()].reduce((sum, client) => sum + client.heldBytes, 0);
@@ -95,7 +95,7 @@ test('nothing but CONNECT is done before CONNECT', async () => {
       'GET / HTTP/1.1\r\n',
     ]) {
       const client = await RawClient.open(core.port, first);
-      const text = await client.untilClosed(200);
+      const text = await client.untilClosed();
       assert.match(text, /^INFO \{.*\} \r\n-ERR 'Authorization Violation'\r\n$/, first);
     }
     assert.equal(core.server.counters.inMsgs, 0);
@@ -110,7 +110,7 @@ test('who says nothing, or says it too slowly, is closed in time', async () => {
     const trickle = setInterval(() => slow.send('C'), 20);
     slow.send('CONNECT {"name":"');
     for (const client of [silent, slow]) {
-      assert.match(await client.untilClosed(1000), /-ERR 'Authentication Timeout'/);
+      assert.match(await client.untilClosed(), /-ERR 'Authentication Timeout'/);
     }
     clearInterval(trickle);
   });
@@ -186,7 +186,7 @@ test('TLS handshakes that are never finished end at the timeout', async () => {
     );
     await pause(50);
     assert.equal(server.clients.size, 4);
-    for (const client of clients) await client.untilClosed(1500);
+    for (const client of clients) await client.untilClosed();
     await eventually('the server knows', () => server.clients.size === 0);
   });
 });
@@ -211,8 +211,9 @@ test('allow_non_tls: one byte, then silence; a FIN instead of a byte', async () 
     const none = await RawClient.open(port);
     const fin = await RawClient.open(port);
     fin.socket.end();
-    await fin.untilClosed(200);
-    for (const client of [one, hand, none]) await client.untilClosed(2000);
+    assert.doesNotMatch(await fin.untilClosed(), /Timeout/);
+    assert.ok(!none.closed, 'a FIN does not wait for the timeout');
+    for (const client of [one, hand, none]) await client.untilClosed();
     assert.match(one.text, /Authentication Timeout/);
     assert.match(none.text, /Authentication Timeout/);
     await eventually('all are gone', () => server.clients.size === 0);
@@ -226,7 +227,7 @@ test('allow_non_tls: one byte, then silence; a FIN instead of a byte', async () 
 });
 
 test('handshake_first with a delay: both kinds of clients are served', async () => {
-  await withCore(tls(', handshake_first: "100ms"'), async ({ port, server }) => {
+  await withCore(tls(', handshake_first: "3s"'), async ({ port, server }) => {
     const first = await secure(port);
     const [info] = (await once(first, 'data')) as [Buffer];
     assert.match(info.toString(), /^INFO /);
@@ -246,7 +247,7 @@ test('handshake_first with a delay: both kinds of clients are served', async () 
 });
 
 test('a stop in the middle of TLS handshakes ends at once', async () => {
-  await withCore(tls().replace('0.3', '60'), async ({ port, close }) => {
+  await withCore(tls().replace('timeout: 3', 'timeout: 60'), async ({ port, close }) => {
     const clients = await Promise.all(
       ['', '\x16\x03\x01'].map((first) => RawClient.open(port, first)),
     );

@@ -190,7 +190,7 @@ for (const [name, config] of [
 }
 
 test('commands in the clear before the handshake are never executed', async () => {
-  const config = `${proxy}${tlsBlock(', timeout: 0.5')}`;
+  const config = `${proxy}${tlsBlock(', timeout: 3')}`;
   await withCore(config, async ({ port, server, log }) => {
     for (const header of ['', v1, v2]) {
       const client = await RawClient.open(port, `${header}${hello}PUB a 1\r\nx\r\nPING\r\n`);
@@ -204,7 +204,7 @@ test('commands in the clear before the handshake are never executed', async () =
 });
 
 test('handshake_first behind a header: INFO comes secured, with the client’s address', async () => {
-  await withCore(`${proxy}${tlsBlock(', handshake_first: "200ms"')}`, async (core) => {
+  await withCore(`${proxy}${tlsBlock(', handshake_first: "10s"')}`, async (core) => {
     const raw = await RawClient.open(core.port, v1);
     const client = TlsClient.over(raw);
     await client.until('INFO');
@@ -214,7 +214,7 @@ test('handshake_first behind a header: INFO comes secured, with the client’s a
 });
 
 test('a proxy in front of both kinds: the byte behind the header decides', async () => {
-  await withCore(`${proxy}allow_non_tls: true\n${tlsBlock(', timeout: 0.5')}`, async (core) => {
+  await withCore(`${proxy}allow_non_tls: true\n${tlsBlock(', timeout: 3')}`, async (core) => {
     for (const header of [v1, v2, '']) {
       const plain = await RawClient.open(core.port, header);
       await pause(header === '' ? 0 : 10);

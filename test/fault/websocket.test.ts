@@ -187,7 +187,7 @@ test('nothing but CONNECT is done before CONNECT, and the close says why', async
 });
 
 test('a request head is bounded, in bytes and in time', async () => {
-  await withCore(block(', handshake_timeout: "300ms"'), async (core) => {
+  await withCore(block(', handshake_timeout: "60s"'), async (core) => {
     const big = await RawWebSocket.dial(
       portOf(core),
       upgradeRequest(`X-A: ${'x'.repeat(40_000)}\r\n`),
@@ -197,6 +197,8 @@ test('a request head is bounded, in bytes and in time', async () => {
     const endless = await RawWebSocket.dial(portOf(core), `GET /${'x'.repeat(40_000)}`);
     await eventually('the end', () => endless.closed);
     assert.match(endless.received().toString(), /^HTTP\/1\.1 431 /);
+  });
+  await withCore(block(', handshake_timeout: "300ms"'), async (core) => {
     const handshakeMs = async (): Promise<number> => {
       const startMs = Date.now();
       const silent = await RawWebSocket.dial(portOf(core), '');

@@ -29,12 +29,14 @@ export class HealthyPair {
   }
 
   private async open(onData: (text: string) => void): Promise<Socket> {
-    const { socket } = await this.dial();
+    const { socket, closed } = await this.dial();
+    if (closed()) throw new Error('a healthy connection could not be opened');
     socket.setNoDelay(true);
     let greeted = '';
     return new Promise((resolve, reject) => {
       socket.on('error', reject);
       socket.on('close', () => {
+        reject(new Error('a healthy connection was closed before its first PONG'));
         if (!this.stopped) this.problems.push('a healthy connection was closed');
       });
       socket.on('data', (chunk: Buffer) => {

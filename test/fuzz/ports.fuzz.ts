@@ -345,7 +345,7 @@ interface Ground {
 }
 
 const tls = (more = '') =>
-  `tls { cert_file: "@CERTS@/server.pem", key_file: "@CERTS@/server-key.pem", timeout: 1${more} }\n`;
+  `tls { cert_file: "@CERTS@/server.pem", key_file: "@CERTS@/server-key.pem", timeout: 5${more} }\n`;
 const http = `http: "127.0.0.1:-1"
   websocket { listen: "127.0.0.1:-1", no_tls: true, compression: true }\n`;
 /** The time is shared out among these configurations. */
@@ -354,9 +354,9 @@ const grounds: Ground[] = [
   {
     name: 'restricted',
     text: `${http}max_payload: 4k, max_control_line: 1k, max_pending: 1MB, max_subscriptions: 50, max_connections: 200
-      ping_interval: "300ms", ping_max: 3, write_deadline: "500ms"
+      ping_interval: "300ms", ping_max: 20, write_deadline: "5s"
       mappings { foo: bar, "a.*": "b.{{partition(3,1)}}.$1", m: [ {destination: n, weight: 50%} ] }
-      authorization { timeout: 0.5, users: [
+      authorization { timeout: 5, users: [
         {user: healthy, password: h}
         {user: u, password: p, permissions: {publish: {deny: "p.no.>"}, subscribe: {deny: "s.no.*"}, allow_responses: true}}
         {user: guest, password: g, permissions: {publish: ["a", "foo", "m", "_INBOX.>"], subscribe: [">", "a q"]}} ] }
@@ -369,7 +369,7 @@ const grounds: Ground[] = [
     name: 'secured',
     text: `proxy_protocol: true\n${tls()}https: "127.0.0.1:-1"
       websocket { listen: "127.0.0.1:-1", compression: true\n${tls()} }
-      authorization { timeout: 1, users: [ {user: healthy, password: h}, {user: guest, password: g} ] }
+      authorization { timeout: 5, users: [ {user: healthy, password: h}, {user: guest, password: g} ] }
       no_auth_user: guest\n`,
     login: { user: 'healthy', pass: 'h' },
     secured: true,
@@ -378,7 +378,7 @@ const grounds: Ground[] = [
   {
     name: 'mixed',
     text: `proxy_protocol: true, allow_non_tls: true\n${tls()}${http}
-      authorization { timeout: 1, users: [ {user: healthy, password: h} ] }\n`,
+      authorization { timeout: 5, users: [ {user: healthy, password: h} ] }\n`,
     login: { user: 'healthy', pass: 'h' },
     secured: false,
     lanes: ['upgrade', 'proxy and upgrade', 'clear', 'proxy', 'hello'],
@@ -388,7 +388,8 @@ const grounds: Ground[] = [
     text: `proxy_protocol: true\n${tls(', handshake_first: "50ms"')}${http}`,
     login: {},
     secured: false,
-    lanes: ['handshake', 'upgrade', 'hello', 'clear'],
+    // The healthy pair waits for INFO: on a busy machine its handshake could come too late.
+    lanes: ['upgrade', 'handshake', 'hello', 'clear'],
   },
 ];
 

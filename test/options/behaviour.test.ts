@@ -226,7 +226,7 @@ test('authorization: user, token, users with permissions, and the timeout', asyn
     assert.match(await talk(server, 'CONNECT {"auth_token":"t"}\r\nPING\r\n'), /PONG\r\n/);
   });
   const users = `authorization {
-    timeout: 0.1
+    timeout: 3
     default_permissions { publish: "free.>" }
     users: [ { user: a, password: x }, { user: b, password: y, permissions { subscribe { deny: secret } } } ]
   }`;

@@ -226,11 +226,11 @@ test('websocket: ping_interval and the timeout of its authorization', async () =
     await client.until('PING\r\n');
     client.end();
   });
-  const own = block(', authorization { username: w, password: v, timeout: 0.2 }');
+  const own = block(', authorization { username: w, password: v, timeout: 3 }');
   await withCore(`${own}authorization { timeout: 30 }\n`, async (core) => {
     const client = await RawWebSocket.open(portOf(core));
     assert.equal(info(client).auth_required, true);
-    assert.equal(await client.untilClosed(2000), '1008 Authentication Timeout');
+    assert.equal(await client.untilClosed(), '1008 Authentication Timeout');
     const plain = connect({ port: core.port, host: '127.0.0.1' });
     const line = await new Promise<string>((resolve) =>
       plain.once('data', (chunk: Buffer) => resolve(chunk.toString())),

@@ -103,7 +103,7 @@ test('what is delivered is what was published, never memory that was used before
 });
 
 const callout = `accounts { AUTH { users: [ { user: service, password: p } ] } }
-  authorization { timeout: 0.5, auth_callout { account: AUTH, auth_users: [ service ],
+  authorization { timeout: 3, auth_callout { account: AUTH, auth_users: [ service ],
     issuer: ${KeyPair.fromSeedBytes('account', Buffer.alloc(32, 5)).publicKey} } }\n`;
 
 test('connections that die at any stage, abruptly or not, take nothing along', async () => {

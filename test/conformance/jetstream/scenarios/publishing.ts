@@ -344,8 +344,8 @@ const inTime: Scenario[] = stores.flatMap((storage) => [
       createStream('S', {
         ...storage,
         allow_msg_ttl: true,
-        max_age: 3_000_000_000,
-        subject_delete_marker_ttl: 2_000_000_000,
+        max_age: 60_000_000_000,
+        subject_delete_marker_ttl: 6_000_000_000,
         allow_rollup_hdrs: true,
       }),
     ),
@@ -353,7 +353,8 @@ const inTime: Scenario[] = stores.flatMap((storage) => [
     put('s.b', 'long', 'Nats-TTL: 1h'),
     put('s.b', 'short', 'Nats-TTL: 1s'),
     put('s.c', 'never', 'Nats-TTL: never'),
-    wait(1700),
+    // Their time is raised to that of markers.
+    wait(1200),
     streamInfo('S', '{"subjects_filter":">","deleted_details":true}'),
     api('STREAM.MSG.GET.S', '{"last_by_subj":"s.a"}'),
     api('STREAM.MSG.GET.S', '{"last_by_subj":"s.b"}'),
@@ -362,6 +363,10 @@ const inTime: Scenario[] = stores.flatMap((storage) => [
     api('STREAM.MSG.GET.S', '{"last_by_subj":"s.c"}'),
     api('STREAM.MSG.DELETE.S', '{"seq":2}'),
     streamInfo('S', '{"subjects_filter":">"}'),
+    api('STREAM.MSG.GET.S', '{"last_by_subj":"s.b"}'),
+    wait(4000),
+    quiet(until(streamInfo('S'), '"last_seq":6,')),
+    api('STREAM.MSG.GET.S', '{"last_by_subj":"s.a"}'),
     api('STREAM.MSG.GET.S', '{"last_by_subj":"s.b"}'),
   ]),
   scenario(`publish-schedules-${storage.storage}`, [

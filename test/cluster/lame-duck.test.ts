@@ -38,7 +38,7 @@ test('servers may come until the end, clients and leaf nodes go one by one', asy
     `server_name: duck
     accounts { SYS { users: [ { user: sys, password: p } ] }, A { users: [ { user: a, password: p } ] } }
     system_account: SYS
-    lame_duck_duration: "30s", lame_duck_grace_period: "300ms"
+    lame_duck_duration: "30s", lame_duck_grace_period: "3s"
     leafnodes { listen: "127.0.0.1:${leaf}" }
     websocket { listen: "127.0.0.1:${web}", no_tls: true }
     cluster { name: C, listen: "127.0.0.1:${route}" }

@@ -282,7 +282,7 @@ test('nats.rs: log file, pid file, port from the log, lame duck by --signal', as
   const dir = temporaryFolder(t);
   const [log, pid] = [join(dir, 'n.log'), join(dir, 'pid')];
   const conf = join(dir, 'n.conf');
-  fs.writeFileSync(conf, 'lame_duck_duration: "30s"\nlame_duck_grace_period: "100ms"\n');
+  fs.writeFileSync(conf, 'lame_duck_duration: "30s"\nlame_duck_grace_period: "3s"\n');
   const args = [
     '--store_dir',
     dir,
@@ -463,7 +463,7 @@ test('systemd: SIGUSR2 stops with grace', async (t) => {
   const conf = join(temporaryFolder(t), 'n.conf');
   fs.writeFileSync(
     conf,
-    'listen: "127.0.0.1:-1"\nlame_duck_duration: "30s"\nlame_duck_grace_period: "200ms"\n',
+    'listen: "127.0.0.1:-1"\nlame_duck_duration: "30s"\nlame_duck_grace_period: "3s"\n',
   );
   const server = SpawnedServer.start(t, ['-c', conf]);
   const client = new RawClient(t, await server.port());

@@ -180,7 +180,7 @@ scenarios('CONNECT', { top: 'max_payload: 2000' }, (it) => {
   });
 
   it('in lame duck mode no device is accepted', {
-    server: { top: 'lame_duck_grace_period: "1s"' },
+    server: { top: 'lame_duck_grace_period: "3s"' },
   }, async (w) => {
     await w.connect();
     w.broker.target.signal('SIGUSR2');

@@ -47,7 +47,7 @@ scenarios('delivery', {}, (it) => {
   });
 
   it('PUBLISH and PUBREL are repeated after ack_wait until they are answered', {
-    server: { mqtt: 'ack_wait: "300ms"' },
+    server: { mqtt: 'ack_wait: "3s"' },
   }, async (w) => {
     for (const qos of [1, 2] as const) {
       const device = await w.subscriber(`t${qos}`, qos);

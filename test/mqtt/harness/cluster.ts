@@ -25,7 +25,7 @@ export async function startMqttCluster(
 ) {
   const ports = await Promise.all(kinds.map(() => freePort()));
   const own = (index: number) =>
-    `mqtt { listen: "127.0.0.1:${ports[index]}"\nauthorization { timeout: 60 }\n${mqtt}\n}\nlame_duck_grace_period: "100ms"`;
+    `mqtt { listen: "127.0.0.1:${ports[index]}"\nauthorization { timeout: 60 }\n${mqtt}\n}\nlame_duck_grace_period: "3s"`;
   const cluster = await ProcessJsCluster.start(t, kinds, { ...options, own });
   // In a mixed cluster, one kind of server asks for the streams and the other places them.
   if (kinds[0] !== kinds[1]) await leadMeta(cluster, 'n2');

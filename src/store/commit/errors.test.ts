@@ -110,6 +110,33 @@ test('a full disk: groups fail with ENOSPC, and succeed when there is room again
     assert.equal(world.exists(journalDirectoryName), false);
   }));
 
+for (const mode of ['always', 'interval'] as const) {
+  test(`${mode}: whenever the disk said that it is full, the refusal ends by itself`, async () => {
+    const operations = ['sync', 'write', 'open', 'syncDirectory'] as const;
+    for (let seed = 1; seed <= 150; seed++) {
+      await new CommitWorld(seed).run(async (world) => {
+        const { random, platform } = world;
+        const committer = await world.open(mode, { segmentBytes: 256 << 10 });
+        const writer = world.writer(committer);
+        const put = (bytes: number) => {
+          writer.replace('a/o.dat', 'x'.repeat(bytes));
+          return writer.committed();
+        };
+        for (let i = 0; i < 8; i++) {
+          const where = { skip: random.below(3), times: 1 + random.below(3) };
+          if (random.chance(0.4)) platform.disk.fail(operations[random.below(4)]!, 'ENOSPC', where);
+          await put(random.chance(0.5) ? 100 : 70_000).catch(() => {});
+          await world.sleep(random.chance(0.5) ? 1 : random.below(400));
+        }
+        world.healDisk();
+        await world.sleep(5000);
+        assert.equal(committer.refusal, undefined, `seed ${seed}`);
+        await put(70_000);
+      });
+    }
+  });
+}
+
 test('EIO on a file after its group was committed: it is sealed, served, and written all the same', () =>
   each(async (world) => {
     const committer = await world.open('always');

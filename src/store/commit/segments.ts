@@ -4,7 +4,7 @@
  *
  * **Full disks.** If the next segment cannot be created, `refusal` has the reason, and only small groups are accepted:
  * those that make room, and consumer acknowledgements. They get the rest of the current segment, and then a reserve.
- * Creating a segment is tried again a moment later.
+ * A moment later, and until it works, a segment is looked for again: the refusal ends without any group's help.
  */
 import type { Timer, Timers } from '../../platform/clock.ts';
 import type { FileHandle } from '../../platform/disk.ts';
@@ -117,6 +117,7 @@ export class SpareSegments {
     if (this.preparing !== undefined || this.retry !== undefined || !this.isEmpty) return;
     this.preparing = this.prepareNow().finally(() => {
       this.preparing = undefined;
+      if (this.refusal !== undefined) this.later();
     });
   }
 
@@ -135,7 +136,9 @@ export class SpareSegments {
     if (this.closed) return;
     this.retry ??= this.parts.timers.after(retryDelayMs, () => {
       this.retry = undefined;
-      this.prepare();
+      // Some file systems say that they are full when room is written over, or synced: there may be a spare all the same.
+      if (this.isEmpty) this.prepare();
+      else this.refusal = undefined;
     });
   }
 

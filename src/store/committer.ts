@@ -43,6 +43,8 @@ export interface CommitGroup {
   replace(path: string, bytes: Buffer): void;
   /** A record for the owner of `key` alone: `Committer.takeNotes` gives it back after a crash. */
   note(key: string, bytes: Buffer): void;
+  /** The notes of a key so far are void, if this group is committed: it has their effect. */
+  voidNotes(key: string): void;
 }
 
 /** A file that takes part in commits. Obtained from the committer, which owns the descriptor (few are open at a time). */

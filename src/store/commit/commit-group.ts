@@ -31,6 +31,10 @@ export class GatheredGroup implements CommitGroup {
     this.add({ kind: entryKinds.note, path: key, position: 0, bytes }, undefined);
   }
 
+  voidNotes(key: string): void {
+    this.mark(entryKinds.dropNotes, key);
+  }
+
   /** What a file has behind `end` does not count. */
   extent(path: string, end: number): void {
     this.add({ kind: entryKinds.extent, path, position: end, bytes: noBytes }, undefined);

@@ -42,7 +42,7 @@ export class Notes {
 
   /** In place of what earlier groups have of a key: what lives. A drop does not touch notes that came after it. */
   private renew(key: string, group: GatheredGroup): void {
-    group.mark(entryKinds.dropNotes, key);
+    group.voidNotes(key);
     for (const bytes of this.of(key)) group.note(key, bytes);
   }
 
@@ -58,6 +58,7 @@ export class Notes {
   committed(group: GatheredGroup): void {
     for (let i = this.carried; i < group.entries.length; i++) {
       const entry = group.entries[i];
+      if (entry?.kind === entryKinds.dropNotes) this.alive.delete(entry.path);
       if (entry?.kind !== entryKinds.note) continue;
       const known = this.alive.get(entry.path);
       if (known === undefined) this.alive.set(entry.path, [entry.bytes]);

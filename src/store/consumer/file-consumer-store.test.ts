@@ -309,6 +309,24 @@ test('notes of before a reset, or of a consumer of that name, are not for the on
   for (const wait of [0.1, 0.4, 1, 2, 50]) await oldNotes(wait);
 });
 
+for (const what of ['flush', 'close'] as const) {
+  test(`a ${what} that fails takes no acknowledgement with it`, () =>
+    new ConsumerFilesWorld(7).run(async (world) => {
+      await world.start();
+      const store = await world.open('c', '{}');
+      const owner = new Owner(store);
+      for (let n = 0; n < 5; n++) owner.deliver(0);
+      await store.flush();
+      owner.ack(3, true);
+      await world.committer!.settled();
+      world.platform.disk.fail('write', 'EIO', { path: '.journal' });
+      await assert.rejects(store[what](), { code: 'EIO' });
+      // A group of somebody else.
+      await world.committer!.settled();
+      assert.equal(await pendingAfterCrash(world), 4);
+    }));
+}
+
 function oldNotes(wait: number): Promise<void> {
   return new ConsumerFilesWorld(7).run(async (world) => {
     await world.start();

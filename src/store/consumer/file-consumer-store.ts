@@ -8,7 +8,8 @@
  *   very many pending messages, so that its cost is limited.
  * - `commit` makes one change durable with the next group. If the journal has a state that contains the delivery, the
  *   change is a note of about twenty bytes. Otherwise the whole state is written, once for all changes of the group.
- *   The owner changes its state before it calls. Notes are dropped when a state that contains them is durable.
+ *   The owner changes its state before it calls. The group that writes a state voids the notes before it, so
+ *   they are never applied to a state that has gone back (a reset), and are still there when that group fails.
  *
  * After a crash, the state is o.dat with the notes applied. If o.dat cannot be read, it is kept aside and reported.
  * The consumer then begins anew: it delivers acknowledged messages again, and loses none.
@@ -223,8 +224,6 @@ export class FileConsumerStore implements ConsumerStore, CommitParticipant {
   private knownConsumer = -1;
   private knownStream = -1;
   private hasNotes: boolean;
-  private inGroup = false;
-  private dropsAfterGroup = false;
   private pendingCount = 0;
   private closed = false;
 
@@ -311,28 +310,15 @@ export class FileConsumerStore implements ConsumerStore, CommitParticipant {
     });
   }
 
-  /**
-   * The state may have gone back (a reset): notes of before must not be applied to it. So they are dropped in the
-   * group that writes it; those of a group under way when that has ended.
-   */
   flush(done?: Done): Promise<void> {
     this.dirty = true;
     this.wantsState = true;
-    if (this.inGroup) this.dropsAfterGroup = true;
-    else this.dropNotes();
     return this.withNextGroup(done);
-  }
-
-  private dropNotes(): void {
-    if (!this.hasNotes) return;
-    this.files.parts.committer.dropNotes(this.files.path);
-    this.hasNotes = false;
   }
 
   // ---- groups ----
 
   collect(group: CommitGroup): void {
-    this.inGroup = true;
     this.collected = this.waiting;
     this.waiting = [];
     const { deltas } = this;
@@ -361,6 +347,7 @@ export class FileConsumerStore implements ConsumerStore, CommitParticipant {
     const { files } = this;
     const plain = encodeConsumerState(state, files.parts.clock.nowMs());
     group.replace(`${files.path}/${storeNames.consumerState}`, files.seal(plain));
+    if (this.hasNotes) group.voidNotes(files.path);
     this.collectedState = true;
     this.wantsState = false;
     this.dirty = false;
@@ -370,23 +357,16 @@ export class FileConsumerStore implements ConsumerStore, CommitParticipant {
   onCommitted(): void {
     const done = this.collected;
     this.collected = [];
-    if (this.collectedState || this.dropsAfterGroup) this.dropNotes();
-    this.endGroup();
-    for (const one of done) one();
-  }
-
-  private endGroup(): void {
-    this.inGroup = false;
-    this.dropsAfterGroup = false;
+    if (this.collectedState) this.hasNotes = false;
     this.collectedState = false;
+    for (const one of done) one();
   }
 
   /** The owner's state has what was not written: it is written whole, with what waits or after a while. */
   onFailed(error: Error): void {
     const done = this.collected;
     this.collected = [];
-    if (this.dropsAfterGroup) this.dropNotes();
-    this.endGroup();
+    this.collectedState = false;
     this.knownConsumer = -1;
     this.knownStream = -1;
     if (this.waiting.length > 0) this.wantsState = true;

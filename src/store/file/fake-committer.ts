@@ -102,6 +102,7 @@ export class FakeCommitter implements Committer {
       },
       replace: (path, bytes) => replaces.push({ path, bytes }),
       note: (key, bytes) => this.notes.push({ key, bytes: Buffer.from(bytes) }),
+      voidNotes: (key) => this.dropNotes(key),
     };
     for (const member of members) member.collect(group);
     try {

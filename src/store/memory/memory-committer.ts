@@ -66,6 +66,10 @@ export class MemoryCommitter implements Committer, CommitGroup {
 
   // ---- of a group ----
 
+  voidNotes(key: string): void {
+    this.dropNotes(key);
+  }
+
   note(key: string, bytes: Buffer): void {
     const notes = this.notes.get(key);
     if (notes === undefined) this.notes.set(key, [Buffer.from(bytes)]);

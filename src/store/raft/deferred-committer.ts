@@ -134,6 +134,10 @@ export class DeferredCommitter implements Committer, CommitGroup {
     this.hold((group) => group.note(key, bytes));
   }
 
+  voidNotes(key: string): void {
+    this.hold((group) => group.voidNotes(key));
+  }
+
   private hold(write: StagedWrite): void {
     if (this.state === 'discarding') return;
     this.held.push(write);

@@ -302,3 +302,29 @@ test('a stream is kept by interest from now on and then the disk fails: the rest
     assert.equal((await world.ask('STREAM.UPDATE.S', config)).error, undefined);
     await assertLeft(world, 0);
   }));
+
+test('a source knows where it was, also when that could not be written at its end', () =>
+  new ApiWorld(11).run(async (world) => {
+    const { disk } = world.platform;
+    await world.ask('STREAM.CREATE.O', { name: 'O', subjects: ['o'] });
+    await world.ask('STREAM.CREATE.W', { name: 'W', sources: [{ name: 'O' }] });
+    await world.sleep(1000);
+    for (let i = 0; i < 3; i++) await world.publish('o');
+    await world.sleep(1000);
+    assert.equal((await world.ask('STREAM.INFO.W')).state?.messages, 3);
+    for (const seq of [1, 2, 3]) await world.ask('STREAM.MSG.DELETE.W', { seq, no_erase: true });
+    await world.sleep(10_000);
+    disk.fail('write', 'EIO', journal);
+    await world.js.removeAccount(world.account.name).catch(() => {});
+    assert.match(world.warnings.join(), /could not write sources\.db/);
+    await world.sleep(1000);
+    disk.clearFaults();
+    // A group of somebody else.
+    await world.js.committer.settled();
+    await world.crash();
+    const { durable } = world.account.streams.get('W')!.sources.positions;
+    assert.deepEqual(
+      [...durable.values()].map(({ sequence }) => sequence),
+      [3],
+    );
+  }));

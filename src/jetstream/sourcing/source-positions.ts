@@ -90,6 +90,7 @@ export class SourcePositions implements CommitParticipant {
       const all = new Map([...this.durable, ...this.collected]);
       const through = Math.max(this.lastSequence, this.notedThrough);
       group.replace(this.path, encode(all, through + 1));
+      group.voidNotes(this.path);
       this.writesFile = false;
       this.carried = 'file';
     } else if (this.collected.size > 0) {
@@ -110,7 +111,7 @@ export class SourcePositions implements CommitParticipant {
     this.keepShort();
   }
 
-  /** Whatever was stored meanwhile, a start has little to read. A note that is under way would outlive the drop. */
+  /** Whatever was stored meanwhile, a start has little to read. */
   keepShort(): void {
     if (this.writesFile || this.carried !== 'nothing') return;
     const { notes, behind } = positionLimits;
@@ -130,7 +131,6 @@ export class SourcePositions implements CommitParticipant {
   /** With the next group. */
   writeFile(): void {
     if (this.stream.config.storage !== 'file' || this.state !== 'known') return;
-    this.committer.dropNotes(this.path);
     this.writesFile = true;
     this.committer.enlist(this);
   }

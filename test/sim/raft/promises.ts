@@ -30,6 +30,8 @@ export const stateAfter = (state: number, entry: AppendEntry): number =>
 interface Committed {
   readonly term: number;
   readonly digest: number;
+  /** Of the leader that committed it, with an entry of its own. */
+  readonly inTerm: number;
 }
 
 export class Promises {
@@ -48,13 +50,13 @@ export class Promises {
     throw new BrokenPromise(text);
   }
 
-  /** A term has one leader, and it has everything that was ever committed. */
+  /** A term has one leader, and it has all that earlier terms committed. Who counts its votes late may be overtaken already. */
   onLeader(peer: PeerId, term: number, files: Files): void {
     const other = this.leaders.get(term) ?? peer;
     if (other !== peer) this.fail(`one leader per term: ${other} and ${peer} lead term ${term}`);
     if (this.leaders.has(term)) return;
     this.leaders.set(term, peer);
-    const { commit } = this;
+    const commit = this.committed.findLastIndex(({ inTerm }) => inTerm < term);
     if (commit > 0 && !holds(files, commit, this.committed[commit]!.term)) {
       this.fail(
         `leader completeness: ${peer} leads term ${term} without entry ${commit}, which is committed; its log ends at ${lastOf(files)}`,
@@ -76,11 +78,12 @@ export class Promises {
 
   /** No other entry is committed at this index. What a leader commits is durable on a quorum; followers give no disks. */
   onCommitted(peer: PeerId, index: number, files: Files, durable?: readonly Files[]): void {
+    const inTerm = entryAt(files, index)?.term ?? 0;
     for (let at = this.committed.length; at <= index; at++) {
       const entry = entryAt(files, at);
-      if (at === 0) this.committed.push({ term: 0, digest: 0 });
+      if (at === 0) this.committed.push({ term: 0, digest: 0, inTerm: 0 });
       else if (entry === undefined) this.fail(`${peer} commits ${at}, which it does not have`);
-      else this.committed.push({ term: entry.term, digest: digestOf(entry) });
+      else this.committed.push({ term: entry.term, digest: digestOf(entry), inTerm });
     }
     const { term, digest } = this.committed[index]!;
     const own = entryAt(files, index);

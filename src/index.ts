@@ -16,11 +16,11 @@ import type { Connection } from './connection/connection.ts';
 import { defaultOptions } from './options/default-options.ts';
 import {
   ConfigFileError,
-  type ConfigProblem,
   type ConfigResult,
   linesOf,
   processConfigFile,
   processConfigString,
+  type ReportedProblem,
 } from './options/process-config.ts';
 import type { Options } from './options/types.ts';
 import { OptionsError } from './options/validate-options.ts';
@@ -35,7 +35,11 @@ import { NodeNetwork } from './transport/node-network.ts';
 
 export { natsVersion, tnatsdVersion } from './base/version.ts';
 export { ReloadRefusedError } from './options/diff-options.ts';
-export { ConfigFileError, type ConfigProblem } from './options/process-config.ts';
+export {
+  ConfigFileError,
+  type ConfigProblem,
+  type ReportedProblem,
+} from './options/process-config.ts';
 export { UnsupportedOptionError } from './options/unsupported-options.ts';
 export { OptionsError } from './options/validate-options.ts';
 export { JetStreamStartError } from './server/jetstream-start-error.ts';
@@ -309,7 +313,7 @@ function readTyped(typed: ServerConfig, options: Options): ConfigResult {
   }
 }
 
-function withoutPlace(problem: ConfigProblem): ConfigProblem {
+function withoutPlace(problem: ReportedProblem): ReportedProblem {
   const natsLine = problem.natsLine.replace(/^:\d+:\d+: /, '');
   return { ...problem, natsLine, place: undefined };
 }

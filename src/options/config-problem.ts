@@ -21,6 +21,13 @@ export interface ConfigProblem {
   readonly line: string;
   readonly message: string;
   readonly place: { file: string; line: number; column: number } | undefined;
+  /** See ReportedProblem. A problem that a program makes itself needs none. */
+  // biome-ignore lint/suspicious/noExplicitAny: no other type can be both left out and read as a string
+  readonly natsLine?: any;
+}
+
+/** A problem that the server has found. */
+export interface ReportedProblem extends ConfigProblem {
   /** The line that nats-server prints for it. */
   readonly natsLine: string;
 }
@@ -47,7 +54,7 @@ export function placeText({ file, line, column }: ConfNode): string {
   return `${file}:${line}:${column}: `;
 }
 
-export function toProblem(error: ConfigError, audience: Audience): ConfigProblem {
+export function toProblem(error: ConfigError, audience: Audience): ReportedProblem {
   const wrong = wrongKind(error, audience);
   const node = wrong === undefined ? error.node : error.option?.value;
   const message = wrong ?? audience.names(error.message);

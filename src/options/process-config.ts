@@ -2,7 +2,13 @@ import { goQuote } from '../base/go-quote.ts';
 import { ConfError } from '../conf/errors.ts';
 import type { ConfMap } from '../conf/node.ts';
 import { type ConfSource, type ParsedConfig, parseConfig, parseConfigFile } from '../conf/parse.ts';
-import { type Audience, type ConfigProblem, fileAudience, toProblem } from './config-problem.ts';
+import {
+  type Audience,
+  type ConfigProblem,
+  fileAudience,
+  type ReportedProblem,
+  toProblem,
+} from './config-problem.ts';
 import { asChildren, type OptionRow, readEntries } from './option-row.ts';
 import type { OptionsIo } from './options-io.ts';
 import { BlockLost, ParseContext } from './parse-context.ts';
@@ -10,13 +16,13 @@ import { notePortOrigins } from './port-origins.ts';
 import { optionRows } from './table.ts';
 import type { Options } from './types.ts';
 
-export type { ConfigProblem } from './config-problem.ts';
+export type { ConfigProblem, ReportedProblem } from './config-problem.ts';
 
 /** A configuration that is refused: `message` is what nats-server prints, all problems in lines. */
 export class ConfigFileError extends Error {
   readonly code = 'CONFIG_INVALID';
-  readonly errors: readonly ConfigProblem[];
-  readonly warnings: readonly ConfigProblem[];
+  readonly errors: readonly ReportedProblem[];
+  readonly warnings: readonly ReportedProblem[];
 
   constructor(
     message: string,
@@ -25,14 +31,15 @@ export class ConfigFileError extends Error {
   ) {
     super(message);
     this.name = 'ConfigFileError';
-    this.errors = errors;
-    this.warnings = warnings;
+    // What a program has made itself comes back as it was given.
+    this.errors = errors as readonly ReportedProblem[];
+    this.warnings = warnings as readonly ReportedProblem[];
   }
 }
 
 /** What a configuration that is accepted has to say. */
 export interface ConfigResult {
-  readonly warnings: readonly ConfigProblem[];
+  readonly warnings: readonly ReportedProblem[];
   /** The warnings as nats-server prints them: a line each. `-t` refuses a file that has any. */
   readonly warningText: string;
 }

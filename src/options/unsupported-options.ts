@@ -35,9 +35,9 @@ export class UnsupportedOptionError extends Error {
   readonly code = 'OPTION_UNSUPPORTED';
   readonly option: string;
 
-  constructor(option: string, place: string, configFile: string) {
+  constructor(option: string, place: string, configFile: string, reason = protects) {
     const file = configFile === '' ? '' : ` in ${configFile}`;
-    super(`option ${goQuote(option)} (${place})${file} is not supported yet: ${protects}`);
+    super(`option ${goQuote(option)} (${place})${file} is not supported yet: ${reason}`);
     this.name = 'UnsupportedOptionError';
     this.option = option;
   }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { cpSync, mkdirSync, symlinkSync } from 'node:fs';
+import { cpSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { PackageUser } from './package-user.ts';
@@ -121,7 +121,7 @@ installNodeTypes();
 
 function checkTypes(compiler: string, files: readonly string[], flags: string): void {
   const tsc = join(__PROJECT_ROOT__, 'node_modules', compiler, 'bin/tsc');
-  const always = '--strict --exactOptionalPropertyTypes --noEmit --types node --target es2022';
+  const always = '--strict --exactOptionalPropertyTypes --types node --target es2022';
   const lib = '--lib es2022,esnext.disposable';
   const args = `${always} ${lib} ${flags}`.split(' ');
   user.run(process.execPath, [tsc, ...args, ...files]);
@@ -140,5 +140,19 @@ test('TypeScript 5 finds them in every way that it looks for modules', () => {
   for (const [way, module] of Object.entries(ways)) {
     const flags = `--skipLibCheck --module ${module} --moduleResolution ${way}`;
     checkTypes('typescript-5', ['typed.ts'], flags);
+  }
+});
+
+test('programs that were written against earlier releases compile and run', () => {
+  const releases = ['686b493', 'c15bc64'];
+  for (const release of releases) {
+    const path = join(__PROJECT_ROOT__, `test/fixtures/programs/${release}.mts.txt`);
+    user.write(`${release}.mts`, readFileSync(path, 'utf8'));
+  }
+  const files = releases.map((release) => `${release}.mts`);
+  const flags = '--module nodenext --noUncheckedIndexedAccess --noPropertyAccessFromIndexSignature';
+  for (const compiler of ['typescript', 'typescript-5']) checkTypes(compiler, files, flags);
+  for (const release of releases) {
+    assert.equal(user.run(process.execPath, [`${release}.mjs`]), 'done\n');
   }
 });

@@ -128,6 +128,8 @@ export interface StoreListener {
   onSuspect?(file: string): void;
   /** Damage was found; the message or range is not served any more. */
   onDamage(report: DamageReport): void;
+  /** Limits or age have to remove messages of a file that the disk does not give. They try again. */
+  onLimitsStalled?(file: string, error: Error): void;
 }
 
 export interface DamageReport {

@@ -11,6 +11,7 @@
  * which they were added: ingest first, consumers, then mirrors, sources and direct get.
  */
 
+import { errorText } from '../../base/error-text.ts';
 import { runAll } from '../../base/run-all.ts';
 import type { Committer } from '../../store/committer.ts';
 import { DeferredCommitter } from '../../store/raft/deferred-committer.ts';
@@ -186,6 +187,11 @@ export class Stream implements StoreListener {
     this.onSuspect(report.file);
     if (this.damage.length < damageMax) this.damage.push(report);
     this.account.onDamage(this, report);
+  }
+
+  onLimitsStalled(file: string, error: Error): void {
+    const text = `JetStream stream ${this.label} exceeds its limits until ${file} can be read`;
+    this.account.js.warnOfLimits(`${text}: ${errorText(error)}`, 'error');
   }
 }
 

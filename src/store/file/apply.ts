@@ -94,14 +94,13 @@ export class Applier {
 
   /** Remembers when the last message goes, or acts. */
   private watch(queue: StagedQueue, at: number): void {
-    const { timed, lastHi, lastLo } = this.core;
+    const { timed, config, lastHi, lastLo } = this.core;
     const segment = queue.segments[at]!;
     const sequence = queue.sequences[at]!;
     const seconds = queue.expires[at]!;
-    if (seconds !== 0) {
-      timed.addExpiry(sequence, seconds, lastHi, lastLo);
-      if (seconds > 0) segment.block.ttls++;
-    }
+    if (seconds > 0) segment.block.ttls++;
+    // Copies from other streams bring their TTL also where none is allowed.
+    if (seconds < 0 || config.allowMsgTtl) timed.addExpiry(sequence, seconds, lastHi, lastLo);
     const hi = queue.scheduleHis[at]!;
     const lo = queue.scheduleLos[at]!;
     if (hi !== 0 || lo !== 0) {

@@ -126,6 +126,115 @@ test('a block is gone: what the index knows of it is told, and the last sequence
   }
 });
 
+const lostIn = ({ listener }: Bench): number[] =>
+  listener.damage
+    .flatMap(({ lost }) => lost)
+    .flatMap(({ first, last }) => Array.from({ length: last - first + 1 }, (_, i) => first + i));
+
+const all = Array.from({ length: count }, (_, i) => i + 1);
+
+for (const variant of variants) {
+  test(`${variant.name}: a block is emptied: what it had is told`, async () => {
+    for (const which of [1, 2, 'last'] as const) {
+      const one = await make(variant);
+      const { disk } = one.platform;
+      const numbers = disk.namesSync(directory).map((name) => Number.parseInt(name, 10) || 0);
+      const path = `${directory}/${which === 'last' ? Math.max(...numbers) : which}.blk`;
+      disk.writeFileSync(path, Buffer.alloc(0));
+      const { sequences, again } = await reopen(one, variant);
+      assert.deepEqual(
+        again.listener.damage.map(({ what }) => what),
+        ['the block is empty'],
+      );
+      assert.deepEqual(
+        lostIn(again),
+        all.filter((sequence) => !sequences.includes(sequence)),
+      );
+    }
+  });
+}
+
+/** Leaves so many whole records. */
+function cutBehind({ platform: { disk } }: Bench, block: number, records: number): void {
+  const bytes = disk.readFileSync(`${directory}/${block}.blk`);
+  let end = 0;
+  for (let i = 0; i < records; i++) end += bytes.readUInt32LE(end);
+  disk.writeFileSync(`${directory}/${block}.blk`, bytes.subarray(0, end));
+}
+
+test('a block that is cut between two records is told, also where it had more than its live messages', async () => {
+  const [variant] = variants as [Variant];
+  for (const deleted of [[], [2, 3, 4, 5, 6]]) {
+    const one = await make(variant);
+    const store = await runUntil(one.platform, openBench(one));
+    for (const sequence of deleted) store.stageRemove(sequence, 'delete');
+    await runUntil(one.platform, store.close());
+    cutBehind(one, 1, 11);
+    const { sequences, again } = await reopen(one, variant);
+    const lost = all.filter((one) => !sequences.includes(one) && !deleted.includes(one));
+    assert.equal(lost[0], 12);
+    assert.deepEqual(lostIn(again), lost);
+  }
+});
+
+const harms: Record<string, (one: Bench) => void> = {
+  emptied: (one) => cutBehind(one, 1, 0),
+  'cut between two records': (one) => cutBehind(one, 1, 2),
+  deleted: ({ platform }) => platform.disk.unlinkSync(`${directory}/1.blk`),
+};
+
+for (const [harm, inflict] of Object.entries(harms)) {
+  for (const when of ['before a start', 'under a store that is open'] as const) {
+    test(`limits hold when the first block is ${harm} ${when}`, async () => {
+      for (const limit of [{ maxBytes: 5000 }, { maxMsgs: count }, { maxMsgsPerSubject: 15 }]) {
+        const one = await make({ name: '', config: limit, parts: {} });
+        const wait = <T>(promise: Promise<T>) => runUntil(one.platform, promise);
+        if (when === 'before a start') inflict(one);
+        const store = await wait(openBench(one, limit));
+        if (when !== 'before a start') {
+          inflict(one);
+          await wait(store.warm(10).then(() => store.settled()));
+        }
+        for (let i = 1; i <= 2 * count; i++) store.stage(msg(`s.${i % 4}`, payloadOf(i)));
+        await wait(store.settled());
+        const { msgs, bytes, firstSequence, lastSequence } = store.state();
+        assert.ok(msgs >= count && msgs < count + 10 && bytes <= 5000, `${msgs} in ${bytes} bytes`);
+        assert.equal(lastSequence - firstSequence + 1, msgs);
+        assert.deepEqual(
+          one.listener.damage.map(({ file }) => file),
+          ['$G/streams/S/msgs/1.blk'],
+        );
+        await wait(store.close());
+      }
+    });
+  }
+}
+
+test('a limit that is the first to find its block emptied holds', async () => {
+  const one = await make(variants[0]!);
+  const store = await runUntil(one.platform, openBench(one, { maxMsgs: count }));
+  cutBehind(one, 1, 0);
+  for (let i = 0; i < 3; i++) store.stage(msg('s.new', 'new'));
+  await runUntil(one.platform, store.settled());
+  assert.ok(store.state().msgs <= count);
+  assert.equal(one.listener.damage.length, 1);
+});
+
+test('a limit that cannot read what it has to remove says so, and goes on when it can', async () => {
+  const one = await make(variants[0]!);
+  const store = await runUntil(one.platform, openBench(one, { maxMsgs: count }));
+  const stalled: string[] = [];
+  store.listener.onLimitsStalled = (file, { message }) => stalled.push(`${file} ${message}`);
+  one.platform.disk.fail('read', 'EIO', { path: '1.blk' });
+  for (const msgs of [count + 1, count]) {
+    store.stage(msg('s.new', 'new'));
+    await runUntil(one.platform, store.settled());
+    assert.equal(store.state().msgs, msgs);
+    one.platform.disk.clearFaults();
+  }
+  assert.match(stalled.join('\n'), /^\S+1\.blk .*EIO/);
+});
+
 test('a key file is damaged: its block is put aside', async () => {
   const variant = variants[2] as Variant;
   const one = await make(variant);

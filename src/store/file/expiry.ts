@@ -19,6 +19,7 @@ const loadingMs = 20;
 export interface ExpiryHost {
   isRemoving(sequence: number): boolean;
   stageRemove(sequence: number, reason: RemovalReason): boolean;
+  onLoadFailed(block: Block, error: Error): void;
 }
 
 export class Expiry {
@@ -87,10 +88,12 @@ export class Expiry {
   private load(): void {
     const { coldBlock, coldSequence } = this.reader;
     if (this.loading !== undefined || coldBlock === undefined) return;
-    const done = () => {
-      this.loading = undefined;
-    };
-    this.loading = this.loader.load(coldBlock, coldSequence).then(done, done);
+    this.loading = this.loader
+      .load(coldBlock, coldSequence)
+      .catch((error: unknown) => this.host.onLoadFailed(coldBlock, error as Error))
+      .finally(() => {
+        this.loading = undefined;
+      });
   }
 
   /** Resolves with true when something was loading: ask again. */

@@ -41,6 +41,7 @@ import { Maintenance } from './maintenance.ts';
 import { Purger } from './purge.ts';
 import { Queries } from './queries.ts';
 import { Reader } from './reader.ts';
+import { readAllTtls } from './recovery.ts';
 import { leaveDirectory } from './removal.ts';
 import { Remover } from './remover.ts';
 import { reasonCode, stagedKinds } from './staged-queue.ts';
@@ -97,9 +98,12 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
       later: (work) => this.later(work),
       warmWhile: (ask) => this.queries.warmWhile(ask),
     });
+    const onLoadFailed = (block: Block, error: Error): void => {
+      if (!block.removed && !core.closed) core.listener.onLimitsStalled?.(block.file.path, error);
+    };
     this.applier = new Applier(core, this.reader, this.loader, this.floors, {
       onEmptied: (block) => this.life.onEmptied(block),
-      onLoadFailed: () => {},
+      onLoadFailed,
       onEnforced: () => this.settleHead(),
       onLastGone: (subject) => this.findLast(subject),
     });
@@ -129,6 +133,7 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     this.expiry = new Expiry(core, this.reader, this.loader, {
       isRemoving: (sequence) => this.staging.removing.has(sequence),
       stageRemove: (sequence, reason) => this.staging.remove(sequence, reason, false),
+      onLoadFailed,
     });
     this.life = new BlockLife({
       ...{ core, keys, tail: this.tail, staging: this.staging, remover: this.remover },
@@ -168,6 +173,8 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
       // Its last blocks are gone: no sequence is given twice.
       this.staging.position(prior.lastSequence, prior.lastHi, prior.lastLo);
     }
+    for (const block of core.suspects) this.onDamaged(block);
+    core.suspects.clear();
     this.applier.enforceSubjects();
     this.applier.enforce();
     await this.applier.settled();
@@ -491,7 +498,18 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     if (change !== undefined) staging.collectWith((group) => change.collect(group));
     await done;
     await this.applier.settled();
+    if (config.allowMsgTtl && !before.allowMsgTtl) await this.followTtls();
     if (isLooser(before, config) && core.lastSequence > core.msgs) await this.keepGone();
+  }
+
+  /** What cannot be read now keeps its messages. */
+  private async followTtls(): Promise<void> {
+    const { core } = this;
+    await readAllTtls(core, this.loader).catch((error: unknown) =>
+      core.listener.onLimitsStalled?.(core.parts.path, error as Error),
+    );
+    core.changes++;
+    core.listener.onCommitted();
   }
 
   /** The change is durable, and is answered with that, also when this fails. */

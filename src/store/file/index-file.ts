@@ -171,7 +171,8 @@ class IndexReader {
   /** Of subjects, in the order of the file. */
   private entries = new Uint32Array(1024);
   private count = 0;
-  private missing: readonly Block[] = [];
+  private missing: readonly IndexBlock[] = [];
+  private present: readonly IndexBlock[] = [];
   /** Blocks that are there and not in the index. */
   private unknown: readonly number[] = [];
 
@@ -188,18 +189,56 @@ class IndexReader {
     const content = keys.meta === undefined ? sealed : keys.meta.open(sealed);
     const db = await this.decode(content);
     const usable = indexDbProblem(db) === undefined && (await this.takeBlocks(db));
-    if (!usable || !(await this.lastFits(db))) {
-      core.reset();
-      core.prior = {
-        ...{ lastSequence: db.lastSequence, lastHi: db.lastTimeHi, lastLo: db.lastTimeLo },
-        missing: this.missing,
-      };
-      return false;
-    }
+    if (!usable || !(await this.lastFits(db))) return this.giveUp(db, false);
+    if (this.missing.length > 0) return this.giveUp(db, this.keepsLimits(db));
     this.takeState(db);
     core.lastsKnown = false;
     await this.readCompanion();
-    return true;
+    return (await this.hasShortBlock()) ? this.giveUp(db, this.keepsLimits(db)) : true;
+  }
+
+  /** The state has to be rebuilt, and is compared with the index then. */
+  private giveUp(db: IndexDb, isCurrent: boolean): false {
+    const { core } = this;
+    const blocks = (indexed: readonly IndexBlock[]): Block[] =>
+      indexed.map((known) => {
+        const block = new Block(core.parts.name, known.number, noFile, known.lastSequence);
+        fill(block, known);
+        return block;
+      });
+    core.reset();
+    core.leftovers = [];
+    core.lastsKnown = true;
+    core.prior = {
+      lastSequence: db.lastSequence,
+      lastHi: db.lastTimeHi,
+      lastLo: db.lastTimeLo,
+      missing: blocks(this.missing),
+      present: blocks(this.present),
+      isCurrent,
+    };
+    return false;
+  }
+
+  /** A file has less than its messages take: it was cut, or compacted since. */
+  private async hasShortBlock(): Promise<boolean> {
+    for (const block of this.core.blocks) {
+      const isShort = block.msgs > 0 && block.size < block.bytes;
+      if (isShort && !(await this.loader.looksCompressed(block))) return true;
+    }
+    return false;
+  }
+
+  /** False: a limit was lowered since, which takes messages and writes nothing. */
+  private keepsLimits({ messages, bytes }: IndexDb): boolean {
+    const { config, subjects } = this.core;
+    const keeps = (count: number, max: number): boolean => max <= 0 || count <= max;
+    const entries = this.entries.subarray(0, this.count);
+    return (
+      keeps(messages, config.maxMsgs) &&
+      keeps(bytes, config.maxBytes) &&
+      entries.every((entry) => keeps(subjects.index.total(entry), config.maxMsgsPerSubject))
+    );
   }
 
   private async decode(content: Buffer): Promise<IndexDb> {
@@ -225,7 +264,7 @@ class IndexReader {
     this.entries = grown;
   }
 
-  /** Every block must be there, and none behind the last. */
+  /** Takes those that are there. The last one must be, and none behind it. */
   private async takeBlocks(db: IndexDb): Promise<boolean> {
     const { core } = this;
     const names = await core.parts.disk.readdir(`${core.parts.directory}/${storeNames.messages}`);
@@ -236,18 +275,14 @@ class IndexReader {
       if (number > db.lastBlock) extra = true;
       if (number > core.highestBlock) core.highestBlock = number;
     }
-    const missing = db.blocks.filter(({ number }) => !numbers.has(number));
-    this.missing = missing.map((known) => {
-      const block = new Block(core.parts.name, known.number, noFile, known.lastSequence);
-      fill(block, known);
-      return block;
-    });
-    if (extra || missing.length > 0) return false;
+    this.missing = db.blocks.filter(({ number }) => !numbers.has(number));
+    this.present = db.blocks.filter(({ number }) => numbers.has(number));
+    if (extra || !numbers.has(db.lastBlock)) return false;
     const listed = new Set(db.blocks.map(({ number }) => number));
     this.unknown = [...numbers].filter(
       (number): number is number => number !== undefined && !listed.has(number),
     );
-    for (const known of db.blocks) {
+    for (const known of this.present) {
       const block = core.newBlock(known.number, known.lastSequence);
       fill(block, known);
       core.blocks.push(block);

@@ -21,7 +21,7 @@ export interface LoaderHost {
   onBadSegment(block: Block, segment: Segment): void;
   /** A segment was read whose place was not known before. */
   onNewSegment?(block: Block, segment: Segment): void;
-  /** A compressed block decodes in part only. */
+  /** The file ends before its last message, or is compressed and decodes in part only. */
   onCutBlock(block: Block): void;
 }
 
@@ -87,7 +87,7 @@ export class Loader {
     const floor = (block.floors[index] as number) - 1;
     if (block.fileSize >= 0) return this.loadCompressed(block);
     const length = block.segmentEnd(index) - start;
-    const bytes = await this.read(block, start, length);
+    const bytes = await this.readRecords(block, start, length);
     if (block.generation !== generation || block.segments[index] !== undefined) return;
     this.put(block, index, this.segmentOf(block, start, bytes, floor));
   }
@@ -113,9 +113,11 @@ export class Loader {
       return this.loadCompressed(block);
     }
     const rest = block.size - start;
-    let bytes = await this.read(block, start, Math.min(rest, segmentBytes));
+    let bytes = await this.readRecords(block, start, Math.min(rest, segmentBytes));
     const needed = firstRecord(bytes);
-    if (needed > bytes.length && needed <= rest) bytes = await this.read(block, start, needed);
+    if (needed > bytes.length && needed <= rest) {
+      bytes = await this.readRecords(block, start, needed);
+    }
     if (block.generation !== generation || block.tableEnd !== start) return;
     const segment = this.segmentOf(block, start, bytes, block.tableLast);
     // No record begins here: look for one further on.
@@ -124,8 +126,8 @@ export class Loader {
     this.append(block, segment, hole);
   }
 
-  private async looksCompressed(block: Block): Promise<boolean> {
-    const head = await this.read(block, 0, Math.min(4, block.size));
+  async looksCompressed(block: Block): Promise<boolean> {
+    const head = await this.readRecords(block, 0, Math.min(4, block.size));
     return isCompressedBlock(head);
   }
 
@@ -140,13 +142,15 @@ export class Loader {
     if (segment.count > 0) block.tableLast = segment.lastSequence;
     this.put(block, block.addSegment(segment.start, floor + 1, undefined), segment);
     this.host.onNewSegment?.(block, segment);
+    const endsEarly = block.tableComplete && block.nextLive(block.tableLast + 1) > 0;
+    if (endsEarly) this.host.onCutBlock(block);
   }
 
   /** How many bytes from `start` on are no record. */
   private async holeAt(block: Block, start: number): Promise<number> {
     for (let at = start + 1; at < block.size; ) {
       const length = Math.min(block.size - at, 2 * segmentBytes);
-      const bytes = await this.read(block, at, length);
+      const bytes = await this.readRecords(block, at, length);
       const found = findRecord(bytes, block.key);
       if (found >= 0) return at + found - start;
       // A record may begin near the end of the window.
@@ -161,7 +165,7 @@ export class Loader {
   private async loadCompressed(block: Block): Promise<void> {
     const { generation } = block;
     const length = block.fileSize >= 0 ? block.fileSize : block.size;
-    const file = await this.read(block, 0, length);
+    const file = await this.readRecords(block, 0, length);
     const { plain, complete } = await decodeBlockFile(file, this.core.parts.scheduler);
     if (block.generation !== generation) return;
     block.fileSize = length;
@@ -200,16 +204,38 @@ export class Loader {
   /** Plain bytes of the file; throws when it ends early. */
   async read(block: Block, position: number, length: number): Promise<Buffer> {
     const bytes = Buffer.allocUnsafeSlow(length);
-    let done = 0;
-    while (done < length) {
-      const count = await block.file.read(bytes, done, length - done, position + done);
-      if (count === 0) break;
-      done += count;
-    }
-    if (done < length) throw new Error(`block ${block.file.path} is cut off`);
-    block.cipher?.apply(bytes, position);
+    if ((await fill(bytes, block, position)) < length) throw cutOff(block);
     return bytes;
   }
+
+  /** The same, but where somebody else has cut or deleted the file the rest is zeros, which are no records. */
+  private async readRecords(block: Block, position: number, length: number): Promise<Buffer> {
+    const { generation } = block;
+    const bytes = Buffer.allocUnsafeSlow(length);
+    const count = await fill(bytes, block, position).catch((error: unknown) => {
+      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
+      return 0;
+    });
+    if (count === length) return bytes;
+    const isReplaced = block.swapping !== undefined || block.generation !== generation;
+    if (isReplaced || block.removed || this.core.closed) throw cutOff(block);
+    this.host.onCutBlock(block);
+    return bytes.fill(0, count);
+  }
+}
+
+const cutOff = (block: Block): Error => new Error(`block ${block.file.path} is cut off`);
+
+/** With plain bytes from `position` on. Resolves with how many the file has. */
+async function fill(bytes: Buffer, block: Block, position: number): Promise<number> {
+  let done = 0;
+  while (done < bytes.length) {
+    const count = await block.file.read(bytes, done, bytes.length - done, position + done);
+    if (count === 0) break;
+    done += count;
+  }
+  block.cipher?.apply(bytes.subarray(0, done), position);
+  return done;
 }
 
 /** Size that the first record claims; 0 when it claims nonsense. */

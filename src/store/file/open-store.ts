@@ -48,4 +48,7 @@ export class QuietListener implements StoreListener {
   onDamage(report: Parameters<StoreListener['onDamage']>[0]): void {
     this.owner.onDamage(report);
   }
+  onLimitsStalled(file: string, error: Error): void {
+    this.owner.onLimitsStalled?.(file, error);
+  }
 }

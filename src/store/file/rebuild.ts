@@ -8,6 +8,7 @@
  * Bytes that are no record are kept aside and reported; everything else counts.
  */
 
+import { nanosToBigInt } from '../../base/nanos.ts';
 import { StoreFormatError } from '../format/format-error.ts';
 import { blockNumber, storeNames } from '../format/meta-files.ts';
 import { SequenceSet } from '../format/sequence-set.ts';
@@ -33,8 +34,14 @@ import {
 } from './record.ts';
 import type { Segment } from './segment.ts';
 import { purgedThrough } from './staging.ts';
-import type { StoreCore } from './store-core.ts';
+import type { PriorState, StoreCore } from './store-core.ts';
 import type { StoreKeys } from './store-keys.ts';
+import { expiryOf } from './timed-messages.ts';
+
+interface Range {
+  first: number;
+  last: number;
+}
 
 /** Damage of one block, gathered while it is read. */
 interface Damage {
@@ -57,6 +64,10 @@ export class Rebuild {
   private readonly keys: StoreKeys;
   private readonly loader: Loader;
   private readonly tombstones = new SequenceSet();
+  /** By the number of a block that has nothing but records: the last sequence among them. */
+  private readonly ends = new Map<number, number>();
+  /** Those whose file has no bytes. */
+  private readonly empty: Block[] = [];
   private damage: Damage = { bad: [], cut: false };
   /** Messages of blocks read later are below this. */
   private ceiling = Number.POSITIVE_INFINITY;
@@ -103,7 +114,13 @@ export class Rebuild {
     }
     core.blocks.push(...blocks.reverse());
     this.settle();
-    this.compareWithPrior();
+    if (core.prior !== undefined) {
+      this.findMissing(core.prior);
+      await this.findCut(core.prior);
+    }
+    for (const block of this.empty) {
+      await core.parts.disk.unlink(core.blockPath(block)).catch(() => {});
+    }
   }
 
   /** From the last to the first. */
@@ -127,7 +144,7 @@ export class Rebuild {
     block.size = await block.file.size();
     block.appliedSize = block.size;
     if (block.size === 0) {
-      await core.parts.disk.unlink(core.blockPath(block)).catch(() => {});
+      this.empty.push(block);
       return undefined;
     }
     try {
@@ -144,6 +161,7 @@ export class Rebuild {
     await this.eachSegment(block, (segment) => this.readMessages(block, segment));
     this.endBlock(block);
     if (this.damage.bad.length > 0 || this.damage.cut) await this.report(block);
+    else this.ends.set(number, block.lastSequence);
     return block;
   }
 
@@ -261,9 +279,11 @@ export class Rebuild {
     core.bytes += size;
     const start = at + subjectOffset;
     this.addSubject(segment.buffer, start, start + subjectSizeAt(view, at), block, sequence, size);
-    if (!this.wanted.ttls && !this.wanted.schedules) return;
     const header = headerOf(segment, at);
     if (header === undefined) return;
+    // Also where TTLs are not allowed: they may be later.
+    if (expiryOf(header, hi, lo) > 0) block.ttls++;
+    if (!this.wanted.ttls && !this.wanted.schedules) return;
     core.timed.recover(core, sequence, subjectOf(segment, at), header, hi, lo, this.wanted);
   }
 
@@ -329,32 +349,70 @@ export class Rebuild {
     }
   }
 
-  /** What the index knew and is not there: blocks between others, where nothing but deletes empties them. */
-  private compareWithPrior(): void {
+  /** What the index knew and is not there, where nothing but deletes can have emptied it. */
+  private findMissing(prior: PriorState): void {
     const { core } = this;
-    const { prior, config } = core;
+    const { config } = core;
     const first = core.blocks[0]?.number ?? Number.POSITIVE_INFINITY;
-    if (prior === undefined || config.retention !== 'limits') return;
-    if (config.maxMsgsPerSubject > 0) return;
+    const onlyFrontGoes = config.retention === 'limits' && config.maxMsgsPerSubject <= 0;
     for (const block of prior.missing) {
-      const ended = block.lastSequence <= core.lastSequence;
-      if (block.number < first && ended) continue;
-      const isTold = core.lostSequences.length < lostMax;
-      const lost = isTold ? this.liveIn(block) : [];
-      if (isTold && lost.length === 0) continue;
-      core.lostBytes += block.bytes;
-      for (const range of lost) {
-        for (let at = range.first; at <= range.last; at++) core.lostSequences.push(at);
-      }
-      const file = `${core.parts.path}/${storeNames.messages}/${block.number}.blk`;
-      core.listener.onDamage({ file, what: 'the block is missing', lost, quarantine: undefined });
+      const isFront = block.number < first && block.lastSequence <= core.lastSequence;
+      const mustBeThere = this.isAsIndexed(block, prior) || (onlyFrontGoes && !isFront);
+      const lost = mustBeThere ? this.lostOf(block, 1) : undefined;
+      if (lost !== undefined) this.reportLost(block, lost, 'the block is missing');
     }
   }
 
+  /**
+   * Files that end before a message which the index knew. Compaction since then does that too, but it leaves no empty
+   * file, and keeps the last sequence.
+   */
+  private async findCut(prior: PriorState): Promise<void> {
+    const { core } = this;
+    const empty = new Set(this.empty.map(({ number }) => number));
+    for (const block of prior.present) {
+      const isEmpty = empty.has(block.number);
+      const end = isEmpty ? 0 : this.ends.get(block.number);
+      if (end === undefined) continue;
+      const isSure = isEmpty || this.isAsIndexed(block, prior);
+      const lost = this.lostOf(block, (isSure ? end : core.lastSequence) + 1);
+      if (lost === undefined) continue;
+      await core.parts.beforeMending?.();
+      this.reportLost(block, lost, isEmpty ? 'the block is empty' : 'the block is cut off');
+    }
+  }
+
+  /** Its last messages cannot have gone since the index was written. */
+  private isAsIndexed({ lastHi, lastLo }: Block, { isCurrent }: PriorState): boolean {
+    const { config, parts } = this.core;
+    const ageNs = parts.clock.nowNs() - nanosToBigInt(lastHi, lastLo);
+    return isCurrent && (config.maxAgeNs <= 0n || ageNs < config.maxAgeNs);
+  }
+
+  /** Of a block of the index, from a sequence on. Undefined: nothing. Empty: there is too much to name it. */
+  private lostOf(block: Block, from: number): Range[] | undefined {
+    if (block.nextLive(from) === 0) return undefined;
+    if (this.core.lostSequences.length >= lostMax) return [];
+    const lost = this.liveIn(block, from);
+    return lost.length === 0 ? undefined : lost;
+  }
+
+  private reportLost(block: Block, lost: Range[], what: string): void {
+    const { core } = this;
+    const before = core.lostSequences.length;
+    for (const range of lost) {
+      for (let at = range.first; at <= range.last; at++) core.lostSequences.push(at);
+    }
+    const count = core.lostSequences.length - before || block.msgs;
+    core.lostBytes += Math.round((block.bytes * count) / block.msgs);
+    const file = `${core.parts.path}/${storeNames.messages}/${block.number}.blk`;
+    core.listener.onDamage({ file, what, lost, quarantine: undefined });
+  }
+
   /** Messages that the index had and no tombstone names. */
-  private liveIn(block: Block): { first: number; last: number }[] {
-    const lost: { first: number; last: number }[] = [];
-    for (let at = block.nextLive(1); at > 0; at = block.nextLive(at + 1)) {
+  private liveIn(block: Block, from: number): Range[] {
+    const lost: Range[] = [];
+    for (let at = block.nextLive(from); at > 0; at = block.nextLive(at + 1)) {
       if (this.tombstones.has(at) || at <= this.purged) continue;
       const last = lost[lost.length - 1];
       if (last !== undefined && last.last + 1 === at) last.last = at;

@@ -16,7 +16,8 @@ import type { StoreKeys } from './store-keys.ts';
 /** Rejects when the disk fails. */
 export async function recoverStore(core: StoreCore, keys: StoreKeys): Promise<void> {
   await finishPurge(core);
-  const loader = new Loader(core, { onBadSegment: () => {}, onCutBlock: () => {} });
+  const suspect = (block: Block): void => void core.suspects.add(block);
+  const loader = new Loader(core, { onBadSegment: suspect, onCutBlock: suspect });
   if (await readIndex(core, keys, loader)) {
     if (await readTail(core, loader)) {
       await readTimed(core, loader);
@@ -36,28 +37,36 @@ async function readTail(core: StoreCore, loader: Loader): Promise<boolean> {
   return last.segments.every((segment) => segment?.bad === undefined);
 }
 
+/** The stream allows TTLs from now on: those of the copies that it has count too. */
+export function readAllTtls(core: StoreCore, loader: Loader): Promise<void> {
+  return readTimedFrom(core, loader, { ttls: 1, schedules: 0 });
+}
+
 /** TTLs and schedules that came after the side files, from the headers. */
 async function readTimed(core: StoreCore, loader: Loader): Promise<void> {
-  const from = await readSideFiles(core);
+  await readTimedFrom(core, loader, await readSideFiles(core));
+}
+
+/** Sequences from which on messages are read; 0: none are. */
+interface TimedFrom {
+  readonly ttls: number;
+  readonly schedules: number;
+}
+
+async function readTimedFrom(core: StoreCore, loader: Loader, from: TimedFrom): Promise<void> {
   if (from.ttls === 0 && from.schedules === 0) return;
   const start = Math.min(from.ttls || from.schedules, from.schedules || from.ttls);
-  for (let i = core.blockFrom(start); i < core.blocks.length; i++) {
-    const block = core.blocks[i] as Block;
+  for (const block of core.blocks.slice(core.blockFrom(start))) {
     const ttls = from.ttls > 0 && block.ttls > 0;
     const schedules = from.schedules > 0 && block.schedules > 0;
-    if (!ttls && !schedules) continue;
+    if (block.removed || (!ttls && !schedules)) continue;
     await eachSegment(core, block, loader, (segment) => {
       readTimedIn(core, block, segment, from);
     });
   }
 }
 
-function readTimedIn(
-  core: StoreCore,
-  block: Block,
-  segment: Segment,
-  from: { readonly ttls: number; readonly schedules: number },
-): void {
+function readTimedIn(core: StoreCore, block: Block, segment: Segment, from: TimedFrom): void {
   for (let i = 0; i < segment.count; i++) {
     const at = segment.offsets[i] as number;
     const sequence = sequenceAt(segment.view, at);

@@ -13,12 +13,16 @@ import type { FileStoreParts } from './store-parts.ts';
 import { SubjectTable } from './subject-table.ts';
 import { TimedMessages } from './timed-messages.ts';
 
-/** The last sequence, and what blocks that are not there any more are said to have had. */
+/** What an index that cannot be used says of the last sequence, and of the blocks. */
 export interface PriorState {
   readonly lastSequence: number;
   readonly lastHi: number;
   readonly lastLo: number;
+  /** Those without a file. */
   readonly missing: readonly Block[];
+  readonly present: readonly Block[];
+  /** No message has come or gone since it was written, except by age. */
+  readonly isCurrent: boolean;
 }
 
 export class StoreCore {
@@ -47,6 +51,8 @@ export class StoreCore {
   prior: PriorState | undefined = undefined;
   /** Files of blocks that an index of ours does not know any more: their removal failed. */
   leftovers: Block[] = [];
+  /** Blocks in which damage was seen while the index was read. */
+  readonly suspects = new Set<Block>();
   lostSequences: number[] = [];
   lostBytes = 0;
 
@@ -62,6 +68,7 @@ export class StoreCore {
   reset(): void {
     for (const block of this.blocks) this.cache.removeAll(block.segments);
     this.blocks.length = 0;
+    this.suspects.clear();
     this.subjects.clear();
     this.timed.clear();
     this.msgs = 0;

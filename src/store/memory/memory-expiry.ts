@@ -3,7 +3,7 @@
  * TTL. Stages their removal through the store; knows nothing of what the removal does.
  */
 import { millisOf, nanosToBigInt, nanosWithin, setNanosFromBigInt } from '../../base/nanos.ts';
-import type { RemovalReason } from '../stream-store.ts';
+import type { RemovalReason, StoreConfig } from '../stream-store.ts';
 import { DueHeap } from './due-heap.ts';
 import type { MemoryState } from './memory-state.ts';
 
@@ -20,7 +20,9 @@ export interface ExpiryTarget {
 
 export class MemoryExpiry {
   /** 0: messages do not age. */
-  maxAgeNs = 0n;
+  private maxAgeNs = 0n;
+  /** False: the TTLs that copies from other streams bring do not count yet. */
+  private allowsTtls = false;
   private readonly stored: MemoryState;
   private readonly target: ExpiryTarget;
   /** By seconds since 1970; entries of messages that are gone stay until they come up. */
@@ -33,6 +35,12 @@ export class MemoryExpiry {
   constructor(stored: MemoryState, target: ExpiryTarget) {
     this.stored = stored;
     this.target = target;
+  }
+
+  follow({ maxAgeNs, allowMsgTtl }: StoreConfig): void {
+    this.maxAgeNs = maxAgeNs;
+    this.allowsTtls = allowMsgTtl;
+    this.rewind();
   }
 
   /** Messages may go by age again that could not; what was staged was dropped. */
@@ -133,6 +141,7 @@ export class MemoryExpiry {
   /** When the first message expires by itself; the log's cursor is on it. */
   private nextTtl(): number {
     const { ttls, stored } = this;
+    if (!this.allowsTtls) return Number.POSITIVE_INFINITY;
     while (ttls.size > 0) {
       const there = stored.find(ttls.firstSequence);
       if (there && stored.log.expiresAt === ttls.firstTime) break;

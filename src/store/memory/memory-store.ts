@@ -96,7 +96,7 @@ export class MemoryStreamStore implements StreamStore, CommitParticipant, Expiry
       this.removeFound(sequence, 'limit', false),
     );
     this.expiry = new MemoryExpiry(this.stored, this);
-    this.expiry.maxAgeNs = config.maxAgeNs;
+    this.expiry.follow(config);
     if (config.firstSequence > 1) this.startAt(config.firstSequence);
   }
 
@@ -524,8 +524,7 @@ export class MemoryStreamStore implements StreamStore, CommitParticipant, Expiry
 
   private applyConfig(config: StoreConfig): void {
     this.config = config;
-    this.expiry.maxAgeNs = config.maxAgeNs;
-    this.expiry.rewind();
+    this.expiry.follow(config);
     this.limits.change(config);
   }
 

@@ -15,7 +15,7 @@ import { pause } from './mqtt-host.ts';
 import { never, SessionRecord } from './session/record.ts';
 import { Session } from './session/session.ts';
 import { jailMs, type Tenant } from './session/sessions.ts';
-import { willMessage } from './session/will.ts';
+import { bareWill, willMessage } from './session/will.ts';
 import { textOf } from './stored/foreign-json.ts';
 import { packetTypes, protocolError, Refusal, reasons } from './wire/codes.ts';
 import { type Connect, describeConnect } from './wire/connect.ts';
@@ -59,7 +59,7 @@ export class Handshake implements Tenant {
   begin(): void {
     const { client, connection, connect } = this;
     const { id } = this.record;
-    if (connect.will !== undefined) willMessage(client, connect.will);
+    if (connect.will !== undefined) bareWill(client, connect.will);
     if (connection.trace) connection.traceIn('CONNECT', printable(describeConnect(connect, id)));
     connection.label += ` - ${goQuote(id.slice(0, 512))}`;
     const { user, password } = connect;
@@ -139,7 +139,8 @@ export class Handshake implements Tenant {
   }
 
   private async enter(): Promise<void> {
-    const { client, connection } = this;
+    const { client, connection, connect } = this;
+    if (connect.will !== undefined) willMessage(client, connect.will, client.host.clock.nowMs());
     const account = client.service.accountOf(connection.account);
     if (!client.v5 && account.sessions.isJailed(this.record.hash)) {
       await pause(client.host, jailMs);

@@ -34,6 +34,7 @@ export const headers = {
   requiredApiLevel: 23,
   markerReason: 24,
   traceDest: 25,
+  noAck: 26,
 } as const;
 export type HeaderSlot = (typeof headers)[keyof typeof headers];
 
@@ -64,6 +65,7 @@ export const headerNames: readonly string[] = [
   'Nats-Required-Api-Level',
   'Nats-Marker-Reason',
   'Nats-Trace-Dest',
+  'Nats-Mqtt-No-Ack',
 ];
 
 /** The first line carries more than `NATS/1.0`: stored without. */

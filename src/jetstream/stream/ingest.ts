@@ -321,8 +321,19 @@ export class StreamIngest implements StreamPart, Tail {
 
   // ---- everything else ----
 
-  private takeCopy(inbound: InboundMsg): void {
+  /**
+   * A device names the reply subject on which it may not be acknowledged (mqtt/inbound/device-rights.ts); an import or
+   * a gateway may have replaced it. The header does nothing in another message into which a client has copied it.
+   */
+  private replyOf(inbound: InboundMsg): string {
+    const { scan } = this;
     const reply = inbound.reply();
+    if (inbound.headerSize <= 0 || !scan.has(headers.noAck)) return reply;
+    return scan.text(headers.noAck) === reply || /^_G?R_\./.test(reply) ? '' : reply;
+  }
+
+  private takeCopy(inbound: InboundMsg): void {
+    const reply = this.replyOf(inbound);
     if (this.isFull()) {
       this.answers.error(reply, publishErrors.tooManyRequests);
       return;

@@ -5,18 +5,20 @@ import { quoteSubject } from '../../client/quote-subject.ts';
 import { isReservedPublish, isReservedReply } from '../../client/reserved.ts';
 import type { Connection } from '../../connection/connection.ts';
 import type { Message } from '../message/message.ts';
-import { linesOfProperties } from '../message/property-lines.ts';
+import { responseTopicLine } from '../message/property-lines.ts';
 import { storedSubjectBytesMax } from '../mqtt-host.ts';
 import { prefixes } from '../stored/names.ts';
-import { protocolError, reasons } from '../wire/codes.ts';
+import { protocolError, Refusal, reasons } from '../wire/codes.ts';
 import type { Properties } from '../wire/properties.ts';
 import { Span } from '../wire/span.ts';
 import { subjectOfTopic } from '../wire/topic.ts';
+import { isForbiddenRequest } from './device-rights.ts';
 
-/** Enters all but the expiry into the message. */
+const dollar = 0x24;
+
+/** Checks them, and enters the response topic into the message. */
 export function useProperties(message: Message, properties: Readonly<Properties>): number {
   const { responseTopic, payloadFormat } = properties;
-  message.lines = linesOfProperties(properties);
   if (payloadFormat === 1 && !isUtf8(message.payload.bytes())) return reasons.badPayloadFormat;
   if (responseTopic === undefined) return 0;
   if (/^$|[+#]/.test(responseTopic))
@@ -26,6 +28,18 @@ export function useProperties(message: Message, properties: Readonly<Properties>
   const isReserved =
     isReservedReply(reply.buffer, reply.start, reply.end) || reply.startsWith(prefixes.all);
   return reply.length === 0 || isReserved ? reasons.badTopic : 0;
+}
+
+/** Its response topic is no reply subject any more. */
+export function withdrawReply(message: Message): void {
+  message.lines += responseTopicLine(message.reply);
+  message.reply = '';
+}
+
+/** `size`: of payload and headers in NATS. Throws a Refusal. */
+export function checkSize({ maxPayload }: Connection, size: number): void {
+  if (maxPayload < 0 || size <= maxPayload) return;
+  throw new Refusal(reasons.packetTooLarge, `maximum payload exceeded: ${size} vs ${maxPayload}`);
 }
 
 export function isTooLong(message: Message, bytesMax: number): boolean {
@@ -54,6 +68,7 @@ export function mayPublish(connection: Connection, { subject }: Message): boolea
   const allowed =
     !isReservedPublish(buffer, start, end, false) &&
     !subject.startsWith(prefixes.all) &&
+    !(buffer[start] === dollar && isForbiddenRequest(permissions, subject.text())) &&
     (permissions === undefined ||
       permissions.canPublishBytes(buffer, start, end) ||
       responses?.use(subject.text()) === true);

@@ -8,7 +8,7 @@ import { tracePayload } from '../../deliver/trace.ts';
 import { type Channel, describePublish } from '../channel.ts';
 import { headerOf, line, plainHeaderSize } from '../message/headers.ts';
 import { Message } from '../message/message.ts';
-import { expiryLine } from '../message/property-lines.ts';
+import { expiryLine, linesOfProperties } from '../message/property-lines.ts';
 import type { MqttAccount } from '../mqtt-account.ts';
 import { pause, subjectBytesMax } from '../mqtt-host.ts';
 import { malformed, packetTypes, protocolError, Refusal, reasons } from '../wire/codes.ts';
@@ -16,8 +16,16 @@ import type { Cursor } from '../wire/cursor.ts';
 import { decodeProperties, noProperties, type Properties } from '../wire/properties.ts';
 import { Span } from '../wire/span.ts';
 import { topicToSubject } from '../wire/topic.ts';
-import { isTooLong, mapSubject, mayPublish, useProperties } from './admission.ts';
+import {
+  checkSize,
+  isTooLong,
+  mapSubject,
+  mayPublish,
+  useProperties,
+  withdrawReply,
+} from './admission.ts';
 import { type Answer, Answers } from './answers.ts';
+import { noAckLine, respondersOf } from './device-rights.ts';
 import { HeldMessages, heldLines } from './held-messages.ts';
 import { isRetained, type Router } from './router.ts';
 
@@ -171,14 +179,18 @@ export class Publisher {
     let reason = 0;
     if (properties !== noProperties) {
       reason = useProperties(message, properties);
-      message.lines += expiryLine(properties.messageExpiry, this.channel.host.deliverer.nowMs);
+      const { nowMs } = this.channel.host.deliverer;
+      message.lines = linesOfProperties(properties) + expiryLine(properties.messageExpiry, nowMs);
     }
     return isTooLong(message, this.subjectBytesMax) ? reasons.badTopic : reason;
   }
 
   private accept(message: Message, packetId: number): void {
     const { connection } = this.channel;
-    const { qos } = message;
+    const { qos, reply } = message;
+    if (reply !== '' && respondersOf(connection.permissions, reply) === 'devices') {
+      withdrawReply(message);
+    }
     const published = qos === 2 ? message.subject.text() : '';
     const isKept = mapSubject(connection, message);
     const lines = qos === 2 ? heldLines(message, published) : '';
@@ -198,16 +210,11 @@ export class Publisher {
   }
 
   /** Returns the size of the message in NATS. `held` are its header lines while it waits for PUBREL. */
-  private count({ payload, lines }: Message, held: string): number {
+  private count({ payload, lines, reply }: Message, held: string): number {
     const { connection } = this.channel;
-    const size = plainHeaderSize + lines.length + payload.length;
-    const largest = held === '' ? size : headerOf(held).length + payload.length;
-    if (connection.maxPayload >= 0 && largest > connection.maxPayload) {
-      throw new Refusal(
-        reasons.packetTooLarge,
-        `maximum payload exceeded: ${largest} vs ${connection.maxPayload}`,
-      );
-    }
+    const noAck = noAckLine(connection.permissions, reply);
+    const size = plainHeaderSize + lines.length + noAck.length + payload.length;
+    checkSize(connection, held === '' ? size : headerOf(held).length + payload.length);
     connection.inMsgs++;
     connection.inBytes += size;
     return size;

@@ -15,6 +15,7 @@ import { prefixes } from '../stored/names.ts';
 import type { Retained } from '../stored/retained.ts';
 import { Span } from '../wire/span.ts';
 import { Answer } from './answers.ts';
+import { noAckLine } from './device-rights.ts';
 
 const storedPrefix = Span.of(prefixes.messages);
 
@@ -41,7 +42,8 @@ export class Router {
     const way = from?.waysBack?.find(subject.text(), host.deliverer.nowMs) ?? '';
     const route = this.routeOf(subject);
     if (way === '' && !host.deliverer.reaches(route)) return;
-    const header = publishHeader(message, message.lines, showsRetain && message.retain);
+    const lines = message.lines + noAckLine(from?.permissions, reply);
+    const header = publishHeader(message, lines, showsRetain && message.retain);
     msgWriter.begin(subject.length + reply.length + header.length + payload.length);
     const msg = msgWriter.span(subject).endSubject().text(reply).end(header, payload);
     if (way === '') host.deliverer.deliver(from, account, route, msg);

@@ -5,6 +5,7 @@
 
 import { fieldMax, isMqttString } from '../wire/cursor.ts';
 import type { Properties } from '../wire/properties.ts';
+import { topicOfSubject } from '../wire/topic.ts';
 import { line, lineValue } from './headers.ts';
 
 const ownName = /^(?:nats-|nmqtt-)/i;
@@ -46,6 +47,9 @@ export function linesOfProperties(properties: Readonly<Properties>): string {
   return lines;
 }
 
+/** A response topic, as a subject, that is not the reply subject of its message. */
+export const responseTopicLine = (subject: string): string => line('Nmqtt-Answer-To', subject);
+
 /** For a message that is published at `atMs`. */
 export function expiryLine(seconds: number | undefined, atMs: number): string {
   return seconds === undefined ? '' : line('Nmqtt-Expiry', Math.floor(atMs) + seconds * 1000);
@@ -81,6 +85,9 @@ function readHeader(name: string, value: string, into: Properties): void {
       break;
     case 'nmqtt-format':
       into.payloadFormat = value === '1' ? 1 : 0;
+      break;
+    case 'nmqtt-answer-to':
+      into.responseTopic = topicOfSubject(value);
       break;
     case 'nmqtt-correlation':
       into.correlationData = Buffer.from(value, 'base64').toString('latin1');

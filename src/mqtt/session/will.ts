@@ -1,14 +1,23 @@
 import type { Channel } from '../channel.ts';
-import { isTooLong, mapSubject, mayPublish, useProperties } from '../inbound/admission.ts';
+import {
+  checkSize,
+  isTooLong,
+  mapSubject,
+  mayPublish,
+  useProperties,
+  withdrawReply,
+} from '../inbound/admission.ts';
+import { respondersOf } from '../inbound/device-rights.ts';
+import { publishHeader } from '../message/headers.ts';
 import { Message } from '../message/message.ts';
-import { expiryLine } from '../message/property-lines.ts';
+import { expiryLine, linesOfProperties } from '../message/property-lines.ts';
 import { subjectBytesMax } from '../mqtt-host.ts';
 import { Refusal, reasons } from '../wire/codes.ts';
 import type { Will } from '../wire/connect.ts';
 import { subjectOfTopic } from '../wire/topic.ts';
 
-/** Throws a Refusal for a will that could never be published. */
-export function willMessage(
+/** Without its header lines, which are too much work before the login. Throws a Refusal for a will that nobody could publish. */
+export function bareWill(
   { host }: Channel,
   { topic, payload, qos, retain, properties }: Will,
 ): Message {
@@ -30,10 +39,25 @@ export function willMessage(
   return message;
 }
 
-/** As it is to be published at `dueMs`; undefined if the client may not publish it now. */
+/** As it is to be published at `dueMs`, for a client that has logged in. Throws a Refusal for one that is too large. */
+export function willMessage(channel: Channel, will: Will, dueMs: number): Message {
+  const { connection, v5 } = channel;
+  const message = bareWill(channel, will);
+  const { reply, payload, retain } = message;
+  message.lines =
+    linesOfProperties(will.properties) + expiryLine(will.properties.messageExpiry, dueMs);
+  // It may be published when nobody knows the permissions of its client any more.
+  if (reply !== '' && respondersOf(connection.permissions, reply) !== 'everybody') {
+    withdrawReply(message);
+  }
+  const header = publishHeader(message, message.lines, v5 && retain);
+  checkSize(connection, header.length + payload.length);
+  return message;
+}
+
+/** Undefined if the client may not publish it now. Throws a Refusal when a reload has lowered a limit below it. */
 export function permittedWill(channel: Channel, will: Will, dueMs: number): Message | undefined {
-  const message = willMessage(channel, will);
-  message.lines += expiryLine(will.properties.messageExpiry, dueMs);
+  const message = willMessage(channel, will, dueMs);
   return mapSubject(channel.connection, message) && mayPublish(channel.connection, message)
     ? message
     : undefined;

@@ -1,6 +1,6 @@
 /** The properties of MQTT 5: one table for reading and writing. Strings are the latin1 text of their bytes. */
 
-import { malformed, protocolError } from './codes.ts';
+import { malformed, protocolError, Refusal, reasons } from './codes.ts';
 import type { Cursor } from './cursor.ts';
 import { encodeByte, encodeField, encodeUint16, encodeUint32, encodeVarint } from './encode.ts';
 
@@ -50,6 +50,10 @@ export type Properties = {
 
 export const noProperties: Readonly<Properties> = {};
 
+/** Each costs far more than its five bytes. */
+const userPropertiesMax = { beforeLogin: 256, later: 16_384 } as const;
+const beforeLogin: readonly Place[] = ['connect', 'will', 'auth'];
+
 const userId = 0x26;
 const names = new Map<number, Name>(
   Object.entries(table).map(([name, [id]]) => [id, name as Name]),
@@ -70,6 +74,12 @@ export function decodeProperties(cursor: Cursor, place: Place): Readonly<Propert
 function decodeProperty(cursor: Cursor, place: Place, into: Properties): void {
   const id = cursor.byte('property');
   if (id === userId) {
+    const max = beforeLogin.includes(place)
+      ? userPropertiesMax.beforeLogin
+      : userPropertiesMax.later;
+    if (into.user?.length === max) {
+      throw new Refusal(reasons.quotaExceeded, `more than ${max} user properties in ${place}`);
+    }
     (into.user ??= []).push([cursor.string('user property'), cursor.string('user property')]);
     return;
   }

@@ -3,6 +3,8 @@
  * number of their members. It follows the account's sublist; `onChange` is called when there is something to tell.
  */
 import type { Account } from '../account/account.ts';
+import { fitsPeerLine } from '../connection/link.ts';
+import type { Options } from '../options/types.ts';
 import { type Subscription, scopes } from '../subject/subscription.ts';
 
 /** One line of interest. */
@@ -16,6 +18,11 @@ export interface Interest {
   readonly origin: string;
   /** Members of the group, or subscriptions; 0: gone. */
   count: number;
+}
+
+/** It has to be short enough to be told. */
+export function isTellable({ subject, queue }: Subscription, options: Options): boolean {
+  return fitsPeerLine(subject.length + queue.length, options);
 }
 
 /** Says whether a subscription is to be announced at all. */

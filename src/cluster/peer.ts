@@ -9,6 +9,7 @@ import { tracingProtocol } from '../base/version.ts';
 import type { S2Mode } from '../codec/s2-stream.ts';
 import { closeReasons } from '../connection/close-reason.ts';
 import type { Connection } from '../connection/connection.ts';
+import { peerLineFactor } from '../connection/link.ts';
 import { hideReplyWay } from '../deliver/reply-way.ts';
 import { traceArrival } from '../deliver/trace.ts';
 import { mayBeTraced, startTrace } from '../deliver/trace-request.ts';
@@ -29,8 +30,6 @@ import { redactConnect } from '../wire/redact-connect.ts';
 import type { ClusterHost } from './cluster-host.ts';
 import { revealSubject } from './reveal-subject.ts';
 
-/** Lines of servers may be longer than those of clients by this factor. */
-const lineFactor = 16;
 /** nats-server refuses a larger max_payload. */
 const messageMax = 64 * 1024 * 1024;
 
@@ -65,7 +64,7 @@ export abstract class Peer implements StreamHandler, PeerOperations {
   }
 
   get lineMax(): number {
-    return this.host.options.maxControlLine * lineFactor;
+    return this.host.options.maxControlLine * peerLineFactor;
   }
 
   /** Bytes held between chunks, for limits and tests. */

@@ -2,6 +2,7 @@
  * Who a connection is, in the form in which the server tells others: services behind an import
  * (`Nats-Request-Info`), latency metrics, system events. nats-server's ClientInfo, in its order.
  */
+import { isText, isTexts, type Json, parseObject } from '../base/foreign-json.ts';
 import { goJson, utf8FromLatin1 } from '../base/go-json.ts';
 import { timeText } from '../base/go-time.ts';
 import { omitEmpty } from '../base/omit-empty.ts';
@@ -33,6 +34,28 @@ export interface ClientInfo {
   client_id?: string | undefined;
   nonce?: string | undefined;
   reply?: string | undefined;
+}
+
+const memberChecks = new Map<string, (value: unknown) => boolean>([
+  ...['start', 'host', 'acc', 'svc', 'user', 'name', 'lang', 'ver', 'server', 'cluster', 'stop']
+    .concat('jwt', 'issuer_key', 'name_tag', 'kind', 'client_type', 'client_id', 'nonce', 'reply')
+    .map((key) => [key, isText] as const),
+  ['id', Number.isSafeInteger],
+  ['rtt', Number.isSafeInteger],
+  ['alts', isTexts],
+  ['tags', isTexts],
+]);
+
+/** Of JSON that another server says it has written: unknown members, and those of another type, are left out. */
+export function checkedClientInfo(json: Json): ClientInfo {
+  const members = Object.entries(json).filter(([key, value]) => memberChecks.get(key)?.(value));
+  return Object.fromEntries(members);
+}
+
+/** Of the value of a header, as latin1. Undefined: there is none, or it is no JSON object. */
+export function decodeClientInfo(text: string | undefined): ClientInfo | undefined {
+  const json = text === undefined ? undefined : parseObject(utf8FromLatin1(text));
+  return json && checkedClientInfo(json);
 }
 
 /** Kinds of connections as monitoring and events name them. */

@@ -1,3 +1,16 @@
+import type { Options } from '../options/types.ts';
+
+/** Lines of servers may be longer than those of clients by this factor. */
+export const peerLineFactor = 16;
+
+/**
+ * Whether another server takes a line with so many bytes of subjects; it closes the connection for a longer one. Those
+ * of clients always fit, but not all that the server makes of a stream's configuration or of a header.
+ */
+export function fitsPeerLine(bytes: number, { maxControlLine }: Options): boolean {
+  return bytes <= (peerLineFactor - 1) * maxControlLine;
+}
+
 /**
  * What the publish path must know about the server at the other end of a connection. Connections to clients have none.
  * The protocol object of the connection owns it and fills it in during the handshake.

@@ -10,11 +10,13 @@
  * of the turn; internal subscriptions run after the fan-out, on copies, but for sinks, which take what
  * they need on the spot and publish nothing.
  */
+
 import type { Account } from '../account/account.ts';
 import type { StreamImport } from '../account/imports.ts';
 import { WaysBack } from '../account/ways-back.ts';
 import { type Connection, connectionKinds } from '../connection/connection.ts';
 import type { ServerCounters } from '../connection/connection-host.ts';
+import { fitsPeerLine } from '../connection/link.ts';
 import type { Random } from '../platform/clock.ts';
 import type { Members, Route } from '../subject/route.ts';
 import {
@@ -24,6 +26,7 @@ import {
   type SubscriptionFilter,
   scopes,
 } from '../subject/subscription.ts';
+import { breaksLine } from '../subject/validate.ts';
 import type { InboundMsg } from '../wire/inbound-msg.ts';
 import { Aftermath } from './aftermath.ts';
 import { buildMsg, withSubject } from './build-msg.ts';
@@ -224,6 +227,7 @@ export class Deliverer implements Courier {
     const out = to.outbound;
     if (out.closed) return notDelivered.clientClosed;
     if (isDenied(sub, passage.msg)) return notDelivered.publishDenied;
+    if (!fitsPeerLine(passage.msg.subjectBytes, to.host.options)) return notDelivered.tooLong;
     if (out.crowded && from !== null && !this.waitFor(from, to)) return notDelivered.notStalled;
     const msg = to.kind === leaf ? forLeafNode(passage.msg, to.link!) : passage.msg;
     sub.delivered++;
@@ -500,6 +504,8 @@ export class Deliverer implements Courier {
     payload: Buffer,
     header?: Buffer,
   ): number {
+    // Subjects are made of names that clients have chosen. This one would be several words or lines of the protocol.
+    if (breaksLine(subject) || breaksLine(reply)) return 0;
     const { trace } = this;
     this.trace = null;
     const count = this.deliverAside(null, account, buildMsg(subject, reply, payload, header));

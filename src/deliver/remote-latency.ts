@@ -3,11 +3,12 @@
  * the responder's server knows how long the service itself took, and reports it on `$SYS.LATENCY.M2.<hash>`. Reply
  * subjects of measured requests contain the hash: `_R_.<account>.<request>.<hash>.T`.
  */
+import { countOf, isObject, isText, objectOf, parseObject } from '../base/foreign-json.ts';
 import { goJson } from '../base/go-json.ts';
 import { timeText } from '../base/go-time.ts';
 import { RecentMap } from '../base/recent-map.ts';
 import type { ClientInfo } from '../connection/client-info.ts';
-import { clientInfoOf } from '../connection/client-info.ts';
+import { checkedClientInfo, clientInfoOf } from '../connection/client-info.ts';
 import type { Connection } from '../connection/connection.ts';
 import type { InboundMsg } from '../wire/inbound-msg.ts';
 import { leadsBack, wayLength } from './reply-way.ts';
@@ -71,26 +72,15 @@ const noTime = '0001-01-01T00:00:00Z';
 
 /** Undefined for what makes no sense. */
 export function decodeHalf(payload: Buffer): ServiceHalf | undefined {
-  try {
-    const told = JSON.parse(payload.toString('utf8')) as {
-      account?: unknown;
-      req_id?: unknown;
-      m2?: { service?: unknown; responder?: unknown };
-    } | null;
-    const { account, req_id: request, m2 } = told ?? {};
-    if (typeof account !== 'string' || typeof request !== 'string') return undefined;
-    const { service, responder } = m2 ?? {};
-    if (typeof service !== 'number') return undefined;
-    const known = responder !== null && typeof responder === 'object';
-    return {
-      account,
-      request: withoutWay(request),
-      serviceNs: service,
-      responder: known ? (responder as ClientInfo) : undefined,
-    };
-  } catch {
-    return undefined;
-  }
+  const { account, req_id: request, m2 } = parseObject(payload.toString('utf8')) ?? {};
+  const { service, responder } = objectOf(m2);
+  if (!isText(account) || !isText(request) || typeof service !== 'number') return undefined;
+  return {
+    account,
+    request: withoutWay(request),
+    serviceNs: countOf(service),
+    responder: isObject(responder) ? checkedClientInfo(responder) : undefined,
+  };
 }
 
 function withoutWay(reply: string): string {

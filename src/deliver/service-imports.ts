@@ -12,7 +12,7 @@ import { ServiceResponse, ServiceResponses } from '../account/service-responses.
 import { jetstreamExport } from '../account/system-services.ts';
 import { utf8FromLatin1 } from '../base/go-json.ts';
 import type { ClientInfo } from '../connection/client-info.ts';
-import { clientInfoOf, encodeClientInfo } from '../connection/client-info.ts';
+import { clientInfoOf, decodeClientInfo, encodeClientInfo } from '../connection/client-info.ts';
 import { type Connection, connectionKinds } from '../connection/connection.ts';
 import type { Random } from '../platform/clock.ts';
 import type { Subscription } from '../subject/subscription.ts';
@@ -185,7 +185,7 @@ export class ServiceImports implements ServiceBorder {
     const toSystem = service.account === this.host.systemAccount;
     // A leaf node may pass on what it likes: only the connection itself is believed.
     const leafNode = from !== null && from.kind === connectionKinds.leaf;
-    const known = before === undefined || leafNode ? undefined : knownInfo(header);
+    const known = before === undefined || leafNode ? undefined : requesterIn(header);
     let info: ClientInfo | undefined;
     if (known !== undefined) {
       info = known;
@@ -195,7 +195,7 @@ export class ServiceImports implements ServiceBorder {
       info = clientInfoOf(from, share);
       if (leafNode && before !== undefined) {
         info.svc = importer.name;
-        info.reply = knownInfo(header)?.reply;
+        info.reply = requesterIn(header)?.reply;
       }
       // The stream reads a message's place in a fast batch from the reply subject, which is replaced here.
       if (reply.endsWith('.$FI')) info.reply = utf8FromLatin1(reply);
@@ -312,15 +312,7 @@ function needsWayBack(reply: string): boolean {
   return reply !== '' && !reply.startsWith('$JS.ACK.');
 }
 
-/** What the border before this one wrote. */
-function knownInfo(header: Buffer | undefined): ClientInfo | undefined {
-  const text = header && headerValue(header, requestInfoHeader);
-  if (text === undefined) return undefined;
-  try {
-    const info: unknown = JSON.parse(Buffer.from(text, 'latin1').toString('utf8'));
-    if (info === null || typeof info !== 'object' || Array.isArray(info)) return undefined;
-    return info as ClientInfo;
-  } catch {
-    return undefined;
-  }
+/** Who asks, as the last border has written it into the header. */
+export function requesterIn(header: Buffer | undefined): ClientInfo | undefined {
+  return decodeClientInfo(header && headerValue(header, requestInfoHeader));
 }

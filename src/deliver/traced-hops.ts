@@ -5,6 +5,7 @@
  * the way (`1`, `1.2`). When all have arrived, the reply subject is not needed any more.
  */
 import type { ServiceResponse } from '../account/service-responses.ts';
+import { countOf, isText, listOf, objectOf, parseObject } from '../base/foreign-json.ts';
 
 /** A server that the message reached, or this one. */
 interface Hop {
@@ -15,6 +16,7 @@ interface Hop {
 
 /** Deeper or wider ones are not counted: their ways end with their threshold. */
 const hopsMax = 10_000;
+const hopTextMax = 1000;
 
 export class TracedHops {
   private readonly root: Hop = { expected: 0, next: new Map() };
@@ -64,14 +66,7 @@ function isComplete({ expected, next }: Hop): boolean {
 
 /** What the trace of another server says of its hops; undefined: it does not. */
 export function hopsOf(payload: Buffer): { hop: string; hops: number } | undefined {
-  try {
-    const { request, hops = 0 } = JSON.parse(payload.toString('utf8')) as {
-      request?: { header?: Record<string, string[]> };
-      hops?: number;
-    };
-    const hop = request?.header?.['Nats-Trace-Hop']?.[0];
-    return typeof hop === 'string' && typeof hops === 'number' ? { hop, hops } : undefined;
-  } catch {
-    return undefined;
-  }
+  const { request, hops } = parseObject(payload.toString('utf8')) ?? {};
+  const [hop] = listOf(objectOf(objectOf(request).header)['Nats-Trace-Hop']);
+  return isText(hop) && hop.length <= hopTextMax ? { hop, hops: countOf(hops) } : undefined;
 }

@@ -5,6 +5,7 @@
  * An account's count comes when it changes and every 30 s; for an account that is new here the others are asked.
  */
 import type { Account } from '../account/account.ts';
+import { countOf, isText, type Json, objectOf, parseObject } from '../base/foreign-json.ts';
 import type { InternalClient } from '../deliver/internal-client.ts';
 import { decodeHalf } from '../deliver/remote-latency.ts';
 import { scopes } from '../subject/subscription.ts';
@@ -69,14 +70,14 @@ export class ClusterWatch {
   }
 
   private processStats(payload: Buffer): void {
-    const speaker = speakerOf(objectOf(payload));
+    const speaker = speakerOf(membersOf(payload));
     if (speaker !== undefined && speaker.id !== this.host.info().server_id) {
       this.servers.hear(speaker.id, speaker.seq);
     }
   }
 
   private processCounts(payload: Buffer): void {
-    const told = objectOf(payload);
+    const told = membersOf(payload);
     const speaker = speakerOf(told);
     if (speaker === undefined || speaker.id === this.host.info().server_id) return;
     const account = typeof told.acc === 'string' ? this.host.account(told.acc) : undefined;
@@ -89,24 +90,10 @@ export class ClusterWatch {
   }
 }
 
-type Members = Record<string, unknown>;
-
 /** What cannot be read has no members. */
-function objectOf(payload: Buffer): Members {
-  try {
-    const value: unknown = JSON.parse(payload.toString('utf8'));
-    return value !== null && typeof value === 'object' ? (value as Members) : {};
-  } catch {
-    return {};
-  }
-}
+const membersOf = (payload: Buffer): Json => parseObject(payload.toString('utf8')) ?? {};
 
-function speakerOf({ server }: Members): Speaker | undefined {
-  if (server === null || typeof server !== 'object') return undefined;
-  const { id, seq } = server as Members;
-  return typeof id === 'string' && typeof seq === 'number' ? { id, seq } : undefined;
-}
-
-function countOf(value: unknown): number {
-  return typeof value === 'number' && value > 0 ? Math.floor(value) : 0;
+function speakerOf({ server }: Json): Speaker | undefined {
+  const { id, seq } = objectOf(server);
+  return isText(id) && typeof seq === 'number' ? { id, seq } : undefined;
 }

@@ -2,6 +2,8 @@
  * Errors of the JetStream API as they go over the wire: `code` as in HTTP, `err_code`, a text. The table
  * is error-table.ts.
  */
+import { countOf, objectOf, textOf } from '../base/foreign-json.ts';
+
 export interface ApiErrorBody {
   code: number;
   err_code?: number | undefined;
@@ -22,4 +24,18 @@ export class ApiError extends Error {
   body(): ApiErrorBody {
     return { code: this.code, err_code: this.errCode, description: this.message };
   }
+}
+
+/** It is shown to clients and in the log. */
+const descriptionMax = 1024;
+
+/** The member `error` of what another server, or a client in its place, has answered. Undefined: there is none. */
+export function decodeApiError(json: unknown): ApiErrorBody | undefined {
+  if (json === undefined || json === null) return undefined;
+  const { code, err_code, description } = objectOf(json);
+  return {
+    code: countOf(code),
+    err_code: countOf(err_code) || undefined,
+    description: textOf(description).slice(0, descriptionMax) || undefined,
+  };
 }

@@ -19,6 +19,7 @@ import type { RestoreSession } from './backup/restore-session.ts';
 import type { StreamCheckContext } from './config/check-stream-config.ts';
 import { InterestWatch } from './interest-watch.ts';
 import type { JetStream } from './jetstream.ts';
+import { ConsumerCleanups } from './sourcing/consumer-cleanup.ts';
 import type { Stream } from './stream/stream.ts';
 import type { StreamConfig } from './stream/stream-config.ts';
 
@@ -41,6 +42,7 @@ export class JsAccount {
   readonly offlineConsumers = new Map<string, ReadonlyMap<string, string>>();
   /** Streams that passed every check and are not there yet: their names, subjects and bytes are taken. */
   readonly making = new Map<string, StreamConfig>();
+  readonly cleanups = new ConsumerCleanups();
   readonly restores = new Set<RestoreSession>();
   /** Names of streams of which something has come in a restore. */
   readonly restoring = new Set<string>();
@@ -86,7 +88,8 @@ export class JsAccount {
     };
   }
 
-  private configOf(name: string): StreamConfig | undefined {
+  /** As it is, or is about to be, on whatever server. */
+  configOf(name: string): StreamConfig | undefined {
     const { cluster } = this.js;
     if (cluster !== undefined) return cluster.meta.proposed.stream(this.name, name)?.config;
     return this.making.get(name) ?? this.streams.get(name)?.config;
@@ -169,6 +172,7 @@ export class JsAccount {
         });
     await Promise.all([...streams.values()].map(stop));
     streams.clear();
+    this.cleanups.close();
     this.interest.close();
     this.client.close();
   }

@@ -1,10 +1,9 @@
 /** From CONNECT to CONNACK: who the client is, and which session it gets. It ends that session with the connection. */
 
 import { decodeUserClaims } from '../auth/jwt/token.ts';
+import { parseObject, textOf } from '../base/foreign-json.ts';
 import { goQuote } from '../base/go-quote.ts';
-import { parseObject } from '../base/parse-object.ts';
 import { printable } from '../client/quote-subject.ts';
-
 import { closeReasons } from '../connection/close-reason.ts';
 import type { Connection } from '../connection/connection.ts';
 import { openMax } from './inbound/answers.ts';
@@ -16,7 +15,6 @@ import { never, SessionRecord } from './session/record.ts';
 import { Session } from './session/session.ts';
 import { jailMs, type Tenant } from './session/sessions.ts';
 import { bareWill, willMessage } from './session/will.ts';
-import { textOf } from './stored/foreign-json.ts';
 import { packetTypes, protocolError, Refusal, reasons } from './wire/codes.ts';
 import { type Connect, describeConnect } from './wire/connect.ts';
 import type { Cursor } from './wire/cursor.ts';

@@ -5,6 +5,10 @@ export type PeerId = string;
 
 export const peerIdBytes = 8;
 
+/** For what comes as JSON. */
+export const isPeerId = (value: unknown): value is PeerId =>
+  typeof value === 'string' && /^[!-~]{8}$/.test(value);
+
 /** A message of a peer, or a file, that cannot be understood. Whoever gets it drops the message. */
 export class RaftFormatError extends Error {
   readonly code = 'ERR_RAFT_FORMAT';

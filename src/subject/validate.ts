@@ -22,6 +22,11 @@ function isSpace(c: number | undefined): boolean {
   return c === 0x20 || c === 0x09 || c === 0x0a || c === 0x0c || c === 0x0d;
 }
 
+const lineBreaker = /[ \t\r\n]/;
+
+/** It cannot be one word in a line of the protocol. */
+export const breaksLine = (text: string): boolean => lineBreaker.test(text);
+
 /** What a subscription's subject may be: no empty token and `>` only as the last token. */
 export function isInsertableSubject(subject: string): boolean {
   const length = subject.length;

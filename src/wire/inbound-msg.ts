@@ -48,6 +48,18 @@ export class InboundMsg {
   /** Of a message made anew on its way from another server: those groups; empty: whichever want it. */
   queueNames: readonly string[] | null = null;
 
+  /** Of subject, reply subject and destination together. */
+  get subjectBytes(): number {
+    return (
+      this.subjectEnd -
+      this.subjectStart +
+      this.replyEnd -
+      this.replyStart +
+      this.toEnd -
+      this.toStart
+    );
+  }
+
   subject(): string {
     return this.buffer.latin1Slice(this.subjectStart, this.subjectEnd);
   }

@@ -4,8 +4,8 @@
  * peer sends is not trusted: members of a wrong type make the whole INFO invalid, unknown ones are ignored.
  */
 
+import { parseObject } from '../base/foreign-json.ts';
 import { goJson } from '../base/go-json.ts';
-import { parseObject } from '../base/parse-object.ts';
 import type { ServerInfo } from './info.ts';
 
 export interface SubjectRule {

@@ -15,13 +15,15 @@ const prefixes: Record<string, Prefix> = {
 
 const pairs = new Map<string, KeyPair>();
 
+export const seedOf = (name: string): Buffer =>
+  createHash('sha256').update(`conformance ${name}`).digest();
+
 export function keyPairOf(name: string): KeyPair {
   const known = pairs.get(name);
   if (known) return known;
   const prefix = prefixes[name.split('-')[0] ?? ''];
   if (prefix === undefined) throw new Error(`the key ${name} does not begin with its kind`);
-  const seed = createHash('sha256').update(`conformance ${name}`).digest();
-  const pair = fromSeed(Codec.encodeSeed(prefix, seed));
+  const pair = fromSeed(Codec.encodeSeed(prefix, seedOf(name)));
   pairs.set(name, quick(pair));
   return pair;
 }

@@ -1,7 +1,7 @@
 /** What MQTT 5 adds gives a device nothing that its permissions do not, and a stranger nothing to keep the server busy with. */
 import assert from 'node:assert/strict';
 import { everyQos, type Hello } from './harness/packets.ts';
-import { eachEnds, scenarios } from './harness/scenarios.ts';
+import { eachEnds, scenarios, userLine } from './harness/scenarios.ts';
 import { as, headerLines, type World } from './harness/world.ts';
 
 const answerTo = (responseTopic: string) => ({ properties: { responseTopic } });
@@ -83,6 +83,26 @@ scenarios('MQTT 5 and permissions', { versions: [5] }, (it) => {
       );
     },
   );
+
+  const logins = `accounts {
+    A { jetstream: enabled, users: [${userLine('a')}], exports: [{ service: "sensors.>" }] }
+    B { jetstream: enabled, users: [${userLine('b')}, ${userLine('sensor', `permissions { ${sensor} }`)}]
+        imports: [{ service: { account: A, subject: "sensors.>" } }] }
+  }`;
+  it.ours('nor does a stream behind an import', { server: { logins } }, async (w) => {
+    const [exporter, importer] = [w.natsAs('a'), w.natsAs('b')];
+    await exporter.api('STREAM.CREATE.S', { name: 'S', subjects: ['sensors.>'] });
+    const heard = importer.collect('*.door');
+    await importer.flush();
+    const device = await w.connect(as('sensor'));
+    for (const first of ['cmd', '_INBOX'])
+      await device.publish('sensors/1', 'x', 0, answerTo(`${first}/door`));
+    assert.equal(await importer.store('sensors.last'), 3);
+    assert.deepEqual(
+      heard.map(({ subject }) => subject),
+      ['_INBOX.door'],
+    );
+  });
 
   it.ours('nor on that of a will', { permissions: sensor }, async (w) => {
     const hasStored = await archive(w);

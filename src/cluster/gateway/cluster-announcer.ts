@@ -8,18 +8,25 @@ import { goQuote } from '../../base/go-quote.ts';
 import { type Connection, connectionKinds } from '../../connection/connection.ts';
 import { roles, type Subscription } from '../../subject/subscription.ts';
 import { encodePeerInfo } from '../../wire/peer-info.ts';
-import { AnnouncedInterest, type Interest } from '../announced-interest.ts';
+import { AnnouncedInterest, type Interest, isTellable } from '../announced-interest.ts';
+import type { ClusterHost } from '../cluster-host.ts';
 import { encodeInterest } from './gateway-lines.ts';
 import type { InboundGateway } from './inbound-gateway.ts';
 import { gatewayCommands } from './outbound-gateway.ts';
 
 export class ClusterAnnouncer {
+  private readonly host: Pick<ClusterHost, 'options'>;
   private readonly clusterName: string;
   private readonly listeners: ReadonlySet<InboundGateway>;
   private readonly accounts = new Map<string, AnnouncedInterest>();
 
   /** `listeners` are those who are told. */
-  constructor(clusterName: string, listeners: ReadonlySet<InboundGateway>) {
+  constructor(
+    host: Pick<ClusterHost, 'options'>,
+    clusterName: string,
+    listeners: ReadonlySet<InboundGateway>,
+  ) {
+    this.host = host;
     this.clusterName = clusterName;
     this.listeners = listeners;
   }
@@ -42,7 +49,7 @@ export class ClusterAnnouncer {
     let complete = false;
     const interest = new AnnouncedInterest(
       account,
-      isOfCluster,
+      (sub) => isOfCluster(sub) && isTellable(sub, this.host.options),
       (change, count) => {
         if (complete && (count === 0 || change.count === 0)) this.tell(change);
       },

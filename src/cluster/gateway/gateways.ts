@@ -64,7 +64,7 @@ export class Gateways implements GatewayRegistry {
       serverHash: wayHash(host.serverId),
       memberBy: (hash, account) => own.memberBy((id) => wayHash(id) === hash, account),
     });
-    this.announcer = new ClusterAnnouncer(gateway.name, this.inbound);
+    this.announcer = new ClusterAnnouncer(host, gateway.name, this.inbound);
     this.dialer = new GatewayDialer(host, {
       onDialled: (cluster, url, dialled) => void this.openOutbound(cluster, url, dialled),
       onUnreachable: (cluster) => this.keepsTrying(cluster),

@@ -6,8 +6,8 @@
  */
 
 import type { Account } from '../../account/account.ts';
+import { parseObject } from '../../base/foreign-json.ts';
 import { goQuote } from '../../base/go-quote.ts';
-import { parseObject } from '../../base/parse-object.ts';
 import { closeReasons } from '../../connection/close-reason.ts';
 import type { Connection } from '../../connection/connection.ts';
 import { Link } from '../../connection/link.ts';

@@ -3,8 +3,8 @@
  * sends is not trusted: a member of a wrong type makes all of it invalid.
  */
 
+import { parseObject } from '../../base/foreign-json.ts';
 import { goJson } from '../../base/go-json.ts';
-import { parseObject } from '../../base/parse-object.ts';
 
 export interface LeafConnect {
   version: string;

@@ -9,9 +9,11 @@
  * Also announced: mapped subjects, which accept messages without a subscription of their own, and the account's
  * `$LDS.` subject. A server that gets its own `$LDS.` subject back is part of a loop.
  */
+
 import type { Account } from '../../account/account.ts';
 import { type Connection, connectionKinds } from '../../connection/connection.ts';
 import { roles, type Subscription } from '../../subject/subscription.ts';
+import { isTellable } from '../announced-interest.ts';
 import type { LeafPermissions } from './leaf-permissions.ts';
 
 export const loopPrefix = '$LDS.';
@@ -83,7 +85,7 @@ export class LeafInterest {
     const { connection, isolated, permissions } = this.leaf;
     const { remoteCluster, spoke } = connection.link!;
     const owner = sub.owner as Connection;
-    if (owner === connection) return false;
+    if (owner === connection || !isTellable(sub, connection.host.options)) return false;
     if (sub.origin !== '' && sub.origin === remoteCluster) return false;
     const ofLeaf = sub.role === roles.remote && (sub.leaf || owner.kind === connectionKinds.leaf);
     if (isolated && ofLeaf) return false;

@@ -1,4 +1,4 @@
-import { parseObject } from '../../base/parse-object.ts';
+import { parseObject } from '../../base/foreign-json.ts';
 
 /** CONNECT of a route, as the other side sends it: what is of a wrong type counts as absent. */
 export interface RouteConnect {

@@ -7,7 +7,7 @@ import type { Account } from '../../account/account.ts';
 import { goQuote } from '../../base/go-quote.ts';
 import { type Connection, connectionKinds } from '../../connection/connection.ts';
 import { roles, type Subscription } from '../../subject/subscription.ts';
-import { AnnouncedInterest, type Interest } from '../announced-interest.ts';
+import { AnnouncedInterest, type Interest, isTellable } from '../announced-interest.ts';
 import type { ClusterHost } from '../cluster-host.ts';
 import type { Route } from './route.ts';
 import type { RouteTable } from './route-table.ts';
@@ -23,7 +23,8 @@ export class RouteInterest {
   }
 
   onAccount(account: Account): void {
-    const announced = new AnnouncedInterest(account, isOurs, (interest) => {
+    const isTold = (sub: Subscription) => isOurs(sub) && isTellable(sub, this.host.options);
+    const announced = new AnnouncedInterest(account, isTold, (interest) => {
       for (const route of this.table.carriers(account.name)) route.announce(interest);
     });
     this.announced.set(account, announced);

@@ -3,6 +3,7 @@
  * their sequences and times; consumers are kept until the end. Version 1: files are gathered one by one, to be
  * written by whoever owns the directory.
  */
+import { parseObject } from '../../base/foreign-json.ts';
 import { nanosToBigInt } from '../../base/nanos.ts';
 import { headerValue } from '../../deliver/message-header.ts';
 import {
@@ -65,7 +66,8 @@ export class RestoreTarget implements ArchiveTarget {
 
   private readState({ name, payload }: ArchiveEntry): void {
     if (name !== archiveNames.state) throw new RestoreError('expected state.json first');
-    const given = JSON.parse(payload.toString('utf8')) as Partial<RestoredState>;
+    const given: Partial<RestoredState> | undefined = parseObject(payload.toString('utf8'));
+    if (given === undefined) throw new RestoreError('invalid stream state: it is no JSON object');
     const state = {
       messages: given.messages ?? 0,
       first_seq: given.first_seq ?? 0,

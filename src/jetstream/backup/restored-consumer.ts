@@ -1,21 +1,10 @@
 /** A consumer as a backup has it: `{"config","state"}`, the state in JSON as nats-server writes it. */
+import { countOf, isObject, type Json, objectOf } from '../../base/foreign-json.ts';
 import { decodeLeniently, type GoStructValue } from '../../base/go-struct-decode.ts';
 import type { ConsumerState } from '../../store/format/consumer-state.ts';
 import { consumerConfigShape } from '../config/config-shapes.ts';
 import { consumerConfigOf } from '../config/decode-config.ts';
 import type { ConsumerConfig } from '../consumer/consumer-config.ts';
-
-interface SequencePair {
-  readonly consumer_seq?: number;
-  readonly stream_seq?: number;
-}
-
-interface StateJson {
-  readonly delivered?: SequencePair;
-  readonly ack_floor?: SequencePair;
-  readonly pending?: Readonly<Record<string, { Sequence?: number; Timestamp?: number }>>;
-  readonly redelivered?: Readonly<Record<string, number>>;
-}
 
 const shape = {
   name: 'SnapshotConsumerState',
@@ -30,7 +19,7 @@ export function restoredConsumer(
   name: string,
   json: Buffer,
 ): { config: ConsumerConfig; state: ConsumerState } {
-  const value = decodeLeniently(json, shape) as { config?: GoStructValue; state?: StateJson };
+  const value = decodeLeniently(json, shape) as { config?: GoStructValue; state?: unknown };
   if (value.config === undefined) throw new Error(`consumer "${name}" is missing config`);
   if (!value.state) throw new Error(`consumer "${name}" is missing state`);
   return {
@@ -40,33 +29,42 @@ export function restoredConsumer(
 }
 
 /** Throws for what is no state. */
-export function consumerStateOf({
-  delivered,
-  ack_floor,
-  pending = {},
-  redelivered = {},
-}: StateJson): ConsumerState {
+export function consumerStateOf(json: unknown): ConsumerState {
+  const { delivered, ack_floor, pending, redelivered } = membersOf(json);
   return {
-    deliveredConsumer: sequenceOf(delivered?.consumer_seq),
-    deliveredStream: sequenceOf(delivered?.stream_seq),
-    ackFloorConsumer: sequenceOf(ack_floor?.consumer_seq),
-    ackFloorStream: sequenceOf(ack_floor?.stream_seq),
-    pending: new Map(
-      Object.entries(pending).map(([sequence, { Sequence, Timestamp = 0 }]) => [
-        sequenceOf(Number(sequence)),
-        { consumerSequence: sequenceOf(Sequence), timeMs: Timestamp / 1e6 },
-      ]),
-    ),
-    redelivered: new Map(
-      Object.entries(redelivered).map(([sequence, count]) => [
-        sequenceOf(Number(sequence)),
-        sequenceOf(count),
-      ]),
-    ),
+    deliveredConsumer: sequenceOf(membersOf(delivered).consumer_seq),
+    deliveredStream: sequenceOf(membersOf(delivered).stream_seq),
+    ackFloorConsumer: sequenceOf(membersOf(ack_floor).consumer_seq),
+    ackFloorStream: sequenceOf(membersOf(ack_floor).stream_seq),
+    pending: bySequence(pending, (entry) => {
+      const { Sequence, Timestamp } = membersOf(entry);
+      return { consumerSequence: sequenceOf(Sequence), timeMs: nanosOf(Timestamp) / 1e6 };
+    }),
+    redelivered: bySequence(redelivered, sequenceOf),
   };
 }
 
-function sequenceOf(value = 0): number {
-  if (!Number.isSafeInteger(value) || value < 0) throw new Error('invalid consumer state');
-  return value;
+const invalid = (): Error => new Error('invalid consumer state');
+
+function bySequence<T>(json: unknown, decode: (value: unknown) => T): Map<number, T> {
+  const entries = Object.entries(membersOf(json));
+  return new Map(entries.map(([key, value]) => [sequenceOf(Number(key)), decode(value)]));
+}
+
+// As in Go, `null` is the same as nothing.
+
+function membersOf(value: unknown): Json {
+  if (!isObject(value ?? {})) throw invalid();
+  return objectOf(value);
+}
+
+function sequenceOf(value: unknown): number {
+  if (countOf(value) !== (value ?? 0)) throw invalid();
+  return countOf(value);
+}
+
+function nanosOf(value: unknown): number {
+  const ns = value ?? 0;
+  if (typeof ns !== 'number' || Math.abs(ns) >= 2 ** 63) throw invalid();
+  return ns;
 }

@@ -5,10 +5,7 @@
  */
 
 import { utf8FromLatin1 } from '../../base/go-json.ts';
-import { parseObject } from '../../base/parse-object.ts';
-import type { ClientInfo } from '../../connection/client-info.ts';
-import { headerValue } from '../../deliver/message-header.ts';
-import { requestInfoHeader } from '../../deliver/service-imports.ts';
+import { requesterIn } from '../../deliver/service-imports.ts';
 import { ApiCall, type ApiHandler } from '../api/api-call.ts';
 import { apiHandlers } from '../api/api-table.ts';
 import { askedCreate, consumerCreate } from '../api/consumer-create.ts';
@@ -60,7 +57,7 @@ export class ClusterApi {
   process(heard: ApiRequest): void {
     const { js, isStopped } = this.cluster;
     if (isStopped || heard.account !== js.host.systemAccount) return;
-    const client = clientOf(heard);
+    const client = requesterIn(heard.header);
     if (client === undefined) {
       this.processOfSystem(heard);
       return;
@@ -151,11 +148,4 @@ export class ClusterApi {
       ? { ...handler, alongside: handler === msgDelete ? besideOtherDeletes : () => stream }
       : { ...handler, reads: true };
   }
-}
-
-function clientOf({ header }: ApiRequest): ClientInfo | undefined {
-  const text = header && headerValue(header, requestInfoHeader);
-  const client: ClientInfo | undefined =
-    text === undefined ? undefined : parseObject(utf8FromLatin1(text));
-  return client !== undefined && typeof accountOf({ client }) === 'string' ? client : undefined;
 }

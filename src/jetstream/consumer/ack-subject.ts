@@ -36,7 +36,7 @@ export class AckSubject {
     return this.sequence > 0;
   }
 
-  /** -1: not a number. */
+  /** -1: not a number, or none that a sequence can be. */
   private number(buffer: Uint8Array, token: number): number {
     const end = this.starts[token + 1]! - 1;
     let at = this.starts[token]!;
@@ -47,6 +47,6 @@ export class AckSubject {
       if (digit < 0 || digit > 9) return -1;
       value = value * 10 + digit;
     }
-    return value;
+    return value <= Number.MAX_SAFE_INTEGER ? value : -1;
   }
 }

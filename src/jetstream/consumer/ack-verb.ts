@@ -42,7 +42,9 @@ export function nakDelay(argument: string, bad: (text: string) => void): bigint 
     if (!text.startsWith('{')) return parseDuration(text);
     const { delay } = JSON.parse(text) as { delay?: unknown };
     if (delay === undefined || delay === null) return 0n;
-    if (typeof delay === 'number' && Number.isInteger(delay)) return BigInt(delay);
+    const isInt64 =
+      typeof delay === 'number' && Number.isInteger(delay) && Math.abs(delay) <= 2 ** 63;
+    if (isInt64) return BigInt(delay);
   } catch (error) {
     if (!(error instanceof DurationError || error instanceof SyntaxError)) throw error;
   }

@@ -60,7 +60,7 @@ export function checkConsumerWish(
   }
   if (wish.action === 'update') throw apiError('JSConsumerDoesNotExist');
   checkConsumerRoom(complete, rules, () => around.neighbours());
-  if (byteLength(complete.durable_name) > nameMax) throw apiError('JSConsumerNameTooLong', nameMax);
+  if (byteLength(name) > nameMax) throw apiError('JSConsumerNameTooLong', nameMax);
   return complete;
 }
 

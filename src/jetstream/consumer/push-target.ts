@@ -8,7 +8,9 @@
  * messages; the answer says that they were taken. Above the window nothing is sent until it comes. The window
  * doubles with each answer.
  */
+
 import { base62Digits } from '../../base/base62.ts';
+import { countOf } from '../../base/foreign-json.ts';
 import { millisOf } from '../../base/nanos.ts';
 import { headerValue } from '../../deliver/message-header.ts';
 import type { NumberedReply } from '../../deliver/numbered-reply.ts';
@@ -244,10 +246,10 @@ export class PushTarget {
     this.askedBytes = 0;
     const { consumer } = this;
     if (consumer.state.policy === 'flow_control' && header !== undefined) {
-      const sequence = Number(headerValue(header, 'Nats-Last-Stream') ?? 0);
-      const delivery = Number(headerValue(header, 'Nats-Last-Consumer') ?? 0);
+      const sequence = countOf(Number(headerValue(header, 'Nats-Last-Stream')));
+      const delivery = countOf(Number(headerValue(header, 'Nats-Last-Consumer')));
       if (sequence > 0) {
-        consumer.acks.all(sequence, Math.max(0, delivery || 0), '');
+        consumer.acks.all(sequence, delivery, '');
         consumer.lastAckedMs = consumer.nowMs;
       }
     }

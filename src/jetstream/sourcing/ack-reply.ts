@@ -11,7 +11,8 @@ export interface AckReply {
   readonly pending: number;
 }
 
-const digitsMax = 19;
+const int64Max = '9223372036854775807';
+const digitsMax = int64Max.length;
 
 /** Undefined for what is no such subject. */
 export function parseAckReply(reply: string): AckReply | undefined {
@@ -20,7 +21,7 @@ export function parseAckReply(reply: string): AckReply | undefined {
   if (tokens.length !== 9 && tokens.length < 11) return undefined;
   const at = tokens.length === 9 ? 2 : 4;
   for (let i = at + 2; i < at + 7; i++) if (!isNumber(tokens[i]!)) return undefined;
-  return {
+  const ack = {
     stream: tokens[at]!,
     consumer: tokens[at + 1]!,
     deliveries: Number(tokens[at + 2]),
@@ -29,6 +30,8 @@ export function parseAckReply(reply: string): AckReply | undefined {
     time: tokens[at + 5]!,
     pending: Number(tokens[at + 6]),
   };
+  const isTime = ack.time.length < digitsMax || ack.time <= int64Max;
+  return isTime && ack.streamSequence < Number.MAX_SAFE_INTEGER ? ack : undefined;
 }
 
 function isNumber(text: string): boolean {

@@ -60,7 +60,7 @@ function requestHeader({ kind, identity }: UpstreamRules, level: number): Buffer
   return Buffer.from(`NATS/1.0\r\n${needs}${known}\r\n`, 'latin1');
 }
 
-function apiSubject({ external }: StreamSource, rest: string): string {
+export function apiSubject({ external }: StreamSource, rest: string): string {
   const prefix = external === undefined ? '$JS.API' : external.api;
   return wireSubject(`${prefix}.${rest}`.replaceAll('..', '.'));
 }

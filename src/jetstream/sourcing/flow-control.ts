@@ -11,6 +11,8 @@ import type { Upstream } from './upstream.ts';
 
 /** Heartbeats that name the same reply before it counts as an error. */
 const stalledRepliesMax = 3;
+/** Whoever writes a heartbeat must not make the server publish elsewhere. */
+const replyPrefix = '$JS.FC.';
 const stalledError = apiError('JSSourceConsumerFlowControlStalled');
 
 export class FlowControl {
@@ -58,7 +60,7 @@ export class FlowControl {
     if (reply === '') {
       this.stalled = '';
       if (this.answered) this.onHeard();
-    } else if (reply !== this.due) this.onStalled(reply);
+    } else if (reply !== this.due && reply.startsWith(replyPrefix)) this.onStalled(reply);
   }
 
   private onStalled(reply: string): void {
@@ -89,7 +91,6 @@ export class FlowControl {
   }
 
   private publish(reply: string, header?: Buffer): void {
-    const rest = header === undefined ? {} : { header };
-    this.upstream.stream.account.client.publish(reply, Buffer.alloc(0), rest);
+    this.upstream.stream.account.publish(reply, Buffer.alloc(0), header);
   }
 }

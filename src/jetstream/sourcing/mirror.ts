@@ -2,11 +2,11 @@
  * A mirror: a stream that is the copy of another one, with its sequences and times. What is missing there
  * is skipped here. Its position is the end of its store: what a failed commit lost is asked for again.
  */
-import { nameHash } from '../../base/name-hash.ts';
 import { setNanosFromBigInt } from '../../base/nanos.ts';
 import type { ConsumerConfig } from '../consumer/consumer-config.ts';
 import type { Stream, StreamPart } from '../stream/stream.ts';
 import type { StreamSource } from '../stream/stream-config.ts';
+import { mirrorConsumerName } from './consumer-names.ts';
 import { withoutForeignHeaders } from './foreign-headers.ts';
 import type { SourcedMsg, SourceInflow } from './source-inflow.ts';
 import { type StreamSourceInfo, sourceInfoOf } from './source-info.ts';
@@ -27,7 +27,7 @@ export class Mirror implements StreamPart, UpstreamRules {
   constructor(stream: Stream, source: StreamSource) {
     this.stream = stream;
     this.source = source;
-    this.consumerName = `JS_MIRROR_${nameHash(stableId(stream))}`;
+    this.consumerName = mirrorConsumerName(stream);
     this.transforms = new SourceTransforms(source, stream.account.js.host.random);
     this.upstream = new Upstream(stream, this);
   }
@@ -98,10 +98,4 @@ export class Mirror implements StreamPart, UpstreamRules {
   onTaken(): void {}
 
   onRecreated(): void {}
-}
-
-/** Names a stream among all that may read from the same one. */
-export function stableId(stream: Stream): string {
-  const { domain } = stream.account.js;
-  return `${stream.name} ${stream.account.name}${domain === '' ? '' : ` ${domain}`}`;
 }

@@ -4,7 +4,6 @@
  *
  * A source begins behind its durable position (source-positions.ts), also after a commit that failed.
  */
-import { nameHash } from '../../base/name-hash.ts';
 import { nanosWithin, secondsOf } from '../../base/nanos.ts';
 import { parseRfc3339, rfc3339Of } from '../../base/rfc3339.ts';
 import type { Timer } from '../../platform/clock.ts';
@@ -12,8 +11,8 @@ import type { ConsumerConfig } from '../consumer/consumer-config.ts';
 import { withHeaderAdded, withoutHeader } from '../stream/header-edit.ts';
 import type { Stream, StreamPart } from '../stream/stream.ts';
 import type { StreamConfig, StreamSource } from '../stream/stream-config.ts';
+import { sourceConsumerName } from './consumer-names.ts';
 import { withoutForeignHeaders } from './foreign-headers.ts';
-import { stableId } from './mirror.ts';
 import type { SourcedMsg, SourceInflow } from './source-inflow.ts';
 import { type StreamSourceInfo, sourceInfoOf } from './source-info.ts';
 import { sourceHeader, sourceHeaderName, sourceName } from './source-name.ts';
@@ -33,6 +32,8 @@ class Source implements UpstreamRules {
   identity: string;
   /** The upstream stream was made anew: everything from its beginning is new. */
   recreated = false;
+  /** What waits until it has a consumer. */
+  readonly afterOpen: (() => void)[] = [];
   /** Where the last consumer began: what is before is not wanted. */
   private begun = 0;
   private readonly owner: Sources;
@@ -43,7 +44,7 @@ class Source implements UpstreamRules {
     this.owner = owner;
     this.source = source;
     this.name = sourceName(source);
-    this.consumerName = consumerName(stream, source, all);
+    this.consumerName = sourceConsumerName(stream, source, all);
     this.transforms = new SourceTransforms(source, stream.account.js.host.random);
     this.upstream = new Upstream(stream, this);
     this.identity = owner.positions.get(this.name)?.identity ?? '';
@@ -97,7 +98,13 @@ class Source implements UpstreamRules {
     this.identity = identity;
     this.recreated = false;
     this.begun = delivered;
+    this.release();
     return Math.max(this.position, delivered);
+  }
+
+  /** It has a consumer, or needs none any more. */
+  release(): void {
+    for (const action of this.afterOpen.splice(0)) action();
   }
 
   onRecreated(): void {
@@ -177,6 +184,14 @@ export class Sources implements StreamPart {
     for (const { upstream } of this.sources.values()) upstream.hurry();
   }
 
+  /** Runs `action` when this source has a consumer. False: it is none of those that are read here. */
+  whenReading(source: StreamSource, action: () => void): boolean {
+    const reading = this.sources.get(sourceName(source));
+    if (reading?.upstream.isOpen) action();
+    else reading?.afterOpen.push(action);
+    return reading !== undefined;
+  }
+
   private leave(): void {
     this.timer?.clear();
     for (const { upstream } of this.sources.values()) upstream.close();
@@ -184,6 +199,7 @@ export class Sources implements StreamPart {
   }
 
   async stop(deleted: boolean): Promise<void> {
+    if (deleted) for (const source of this.sources.values()) source.release();
     this.leave();
     await this.positions.close(deleted);
   }
@@ -210,9 +226,12 @@ export class Sources implements StreamPart {
   private followNow(): void {
     const configured = this.stream.config.sources ?? [];
     const wanted = new Map(configured.map((source) => [sourceName(source), source]));
-    for (const [name, { upstream }] of [...this.sources]) {
-      if (wanted.has(name)) continue;
-      upstream.close();
+    for (const [name, reading] of [...this.sources]) {
+      const source = wanted.get(name);
+      const consumer = source && sourceConsumerName(this.stream, source, configured);
+      if (consumer === reading.consumerName) continue;
+      reading.upstream.close();
+      reading.release();
       this.sources.delete(name);
     }
     for (const [name, source] of wanted) {
@@ -222,11 +241,4 @@ export class Sources implements StreamPart {
       added.upstream.start();
     }
   }
-}
-
-/** A stream that is named twice among the sources needs a consumer for each. */
-function consumerName(stream: Stream, source: StreamSource, all: readonly StreamSource[]): string {
-  const once = all.filter(({ name }) => name === source.name).length < 2;
-  const id = nameHash(stableId(stream));
-  return `JS_SRC_${nameHash(once ? id : `${id} ${sourceName(source)}`)}`;
 }

@@ -17,7 +17,8 @@ import { headerValue } from '../../deliver/message-header.ts';
 import type { Timer } from '../../platform/clock.ts';
 import type { Subscription } from '../../subject/subscription.ts';
 import { wireSubject } from '../../subject/tokens.ts';
-import type { ApiErrorBody } from '../api-error.ts';
+import { isValidPublishSubject, isValidSubject } from '../../subject/validate.ts';
+import { type ApiErrorBody, decodeApiError } from '../api-error.ts';
 import type { ConsumerConfig } from '../consumer/consumer-config.ts';
 import { apiError } from '../error-table.ts';
 import type { Stream } from '../stream/stream.ts';
@@ -27,6 +28,7 @@ import { consumerRequest, randomLetters } from './consumer-request.ts';
 import { FlowControl } from './flow-control.ts';
 import { RetryPace } from './retry-pace.ts';
 import { type SourcedMsg, SourceInflow } from './source-inflow.ts';
+import { decodeUpstreamAnswer, type UpstreamAnswer } from './upstream-answer.ts';
 
 const stalledMs = 10_000;
 const healthEveryMs = 1000;
@@ -69,11 +71,22 @@ export interface UpstreamRules {
   onRecreated(): void;
 }
 
-interface CreateAnswer {
-  readonly error?: ApiErrorBody;
-  readonly name?: string;
-  readonly config?: { readonly deliver_subject?: string; readonly ack_policy?: string };
-  readonly delivered?: { readonly stream_seq?: number };
+/** The consumer that an origin says it has made. */
+interface OpenedConsumer {
+  readonly name: string;
+  readonly ackPolicy: string | undefined;
+  readonly deliverSubject: string;
+  readonly delivered: number;
+  readonly identity: string;
+}
+
+/** The identity becomes a word in the header of every message. */
+function isUsable({ deliverSubject, delivered, identity }: OpenedConsumer): boolean {
+  return (
+    isValidPublishSubject(deliverSubject) &&
+    Number.isSafeInteger(delivered + 1) &&
+    /^[!-~]{0,255}$/.test(identity)
+  );
 }
 
 export class Upstream {
@@ -118,12 +131,16 @@ export class Upstream {
     return BigInt(Math.round((this.host.clock.monotonicMs() - this.heardMs) * 1e6));
   }
 
+  get isOpen(): boolean {
+    return this.state === 'open';
+  }
+
   start(): void {
     this.stream.account.js.upstreams.add(this);
     const { external, name } = this.rules.source;
-    if (external !== undefined) {
-      // Its server may share our account: then it tells of its streams.
-      const events = wireSubject(`$JS.EVENT.ADVISORY.STREAM.*.${name}`);
+    const events = wireSubject(`$JS.EVENT.ADVISORY.STREAM.*.${name}`);
+    // Its server may share our account: then it tells of its streams. Nobody has checked the name of such a one.
+    if (external !== undefined && isValidSubject(events)) {
       this.eventSub = this.client.subscribe(events, () => this.hurry());
     }
     this.health = this.host.timers.every(healthEveryMs, () => this.checkHealth());
@@ -251,22 +268,32 @@ export class Upstream {
 
   private onAnswer(header: Buffer | undefined, payload: Buffer): void {
     if (this.state !== 'asking') return;
-    let answer: CreateAnswer;
+    let answer: UpstreamAnswer;
     try {
-      answer = JSON.parse(payload.toString('utf8')) as CreateAnswer;
+      answer = decodeUpstreamAnswer(payload);
     } catch (error) {
       this.host.logger.warn(`JetStream bad ${this.rules.kind} consumer create response`);
       this.fail(apiError('JSInvalidJSON', (error as Error).message).body());
       return;
     }
-    if (answer.error !== undefined || answer.config === undefined) this.onRefusal(answer.error);
-    else this.open(answer, (header && headerValue(header, 'Nats-Stream-Identity')) ?? '');
+    const identity = (header && headerValue(header, 'Nats-Stream-Identity')) ?? '';
+    const { config, delivered } = answer;
+    const subject = this.rules.source.consumer?.deliver_subject ?? config?.deliver_subject ?? '';
+    const opened = {
+      name: answer.name ?? '',
+      ackPolicy: config?.ack_policy,
+      deliverSubject: wireSubject(subject),
+      delivered: Number(delivered?.stream_seq ?? 0n),
+      identity,
+    };
+    if (answer.error === undefined && config !== undefined && isUsable(opened)) this.open(opened);
+    else this.onRefusal(decodeApiError(answer.error));
   }
 
   private onRefusal(error: ApiErrorBody | undefined): void {
     const code = error?.err_code;
     const { kind } = this.rules;
-    if (code === identityMismatch) {
+    if (code === identityMismatch && this.rules.identity !== '') {
       this.rules.onRecreated();
       this.ask(this.askedLevel);
       return;
@@ -278,7 +305,7 @@ export class Upstream {
     const told = error ?? this.setupFailed('invalid consumer create response');
     this.host.logger.warn(
       `JetStream error response for stream ${this.stream.name} create ${kind} consumer ` +
-        `${this.rules.source.name}: ${told.description} (${told.err_code})`,
+        `${this.rules.source.name}: ${told.description ?? ''} (${told.err_code})`,
     );
     this.fail(told);
   }
@@ -289,20 +316,18 @@ export class Upstream {
     return apiError(id, text).body();
   }
 
-  private open(answer: CreateAnswer, identity: string): void {
+  private open({ name, ackPolicy, deliverSubject, delivered, identity }: OpenedConsumer): void {
     const { kind, source } = this.rules;
-    const durable = source.consumer;
-    if (durable !== undefined && answer.config?.ack_policy !== 'flow_control') {
+    if (source.consumer !== undefined && ackPolicy !== 'flow_control') {
       const id =
         kind === 'mirror' ? 'JSMirrorConsumerRequiresAckFC' : 'JSSourceConsumerRequiresAckFC';
       this.fail(apiError(id).body());
       return;
     }
-    const deliver = durable?.deliver_subject ?? answer.config?.deliver_subject ?? '';
     this.cancel();
     this.state = 'open';
     this.pace.fails = 0;
-    this.consumer = answer.name ?? '';
+    this.consumer = name;
     this.consumerSequence = 0;
     this.deliveredSequence = 0;
     this.flow.restart();
@@ -311,10 +336,9 @@ export class Upstream {
       onTaken: (origin, sequence) => this.rules.onTaken(origin, sequence),
       onRefused: (problem) => this.onRefused(problem),
     });
-    this.streamSequence = this.rules.onOpen(answer.delivered?.stream_seq ?? 0, identity);
-    this.deliverSub = this.client.subscribe(
-      wireSubject(deliver),
-      (subject, reply, header, payload) => this.onDelivery(subject, reply, header, payload),
+    this.streamSequence = this.rules.onOpen(delivered, identity);
+    this.deliverSub = this.client.subscribe(deliverSubject, (subject, reply, header, payload) =>
+      this.onDelivery(subject, reply, header, payload),
     );
   }
 

@@ -3,6 +3,7 @@
  * `{"val":"<sum>"}`. A message from another stream brings that stream's value instead: `Nats-Counter-Sources`
  * remembers the value of each source, and the difference to the last one is what is added.
  */
+import { parseObject } from '../../base/foreign-json.ts';
 import { goJson, utf8FromLatin1 } from '../../base/go-json.ts';
 import type { ApiError } from '../api-error.ts';
 import type { Candidate } from './candidate.ts';
@@ -49,7 +50,7 @@ function applyOrigin(c: Candidate, origin: string, sources: CounterSources): boo
 
 /** Undefined: the payload is no counter. A value that is no number counts as 0, as in nats-server. */
 export function counterValue(payload: Buffer): bigint | undefined {
-  const document = parseObject(payload);
+  const document = parseObject(payload.toString('utf8'));
   if (document === undefined) return undefined;
   const value = document['val'] ?? '';
   return typeof value === 'string' ? (decimal(value) ?? 0n) : undefined;
@@ -66,7 +67,7 @@ function sourcesOf(last: LastMessage | undefined): CounterSources | undefined {
   const length = scan.length(headers.counterSources);
   if (length === 0) return sources;
   const start = scan.start(headers.counterSources);
-  const document = parseObject(last.header.subarray(start, start + length));
+  const document = parseObject(last.header.toString('utf8', start, start + length));
   if (document === undefined) return undefined;
   for (const [stream, values] of Object.entries(document)) {
     if (typeof values !== 'object' || values === null) return undefined;
@@ -75,14 +76,4 @@ function sourcesOf(last: LastMessage | undefined): CounterSources | undefined {
     sources.set(stream, new Map(entries as [string, string][]));
   }
   return sources;
-}
-
-function parseObject(json: Buffer): Record<string, unknown> | undefined {
-  try {
-    const value: unknown = JSON.parse(json.toString('utf8'));
-    const plain = typeof value === 'object' && value !== null && !Array.isArray(value);
-    return plain ? (value as Record<string, unknown>) : undefined;
-  } catch {
-    return undefined;
-  }
 }

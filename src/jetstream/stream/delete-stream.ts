@@ -1,6 +1,7 @@
 /** How a stream ends for good. */
 import { errorText } from '../../base/error-text.ts';
 import { reopenStream } from '../recover-account.ts';
+import { prepareCleanup } from '../sourcing/consumer-cleanup.ts';
 import type { Stream } from './stream.ts';
 
 /**
@@ -10,6 +11,7 @@ import type { Stream } from './stream.ts';
 export async function deleteStream(stream: Stream): Promise<void> {
   const { account, name } = stream;
   const { disk, directory } = account.js.storeParts(account, name);
+  const cleanUp = prepareCleanup(stream);
   account.streams.delete(name);
   try {
     await stream.stop(true);
@@ -22,4 +24,5 @@ export async function deleteStream(stream: Stream): Promise<void> {
     const label = `'${account.name} > ${name}'`;
     account.js.host.logger.warn(`Files of stream ${label} are left: ${errorText(error)}`);
   }
+  cleanUp();
 }

@@ -3,6 +3,7 @@
  * (publish-checks.ts) and has it staged. Nothing is changed before all checks have passed.
  */
 import { utf8FromLatin1 } from '../../base/go-json.ts';
+import { decodeClientInfo } from '../../connection/client-info.ts';
 import type { JetStreamEvent } from '../../deliver/message-trace.ts';
 import type { StreamStore } from '../../store/stream-store.ts';
 import { wireSubject } from '../../subject/tokens.ts';
@@ -176,11 +177,6 @@ export function headerOf(inbound: InboundMsg): Buffer | undefined {
 /** The reply subject as the publisher wrote it: a service import on the way replaces it. */
 function sentReply(c: Candidate): string {
   if (!c.reply.startsWith('_R_.') || !c.scan.has(headers.requestInfo)) return c.reply;
-  try {
-    const json = Buffer.from(c.scan.text(headers.requestInfo), 'latin1').toString();
-    const { reply } = JSON.parse(json) as { reply?: unknown };
-    return typeof reply === 'string' ? wireSubject(reply) : c.reply;
-  } catch {
-    return c.reply;
-  }
+  const reply = decodeClientInfo(c.scan.text(headers.requestInfo))?.reply;
+  return reply === undefined ? c.reply : wireSubject(reply);
 }

@@ -15,6 +15,7 @@ import type { StreamStore } from '../../store/stream-store.ts';
 import { StreamConsumers } from '../consumer/stream-consumers.ts';
 import { apiError } from '../error-table.ts';
 import type { JsAccount } from '../js-account.ts';
+import { prepareCleanup } from '../sourcing/consumer-cleanup.ts';
 import { Mirror } from '../sourcing/mirror.ts';
 import { SourceTransforms } from '../sourcing/source-transforms.ts';
 import { Sources } from '../sourcing/sources.ts';
@@ -183,6 +184,7 @@ export async function updateStream(stream: Stream, config: StreamConfig): Promis
     const parts = account.js.storeParts(account, config.name);
     collect = await encodeStreamMeta(parts, definitionOf(stream, config));
   }
+  const cleanUp = prepareCleanup(stream);
   await stream.store.updateConfig(storeConfigOf(config), {
     collect,
     apply() {
@@ -192,6 +194,7 @@ export async function updateStream(stream: Stream, config: StreamConfig): Promis
   });
   // Sources that are new are followed once it is known where they were left: the answer tells of them.
   await stream.sources.recover();
+  cleanUp();
   if (retention !== config.retention) await consumers.retention.onChanged();
 }
 

@@ -7,12 +7,12 @@
  * last mark deletes the consumer.
  */
 
+import { countOf, type Json } from '../../base/foreign-json.ts';
 import { utf8FromLatin1 } from '../../base/go-json.ts';
 import { inLanes } from '../../base/in-lanes.ts';
 import { nameHash } from '../../base/name-hash.ts';
 import { nothing } from '../message/msg-writer.ts';
 import { maxAckPending, pause } from '../mqtt-host.ts';
-import { countOf, type Json } from '../stored/foreign-json.ts';
 import type { JsClient } from '../stored/js-client.ts';
 import { errorCodes, JsError, tolerate } from '../stored/js-error.ts';
 import { prefixes, sessionSubject, streams } from '../stored/names.ts';

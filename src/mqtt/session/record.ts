@@ -3,13 +3,20 @@
  * nats-server ignores. A record is foreign input: what makes no sense in it is left out.
  */
 
+import {
+  bytesOf,
+  countOf,
+  type Json,
+  listOf,
+  objectOf,
+  parseObject,
+  textOf,
+} from '../../base/foreign-json.ts';
 import { goJson, utf8FromLatin1 } from '../../base/go-json.ts';
 import { nameHash } from '../../base/name-hash.ts';
-import { parseObject } from '../../base/parse-object.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import { isSendable, pubLine, storedLines, storedMessage } from '../message/headers.ts';
 import type { Message } from '../message/message.ts';
-import { bytesOf, countOf, type Json, listOf, objectOf, textOf } from '../stored/foreign-json.ts';
 import { prefixes } from '../stored/names.ts';
 import { type Filter, isInternal, isUsable, keyOf } from './filter.ts';
 

@@ -3,13 +3,12 @@
  * on this server by `claim`, on others by the answer to its stored record, which all servers hear.
  */
 
+import { countOf, parseObject, textOf } from '../../base/foreign-json.ts';
 import { goQuote } from '../../base/go-quote.ts';
-import { parseObject } from '../../base/parse-object.ts';
 import { closeReasons } from '../../connection/close-reason.ts';
 import type { Connection } from '../../connection/connection.ts';
 import type { InboundMsg } from '../../wire/inbound-msg.ts';
 import { pause } from '../mqtt-host.ts';
-import { countOf, textOf } from '../stored/foreign-json.ts';
 import { tolerate } from '../stored/js-error.ts';
 import { SessionRecord } from './record.ts';
 import { collision, conflicts, type SessionStore } from './session-store.ts';

@@ -7,6 +7,7 @@
 import type { Account } from '../../account/account.ts';
 import { errorText } from '../../base/error-text.ts';
 import { FewAtATime } from '../../base/few-at-a-time.ts';
+import { bytesOf, countOf, type Json, objectOf, textOf } from '../../base/foreign-json.ts';
 import { goJson, utf8FromLatin1 } from '../../base/go-json.ts';
 import { goQuote } from '../../base/go-quote.ts';
 import { Nuid } from '../../base/nuid.ts';
@@ -22,7 +23,6 @@ import { msgWriter, nothing } from '../message/msg-writer.ts';
 import { apiTimeoutMs, type MqttHost, pause } from '../mqtt-host.ts';
 import { Span } from '../wire/span.ts';
 import { AckRoute } from './ack-route.ts';
-import { bytesOf, countOf, type Json, objectOf, textOf } from './foreign-json.ts';
 import { errorCodes, JsError, tolerate } from './js-error.ts';
 import { decodeReply, Replies, type Waiter } from './replies.ts';
 

@@ -3,12 +3,11 @@
  * in a map per request. Guarded by the bench rows of QoS 1.
  */
 
-import { parseObject } from '../../base/parse-object.ts';
+import { countOf, type Json, objectOf, parseObject, textOf } from '../../base/foreign-json.ts';
 import type { Timer } from '../../platform/clock.ts';
 import type { InboundMsg } from '../../wire/inbound-msg.ts';
 import { apiTimeoutMs, type MqttHost } from '../mqtt-host.ts';
 import { Span } from '../wire/span.ts';
-import { countOf, type Json, objectOf, textOf } from './foreign-json.ts';
 import { JsError } from './js-error.ts';
 
 /** It is called in the middle of a delivery: it must not publish, nor keep the body. */

@@ -3,14 +3,13 @@
  * new one when a delivery or the heartbeats are missed. The index may name too much: the stream decides.
  */
 
-import { parseObject } from '../../base/parse-object.ts';
+import { countOf, objectOf, parseObject, textOf } from '../../base/foreign-json.ts';
 import { AckSubject } from '../../jetstream/consumer/ack-subject.ts';
 import type { Subscription } from '../../subject/subscription.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import type { InboundMsg } from '../../wire/inbound-msg.ts';
 import { lineValue } from '../message/headers.ts';
 import { pause } from '../mqtt-host.ts';
-import { countOf, objectOf, textOf } from './foreign-json.ts';
 import type { JsClient } from './js-client.ts';
 import { prefixes, streams } from './names.ts';
 import { SubjectTree } from './subject-tree.ts';

@@ -1,7 +1,7 @@
 /** The retained messages of an account, in nats-server's form. Memory holds their subjects; the stream has the rest. */
 
+import { bytesOf, countOf, parseObject, textOf } from '../../base/foreign-json.ts';
 import { goJson, utf8FromLatin1 } from '../../base/go-json.ts';
-import { parseObject } from '../../base/parse-object.ts';
 import { workTurns } from '../../platform/work-turns.ts';
 import { hasWildcard, wireSubject } from '../../subject/tokens.ts';
 import { isSendable, line, lineValue, storedLines, storedMessage } from '../message/headers.ts';
@@ -9,7 +9,6 @@ import type { Message } from '../message/message.ts';
 import { secondsLeft } from '../message/property-lines.ts';
 import { Span } from '../wire/span.ts';
 import { topicOfSubject } from '../wire/topic.ts';
-import { bytesOf, countOf, textOf } from './foreign-json.ts';
 import type { JsClient, Loaded } from './js-client.ts';
 import { prefixes, streams } from './names.ts';
 import { RecentlyLoaded } from './recently-loaded.ts';

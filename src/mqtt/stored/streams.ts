@@ -1,14 +1,20 @@
 /** Makes the five streams of an account where they are missing, and converts what older nats-servers have left. */
 
+import {
+  countOf,
+  type Json,
+  listOf,
+  objectOf,
+  parseObject,
+  textOf,
+} from '../../base/foreign-json.ts';
 import { utf8FromLatin1 } from '../../base/go-json.ts';
 import { goQuote } from '../../base/go-quote.ts';
 import { nameHash } from '../../base/name-hash.ts';
-import { parseObject } from '../../base/parse-object.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import { isInsertableSubject } from '../../subject/validate.ts';
 import { isSendable } from '../message/headers.ts';
 import { Span } from '../wire/span.ts';
-import { countOf, type Json, listOf, objectOf, textOf } from './foreign-json.ts';
 import type { JsClient } from './js-client.ts';
 import { errorCodes, tolerate } from './js-error.ts';
 import { prefixes, sessionSubject, streams } from './names.ts';

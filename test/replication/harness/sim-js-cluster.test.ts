@@ -40,10 +40,8 @@ test('a partition holds messages back, and loses them when its routes are cut', 
 });
 
 test('a disk outlives kill and power cut, and not a wipe', async () => {
-  const cluster = new SimJsCluster({ servers: 1 });
+  const cluster = await SimJsCluster.alone();
   const node = cluster.node('n1');
-  node.config = node.config.replace(/^cluster \{[^}]*\}/m, '');
-  await node.start();
   await cluster.client().api('STREAM.CREATE.S', { name: 'S' });
   const sequences = [];
   for (const end of ['kill', 'powerCut', 'stop', 'wipe'] as const) {

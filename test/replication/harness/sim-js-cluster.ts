@@ -52,6 +52,15 @@ export class SimJsCluster extends JsCluster<SimJsNode> {
     return cluster;
   }
 
+  /** One server that is in no cluster, and has started. */
+  static async alone(options?: SimJsClusterOptions): Promise<SimJsCluster> {
+    const cluster = new SimJsCluster({ ...options, servers: 1 });
+    const node = cluster.node('n1');
+    node.config = node.config.replace(/^cluster \{[^}]*\}/m, '');
+    await node.start();
+    return cluster;
+  }
+
   /** Starts all, and waits for their leader and all their routes: two may lack theirs for a second. */
   async form(): Promise<void> {
     await this.startAll();

@@ -1,9 +1,9 @@
 /** Infos of streams and consumers in a cluster, and how servers ask each other for them: `$JSC.SI` and `$JSC.CI`. */
 
 import { Buffer } from 'node:buffer';
+import { parseObject } from '../../../base/foreign-json.ts';
 import { goJson } from '../../../base/go-json.ts';
 import { inLanes } from '../../../base/in-lanes.ts';
-import { parseObject } from '../../../base/parse-object.ts';
 import { rfc3339, zeroTimeText } from '../../../base/rfc3339.ts';
 import type { Subscription } from '../../../subject/subscription.ts';
 import { wireSubject } from '../../../subject/tokens.ts';
@@ -16,6 +16,7 @@ import type { Stream } from '../../stream/stream.ts';
 import { type StreamInfo, streamInfo, streamState } from '../../stream/stream-info.ts';
 import type { JetStreamCluster } from '../jetstream-cluster.ts';
 import { type Assignment, accountOf } from '../meta/assignment.ts';
+import { decodeStoreEnd, storeEndQuestion } from '../store-end.ts';
 import { dutyFor, suspicionMs } from '../who-answers.ts';
 
 const noPayload = Buffer.alloc(0);
@@ -97,19 +98,13 @@ export class AssetInfos {
     peers: readonly string[],
     sequence: number,
   ): Promise<boolean> {
-    const open = new Set<unknown>(peers);
-    await this.cluster.questions.ask(
-      subjectOf(stream),
-      Buffer.from('{"state":true}'),
-      askAgainMs,
-      (answer) => {
-        const { peer, state }: { peer?: unknown; state?: { last_seq?: number } } =
-          parseObject(answer.toString()) ?? {};
-        if ((state?.last_seq ?? 0) < sequence) return true;
-        open.delete(peer);
-        return open.size === 0;
-      },
-    );
+    const open = new Set(peers);
+    await this.cluster.questions.ask(subjectOf(stream), storeEndQuestion, askAgainMs, (answer) => {
+      const { peer, lastSequence } = decodeStoreEnd(answer);
+      if (lastSequence < sequence) return true;
+      open.delete(peer);
+      return open.size === 0;
+    });
     return open.size === 0;
   }
 
@@ -126,12 +121,10 @@ export class AssetInfos {
         const { name, config } = assignment;
         const local = assets.of(assignment)?.consumer;
         if (local?.leads) return local;
-        const info:
-          | { delivered?: object; ack_floor?: object; num_ack_pending?: number }
-          | undefined = parseObject(await this.ask(assignment, forBackup.timeoutMs));
+        const info = parseObject(await this.ask(assignment, forBackup.timeoutMs));
         if (info === undefined)
           throw new Error(`failed to get consumer state for '${stream} > ${name}'`);
-        const { ack_floor = {}, delivered = {}, num_ack_pending } = info;
+        const { ack_floor, delivered, num_ack_pending } = info;
         const state = consumerStateOf({
           ack_floor,
           delivered: num_ack_pending ? ack_floor : delivered,

@@ -1,7 +1,8 @@
 /** NAMES and LIST on the meta leader. It knows the names; for the infos it asks the leaders. */
+
+import { parseObject } from '../../../base/foreign-json.ts';
 import { JsonText } from '../../../base/go-json.ts';
 import { omitEmpty } from '../../../base/omit-empty.ts';
-import { parseObject } from '../../../base/parse-object.ts';
 import type { ApiAnswer, ApiCall, ApiHandler } from '../../api/api-call.ts';
 import { consumerList } from '../../api/consumer-list.ts';
 import { consumerNames } from '../../api/consumer-names.ts';

@@ -1,14 +1,14 @@
 /** What servers tell the meta leader: that they could not follow an assignment, and consumers that are unused or restored. */
 import { Buffer } from 'node:buffer';
 import { errorText } from '../../../base/error-text.ts';
+import { parseObject } from '../../../base/foreign-json.ts';
 import { goJson, type JsonText } from '../../../base/go-json.ts';
 import { decodeLeniently, field, goTime } from '../../../base/go-struct-decode.ts';
-import { parseObject } from '../../../base/parse-object.ts';
 import { parseRfc3339 } from '../../../base/rfc3339.ts';
 import { decodeS2Stream, encodeS2Stream } from '../../../codec/s2-stream.ts';
 import type { Subscription } from '../../../subject/subscription.ts';
 import { typePrefix } from '../../api/dispatch.ts';
-import type { ApiError } from '../../api-error.ts';
+import { type ApiError, decodeApiError } from '../../api-error.ts';
 import { isAssetName } from '../../config/asset-names.ts';
 import type { ClusterPart } from '../cluster-part.ts';
 import type { JetStreamCluster } from '../jetstream-cluster.ts';
@@ -166,7 +166,7 @@ export class MemberRequests implements ClusterPart {
   private passOn(assignment: Assignment, type: string, response: JsonText): void {
     if (this.answered.has(assignment)) return;
     this.answered.add(assignment);
-    const { error }: { error?: unknown } = parseObject(response.text) ?? {};
+    const error = decodeApiError(parseObject(response.text)?.error);
     if (error !== undefined) this.cluster.answers.send(assignment, type, { error });
   }
 

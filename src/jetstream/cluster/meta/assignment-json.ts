@@ -3,6 +3,7 @@
  * not understand all of it passes it on unharmed.
  */
 import { Buffer } from 'node:buffer';
+import { parseObject } from '../../../base/foreign-json.ts';
 import { JsonText } from '../../../base/go-json.ts';
 import { GoDecodeError } from '../../../base/go-json-decode.ts';
 import {
@@ -10,12 +11,15 @@ import {
   decodeStrictly,
   field,
   type GoShape,
+  type GoShapeField,
   type GoStructValue,
+  type GoType,
 } from '../../../base/go-struct-decode.ts';
 import { omitEmpty } from '../../../base/omit-empty.ts';
 import { zeroTimeText } from '../../../base/rfc3339.ts';
 import { apiLevel } from '../../../base/version.ts';
-import type { ClientInfo } from '../../../connection/client-info.ts';
+import { type ClientInfo, checkedClientInfo } from '../../../connection/client-info.ts';
+import { isPeerId } from '../../../raft/words.ts';
 import { supportsRequiredLevel } from '../../config/asset-metadata.ts';
 import { consumerConfigShape, streamConfigShape } from '../../config/config-shapes.ts';
 import { consumerConfigOf, streamConfigOf } from '../../config/decode-config.ts';
@@ -33,11 +37,52 @@ const textOf = (latin1: string): string => Buffer.from(latin1, 'latin1').toStrin
 export const rawJson = {
   custom: (raw: string) => (raw === 'null' ? undefined : new JsonText(textOf(raw))),
 };
-const parsed = { custom: (raw: string): unknown => JSON.parse(textOf(raw)) ?? undefined };
+const clientType = {
+  custom: (raw: string): unknown => checkedClientInfo(parseObject(textOf(raw)) ?? {}),
+};
+const peerIdType = {
+  custom(raw: string): unknown {
+    const id: unknown = JSON.parse(raw);
+    if (!isPeerId(id)) throw new Error('a group names a peer by what is no id');
+    return id;
+  },
+};
+
+const fieldsOf = (type: GoType, ...keys: string[]) => keys.map((key) => field(key, type));
+const structOf = (name: string, ...fields: GoShapeField[]): GoType => ({
+  struct: { name, fields },
+  pointer: true,
+});
+
+const originType = structOf(
+  'groupOrigin',
+  field('peers', { list: peerIdType }),
+  ...fieldsOf('string', 'cluster', 'retention'),
+  field('replicas', 'int32'),
+  streamConfigShape.fields.find(({ key }) => key === 'placement')!,
+);
+
+const desiredType = structOf(
+  'desiredGroup',
+  ...fieldsOf('string', 'created', 'id', 'cluster', 'preferred'),
+  ...fieldsOf({ list: peerIdType }, 'peers', 'removed', 'members'),
+  ...fieldsOf('bool', 'scale_down', 'move', 'cancel_move'),
+  field('term', 'int'),
+  field('origin', originType),
+);
+
+const groupType = structOf(
+  'raftGroup',
+  ...fieldsOf('string', 'name', 'store', 'cluster', 'preferred'),
+  ...fieldsOf({ list: peerIdType }, 'peers', 'excluded'),
+  field('scale_up', 'bool'),
+  field('desired', desiredType),
+);
 
 const sharedFields = [
-  ...['client', 'group'].map((key) => field(key, parsed)),
-  ...['created', 'subject', 'reply'].map((key) => field(key, 'string')),
+  field('client', clientType),
+  field('group', groupType),
+  ...fieldsOf('string', 'created', 'subject', 'reply'),
 ];
 
 export const consumerAssignmentShape: GoShape = {

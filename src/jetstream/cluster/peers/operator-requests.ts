@@ -1,7 +1,6 @@
 /** Listens for the requests of operator-apis.ts. Other accounts reach these subjects too, and get no answer. */
 
-import { utf8FromLatin1 } from '../../../base/go-json.ts';
-import { parseObject } from '../../../base/parse-object.ts';
+import { decodeClientInfo } from '../../../connection/client-info.ts';
 import { headerValue } from '../../../deliver/message-header.ts';
 import { requestInfoHeader } from '../../../deliver/service-imports.ts';
 import type { Subscription } from '../../../subject/subscription.ts';
@@ -43,8 +42,7 @@ export class OperatorRequests implements ClusterPart {
   private async process(api: OperatorApi, heard: ApiRequest): Promise<void> {
     const { js, isStopped } = this.cluster;
     const info = heard.header && headerValue(heard.header, requestInfoHeader);
-    const client: ApiRequest['client'] =
-      info === undefined ? { acc: heard.account.name } : parseObject(utf8FromLatin1(info));
+    const client = info === undefined ? { acc: heard.account.name } : decodeClientInfo(info);
     if (isStopped || client === undefined) return;
     const request = { ...heard, client };
     const call = new ApiCall(js, undefined, request);

@@ -1,6 +1,8 @@
 /** What the leader of a changing group tells the meta leader. Nobody answers: a new assignment follows, or none. */
+import { countOf, isText, parseObject } from '../../../base/foreign-json.ts';
 import { goJson } from '../../../base/go-json.ts';
 import { omitEmpty } from '../../../base/omit-empty.ts';
+import { isPeerId } from '../../../raft/words.ts';
 import { type Assignment, accountOf } from '../meta/assignment.ts';
 import type { Peers } from '../place/peer-sets.ts';
 
@@ -42,8 +44,8 @@ export function encodeReport(assignment: Assignment, term: number, progress: Pro
   return Buffer.from(goJson(report), 'utf8');
 }
 
-const isText = (value: unknown) => typeof value === 'string';
-const isPeers = (value: unknown) => Array.isArray(value) && value.length > 0 && value.every(isText);
+const isPeers = (value: unknown) =>
+  Array.isArray(value) && value.length > 0 && value.every(isPeerId);
 const checks = new Map<string, (value: unknown) => boolean>([
   ['account', isText],
   ['stream', isText],
@@ -58,11 +60,9 @@ const checks = new Map<string, (value: unknown) => boolean>([
 
 /** Undefined also for one with unknown fields: a newer server may mean something by them. */
 export function decodeReport(payload: Buffer): ProgressReport | undefined {
-  try {
-    const report = JSON.parse(payload.toString('utf8')) as ProgressReport;
-    const isValid = Object.entries(report).every(([key, value]) => checks.get(key)?.(value));
-    return isValid && report.term > 0 ? report : undefined;
-  } catch {
-    return undefined;
-  }
+  const json = parseObject(payload.toString('utf8')) ?? {};
+  const { account, stream, term } = json;
+  const isValid = Object.entries(json).every(([key, value]) => checks.get(key)?.(value));
+  const isWhole = isText(account) && isText(stream) && countOf(term) > 0;
+  return isValid && isWhole ? { ...json, account, stream, term: countOf(term) } : undefined;
 }

@@ -7,8 +7,8 @@ import { wireSubject } from '../../../subject/tokens.ts';
 import type { Stream } from '../../stream/stream.ts';
 import type { JetStreamCluster } from '../jetstream-cluster.ts';
 import type { Peers } from '../place/peer-sets.ts';
+import { decodeStoreEnd, storeEndQuestion } from '../store-end.ts';
 
-const question = Buffer.from('{"state":true}');
 const answerMs = 1000;
 /** Who has got no further for so long is not waited for. */
 const stalledMs = 6000;
@@ -56,7 +56,7 @@ export class StreamCopies {
     if (this.isAsking || open.size === 0) return;
     this.isAsking = true;
     const subject = wireSubject(`$JSC.SI.${stream.account.name}.${stream.name}`);
-    const asked = this.cluster.questions.ask(subject, question, answerMs, (payload) => {
+    const asked = this.cluster.questions.ask(subject, storeEndQuestion, answerMs, (payload) => {
       const peer = this.processAnswer(payload);
       if (open.delete(peer) && this.isComplete(peer)) onComplete();
       return open.size === 0;
@@ -68,18 +68,11 @@ export class StreamCopies {
 
   /** Returns whose it is; empty: it cannot be read. */
   private processAnswer(payload: Buffer): PeerId {
-    try {
-      const { peer, state } = JSON.parse(payload.toString('utf8')) as {
-        peer: PeerId;
-        state: { last_seq: number };
-      };
-      const told = this.told.get(peer);
-      if (told !== undefined && state.last_seq > told.last) {
-        this.told.set(peer, { ...told, last: state.last_seq, movedMs: this.nowMs });
-      }
-      return peer;
-    } catch {
-      return '';
+    const { peer, lastSequence: last } = decodeStoreEnd(payload);
+    const told = this.told.get(peer);
+    if (told !== undefined && last > told.last) {
+      this.told.set(peer, { ...told, last, movedMs: this.nowMs });
     }
+    return peer;
   }
 }

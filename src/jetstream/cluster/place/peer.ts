@@ -1,4 +1,5 @@
 /** A server as placement sees it, and how that is read from its STATSZ. */
+import { listOf, objectOf, parseObject, textOf } from '../../../base/foreign-json.ts';
 import type { StorageType } from '../../stream/stream-config.ts';
 
 export interface Peer {
@@ -24,35 +25,27 @@ export function freeBytes(limit: number, used: number, reserved: number): number
   return Math.max(0, limit - Math.max(used, reserved));
 }
 
-type Members = Record<string, unknown>;
-
-const membersOf = (value: unknown): Members => Object(value) as Members;
-const textOf = (value: unknown): string => (typeof value === 'string' ? value : '');
-const numberOf = (value: unknown): number => (typeof value === 'number' ? value : 0);
+/** Limits may be beyond what is exact. */
+const numberOf = (value: unknown): number => (Number.isFinite(value) ? (value as number) : 0);
 
 /** Undefined: it names no server. */
 export function decodeStatsz(payload: Buffer): ToldPeer | undefined {
-  let told: Members;
-  try {
-    told = membersOf(JSON.parse(payload.toString('utf8')));
-  } catch {
-    return undefined;
-  }
-  const { name, id, cluster, domain, tags } = membersOf(told.server);
+  const told = parseObject(payload.toString('utf8')) ?? {};
+  const { name, id, cluster, domain, tags } = objectOf(told.server);
   if (typeof name !== 'string' || typeof id !== 'string') return undefined;
-  const { config, stats } = membersOf(membersOf(told.statsz).jetstream);
+  const { config, stats } = objectOf(objectOf(told.statsz).jetstream);
   const free = (kind: string): number =>
     freeBytes(
-      numberOf(membersOf(config)[`max_${kind}`]),
-      numberOf(membersOf(stats)[kind]),
-      numberOf(membersOf(stats)[`reserved_${kind}`]),
+      numberOf(objectOf(config)[`max_${kind}`]),
+      numberOf(objectOf(stats)[kind]),
+      numberOf(objectOf(stats)[`reserved_${kind}`]),
     );
   return {
     name,
     serverId: id,
     cluster: textOf(cluster),
     domain: textOf(domain),
-    tags: Array.isArray(tags) ? tags.map((tag) => textOf(tag).toLowerCase()) : [],
+    tags: listOf(tags).map((tag) => textOf(tag).toLowerCase()),
     free: config && stats ? { file: free('storage'), memory: free('memory') } : undefined,
   };
 }

@@ -8,6 +8,7 @@
  * message and emptied behind the removals.
  */
 import { HighwayKey, hashedContent, withHash } from '../../../codec/highway-hash.ts';
+import { StoreFormatError } from '../../../store/format/format-error.ts';
 import type { DeferredCommitter } from '../../../store/raft/deferred-committer.ts';
 import { emptyPayload } from '../../stream/candidate.ts';
 import type { Stream } from '../../stream/stream.ts';
@@ -45,12 +46,19 @@ export class Correction {
     if (bytes && isCorrection(bytes)) this.use(bytes);
   }
 
-  /** Takes the place of an earlier one. `through`: the last fetched sequence. */
-  keep(sent: Buffer, through: number): void {
+  /** Takes the place of an earlier one. `through`: the last fetched sequence. False: it cannot be read. */
+  keep(sent: Buffer, through: number): boolean {
+    try {
+      decodeStreamState(sent.subarray(headBytes));
+    } catch (error) {
+      if (error instanceof StoreFormatError) return false;
+      throw error;
+    }
     const state = withLastSequence(sent.subarray(headBytes), through);
     const bytes = Buffer.concat([sent.subarray(0, headBytes), state]);
     this.use(bytes);
     this.write(Buffer.concat(withHash(this.key, [bytes])));
+    return true;
   }
 
   /** The log is applied through `index`. Undefined: there is nothing to do. */

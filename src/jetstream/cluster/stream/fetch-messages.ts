@@ -8,6 +8,7 @@
  * (correction.ts), for which the last message waits.
  */
 import { fewPerOwner } from '../../../base/few-at-a-time.ts';
+import { countOf, parseObject, textOf } from '../../../base/foreign-json.ts';
 import type { InternalClient } from '../../../deliver/internal-client.ts';
 import type { DeferredCommitter } from '../../../store/raft/deferred-committer.ts';
 import type { RaftGroup } from '../../groups/raft-group.ts';
@@ -27,7 +28,22 @@ export interface SyncRequest {
   readonly delete_ranges: boolean;
   readonly min_applied: number;
   /** Of that entry. Only tnatsd tells it, and understands corrections. */
-  readonly min_term?: number;
+  readonly min_term: number | undefined;
+}
+
+/** Undefined: it is none. */
+export function decodeSyncRequest(body: Buffer): SyncRequest | undefined {
+  const json = parseObject(body.toString('utf8'));
+  return (
+    json && {
+      peer: textOf(json.peer),
+      first_seq: countOf(json.first_seq),
+      last_seq: countOf(json.last_seq),
+      delete_ranges: json.delete_ranges === true,
+      min_applied: countOf(json.min_applied),
+      min_term: json.min_term === undefined ? undefined : countOf(json.min_term),
+    }
+  );
 }
 
 export const leaderlessSubject = (syncSubject: string): string => `${syncSubject}.ANY`;
@@ -153,7 +169,7 @@ export class MessageFetch {
     const range = this.decode(bytes);
     if (range === undefined) {
       if (this.last === undefined) return false;
-      if (isCorrection(bytes)) applier.correction.keep(bytes, this.through);
+      if (isCorrection(bytes) && !applier.correction.keep(bytes, this.through)) return false;
       this.stage(this.decode(this.last)!);
       return false;
     }

@@ -3,6 +3,7 @@
  * what is gone, and an empty message at the end. The member answers each one that has a reply subject.
  */
 
+import { countOf } from '../../../base/foreign-json.ts';
 import type { InternalClient } from '../../../deliver/internal-client.ts';
 import { StoredMsg } from '../../../store/stored-msg.ts';
 import { everything } from '../../../store/stream-store.ts';
@@ -12,7 +13,7 @@ import type { JetStream } from '../../jetstream.ts';
 import { emptyPayload } from '../../stream/candidate.ts';
 import type { Stream } from '../../stream/stream.ts';
 import { encodeCorrection } from './correction.ts';
-import { type SyncRequest, syncSilenceMs } from './fetch-messages.ts';
+import { decodeSyncRequest, syncSilenceMs } from './fetch-messages.ts';
 import { encodeGap, encodeMessage, encodeSkip } from './stream-op.ts';
 import { Wakeup } from './wakeup.ts';
 
@@ -63,8 +64,9 @@ export class MessageServer {
 
   private async serve(to: string, body: Buffer): Promise<void> {
     const { stream, system, runs, group } = this;
-    const request = JSON.parse(body.toString()) as Partial<SyncRequest>;
-    const { peer = '', first_seq: first = 1, last_seq: last = 0, min_applied = 0 } = request;
+    const request = decodeSyncRequest(body);
+    if (request === undefined) return;
+    const { peer, first_seq: first, last_seq: last, min_applied } = request;
     group.act((core) => core.learnCommit(min_applied, request.min_term ?? 0));
     if (stream.replica?.lacks !== 0) return;
     if (group.applied < min_applied || stream.store.state().lastSequence < last) return;
@@ -74,7 +76,7 @@ export class MessageServer {
     runs.set(peer, run);
     const inbox = `$JSC.ACK.${stream.account.ids.next()}.`;
     const sub = system.subscribe(`${inbox}*`, (subject, _reply, _header, complaint) => {
-      run.unconfirmed -= Number(subject.slice(inbox.length));
+      run.unconfirmed -= countOf(Number(subject.slice(inbox.length)));
       run.isOver ||= complaint.length > 0;
       wakeup.wake();
     });

@@ -6,6 +6,7 @@
  *     in a batch: u16 + id, uvarint place, then a message with its first byte
  *     purge, removal, gap: JSON and a line feed
  */
+import { isObject, isText, type Json, parseObject, textOf } from '../../../base/foreign-json.ts';
 import { utf8FromLatin1 } from '../../../base/go-json.ts';
 import { decodeS2Block, encodeS2Block } from '../../../codec/s2-block.ts';
 import { readCount, writeCount } from '../../../raft/words.ts';
@@ -153,7 +154,18 @@ function encodeJson(op: number, body: object): Buffer {
   return Buffer.from(`${String.fromCharCode(op)}${JSON.stringify(body)}\n`);
 }
 
-const decodeJson = (op: Buffer): unknown => JSON.parse(op.toString('utf8', 1));
+function decodeJson(op: Buffer): Json {
+  const json = parseObject(op.toString('utf8', 1));
+  if (json === undefined) throw new TypeError(`the op ${op[0]} is no JSON object`);
+  return json;
+}
+
+/** Go's uint64, which a purge may give as "all"; 0 when it is left out. */
+function unsignedOf(json: Json, key: string): number {
+  const value = json[key] ?? 0;
+  if (Number.isInteger(value) && (value as number) >= 0) return value as number;
+  throw new TypeError(`"${key}" of an op is no sequence`);
+}
 
 /** The leader answers from its memory. */
 const unanswered = { subject: '', reply: '' } as const;
@@ -179,12 +191,18 @@ export function encodePurge(stream: string, { filter, below, keep, last }: Purge
 }
 
 export function decodePurge(op: Buffer): PurgeOp {
-  const { last_seq: last = 0, request } = decodeJson(op) as {
-    last_seq?: number;
-    request?: { seq?: number; filter?: string; keep?: number } | null;
+  const json = decodeJson(op);
+  const request = json.request ?? {};
+  // What is not understood must not become a purge of everything.
+  if (!isObject(request) || !isText(request.filter ?? '')) {
+    throw new TypeError('the request of a purge cannot be read');
+  }
+  return {
+    filter: wireSubject(textOf(request.filter)),
+    below: unsignedOf(request, 'seq'),
+    keep: unsignedOf(request, 'keep'),
+    last: unsignedOf(json, 'last_seq'),
   };
-  const { seq = 0, filter = '', keep = 0 } = request ?? {};
-  return { filter: wireSubject(filter), below: seq, keep, last };
 }
 
 export interface RemoveOp {
@@ -202,9 +220,14 @@ export function encodeRemove(stream: string, { sequence, erase, isAsked }: Remov
 }
 
 export function decodeRemove(op: Buffer): RemoveOp {
-  const { client, seq, no_erase } = decodeJson(op) as Record<string, unknown>;
+  const json = decodeJson(op);
+  const { client, seq, no_erase } = json;
   if (typeof seq !== 'number') throw new TypeError('a removal names no sequence');
-  return { sequence: seq, erase: no_erase !== true, isAsked: client !== undefined };
+  return {
+    sequence: unsignedOf(json, 'seq'),
+    erase: no_erase !== true,
+    isAsked: client !== undefined,
+  };
 }
 
 /** Sequences without messages. */
@@ -213,6 +236,9 @@ export function encodeGap(first: number, last: number): Buffer {
 }
 
 export function decodeGap(op: Buffer): { readonly first: number; readonly last: number } {
-  const { First = 0, Num = 0 } = decodeJson(op) as { First?: number; Num?: number };
-  return { first: First, last: First + Num - 1 };
+  const json = decodeJson(op);
+  const first = unsignedOf(json, 'First');
+  const last = first + unsignedOf(json, 'Num') - 1;
+  if (!Number.isSafeInteger(last + 1)) throw new RangeError('a gap ends above 2^53');
+  return { first, last };
 }

@@ -1,0 +1,127 @@
+/**
+ * Deletes the consumer of a mirror or source that is no more. On an interest stream or a work queue that consumer is
+ * durable, and would make its stream keep every message. One that the configuration names is the user's, and stays.
+ *
+ * The origin may be out of reach for a while, so the request is repeated, unless the stream wants that consumer again.
+ */
+import { parseObject } from '../../base/foreign-json.ts';
+import { utf8FromLatin1 } from '../../base/go-json.ts';
+import type { Timer } from '../../platform/clock.ts';
+import type { Subscription } from '../../subject/subscription.ts';
+import { decodeApiError } from '../api-error.ts';
+import { emptyPayload } from '../stream/candidate.ts';
+import type { Stream } from '../stream/stream.ts';
+import type { StreamConfig, StreamSource } from '../stream/stream-config.ts';
+import { mirrorConsumerName, sourceConsumerName } from './consumer-names.ts';
+import { apiSubject, randomLetters } from './consumer-request.ts';
+
+type Reader = Pick<Stream, 'name' | 'account'>;
+
+/** After each request: about ten minutes in all. */
+const waitsMs = [2000, 2000, 4000, 8000, 15_000, 30_000, 60_000, 120_000, 180_000, 180_000];
+/** Cleanups of an account that wait; more are asked for once. */
+const waitingMax = 10_000;
+/** There is no such consumer, or no such stream. */
+const goneCodes = [10_014, 10_059];
+
+/** The consumers that a configuration makes: who reads with it, by the request that deletes it. */
+function consumersOf(reader: Reader, config: StreamConfig | undefined): Map<string, StreamSource> {
+  const { mirror, sources = [] } = config ?? {};
+  const found = new Map<string, StreamSource>();
+  const add = (source: StreamSource, name: string): void => {
+    if (source.consumer !== undefined) return;
+    found.set(apiSubject(source, `CONSUMER.DELETE.${source.name}.${name}`), source);
+  };
+  if (mirror !== undefined) add(mirror, mirrorConsumerName(reader));
+  for (const source of sources) add(source, sourceConsumerName(reader, source, sources));
+  return found;
+}
+
+/**
+ * Call it before a stream is changed or deleted, and what it returns afterwards. Of a group only the leader cleans up,
+ * or everybody who has none.
+ */
+export function prepareCleanup(stream: Stream): () => void {
+  const { account, config, leads, replica } = stream;
+  if (!leads && replica?.group.isCurrent) return () => {};
+  return () => {
+    const wanted = consumersOf(stream, account.configOf(stream.name));
+    for (const [subject, source] of consumersOf(stream, config)) {
+      if (wanted.has(subject)) continue;
+      const clean = (): void => account.cleanups.add(stream, subject);
+      // A source that stays may get a consumer of another name. Until then the old one keeps its messages.
+      if (stream.closed || !stream.sources.whenReading(source, clean)) clean();
+    }
+  };
+}
+
+export class ConsumerCleanups {
+  private readonly waiting = new Set<Cleanup>();
+
+  /** `subject`: the request that deletes the consumer. */
+  add({ name, account }: Reader, subject: string): void {
+    const cleanup = new Cleanup({ name, account }, subject, () => this.waiting.delete(cleanup));
+    const waits = this.waiting.size < waitingMax ? waitsMs : [];
+    this.waiting.add(cleanup);
+    cleanup.ask(waits);
+  }
+
+  close(): void {
+    for (const cleanup of this.waiting) cleanup.end();
+  }
+}
+
+class Cleanup {
+  private readonly reader: Reader;
+  private readonly subject: string;
+  private readonly onEnd: () => void;
+  private readonly sub: Subscription;
+  private timer: Timer | undefined;
+  private problem = 'nobody answers';
+
+  constructor(reader: Reader, subject: string, onEnd: () => void) {
+    const { client, js } = reader.account;
+    this.reader = reader;
+    this.subject = subject;
+    this.onEnd = onEnd;
+    this.sub = client.subscribe(
+      `$JSC.R.${randomLetters(js.host.random)}`,
+      (_subject, _reply, _header, payload) => this.onAnswer(payload),
+    );
+  }
+
+  ask([waitMs, ...later]: readonly number[]): void {
+    const { account, name } = this.reader;
+    if (consumersOf(this.reader, account.configOf(name)).has(this.subject)) {
+      this.end();
+      return;
+    }
+    this.timer = account.js.host.timers.after(waitMs ?? waitsMs[0]!, () =>
+      waitMs === undefined ? this.giveUp() : this.ask(later),
+    );
+    account.publish(this.subject, emptyPayload, undefined, this.sub.subject);
+  }
+
+  private onAnswer(payload: Buffer): void {
+    const answer = parseObject(payload.toString('utf8'));
+    const error = decodeApiError(answer?.error);
+    if (answer?.success === true || goneCodes.includes(error?.err_code ?? 0)) this.end();
+    else this.problem = error?.description ?? 'the answer cannot be read';
+  }
+
+  private giveUp(): void {
+    const { account, name } = this.reader;
+    this.end();
+    account.js.warnOfLimits(
+      `JetStream could not delete a consumer that stream '${account.name} > ${name}' has read with ` +
+        `(${utf8FromLatin1(this.subject)}): ${this.problem}. If its stream is a work queue or ` +
+        'keeps messages by interest, delete it there',
+    );
+  }
+
+  end(): void {
+    this.timer?.clear();
+    this.reader.account.client.unsubscribe(this.sub);
+    this.onEnd();
+  }
+}

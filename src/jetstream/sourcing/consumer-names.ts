@@ -1,0 +1,28 @@
+/** The names of the consumers that a stream's mirror and sources make on their origins, as nats-server has them. */
+import { nameHash } from '../../base/name-hash.ts';
+import type { Stream } from '../stream/stream.ts';
+import type { StreamSource } from '../stream/stream-config.ts';
+import { sourceName } from './source-name.ts';
+
+type Reader = Pick<Stream, 'name' | 'account'>;
+
+/** Names a stream among all that may read from the same one. */
+function stableId({ name, account }: Reader): string {
+  const { domain } = account.js;
+  return nameHash(`${name} ${account.name}${domain === '' ? '' : ` ${domain}`}`);
+}
+
+export function mirrorConsumerName(reader: Reader): string {
+  return `JS_MIRROR_${stableId(reader)}`;
+}
+
+/** A stream that is named twice among the sources needs a consumer for each. */
+export function sourceConsumerName(
+  reader: Reader,
+  source: StreamSource,
+  all: readonly StreamSource[],
+): string {
+  const once = all.filter(({ name }) => name === source.name).length < 2;
+  const id = stableId(reader);
+  return `JS_SRC_${nameHash(once ? id : `${id} ${sourceName(source)}`)}`;
+}

@@ -1,0 +1,47 @@
+/** What an origin answers to the requests of mirrors and sources. Any client may answer in its place. */
+import {
+  decodeLeniently,
+  field,
+  type GoShape,
+  type GoShapeField,
+} from '../../base/go-struct-decode.ts';
+
+export interface UpstreamAnswer {
+  /** For `decodeApiError`. */
+  readonly error?: object;
+  /** The rest is of a consumer. */
+  readonly name?: string;
+  readonly config?: { readonly deliver_subject?: string; readonly ack_policy?: string };
+  readonly delivered?: { readonly stream_seq?: bigint };
+}
+
+const struct = (name: string, ...fields: GoShapeField[]) => ({
+  struct: { name, fields },
+  pointer: true,
+});
+
+const shape: GoShape = {
+  name: 'JSApiConsumerCreateResponse',
+  fields: [
+    field(
+      'error',
+      struct(
+        'ApiError',
+        field('code', 'int32'),
+        field('err_code', 'int32'),
+        field('description', 'string'),
+      ),
+    ),
+    field('name', 'string'),
+    field(
+      'config',
+      struct('ConsumerConfig', field('deliver_subject', 'string'), field('ack_policy', 'string')),
+    ),
+    field('delivered', struct('SequenceInfo', field('stream_seq', 'uint64'))),
+  ],
+};
+
+/** Throws GoDecodeError. */
+export function decodeUpstreamAnswer(payload: Buffer): UpstreamAnswer {
+  return decodeLeniently(payload, shape);
+}

@@ -1,0 +1,476 @@
+/** What makes servers listen and ask. Nothing here expects an answer: any may be forged. */
+import { generate, type Packet } from 'mqtt-packet';
+import { publicKeyOf } from '../../conformance/keys.ts';
+import { decodePacket, firstPacket } from '../../mqtt/harness/packets.ts';
+import type { JsClient, Json } from '../../replication/harness/js-client.ts';
+import { SimJsCluster } from '../../replication/harness/sim-js-cluster.ts';
+import type { SimJsNode } from '../../replication/harness/sim-js-node.ts';
+import type { Wire } from '../../sim/admin/ground.ts';
+import { simWire } from '../../sim/admin/wires.ts';
+import { signedJwt } from './reshape.ts';
+
+export interface Tour {
+  /** In which strangers publish. */
+  readonly accounts: readonly string[];
+  /** One of so many readers gets forged messages in a run, so that the others are reached at all. */
+  readonly oneIn: number;
+  start(seed: number): Promise<SimJsCluster>;
+  play(cluster: SimJsCluster, answers: string[]): Promise<void>;
+}
+
+const briefly = { timeoutMs: 1500 };
+
+const accounts = `accounts {
+  A { jetstream: enabled, users: [{ user: a, password: a }]
+      exports: [{ service: work, latency: { sampling: 100, subject: measured } }, { service: "$JS.API.>" }] }
+  B { jetstream: enabled, users: [{ user: b, password: b }]
+      imports: [{ service: { account: A, subject: work } }
+        { service: { account: A, subject: "$JS.API.>" }, to: "other.>" }] }
+  SYS { users: [{ user: sys, password: sys }] }
+}
+system_account: SYS
+no_auth_user: a
+mqtt { port: 1883 }`;
+
+class Visitor {
+  readonly cluster: SimJsCluster;
+  readonly client: JsClient;
+  readonly replicas: number;
+  private readonly answers: string[];
+
+  constructor(cluster: SimJsCluster, answers: string[], account = 'A', node?: SimJsNode) {
+    this.cluster = cluster;
+    this.client = cluster.client(node, account);
+    this.replicas = cluster.nodes.length;
+    this.answers = answers;
+  }
+
+  async ask(subject: string, body: string | object = '', headers = {}): Promise<Json> {
+    const answer = await this.client.request(subject, body, { ...briefly, headers });
+    const text = answer?.payload.toString() ?? '';
+    this.answers.push(text);
+    try {
+      return JSON.parse(text) ?? {};
+    } catch {
+      return {};
+    }
+  }
+
+  api(what: string, body: string | object = ''): Promise<Json> {
+    return this.ask(`$JS.API.${what}`, body);
+  }
+
+  stream(name: string, config: object = {}, verb = 'CREATE'): Promise<Json> {
+    return this.api(`STREAM.${verb}.${name}`, { name, num_replicas: this.replicas, ...config });
+  }
+
+  consumer(stream: string, name: string, more: object = {}): Promise<Json> {
+    const config = { durable_name: name, ack_policy: 'explicit', ...more };
+    return this.api(`CONSUMER.CREATE.${stream}.${name}`, { stream_name: stream, config });
+  }
+}
+
+const origin = { subjects: ['o.*'], allow_direct: true, allow_msg_ttl: true, allow_atomic: true };
+
+async function streams(v: Visitor): Promise<void> {
+  await v.stream('o', origin);
+  await v.stream('n', { allow_msg_counter: true });
+  await v.stream('i', { retention: 'interest' });
+  await v.consumer('i', 'own', {
+    deliver_subject: 'own',
+    ack_policy: 'flow_control',
+    max_ack_pending: 2,
+  });
+  const transforms = [{ src: 'o.*', dest: 'p.{{wildcard(1)}}' }];
+  await v.stream('m', { mirror: { name: 'o', subject_transforms: transforms } });
+  await v.stream('far', { mirror: { name: 'o', external: { api: '$JS.API', deliver: 'd' } } });
+  await v.stream('sum', { allow_msg_counter: true, sources: [{ name: 'n' }] });
+  const own = { name: 'i', consumer: { name: 'own', deliver_subject: 'own' } };
+  await v.stream('s', { sources: [{ name: 'o', filter_subject: 'o.a' }, own] });
+  for (let i = 0; i < 6; i++) {
+    await v.ask('o.a', '{"a":1}', { 'Nats-Msg-Id': i, 'Nats-TTL': '1m' });
+    await v.ask('o.b', 'x', {
+      'Nats-Batch-Id': i,
+      'Nats-Batch-Sequence': 1,
+      'Nats-Batch-Commit': 1,
+    });
+    await v.ask('n', '', { 'Nats-Incr': '+1' });
+    await v.ask('i', 'x');
+    await v.cluster.sleep(1000);
+  }
+  await v.api('DIRECT.GET.o', { seq: 1, batch: 2, next_by_subj: 'o.*', max_bytes: 1000 });
+  await v.api('STREAM.MSG.GET.o', { last_by_subj: 'o.a' });
+  await v.api('STREAM.MSG.DELETE.o', { seq: 2, no_erase: true });
+  await v.api('STREAM.PURGE.o', { filter: 'o.b', keep: 1 });
+  for (const name of ['m', 's', 'far'])
+    await v.api(`STREAM.INFO.${name}`, { subjects_filter: '>' });
+  await v.api('STREAM.LIST', { offset: 0 });
+  await v.stream('s', {}, 'UPDATE');
+  await v.api('STREAM.DELETE.m');
+}
+
+async function consumers(v: Visitor): Promise<void> {
+  const { client, cluster } = v;
+  const groups = { priority_groups: ['g'], priority_policy: 'pinned_client' };
+  await v.consumer('o', 'pull', {
+    ...groups,
+    backoff: [1e9],
+    max_deliver: 3,
+    metadata: { a: 'b' },
+  });
+  await v.consumer('o', 'one', { num_replicas: 1, deliver_subject: 'pushed', ack_policy: 'all' });
+  await v.consumer('i', 'all', {
+    deliver_subject: 'pushed',
+    ack_policy: 'all',
+    sample_freq: '100',
+  });
+  for (let i = 0; i < 5; i++) await v.ask('i', 'x');
+  await v.consumer('o', 'push', {
+    deliver_subject: 'pushed',
+    flow_control: true,
+    idle_heartbeat: 1e9,
+  });
+  await v.consumer('o', 'brief', { inactive_threshold: 1e9 });
+  const verbs = ['+ACK', '-NAK {"delay":1000}', '+NXT {"batch":1}', '+TERM why', '+WPI'];
+  let count = 0;
+  client.subscribe(
+    'pushed',
+    ({ reply }) => reply && client.publish(reply, verbs[count++ % verbs.length], {}, 'r'),
+  );
+  const next = { batch: 2, expires: 1e8, group: 'g', max_bytes: 1000, idle_heartbeat: 5e7 };
+  for (let i = 0; i < 3; i++) await v.api('CONSUMER.MSG.NEXT.o.pull', next);
+  await v.api('CONSUMER.RESET.o.pull', { seq: 1 });
+  await v.api('CONSUMER.UNPIN.o.pull', { group: 'g' });
+  await v.api('CONSUMER.PAUSE.o.pull', { pause_until: '2026-01-01T00:00:00Z' });
+  await v.api('CONSUMER.LIST.o');
+  await cluster.sleep(2000);
+}
+
+async function backups(v: Visitor): Promise<void> {
+  const chunks: Buffer[] = [];
+  v.client.subscribe('backup', ({ reply, payload }) => {
+    chunks.push(payload);
+    if (reply !== '') v.client.publish(reply);
+  });
+  const { config, state } = await v.api('STREAM.SNAPSHOT.o', { deliver_subject: 'backup' });
+  await v.cluster.sleep(3000);
+  await v.api('STREAM.DELETE.o');
+  const { deliver_subject: to } = await v.api('STREAM.RESTORE.o', { config, state });
+  for (const chunk of typeof to === 'string' ? chunks.slice(0, 20) : []) await v.ask(to, chunk);
+}
+
+async function operations(v: Visitor, answers: string[]): Promise<void> {
+  const { cluster } = v;
+  const other = new Visitor(cluster, answers, 'B', cluster.running.at(-1));
+  v.client.subscribe('work', ({ reply }) => reply && v.client.publish(reply, 'done'));
+  other.client.collect('traced');
+  await cluster.sleep(100);
+  for (let i = 0; i < 4; i++) await other.ask('work', 'x', { 'Nats-Trace-Dest': 'traced' });
+  await other.ask('other.STREAM.INFO.o');
+  await other.ask('$SYS.REQ.USER.INFO');
+  await other.ask('$SYS.REQ.ACCOUNT.PING.CONNZ', { subscriptions: true, limit: 1 });
+  const system = new Visitor(cluster, answers, 'SYS');
+  await system.ask('$SYS.REQ.SERVER.PING.JSZ', { accounts: true, streams: true, tags: ['a'] });
+  await system.ask('$SYS.REQ.ACCOUNT.A.INFO');
+  await system.ask('$SYS.DEBUG.SUBSCRIBERS', 'work');
+  if (v.replicas === 1) return;
+  for (const num_replicas of [1, 3]) {
+    await v.stream('i', { retention: 'interest', num_replicas }, 'UPDATE');
+    await cluster.sleep(4000);
+  }
+  await v.api('STREAM.LEADER.STEPDOWN.i', { placement: { preferred: 'n2' } });
+  await system.api('META.LEADER.STEPDOWN', { placement: { cluster: 'C' } });
+  await system.api('ACCOUNT.STREAM.MOVE.A.n', { server: 'n1', cluster: 'C', tags: [] });
+  await v.stream('huge', { max_bytes: 1e18 });
+  await cluster.node('n3').stop();
+  await cluster.sleep(3000);
+  await cluster.node('n3').wipe();
+  await cluster.node('n3').start();
+  await cluster.sleep(6000);
+}
+
+/** It confirms whatever it gets. */
+function device(cluster: SimJsCluster, { address }: SimJsNode, ...packets: Packet[]): Wire {
+  const send = (packet: Packet) => wire.write(generate(packet, { protocolVersion: 5 }));
+  let unread: Buffer = Buffer.alloc(0);
+  const onBytes = (bytes: Buffer): void => {
+    unread = Buffer.concat([unread, bytes]);
+    for (let one = firstPacket(unread); one; one = firstPacket(unread)) {
+      unread = unread.subarray(one.length);
+      const { cmd, qos, messageId } = decodePacket(one, 5);
+      const acks = {
+        publish: [undefined, 'puback', 'pubrec'][qos],
+        pubrec: 'pubrel',
+        pubrel: 'pubcomp',
+      };
+      const ack = acks[cmd as keyof typeof acks];
+      if (ack !== undefined) send({ cmd: ack, messageId } as Packet);
+    }
+  };
+  const wire = simWire(
+    cluster.platform.network,
+    '10.0.1.1',
+    { address, port: 1883 },
+    { onBytes, onClose() {} },
+  );
+  for (const packet of packets) send(packet);
+  return wire;
+}
+
+async function devices(cluster: SimJsCluster): Promise<void> {
+  const properties = { responseTopic: 'r', messageExpiryInterval: 99, userProperties: { a: 'b' } };
+  const will = {
+    topic: 't/will',
+    payload: 'x',
+    qos: 1,
+    properties: { ...properties, willDelayInterval: 1 },
+  } as const;
+  const hello = { cmd: 'connect', protocolVersion: 5, clientId: 'd', clean: false, will } as const;
+  const subscriptions = [
+    { topic: 't/#', qos: 2, rap: true },
+    { topic: '$share/g/t/a', qos: 1 },
+  ] as const;
+  const publish = {
+    cmd: 'publish',
+    topic: 't/a',
+    payload: 'x',
+    dup: false,
+    retain: true,
+    properties,
+  } as const;
+  for (let i = 0; i < 6; i++) {
+    const wire = device(
+      cluster,
+      cluster.running[i % cluster.running.length]!,
+      { ...hello, properties: { sessionExpiryInterval: 60 } },
+      { cmd: 'subscribe', messageId: 1, subscriptions: [...subscriptions] },
+      { ...publish, messageId: 2, qos: 1 },
+      { ...publish, messageId: 3, qos: 2 },
+      { ...publish, topic: 't/b', qos: 0, payload: i % 2 ? '' : 'x' },
+    );
+    await cluster.sleep(2000);
+    if (i % 3 > 0) wire.close();
+    await cluster.sleep(1500);
+  }
+}
+
+async function jetStream(cluster: SimJsCluster, answers: string[]): Promise<void> {
+  const visitor = new Visitor(cluster, answers);
+  await streams(visitor);
+  await consumers(visitor);
+  await backups(visitor);
+  await devices(cluster);
+  await operations(visitor, answers);
+}
+
+/** Each reads one answer only: it takes many. */
+async function origins(cluster: SimJsCluster, answers: string[]): Promise<void> {
+  const v = new Visitor(cluster, answers);
+  let sequence = 0;
+  v.client.subscribe('far.>', ({ subject, reply, payload }) => {
+    const { config = { name: 'own', ack_policy: 'flow_control', deliver_subject: 'own' } } =
+      JSON.parse(`${payload}` || '{}');
+    const error = {
+      code: 400,
+      err_code: [10_225, 10_185, 10_014][++sequence % 3],
+      description: 'no',
+    };
+    const info = {
+      name: config.name,
+      config,
+      delivered: { consumer_seq: 0, stream_seq: sequence },
+    };
+    const answer =
+      sequence % 4 === 0 ? { error } : subject.includes('DELETE') ? { success: true } : info;
+    v.client.publish(reply, answer, { headers: { 'Nats-Stream-Identity': 'abcdefgh' } });
+    const ack = `$JS.ACK.o.${config.name}.1.${sequence + 1}.1.1767225600000000000.0`;
+    cluster.time.after(50, () => {
+      const to = config.deliver_subject ?? 'nobody';
+      v.client.publish(
+        to,
+        'x',
+        { headers: { 'Nats-TTL': '1s', 'Nats-Stream-Source': 'a 1 > > a' } },
+        ack,
+      );
+      const beat =
+        'NATS/1.0 100 Idle Heartbeat\r\nNats-Last-Consumer: 1\r\nNats-Consumer-Stalled: $JS.FC.a\r\n\r\n';
+      v.client.peer.send(`HPUB ${to} ${beat.length} ${beat.length}\r\n${beat}\r\n`);
+    });
+  });
+  const far = { name: 'o', external: { api: 'far' } };
+  const own = { ...far, consumer: { name: 'own', deliver_subject: 'own' } };
+  const kinds = [
+    { mirror: far },
+    { sources: [far] },
+    { mirror: own },
+    { sources: [far], max_age: 1e9 },
+  ];
+  for (let i = 0; i < 40; i++)
+    await v.stream(`s${i}`, { storage: i % 3 ? 'memory' : 'file', ...kinds[i % kinds.length] });
+  for (let i = 0; i < 8; i++) {
+    await cluster.sleep(12_000);
+    await v.api('STREAM.LIST');
+  }
+  for (let i = 0; i < 40; i++) await v.api(`STREAM.DELETE.s${i}`);
+}
+
+// ---- logins ----
+
+function jwtOf(subject: string, signer: string, nats: object, more: object = {}): string {
+  const claims = { jti: 'x', iat: 1_700_000_000, iss: publicKeyOf(signer), sub: subject, ...more };
+  return signedJwt(JSON.stringify({ ...claims, nats: { ...nats, version: 2 } }), signer);
+}
+
+const userClaims = {
+  ...{ type: 'user', subs: -1, data: -1, payload: -1, tags: ['a'], src: ['0.0.0.0/0'] },
+  ...{
+    pub: { allow: ['a.>'], deny: ['a.b'] },
+    sub: { allow: ['a q'] },
+    resp: { max: 1, ttl: 1e9 },
+  },
+  ...{ times: [{ start: '00:00:00', end: '23:59:59' }], times_location: 'UTC' },
+  ...{ allowed_connection_types: ['STANDARD'], bearer_token: true },
+};
+
+async function knock(
+  cluster: SimJsCluster,
+  login: object,
+  node = cluster.running[0]!,
+): Promise<void> {
+  const wire = node.dial({ onBytes() {}, onClose() {} });
+  wire.write(Buffer.from(`CONNECT ${JSON.stringify(login)}\r\nSUB a q 1\r\nPUB a.a 0\r\n\r\n`));
+  await cluster.sleep(300);
+  wire.close();
+}
+
+async function callouts(cluster: SimJsCluster): Promise<void> {
+  const service = cluster.client();
+  service.subscribe('$SYS.REQ.USER.AUTH', ({ reply, payload }) => {
+    const { iss, nats } = JSON.parse(
+      Buffer.from(`${payload}`.split('.')[1]!, 'base64url').toString(),
+    );
+    const jwt = jwtOf(nats.user_nkey, 'account-issuer', userClaims, {
+      aud: 'B',
+      name: 'u',
+      exp: 2e9,
+    });
+    const answer = { type: 'authorization_response', jwt };
+    service.publish(reply, jwtOf(nats.user_nkey, 'account-issuer', answer, { aud: iss }));
+  });
+  await service.flush();
+  for (let i = 0; i < 60; i++) await knock(cluster, { user: 'somebody' });
+}
+
+const accountKey = publicKeyOf('account-a');
+const systemKey = publicKeyOf('account-sys');
+const unlimited = {
+  subs: -1,
+  data: -1,
+  payload: -1,
+  imports: -1,
+  exports: -1,
+  conn: -1,
+  leaf: -1,
+  wildcards: true,
+};
+
+function accountJwt(key: string, iat: number): string {
+  const nats = {
+    type: 'account',
+    limits: {
+      ...unlimited,
+      tiered_limits: { R1: { disk_storage: 1e6, streams: -1, consumer: -1 } },
+    },
+    exports: [
+      {
+        subject: 'e.*',
+        type: 'service',
+        response_type: 'Stream',
+        account_token_position: 2,
+        service_latency: { sampling: 100, results: 'm' },
+      },
+    ],
+    imports: [
+      {
+        subject: '$SYS.REQ.ACCOUNT.*.x',
+        local_subject: 'i.$1',
+        account: systemKey,
+        type: 'stream',
+      },
+    ],
+    mappings: { from: [{ subject: 'to', weight: 50, cluster: 'C' }] },
+    signing_keys: [
+      {
+        kind: 'user_scope',
+        key: publicKeyOf('account-issuer'),
+        template: { pub: { allow: ['{{name()}}'] } },
+      },
+    ],
+    revocations: { [publicKeyOf('user-gone')]: 1 },
+    default_permissions: { pub: { deny: ['x'] } },
+    trace: { dest: 'traced', sampling: 50 },
+  };
+  return jwtOf(key, 'operator-o', nats, { name: 'a', iat, jti: `${iat}` });
+}
+
+async function startOperated(seed: number): Promise<SimJsCluster> {
+  const operator = jwtOf(publicKeyOf('operator-o'), 'operator-o', {
+    type: 'operator',
+    system_account: systemKey,
+  });
+  const system = jwtOf(systemKey, 'operator-o', { type: 'account', limits: unlimited });
+  const resolvers = [
+    'type: full, interval: 1s, allow_delete: true',
+    'type: full, interval: 1s',
+    'type: cache, ttl: 1s',
+  ];
+  const cluster = new SimJsCluster({
+    seed,
+    accounts: `operator: ${operator}\nresolver_preload { ${systemKey}: ${system} }`,
+    own: (index) => `resolver { dir: "/jwt", ${resolvers[index]} }`,
+  });
+  await cluster.startAll();
+  await cluster.sleep(3000);
+  return cluster;
+}
+
+async function resolvers(cluster: SimJsCluster): Promise<void> {
+  const admin = cluster.running[0]!.dial({ onBytes() {}, onClose() {} });
+  const login = (account: string) => ({
+    jwt: jwtOf(publicKeyOf('user-u'), account, {
+      ...userClaims,
+      pub: {},
+      sub: {},
+      resp: undefined,
+    }),
+  });
+  const publish = (subject: string, text: string) =>
+    admin.write(Buffer.from(`PUB ${subject} r ${text.length}\r\n${text}\r\n`));
+  admin.write(Buffer.from(`CONNECT ${JSON.stringify(login('account-sys'))}\r\n`));
+  for (let i = 0; i < 12; i++) {
+    const subject =
+      i % 2 ? '$SYS.REQ.CLAIMS.UPDATE' : `$SYS.REQ.ACCOUNT.${accountKey}.CLAIMS.UPDATE`;
+    publish(subject, accountJwt(accountKey, 1_700_000_000 + i));
+    await cluster.sleep(1200);
+    for (const node of cluster.running) await knock(cluster, login('account-a'), node);
+    if (i % 4 < 3) continue;
+    const self = publicKeyOf('operator-o');
+    publish('$SYS.REQ.CLAIMS.DELETE', jwtOf(self, 'operator-o', { accounts: [accountKey] }));
+    await cluster.sleep(1200);
+  }
+}
+
+const callout = `accounts { A { users: [{ user: a, password: a }] }, B {} }
+authorization { auth_callout { issuer: ${publicKeyOf('account-issuer')}, account: A, auth_users: [a] } }`;
+
+const alone = (config: string) => (seed: number) => SimJsCluster.alone({ seed, accounts: config });
+const three = (seed: number) => SimJsCluster.start({ seed, accounts });
+
+export const tours = {
+  server: { accounts: ['A', 'SYS'], oneIn: 3, start: alone(accounts), play: jetStream },
+  cluster: { accounts: ['A', 'SYS'], oneIn: 3, start: three, play: jetStream },
+  raft: { accounts: ['SYS'], oneIn: 1, start: three, play: jetStream },
+  origins: { accounts: [], oneIn: 1, start: alone(accounts), play: origins },
+  callouts: { accounts: [], oneIn: 1, start: alone(callout), play: callouts },
+  resolvers: { accounts: [], oneIn: 2, start: startOperated, play: resolvers },
+} satisfies Record<string, Tour>;

@@ -64,7 +64,9 @@ export class Orders {
       while (time.turn(time.monotonicMs()));
       if (over) break;
       if (steps > stepsMax) throw new Error('it goes on for ever');
-      if (!this.step() && !time.turn()) throw new Error('nobody can go on');
+      // The order may let time pass when no timer is set: the disk still has its work then.
+      const hasMoved = this.step() || time.turn();
+      if (!hasMoved && this.waiting.length === 0) throw new Error('nobody can go on');
     }
     disk.schedule = schedule;
     for (const operation of this.waiting.splice(0)) schedule(operation);

@@ -52,6 +52,11 @@ export function field(key: string, type: GoType): GoShapeField {
   return { key, type };
 }
 
+/** A pointer to a struct: `null` is none. */
+export function pointerTo(name: string, ...fields: GoShapeField[]): GoType {
+  return { struct: { name, fields }, pointer: true };
+}
+
 /** The fields of a struct that stands inside another without a name. */
 export function embedded({ name, fields }: GoShape): GoShapeField[] {
   return fields.map((one) => ({ ...one, within: name }));

@@ -34,6 +34,7 @@ import {
   protocolError,
   Refusal,
   reasons,
+  tooLarge,
 } from './wire/codes.ts';
 import { decodeConnect, decodeLevel } from './wire/connect.ts';
 import type { Cursor } from './wire/cursor.ts';
@@ -299,10 +300,6 @@ export class MqttClient implements AnyClient, Channel, Dialect, PacketTarget, St
 
 /** How long a client that is one too many may take to say which version it speaks. */
 const surplusMs = 250;
-
-function tooLarge(size: number, max: number): Refusal {
-  return new Refusal(reasons.packetTooLarge, `maximum payload exceeded: ${size} vs ${max}`);
-}
 
 function checkFixedHeader(first: number, length: number, v5: boolean): void {
   const type = first >> 4;

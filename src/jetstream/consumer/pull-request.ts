@@ -3,6 +3,7 @@
  * statuses that answer them. A body is empty (one message), a number, or a JSON object; any other text
  * stands for one message, as in nats-server.
  */
+import { isText } from '../../base/foreign-json.ts';
 import {
   decodeGoStruct,
   GoDecodeError,
@@ -135,7 +136,6 @@ function decodeQuickly(payload: Buffer): PullBody | undefined {
 }
 
 const isInteger = (value: unknown): boolean => Number.isSafeInteger(value);
-const isText = (value: unknown): boolean => typeof value === 'string';
 const isFlag = (value: unknown): boolean => typeof value === 'boolean';
 const usual = new Map<string, (value: unknown) => boolean>([
   ['batch', isInteger],

@@ -12,10 +12,8 @@ import { decodeApiError } from '../api-error.ts';
 import { emptyPayload } from '../stream/candidate.ts';
 import type { Stream } from '../stream/stream.ts';
 import type { StreamConfig, StreamSource } from '../stream/stream-config.ts';
-import { mirrorConsumerName, sourceConsumerName } from './consumer-names.ts';
+import { mirrorConsumerName, type Reader, sourceConsumerName } from './consumer-names.ts';
 import { apiSubject, randomLetters } from './consumer-request.ts';
-
-type Reader = Pick<Stream, 'name' | 'account'>;
 
 /** After each request: about ten minutes in all. */
 const waitsMs = [2000, 2000, 4000, 8000, 15_000, 30_000, 60_000, 120_000, 180_000, 180_000];
@@ -24,10 +22,20 @@ const waitingMax = 10_000;
 /** There is no such consumer, or no such stream. */
 const goneCodes = [10_014, 10_059];
 
-/** The consumers that a configuration makes: who reads with it, by the request that deletes it. */
-function consumersOf(reader: Reader, config: StreamConfig | undefined): Map<string, StreamSource> {
-  const { mirror, sources = [] } = config ?? {};
+/** Who reads with each consumer, by the request that deletes it. */
+type Consumers = ReadonlyMap<string, StreamSource>;
+
+/** Every request of every cleanup asks, and a stream may have thousands of sources. */
+const consumersByConfig = new WeakMap<StreamConfig, Consumers>();
+
+/** Those that a configuration makes. */
+function consumersOf(reader: Reader, config: StreamConfig | undefined): Consumers {
+  if (config === undefined) return new Map();
+  const known = consumersByConfig.get(config);
+  if (known !== undefined) return known;
+  const { mirror, sources = [] } = config;
   const found = new Map<string, StreamSource>();
+  consumersByConfig.set(config, found);
   const add = (source: StreamSource, name: string): void => {
     if (source.consumer !== undefined) return;
     found.set(apiSubject(source, `CONSUMER.DELETE.${source.name}.${name}`), source);

@@ -4,7 +4,8 @@ import type { Stream } from '../stream/stream.ts';
 import type { StreamSource } from '../stream/stream-config.ts';
 import { sourceName } from './source-name.ts';
 
-type Reader = Pick<Stream, 'name' | 'account'>;
+/** The stream that has the mirror or the sources. */
+export type Reader = Pick<Stream, 'name' | 'account'>;
 
 /** Names a stream among all that may read from the same one. */
 function stableId({ name, account }: Reader): string {

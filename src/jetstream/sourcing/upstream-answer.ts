@@ -1,10 +1,5 @@
 /** What an origin answers to the requests of mirrors and sources. Any client may answer in its place. */
-import {
-  decodeLeniently,
-  field,
-  type GoShape,
-  type GoShapeField,
-} from '../../base/go-struct-decode.ts';
+import { decodeLeniently, field, type GoShape, pointerTo } from '../../base/go-struct-decode.ts';
 
 export interface UpstreamAnswer {
   /** For `decodeApiError`. */
@@ -15,17 +10,12 @@ export interface UpstreamAnswer {
   readonly delivered?: { readonly stream_seq?: bigint };
 }
 
-const struct = (name: string, ...fields: GoShapeField[]) => ({
-  struct: { name, fields },
-  pointer: true,
-});
-
 const shape: GoShape = {
   name: 'JSApiConsumerCreateResponse',
   fields: [
     field(
       'error',
-      struct(
+      pointerTo(
         'ApiError',
         field('code', 'int32'),
         field('err_code', 'int32'),
@@ -35,9 +25,13 @@ const shape: GoShape = {
     field('name', 'string'),
     field(
       'config',
-      struct('ConsumerConfig', field('deliver_subject', 'string'), field('ack_policy', 'string')),
+      pointerTo(
+        'ConsumerConfig',
+        field('deliver_subject', 'string'),
+        field('ack_policy', 'string'),
+      ),
     ),
-    field('delivered', struct('SequenceInfo', field('stream_seq', 'uint64'))),
+    field('delivered', pointerTo('SequenceInfo', field('stream_seq', 'uint64'))),
   ],
 };
 

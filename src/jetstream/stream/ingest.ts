@@ -323,7 +323,7 @@ export class StreamIngest implements StreamPart, Tail {
 
   /**
    * A device names the reply subject on which it may not be acknowledged (mqtt/inbound/device-rights.ts); an import or
-   * a gateway may have replaced it. The header does nothing in another message into which a client has copied it.
+   * a gateway may have replaced it. So only there the header counts in another message into which a client has copied it.
    */
   private replyOf(inbound: InboundMsg): string {
     const { scan } = this;

@@ -8,7 +8,7 @@ import type { Message } from '../message/message.ts';
 import { responseTopicLine } from '../message/property-lines.ts';
 import { storedSubjectBytesMax } from '../mqtt-host.ts';
 import { prefixes } from '../stored/names.ts';
-import { protocolError, Refusal, reasons } from '../wire/codes.ts';
+import { protocolError, reasons, tooLarge } from '../wire/codes.ts';
 import type { Properties } from '../wire/properties.ts';
 import { Span } from '../wire/span.ts';
 import { subjectOfTopic } from '../wire/topic.ts';
@@ -38,8 +38,7 @@ export function withdrawReply(message: Message): void {
 
 /** `size`: of payload and headers in NATS. Throws a Refusal. */
 export function checkSize({ maxPayload }: Connection, size: number): void {
-  if (maxPayload < 0 || size <= maxPayload) return;
-  throw new Refusal(reasons.packetTooLarge, `maximum payload exceeded: ${size} vs ${maxPayload}`);
+  if (maxPayload >= 0 && size > maxPayload) throw tooLarge(size, maxPayload);
 }
 
 export function isTooLong(message: Message, bytesMax: number): boolean {

@@ -75,3 +75,7 @@ export class Refusal extends Error {
 
 export const malformed = (what: string): Refusal => new Refusal(reasons.malformed, what);
 export const protocolError = (what: string): Refusal => new Refusal(reasons.protocolError, what);
+
+export function tooLarge(size: number, max: number): Refusal {
+  return new Refusal(reasons.packetTooLarge, `maximum payload exceeded: ${size} vs ${max}`);
+}

@@ -15,7 +15,7 @@ export interface DamageHost {
   seal(block: Block): void;
 }
 
-interface Range {
+export interface Range {
   first: number;
   last: number;
 }
@@ -66,16 +66,17 @@ export class Damage {
       if (segment === undefined) return [];
       for (let n = 0; n < segment.count && at > 0; n++) {
         const sequence = segment.sequenceOf(n);
-        for (; at > 0 && at < sequence; at = block.nextLive(at + 1)) add(lost, at);
+        for (; at > 0 && at < sequence; at = block.nextLive(at + 1)) addToRanges(lost, at);
         if (at === sequence) at = block.nextLive(at + 1);
       }
     }
-    for (; at > 0; at = block.nextLive(at + 1)) add(lost, at);
+    for (; at > 0; at = block.nextLive(at + 1)) addToRanges(lost, at);
     return lost;
   }
 }
 
-function add(ranges: Range[], sequence: number): void {
+/** Sequences come in ascending order. */
+export function addToRanges(ranges: Range[], sequence: number): void {
   const last = ranges[ranges.length - 1];
   if (last !== undefined && last.last + 1 === sequence) last.last = sequence;
   else ranges.push({ first: sequence, last: sequence });

@@ -13,6 +13,7 @@ import { StoreFormatError } from '../format/format-error.ts';
 import { blockNumber, storeNames } from '../format/meta-files.ts';
 import { SequenceSet } from '../format/sequence-set.ts';
 import type { Block } from './block.ts';
+import { addToRanges, type Range } from './damage.ts';
 import { GoneMessages } from './gone-file.ts';
 import { Loader } from './loader.ts';
 import { keepDamaged } from './quarantine.ts';
@@ -37,11 +38,6 @@ import { purgedThrough } from './staging.ts';
 import type { PriorState, StoreCore } from './store-core.ts';
 import type { StoreKeys } from './store-keys.ts';
 import { expiryOf } from './timed-messages.ts';
-
-interface Range {
-  first: number;
-  last: number;
-}
 
 /** Damage of one block, gathered while it is read. */
 interface Damage {
@@ -413,10 +409,7 @@ export class Rebuild {
   private liveIn(block: Block, from: number): Range[] {
     const lost: Range[] = [];
     for (let at = block.nextLive(from); at > 0; at = block.nextLive(at + 1)) {
-      if (this.tombstones.has(at) || at <= this.purged) continue;
-      const last = lost[lost.length - 1];
-      if (last !== undefined && last.last + 1 === at) last.last = at;
-      else lost.push({ first: at, last: at });
+      if (!this.tombstones.has(at) && at > this.purged) addToRanges(lost, at);
     }
     return lost;
   }

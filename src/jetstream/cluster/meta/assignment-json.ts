@@ -11,9 +11,9 @@ import {
   decodeStrictly,
   field,
   type GoShape,
-  type GoShapeField,
   type GoStructValue,
   type GoType,
+  pointerTo,
 } from '../../../base/go-struct-decode.ts';
 import { omitEmpty } from '../../../base/omit-empty.ts';
 import { zeroTimeText } from '../../../base/rfc3339.ts';
@@ -49,12 +49,8 @@ const peerIdType = {
 };
 
 const fieldsOf = (type: GoType, ...keys: string[]) => keys.map((key) => field(key, type));
-const structOf = (name: string, ...fields: GoShapeField[]): GoType => ({
-  struct: { name, fields },
-  pointer: true,
-});
 
-const originType = structOf(
+const originType = pointerTo(
   'groupOrigin',
   field('peers', { list: peerIdType }),
   ...fieldsOf('string', 'cluster', 'retention'),
@@ -62,7 +58,7 @@ const originType = structOf(
   streamConfigShape.fields.find(({ key }) => key === 'placement')!,
 );
 
-const desiredType = structOf(
+const desiredType = pointerTo(
   'desiredGroup',
   ...fieldsOf('string', 'created', 'id', 'cluster', 'preferred'),
   ...fieldsOf({ list: peerIdType }, 'peers', 'removed', 'members'),
@@ -71,7 +67,7 @@ const desiredType = structOf(
   field('origin', originType),
 );
 
-const groupType = structOf(
+const groupType = pointerTo(
   'raftGroup',
   ...fieldsOf('string', 'name', 'store', 'cluster', 'preferred'),
   ...fieldsOf({ list: peerIdType }, 'peers', 'excluded'),

@@ -3,8 +3,13 @@
  * for this purpose. The leader sends there what follows in its log, and first its snapshot if the log no longer goes
  * back so far. The follower confirms on another inbox, which tells the leader how fast it may go on and never counts
  * for a quorum. What comes live meanwhile is dropped; if it was something, there is another, short round.
+ *
+ * Slowness voids nothing. A follower that asks again names the same inbox, so what is on its way still counts, and the
+ * leader goes on with that catch-up unless something that it has sent stays unconfirmed.
  */
+import { invariant } from '../base/invariant.ts';
 import type { AppendEntry } from './append-entry.ts';
+import type { CatchUpWork } from './effects.ts';
 import type { PeerCatchUp, Progress } from './leadership.ts';
 import type { Answer } from './messages.ts';
 import type { RaftState } from './raft-state.ts';
@@ -26,30 +31,60 @@ export function startCatchUp(
   to: string,
   progress: Progress,
 ): void {
-  const { log, leadership } = state;
+  const { log, nowMs } = state;
+  const { catchUps } = state.leadership!;
   // Cut off since then: the follower sees that for itself with the next append entry.
   if (answer.index > log.lastIndex) return;
   // It may have lost something, so nothing is taken for granted.
   progress.index = answer.index;
   progress.target = log.lastIndex;
-  const common = commonIndex(state, answer);
-  const lacksSnapshot = common < log.baseIndex;
-  const run: PeerCatchUp = {
-    ...{ peer: answer.peer, to, inbox: ++state.inboxes, through: log.lastIndex },
-    ...{ next: Math.max(common, log.baseIndex) + 1, sent: new Map(), sentBytes: 0 },
-    heardMs: state.nowMs,
-  };
-  leadership!.catchUps.set(run.peer, run);
-  goOn(state, run, lacksSnapshot);
+  const known = catchUps.get(answer.peer);
+  const run = known?.to === to && !isLost(known, nowMs) ? known : newRun(state, answer, to);
+  run.through = log.lastIndex;
+  run.heardMs = nowMs;
+  catchUps.set(run.peer, run);
+  goOn(state, run);
 }
 
-/** Ends when everything was sent: if some of it is lost, the follower asks again. */
-function goOn(state: RaftState, run: PeerCatchUp, snapshot = false): void {
-  const { peer, to, inbox, next: from, through } = run;
+/** What was sent should have been confirmed by now. */
+function isLost({ sent, awaitedMs }: PeerCatchUp, nowMs: number): boolean {
+  return sent.size > 0 && nowMs - awaitedMs > raftTimes.catchUpStalled / 2;
+}
+
+function newRun(state: RaftState, answer: Answer, to: string): PeerCatchUp {
+  const { log, nowMs } = state;
+  const common = commonIndex(state, answer);
+  return {
+    peer: answer.peer,
+    to,
+    inbox: ++state.inboxes,
+    askedIndex: answer.index,
+    through: log.lastIndex,
+    needsSnapshot: common < log.baseIndex,
+    next: Math.max(common, log.baseIndex) + 1,
+    sent: new Map(),
+    sentBytes: 0,
+    awaitedMs: nowMs,
+    heardMs: nowMs,
+  };
+}
+
+/** What may be sent now; undefined: nothing. */
+export function workOf(run: PeerCatchUp): CatchUpWork | undefined {
+  const { peer, to, inbox, needsSnapshot: snapshot, next: from, through } = run;
   const bytes = raftLimits.catchUpBytes - run.sentBytes;
-  if (from > through) state.leadership!.catchUps.delete(peer);
-  if (!snapshot && (from > through || bytes <= 0)) return;
-  state.effects.catchUp.push({ peer, to, inbox, snapshot, from, through, bytes });
+  if (!snapshot && (from > through || bytes <= 0)) return undefined;
+  return { peer, to, inbox, snapshot, from, through, bytes };
+}
+
+function goOn(state: RaftState, run: PeerCatchUp): void {
+  const work = workOf(run);
+  if (work !== undefined) state.effects.catchUp.push(work);
+  else endIfDone(state, run);
+}
+
+function endIfDone({ leadership }: RaftState, run: PeerCatchUp): void {
+  if (run.next > run.through && run.sent.size === 0) leadership!.catchUps.delete(run.peer);
 }
 
 function runOf({ leadership }: RaftState, inbox: number): PeerCatchUp | undefined {
@@ -57,14 +92,23 @@ function runOf({ leadership }: RaftState, inbox: number): PeerCatchUp | undefine
   return undefined;
 }
 
+/** Nobody confirms a snapshot: if it is lost, the follower asks again. */
+export function noteSnapshotSent(state: RaftState, inbox: number): void {
+  const run = runOf(state, inbox);
+  if (run === undefined) return;
+  run.needsSnapshot = false;
+  endIfDone(state, run);
+}
+
 /** An entry of `bytes` has left for this inbox. */
 export function noteSent(state: RaftState, inbox: number, index: number, bytes: number): void {
   const run = runOf(state, inbox);
   if (run === undefined) return;
+  invariant(index === run.next && !run.needsSnapshot, 'a catch-up is sent in order');
+  if (run.sent.size === 0) run.awaitedMs = state.nowMs;
   run.next = index + 1;
   run.sent.set(index, bytes);
   run.sentBytes += bytes;
-  if (run.next > run.through) state.leadership!.catchUps.delete(run.peer);
 }
 
 /** A confirmation stands for everything before it, too. */
@@ -72,6 +116,7 @@ export function processProgress(state: RaftState, answer: Answer, inbox: number)
   const run = runOf(state, inbox);
   if (run === undefined || !answer.success || answer.peer !== run.peer) return;
   run.heardMs = state.nowMs;
+  run.awaitedMs = state.nowMs;
   const progress = state.leadership!.progress.get(run.peer);
   if (progress !== undefined) progress.heardMs = state.nowMs;
   for (const [index, bytes] of run.sent) {
@@ -82,10 +127,16 @@ export function processProgress(state: RaftState, answer: Answer, inbox: number)
   goOn(state, run);
 }
 
+/** Who confirms a live entry behind those that it had when it asked needs no more of its catch-up. */
+export function noteLiveAnswer({ leadership }: RaftState, { peer, index }: Answer): void {
+  const { catchUps } = leadership!;
+  if (catchUps.size > 0 && index > (catchUps.get(peer)?.askedIndex ?? index)) catchUps.delete(peer);
+}
+
 /** Gives up who is silent, and who needs what a snapshot has replaced. Both ask again. */
 export function checkCatchUps({ leadership, log, nowMs }: RaftState): void {
   for (const [peer, run] of leadership?.catchUps ?? []) {
-    const isSilent = nowMs - run.heardMs > raftTimes.catchUpStalled;
+    const isSilent = nowMs - run.heardMs > raftTimes.catchUpAbandoned;
     if (isSilent || run.next <= log.baseIndex) leadership!.catchUps.delete(peer);
   }
 }
@@ -95,7 +146,8 @@ export function checkCatchUps({ leadership, log, nowMs }: RaftState): void {
 /** Cannot place this one: tells what it has and where it wants the rest. */
 export function askForCatchUp(state: RaftState, entry: AppendEntry, reply: string): void {
   const { log, self, nowMs } = state;
-  const inbox = ++state.inboxes;
+  const inbox = state.catchUp?.inbox ?? ++state.inboxes;
+  state.levelIndex = Number.POSITIVE_INFINITY;
   state.catchUp = {
     ...{ inbox, term: entry.previousTerm, index: entry.previousIndex },
     ...{ seenIndex: log.lastIndex, seenMs: nowMs },

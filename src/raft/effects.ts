@@ -40,12 +40,13 @@ export interface HardState {
 /**
  * To be read from the log and sent to a peer that lacks it: stored append entries with the leader's term
  * (`withLeaderTerm`), from `from` to `through`, until they have `bytes` or a little more. `RaftCore.onSent` hears of each.
+ * Who takes time to read asks `RaftCore.catchUpWork` again before it sends.
  */
 export interface CatchUpWork {
   readonly peer: PeerId;
   readonly to: string;
   readonly inbox: number;
-  /** First the snapshot (`snapshotEntry`), to be answered on the ordinary inbox. */
+  /** First the snapshot (`snapshotEntry`), to be answered on the ordinary inbox. `RaftCore.onSnapshotSent` hears of it. */
   readonly snapshot: boolean;
   readonly from: number;
   readonly through: number;

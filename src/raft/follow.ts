@@ -4,6 +4,7 @@
  * A leader counts who confirms which index. So this confirms an entry only when the log has exactly that one, and is
  * silent about everything else; a confirmation too many would be a quorum that does not exist.
  */
+import { invariant } from '../base/invariant.ts';
 import { type AppendEntry, entryTypes } from './append-entry.ts';
 import { askForCatchUp, hasCaughtUp, isStalled } from './catch-up.ts';
 import type { Incoming } from './effects.ts';
@@ -45,11 +46,29 @@ export function processAppendEntry(state: RaftState, arrived: Arrived): void {
   const { log } = state;
   const { previousIndex, previousTerm } = entry;
   const follows = previousIndex === log.lastIndex && previousTerm === log.lastTerm;
+  if (!follows) noteConflict(state, arrived);
   if (previousIndex > log.lastIndex) {
     // Something is missing. Who is caught up already asks again with the next live one.
     if (isLive) askForCatchUp(state, entry, reply);
     else state.catchUp = undefined;
   } else if (follows || goesOnEarlier(state, arrived)) storeAndConfirm(state, arrived);
+}
+
+/**
+ * Every leader has all that was committed, unless a group was rescued from too few members, or two groups have one name.
+ * This member then keeps what it has, and stays out of step.
+ */
+function noteConflict(state: RaftState, { message: entry, inbox }: Arrived): void {
+  const { log, commit } = state;
+  const { previousIndex: index, previousTerm } = entry;
+  // The term at the base may be that of an older snapshot; see `goesOnEarlier`.
+  const differs = (at: number, term: number): boolean =>
+    at > log.baseIndex && at <= commit && log.termAt(at) !== term;
+  // What a leader sends to all lies behind everything of earlier terms.
+  const endsEarly = inbox === 0 && index < commit && log.termAt(commit) < entry.term;
+  if (differs(index, previousTerm)) state.conflict = index;
+  else if (entry.entries.length > 0 && differs(index + 1, entry.term)) state.conflict = index + 1;
+  else if (endsEarly) state.conflict = commit;
 }
 
 /** Who leads an older term learns of the new one. */
@@ -72,8 +91,10 @@ function isResting(state: RaftState): boolean {
   const { commit, applied, log } = state;
   if (state.applies) {
     state.isResting = state.isTooMuch(commit - applied, { rested: state.isResting });
-    if (state.isResting) state.catchUp = undefined;
-    return state.isResting;
+    if (!state.isResting) return false;
+    state.catchUp = undefined;
+    state.levelIndex = Number.POSITIVE_INFINITY;
+    return true;
   }
   // A learner's log is never cut by snapshots of its own: it begins again behind the last one.
   if (!state.isTooMuch(log.lastIndex - log.baseIndex, { rested: false })) return false;
@@ -84,6 +105,8 @@ function isResting(state: RaftState): boolean {
 
 function truncate(state: RaftState, index: number): void {
   const { log, effects } = state;
+  invariant(index >= state.commit || !state.applies, 'what is committed stays in the log');
+  state.levelIndex = Number.POSITIVE_INFINITY;
   state.logBytes = state.bytesOf(index - log.baseIndex);
   log.truncate(index);
   state.members.truncate(index);
@@ -98,9 +121,12 @@ function goesOnEarlier(state: RaftState, { message: entry, reply, inbox }: Arriv
   const { previousIndex: index, previousTerm } = entry;
   const { log, commit } = state;
   const kept = Math.max(commit, log.baseIndex);
+  const isStored = entry.entries.length > 0 && log.termAt(index + 1) === entry.term;
+  // A leader that repeats a catch-up waits for these before it sends more.
+  if (index < kept && isStored && inbox !== 0)
+    confirm(state, { reply, inbox }, entry.term, index + 1);
   if (index < kept || index > log.lastIndex) return false;
   if (log.termAt(index) === previousTerm) {
-    const isStored = entry.entries.length > 0 && log.termAt(index + 1) === entry.term;
     if (isStored) confirm(state, { reply, inbox }, entry.term, index + 1);
     // What ends with an entry of this leader is all from its log.
     if (isStored || log.lastTerm === senderTerm(entry)) return false;
@@ -133,15 +159,17 @@ function storeAndConfirm(state: RaftState, arrived: Arrived): void {
     state.effects.append.push(entry);
     state.isNew = false;
   }
-  // The log ends where the leader's does, which has everything that was ever committed.
   if (inbox === 0) noteComplete(state);
   state.commitTo(entry.commit);
+  if (inbox === 0) state.levelIndex = Math.min(state.levelIndex, state.commit);
   const { lastTerm, lastIndex } = state.log;
   confirm(state, arrived, lastTerm, lastIndex);
   if (inbox === 0) followTransfer(state, entry);
 }
 
+/** The log ends where the leader's does, which has everything that was ever committed. */
 function noteComplete(state: RaftState): void {
+  state.conflict = undefined;
   state.isInDoubt = false;
   if (!state.isJoining || !state.members.has(state.self)) return;
   state.isJoining = false;

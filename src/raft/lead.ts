@@ -3,8 +3,9 @@
  *
  * Its own entries leave at once, while its log is still being written; it counts itself when that has ended.
  */
+import { invariant } from '../base/invariant.ts';
 import { type AppendEntry, type Entry, encodeAppendEntry, entryTypes } from './append-entry.ts';
-import { startCatchUp } from './catch-up.ts';
+import { noteLiveAnswer, startCatchUp } from './catch-up.ts';
 import { targets } from './effects.ts';
 import { Leadership, type Progress } from './leadership.ts';
 import { changedPeers } from './membership.ts';
@@ -40,7 +41,9 @@ export function appendOwn(state: RaftState, entries: readonly Entry[]): void {
 /** The first entry of a term repeats who is a member: with it older entries can commit. */
 export function becomeLeader(state: RaftState): void {
   const { members, self, rules } = state;
+  invariant(state.role === 'candidate' && state.vote === self, 'a leader has voted for itself');
   state.role = 'leader';
+  state.conflict = undefined;
   state.leader = self;
   state.isSuccessor = false;
   state.isInDoubt = false;
@@ -94,8 +97,10 @@ export function processAnswer(state: RaftState, answer: Answer, reply: string): 
   if (leadership === undefined) return;
   const progress = hearFrom(state, answer);
   if (!state.rules.isManaged && !members.has(answer.peer)) admit(state, answer.peer);
-  if (answer.success) confirm(state, answer, progress);
-  else if (reply !== '') startCatchUp(state, answer, reply, progress);
+  if (answer.success) {
+    noteLiveAnswer(state, answer);
+    confirm(state, answer, progress);
+  } else if (reply !== '') startCatchUp(state, answer, reply, progress);
 }
 
 /** Open groups take in everybody whom they hear, except who was taken out a moment ago. */

@@ -16,12 +16,17 @@ export interface PeerCatchUp {
   readonly peer: PeerId;
   readonly to: string;
   readonly inbox: number;
-  /** What the leader had at its start: the rest comes live. */
-  readonly through: number;
+  /** Where the peer's log ended when it asked. */
+  readonly askedIndex: number;
+  /** What the leader had when it was asked last: the rest comes live. */
+  through: number;
+  needsSnapshot: boolean;
   next: number;
   /** Sent and not confirmed, by index. */
   readonly sent: Map<number, number>;
   sentBytes: number;
+  /** Since when a confirmation is due, while `sent` has something. */
+  awaitedMs: number;
   heardMs: number;
 }
 

@@ -9,8 +9,8 @@
  */
 
 import { appendEntryLimits, type Entry, entryTypes } from './append-entry.ts';
-import { checkCatchUps, noteSent, processProgress } from './catch-up.ts';
-import type { Effects, Incoming } from './effects.ts';
+import { checkCatchUps, noteSent, noteSnapshotSent, processProgress, workOf } from './catch-up.ts';
+import type { CatchUpWork, Effects, Incoming } from './effects.ts';
 import { onElectionTimeout, processVote, processVoteRequest, requestVotes } from './elect.ts';
 import { processAppendEntry } from './follow.ts';
 import {
@@ -85,6 +85,28 @@ export class RaftCore {
 
   get isServingCatchUp(): boolean {
     return (this.state.leadership?.catchUps.size ?? 0) > 0;
+  }
+
+  /** A follower has its leader's whole log, and has applied what was committed when it got so far. */
+  get isLevel(): boolean {
+    const { catchUp, conflict, applied, levelIndex } = this.state;
+    return catchUp === undefined && conflict === undefined && applied >= levelIndex;
+  }
+
+  /** An index that is committed here, where the leader has something else, or nothing. */
+  get conflict(): number | undefined {
+    return this.state.conflict;
+  }
+
+  /** What may be sent now to a peer that catches up. */
+  catchUpWork(peer: PeerId): CatchUpWork | undefined {
+    const run = this.state.leadership?.catchUps.get(peer);
+    return run && workOf(run);
+  }
+
+  /** Sent to a peer that catches up, and not confirmed. */
+  unconfirmedBytes(peer: PeerId): number {
+    return this.state.leadership?.catchUps.get(peer)?.sentBytes ?? 0;
   }
 
   /** What a leader knows of a member or learner; undefined: it was not heard in this term. */
@@ -294,6 +316,10 @@ export class RaftCore {
   /** A stored append entry of `bytes` has left for a peer that catches up; see `CatchUpWork`. */
   onSent(inbox: number, index: number, bytes: number): void {
     noteSent(this.state, inbox, index, bytes);
+  }
+
+  onSnapshotSent(inbox: number): void {
+    noteSnapshotSent(this.state, inbox);
   }
 
   /** A snapshot covers what was applied up to `index`; the log begins behind it. */

@@ -2,6 +2,7 @@
  * One member of a group, as far as all of its roles share it, and the steps that all of them take. What it tells the
  * outside goes through `effects`; nothing here waits, reads a clock or holds a payload.
  */
+import { invariant } from '../base/invariant.ts';
 import type { AppendEntry } from './append-entry.ts';
 import { Effects, type Outgoing } from './effects.ts';
 import type { Leadership } from './leadership.ts';
@@ -67,6 +68,8 @@ export class RaftState {
   role: Role = 'follower';
   term: number;
   vote: PeerId;
+  /** In which `vote` was given. */
+  private voteTerm: number;
   /** Empty: unknown. */
   leader: PeerId = '';
   commit = 0;
@@ -80,6 +83,10 @@ export class RaftState {
   readonly votes = new Map<PeerId, boolean>();
   leadership: Leadership | undefined;
   catchUp: FollowerCatchUp | undefined;
+  /** What was committed when this follower's log came level with its leader's. Infinity while it is not level. */
+  levelIndex = Number.POSITIVE_INFINITY;
+  /** An index that is committed here, where the leader has something else, or nothing. */
+  conflict: number | undefined;
   /** Number of the last inbox for a catch-up. */
   inboxes = 0;
   isObserver = false;
@@ -104,6 +111,7 @@ export class RaftState {
     this.random = random;
     this.term = restored.term;
     this.vote = restored.vote;
+    this.voteTerm = restored.term;
     this.isJoining = restored.isJoining;
     this.isInDoubt = restored.isInDoubt;
     this.floor = restored.floor;
@@ -122,6 +130,7 @@ export class RaftState {
   /** Keeps the place of an append entry that follows the last one. */
   append(entry: AppendEntry): void {
     const { current } = this.members;
+    invariant(entry.previousIndex === this.log.lastIndex, 'an entry follows the last one');
     this.log.append(entry.term);
     // Only in the first election do votes of empty logs count for it.
     this.isPreferred = false;
@@ -153,12 +162,18 @@ export class RaftState {
   }
 
   saveVote(vote: PeerId): void {
+    invariant(
+      this.vote === '' || this.vote === vote || this.voteTerm < this.term,
+      'a term has one vote',
+    );
+    this.voteTerm = this.term;
     this.vote = vote;
     this.effects.hardState = { term: this.term, vote };
   }
 
   /** A newer term, in which this member did not vote yet and knows no leader. */
   enterTerm(term: number): void {
+    invariant(term > this.term, 'terms grow');
     this.becomeFollower('');
     this.term = term;
     this.saveVote('');

@@ -17,7 +17,10 @@ export const raftTimes = {
   lostQuorum: 10_000,
   /** A peer is live when it was heard within. */
   live: 3000,
+  /** A follower that got nothing for so long asks again. */
   catchUpStalled: 2000,
+  /** A leader gives up a catch-up whose follower has neither confirmed nor asked for so long. */
+  catchUpAbandoned: 10_000,
   /** An open group does not take a removed peer back before. */
   removed: 5 * 60_000,
   /** A quorum that an operator lowered holds so long. */

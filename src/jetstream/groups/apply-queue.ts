@@ -2,13 +2,18 @@
  * Has the state machine of a group apply what is committed, one index after the other, and takes its snapshots in
  * between. As long as the machine does not wait, that happens in the turn that committed.
  */
+import { invariant } from '../../base/invariant.ts';
 import type { Scheduler } from '../../platform/clock.ts';
 import { type AppendEntry, decodeAppendEntry } from '../../raft/append-entry.ts';
+import type { ByteBudget } from './byte-budget.ts';
 import type { StateMachine } from './state-machine.ts';
 
 export interface ApplyHost {
   readonly scheduler: Scheduler;
-  read(index: number): Promise<Buffer | undefined>;
+  /** Of all groups. */
+  readonly budget: ByteBudget;
+  /** As `RaftLog.read`. */
+  read(from: number, through: number, bytes: number): Promise<Buffer[]>;
   onApplied(index: number): void;
   onFailed(error: Error): void;
 }
@@ -20,6 +25,8 @@ interface State {
 
 /** Of entries that are not applied yet; more is read again from the log. */
 const heldBytesMax = 16 << 20;
+/** Read from the log at once. */
+const pieceBytes = 256 << 10;
 /** Ops that are applied before others have their turn. */
 const turnOpsMax = 4096;
 
@@ -53,9 +60,20 @@ export class ApplyQueue {
   }
 
   hold(entry: AppendEntry): void {
-    if (this.isStopped || this.heldBytes + sizeOf(entry) > heldBytesMax) return;
+    const size = sizeOf(entry);
+    if (this.isStopped || this.heldBytes + size > heldBytesMax) return;
+    // A machine that keeps up frees it in a moment, however many others hang.
+    if (!this.isWaiting || this.host.budget.hasRoom(size)) this.keep(entry);
+  }
+
+  private keep(entry: AppendEntry): void {
     this.held.set(entry.previousIndex + 1, entry);
-    this.heldBytes += sizeOf(entry);
+    this.count(sizeOf(entry));
+  }
+
+  private count(bytes: number): void {
+    this.heldBytes += bytes;
+    this.host.budget.change(bytes);
   }
 
   /** The log ends with `index`. */
@@ -65,7 +83,7 @@ export class ApplyQueue {
 
   private release(index: number): AppendEntry | undefined {
     const entry = this.held.get(index);
-    if (entry !== undefined) this.heldBytes -= sizeOf(entry);
+    if (entry !== undefined) this.count(-sizeOf(entry));
     this.held.delete(index);
     return entry;
   }
@@ -144,10 +162,11 @@ export class ApplyQueue {
       return this.reach(newState.index, this.machine.useState(newState.data, newState.index));
     }
     const entry = this.release(this.applied + 1);
-    return entry === undefined ? this.applyFromLog(this.applied + 1) : this.apply(entry);
+    return entry === undefined ? this.readLog(this.applied + 1) : this.apply(entry);
   }
 
   private apply(entry: AppendEntry): Promise<void> | undefined {
+    invariant(entry.previousIndex === this.applied, 'entries are applied in a row');
     this.turnOps += entry.entries.length;
     this.appliedBytes += sizeOf(entry);
     return this.reach(entry.previousIndex + 1, this.machine.apply(entry));
@@ -159,11 +178,13 @@ export class ApplyQueue {
     return undefined;
   }
 
-  private async applyFromLog(index: number): Promise<void> {
-    const bytes = await this.host.read(index);
+  private async readLog(from: number): Promise<void> {
+    const stored = await this.host.read(from, this.through, pieceBytes);
     if (this.newState !== undefined || this.isStopped) return;
-    if (bytes === undefined) throw new Error(`entry ${index} of the log cannot be read`);
-    await this.apply(decodeAppendEntry(bytes));
+    if (stored.length === 0) throw new Error(`entry ${from} of the log cannot be read`);
+    stored.forEach((bytes, i) => {
+      if (!this.held.has(from + i)) this.keep(decodeAppendEntry(bytes));
+    });
   }
 
   /** Resolves when the machine is left alone. One that waits for other servers must give up by itself. */

@@ -4,10 +4,11 @@
  *
  * A member whose disk fails is silent: what it would confirm waits until it is stored, and it takes no more. One whose state machine fails
  * does not know any more what the others know. It steps down, and only stores and votes until the server is started
- * again.
+ * again. One that breaks an assertion cannot be trusted with that either, and is silent from then on.
  */
 
 import { errorText } from '../../base/error-text.ts';
+import { InvariantError } from '../../base/invariant.ts';
 import type { Clock, Random, Scheduler, Timers } from '../../platform/clock.ts';
 import type { Logger } from '../../platform/logger.ts';
 import { type Entry, encodeAppendEntry, entryTypes } from '../../raft/append-entry.ts';
@@ -19,12 +20,13 @@ import type { PeerId } from '../../raft/words.ts';
 import type { FoundGroup, GroupFiles } from '../../store/raft/group-files.ts';
 import type { StagedWrites } from '../../store/raft/staged-writes.ts';
 import { ApplyQueue } from './apply-queue.ts';
-import { CatchUpSender } from './catch-up-sender.ts';
+import { CatchUps } from './catch-ups.ts';
 import { CommitPace } from './commit-pace.ts';
+import type { GroupBudgets } from './group-budgets.ts';
 import { GroupSnapshots } from './group-snapshots.ts';
-import { MissedEntries } from './missed-entries.ts';
 import type { RaftAlarms, Sleeper } from './raft-alarms.ts';
 import type { GroupLink, RaftTransport } from './raft-transport.ts';
+import type { StallLog } from './stall-log.ts';
 import type { StateMachine } from './state-machine.ts';
 
 export interface RaftGroupHost {
@@ -37,6 +39,8 @@ export interface RaftGroupHost {
   readonly transport: RaftTransport;
   readonly alarms: RaftAlarms;
   readonly writes: StagedWrites;
+  readonly budgets: GroupBudgets;
+  readonly stalls: StallLog;
   onClosed(group: RaftGroup): void;
 }
 
@@ -84,8 +88,9 @@ export class RaftGroup implements Sleeper {
   private readonly files: GroupFiles;
   private readonly machine: StateMachine;
   private link: GroupLink | undefined;
-  private catchUps: CatchUpSender | undefined;
-  private missed: MissedEntries | undefined;
+  private readonly catchUps: CatchUps;
+  /** It has broken an assertion. */
+  private isHalted = false;
   private proposed: Entry[] = [];
   private proposedBytes = 0;
   private isFlushAsked = false;
@@ -95,6 +100,7 @@ export class RaftGroup implements Sleeper {
   private recoverThrough: number;
   private knownMembers: PeerState | undefined;
   private knownLeader = '';
+  private hasConflict = false;
   private readonly floor: FoundGroup['floor'];
   private readonly pace: CommitPace;
   private readonly abstains = new Set<string>();
@@ -119,7 +125,8 @@ export class RaftGroup implements Sleeper {
     this.queue = new ApplyQueue(
       {
         scheduler,
-        read: (index) => files.log.read(index),
+        budget: host.budgets.unapplied,
+        read: (from, through, bytes) => files.log.read(from, through, bytes),
         onApplied: (index) => this.onApplied(index),
         onFailed: (error) => this.fail(error),
       },
@@ -131,6 +138,16 @@ export class RaftGroup implements Sleeper {
       queue: this.queue,
       machine,
       timers,
+    });
+    this.catchUps = new CatchUps({
+      name: rules.name,
+      core: this.core,
+      files,
+      budgets: host.budgets,
+      stalls: host.stalls,
+      send: (outgoing) => this.link?.send(outgoing),
+      // A new snapshot takes the place of what cannot be read.
+      onUnreadable: () => void this.stepDown().then(() => this.snapshots.take()),
     });
     this.snapshots.index = found.snapshot?.index ?? 0;
     if (found.snapshot !== undefined) this.queue.install(found.snapshot);
@@ -162,13 +179,13 @@ export class RaftGroup implements Sleeper {
     if (this.isClosed || this.problem !== undefined || this.applied === 0) return false;
     if (this.leads) return true;
     const isHeard = core.leader !== '' && this.host.clock.monotonicMs() - this.heardMs <= currentMs;
-    return isHeard && !core.isCatchingUp && this.applied >= this.snapshots.index;
+    return isHeard && core.isLevel && this.applied >= this.snapshots.index;
   }
 
   // ---- what happens to it ----
 
   get dueMs(): number {
-    return this.isClosed ? Number.POSITIVE_INFINITY : this.core.dueMs;
+    return this.isClosed || this.isHalted ? Number.POSITIVE_INFINITY : this.core.dueMs;
   }
 
   tick(): void {
@@ -183,19 +200,35 @@ export class RaftGroup implements Sleeper {
       if (isEntry) this.heardMs = nowMs;
       core.receive(incoming, nowMs);
     });
-    if (!isEntry) return;
-    if (!this.core.isCatchingUp) this.missed = undefined;
-    else if (incoming.inbox === 0) (this.missed ??= new MissedEntries()).add(incoming);
-    else for (const one of this.missed?.take(this.core.lastIndex) ?? []) this.receive(one);
+    if (!isEntry || this.isClosed || this.isHalted) return;
+    if (this.hasConflict !== (this.core.conflict !== undefined)) this.onConflict();
+    for (const one of this.catchUps.onAppendEntry(incoming, this.applied)) this.receive(one);
+  }
+
+  private onConflict(): void {
+    const { conflict, leader } = this.core;
+    this.hasConflict = conflict !== undefined;
+    if (!this.hasConflict) return;
+    this.host.logger.error(
+      `Raft group ${this.name} cannot follow its leader ${leader}, whose log does not have entry ${conflict} as it is committed here. ` +
+        'Servers that did not know each other have each elected a leader, or the group was rescued without this one. ' +
+        'Stop the servers that have the wrong data, and start them with an empty store',
+    );
   }
 
   /** Does something with the core, and then what the core says. Not in the middle of a delivery. */
   act<T>(run: (core: RaftCore, nowMs: number) => T): T | undefined {
-    if (this.isClosed) return undefined;
+    if (this.isClosed || this.isHalted) return undefined;
     const nowMs = this.host.clock.monotonicMs();
-    const result = run(this.core, nowMs);
-    if (this.link !== undefined) this.carryOut(this.link, nowMs);
-    return result;
+    try {
+      const result = run(this.core, nowMs);
+      if (this.link !== undefined) this.carryOut(this.link, nowMs);
+      return result;
+    } catch (error) {
+      if (!(error instanceof InvariantError)) throw error;
+      this.halt(error);
+      return undefined;
+    }
   }
 
   /** The op leaves at the end of the turn, or soon after. False: it does not lead. Ops of a term are applied in this order. */
@@ -273,7 +306,7 @@ export class RaftGroup implements Sleeper {
     for (const outgoing of atOnce) link.send(outgoing);
     if (isWritten || (onceStored.length > 0 && this.unstored > 0)) this.whenStored(onceStored);
     else for (const outgoing of onceStored) this.send(outgoing);
-    for (const work of catchUp) this.catchUpSender(link).send(work);
+    this.catchUps.serve(catchUp);
     if (core.role === 'leader' && core.dueMs <= nowMs) this.askFlush();
     else this.host.alarms.set(this);
     if (leads !== undefined) this.setLeads(leads);
@@ -312,7 +345,7 @@ export class RaftGroup implements Sleeper {
     this.unstored++;
     this.host.writes.whenStored(() => {
       this.unstored--;
-      if (this.isClosed) return;
+      if (this.isClosed || this.isHalted) return;
       if (this.core.role === 'leader') this.act((core, nowMs) => core.onStored(lastIndex, nowMs));
       for (const one of outgoing) this.send(one);
     });
@@ -322,15 +355,6 @@ export class RaftGroup implements Sleeper {
     const { to, message } = outgoing;
     if (to === targets.oneself) this.receive({ message, reply: '', inbox: 0 });
     else this.link?.send(outgoing);
-  }
-
-  private catchUpSender(link: GroupLink): CatchUpSender {
-    this.catchUps ??= new CatchUpSender({
-      ...{ core: this.core, files: this.files, link, self: this.host.self },
-      // A new snapshot takes the place of what cannot be read.
-      onUnreadable: () => void this.stepDown().then(() => this.snapshots.take()),
-    });
-    return this.catchUps;
   }
 
   // ---- the state machine ----
@@ -362,6 +386,17 @@ export class RaftGroup implements Sleeper {
     void this.abstain('failed');
   }
 
+  /** To the others it is as if this server had crashed. Its files stay as they are for the next start. */
+  private halt(error: InvariantError): void {
+    this.isHalted = true;
+    this.problem = error.message;
+    this.host.logger.error(
+      `Raft group ${this.name} is stopped until the next start of this server, by a fault of tnatsd. Please report it: ${error.stack}`,
+    );
+    this.cease();
+    void this.queue.stop();
+  }
+
   // ---- the end ----
 
   /** Hands over, and leaves what nats-server would; the committer makes it durable when it closes. */
@@ -381,12 +416,17 @@ export class RaftGroup implements Sleeper {
   /** Ends it without a successor or a snapshot. */
   async end(): Promise<void> {
     this.isClosed = true;
-    this.setLeads(false);
-    this.snapshots.close();
-    this.link?.close();
-    this.host.alarms.forget(this);
+    if (!this.isHalted) this.cease();
     this.host.onClosed(this);
     await this.queue.stop();
+  }
+
+  private cease(): void {
+    this.setLeads(false);
+    this.snapshots.close();
+    this.catchUps.close();
+    this.link?.close();
+    this.host.alarms.forget(this);
   }
 }
 

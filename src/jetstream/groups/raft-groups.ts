@@ -7,9 +7,11 @@ import type { Committer } from '../../store/committer.ts';
 import type { StoreEncryption } from '../../store/file/store-parts.ts';
 import { GroupFiles } from '../../store/raft/group-files.ts';
 import { StagedWrites } from '../../store/raft/staged-writes.ts';
+import { GroupBudgets } from './group-budgets.ts';
 import { RaftAlarms } from './raft-alarms.ts';
 import { RaftGroup, type RaftGroupHost, type RaftGroupRules } from './raft-group.ts';
 import type { RaftTransport } from './raft-transport.ts';
+import { StallLog } from './stall-log.ts';
 import type { StateMachine } from './state-machine.ts';
 
 export interface RaftGroupsParts {
@@ -39,22 +41,30 @@ const blockBytesMax = { meta: 1 << 20, others: 4 << 20 } as const;
 export class RaftGroups {
   private readonly parts: RaftGroupsParts;
   private readonly host: RaftGroupHost;
-  /** Has writes of its own: streams can be deleted while a full disk refuses their logs. */
+  /** Has writes and budgets of its own: streams can be deleted while a full disk refuses their logs. */
   private readonly metaHost: RaftGroupHost;
   /** By name. */
   readonly all = new Map<string, RaftGroup>();
+  readonly stalls: StallLog;
   private isLeaving = false;
 
   constructor(parts: RaftGroupsParts) {
     this.parts = parts;
     const { clock, timers, committer } = parts;
+    this.stalls = new StallLog(clock, parts.logger);
     this.host = {
       ...parts,
+      stalls: this.stalls,
+      budgets: new GroupBudgets(),
       alarms: new RaftAlarms(clock, timers),
       writes: new StagedWrites(committer, timers),
       onClosed: (group) => this.all.get(group.name) === group && this.all.delete(group.name),
     };
-    this.metaHost = { ...this.host, writes: new StagedWrites(committer, timers, metaRetryMs) };
+    this.metaHost = {
+      ...this.host,
+      budgets: new GroupBudgets(),
+      writes: new StagedWrites(committer, timers, metaRetryMs),
+    };
   }
 
   get self(): PeerId {

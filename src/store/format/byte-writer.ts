@@ -1,3 +1,5 @@
+import { invariant } from '../../base/invariant.ts';
+
 /** Runs up to this are copied byte by byte. */
 const shortBytes = 64;
 
@@ -83,6 +85,7 @@ export class ByteWriter {
       this.u8(value);
       return;
     }
+    invariant(value < 2 ** 56, 'a uvarint has eight bytes at most');
     let at = this.room(8);
     let rest = value;
     for (; rest >= 2 ** 31; rest = Math.floor(rest / 128)) this.buffer[at++] = (rest % 128) | 0x80;

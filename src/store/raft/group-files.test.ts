@@ -123,7 +123,8 @@ class Model {
   /** Every entry can be read again. */
   async check(): Promise<void> {
     for (let i = 1; i <= this.log.length; i++) {
-      assert.ok(await this.files.log.read(this.base + i), `entry ${this.base + i}`);
+      const [entry] = await this.files.log.read(this.base + i, Number.POSITIVE_INFINITY, 100);
+      assert.ok(entry, `entry ${this.base + i}`);
     }
   }
 }

@@ -1,3 +1,5 @@
+import { invariant } from '../../base/invariant.ts';
+
 /** The log of a Raft group whose stream or consumer is in memory: a member that starts again is filled by its peers. */
 export class MemoryLog {
   private readonly entries: Buffer[] = [];
@@ -5,6 +7,7 @@ export class MemoryLog {
 
   append(index: number, entry: Buffer): void {
     if (this.entries.length === 0) this.first = index;
+    invariant(index === this.first + this.entries.length, 'a log has its entries in a row');
     this.entries.push(entry);
   }
 
@@ -18,7 +21,15 @@ export class MemoryLog {
     this.first += this.entries.splice(0, index - this.first + 1).length;
   }
 
-  read(index: number): Promise<Buffer | undefined> {
-    return Promise.resolve(this.entries[index - this.first]);
+  /** As `RaftLog.read`. */
+  read(from: number, through: number, bytes: number): Promise<Buffer[]> {
+    const found: Buffer[] = [];
+    for (let index = from, left = bytes; index <= through && left > 0; index++) {
+      const entry = this.entries[index - this.first];
+      if (entry === undefined) break;
+      found.push(entry);
+      left -= entry.length;
+    }
+    return Promise.resolve(found);
   }
 }

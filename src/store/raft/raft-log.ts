@@ -5,6 +5,7 @@
  * Changes are staged (staged-writes.ts), and count here at once. What is cut off is not overwritten: the next entry
  * begins a new block. Blocks that a snapshot covers are removed as a whole.
  */
+import { invariant } from '../../base/invariant.ts';
 import { checkRecord, HighwayKey } from '../../codec/highway-hash.ts';
 import { removeIfThere } from '../../platform/read-if-there.ts';
 import type { CommitFile } from '../committer.ts';
@@ -126,6 +127,7 @@ export class RaftLog {
     const hasRoom = last !== undefined && last.end + entry.length <= blockBytesMax;
     const block = hasRoom && !this.isClosed && !last.file.sealed ? last : this.newBlock(index);
     const { file, end } = block;
+    invariant(index === lastOf(block) + 1, 'a block has its entries in a row');
     const bytes = this.encode(block, index, entry);
     block.starts.push(end);
     block.end += bytes.length;
@@ -207,30 +209,49 @@ export class RaftLog {
 
   // ---- reading ----
 
-  /** An entry's bytes; undefined: the log does not have it, or not whole. */
-  async read(index: number): Promise<Buffer | undefined> {
+  /**
+   * The bytes of entries in a row, by one read: from `from`, through `through` at most, until they have `bytes` or a
+   * little more. None: the log does not have the first one, or not whole.
+   */
+  async read(from: number, through: number, bytes: number): Promise<Buffer[]> {
     const { writes } = this.parts;
     const { isBusy } = writes;
-    const found = await this.readWritten(index);
-    if (found !== undefined || !isBusy) return found;
+    const found = await this.readWritten(from, through, bytes);
+    if (found.length > 0 || !isBusy) return found;
     // It may be on its way to the file.
     await writes.settled();
-    return this.readWritten(index);
+    return this.readWritten(from, through, bytes);
   }
 
-  private async readWritten(index: number): Promise<Buffer | undefined> {
-    const block = this.blocks.find((one) => one.first <= index && index <= lastOf(one));
-    if (block === undefined) return undefined;
-    const { starts, first, file, cipher, key } = block;
-    const start = starts[index - first] as number;
-    const buffer = Buffer.allocUnsafeSlow((starts[index - first + 1] ?? block.end) - start);
+  private async readWritten(from: number, through: number, bytesMax: number): Promise<Buffer[]> {
+    const block = this.blocks.find((one) => one.first <= from && from <= lastOf(one));
+    if (block === undefined) return [];
+    const { file, cipher, key } = block;
+    const starts = startsOf(block, from, through, bytesMax);
+    const start = starts[0]!;
+    const buffer = Buffer.allocUnsafeSlow(starts.pop()! - start);
     const count = await file.read(buffer, 0, buffer.length, start).catch(notThere);
     const bytes = buffer.subarray(0, count);
     cipher?.apply(bytes, start);
-    if (!isEntryAt(key, bytes, 0)) return undefined;
     const view = viewOf(bytes);
-    return sequenceAt(view, 0) === index ? payloadAt(bytes, view, 0) : undefined;
+    const entries: Buffer[] = [];
+    for (const position of starts) {
+      const at = position - start;
+      if (!isEntryAt(key, bytes, at, view) || sequenceAt(view, at) !== from + entries.length) break;
+      entries.push(payloadAt(bytes, view, at));
+    }
+    return entries;
   }
+}
+
+/** Where the entries of one read begin, and then where the last one ends. */
+function startsOf(block: LogBlock, from: number, through: number, bytesMax: number): number[] {
+  const { starts, first, end } = block;
+  const begin = from - first;
+  const most = Math.min(through, lastOf(block)) - first;
+  let last = begin;
+  while (last < most && starts[last + 1]! - starts[begin]! < bytesMax) last++;
+  return [...starts.slice(begin, last + 1), starts[last + 1] ?? end];
 }
 
 function notThere(error: NodeJS.ErrnoException): number {
@@ -241,8 +262,7 @@ function notThere(error: NodeJS.ErrnoException): number {
 const viewOf = ({ buffer, byteOffset, length }: Buffer): DataView =>
   new DataView(buffer, byteOffset, length);
 
-function isEntryAt(key: HighwayKey, bytes: Buffer, at: number): boolean {
-  const view = viewOf(bytes);
+function isEntryAt(key: HighwayKey, bytes: Buffer, at: number, view = viewOf(bytes)): boolean {
   if (!plausibleAt(view, at, bytes.length)) return false;
   return checkRecord(key, bytes, at, sizeAt(view, at));
 }
@@ -251,7 +271,7 @@ function isEntryAt(key: HighwayKey, bytes: Buffer, at: number): boolean {
 function walk(block: LogBlock, bytes: Buffer, judge: (entry: FoundEntry) => Judgement): number {
   const view = viewOf(bytes);
   let at = 0;
-  while (isEntryAt(block.key, bytes, at)) {
+  while (isEntryAt(block.key, bytes, at, view)) {
     // Others are marks that nats-server leaves where entries were.
     if (kindAt(view, at) === recordKinds.message) {
       const index = sequenceAt(view, at);

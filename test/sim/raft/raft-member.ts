@@ -196,6 +196,7 @@ export class RaftMember {
     if (snapshot) {
       const entry = snapshotEntry(files.snapshot!, { id: this.id, term, commit });
       this.send({ to, message: entry, inbox: 0 });
+      core.onSnapshotSent(inbox);
     }
     let left = bytes;
     for (let index = from; index <= through && left > 0; index++) {

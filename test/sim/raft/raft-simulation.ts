@@ -186,14 +186,12 @@ class World implements Surroundings {
     return this.members.filter(({ id }) => peers.includes(id)).map(({ disk }) => disk.durable);
   };
 
-  /** A leader that took itself out: its files go, but for its vote and where its log ended. It comes back as a learner. */
+  /** A leader that took itself out: all its files go, its vote too. It comes back as a learner that is in doubt. */
   onRemoved = (member: RaftMember): void => {
     this.note(() => `${member.id} is out`);
-    const { term, vote } = member.crash((writes) => writes);
-    const { lastTerm, lastIndex } = member.core;
+    member.crash((writes) => writes);
     const peers = this.someLeader()?.core.members.peers ?? [];
-    const floor = { term: lastTerm, index: lastIndex };
-    const files = { ...emptyFiles(peers, false), term, vote, floor };
+    const files = { ...emptyFiles(peers, false), isInDoubt: true };
     this.after(this.random.between(0, 5000), () => member.start(files));
   };
 

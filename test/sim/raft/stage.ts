@@ -368,6 +368,7 @@ export class Stage {
     if (snapshot) {
       const message = snapshotEntry(files.snapshot!, { id: nameOf(letter), term, commit });
       this.post(letter, { to, message, inbox: 0 }, '->');
+      core.onSnapshotSent(inbox);
     }
     for (let index = from; index <= Math.min(through, lastOf(files)); index++) {
       const entry = entryAt(files, index)!;

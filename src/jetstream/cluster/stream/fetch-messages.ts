@@ -8,45 +8,20 @@
  * (correction.ts), for which the last message waits.
  */
 import { fewPerOwner } from '../../../base/few-at-a-time.ts';
-import { countOf, parseObject, textOf } from '../../../base/foreign-json.ts';
 import type { InternalClient } from '../../../deliver/internal-client.ts';
 import type { DeferredCommitter } from '../../../store/raft/deferred-committer.ts';
 import type { RaftGroup } from '../../groups/raft-group.ts';
 import type { RaftGroups } from '../../groups/raft-groups.ts';
+import { stalledMs } from '../../groups/stall-log.ts';
 import { emptyPayload } from '../../stream/candidate.ts';
 import type { Stream } from '../../stream/stream.ts';
 import { isCorrection } from './correction.ts';
+import { isPack, unpack } from './op-pack.ts';
 import type { ReplicatedStore } from './replicated-store.ts';
 import type { StreamApplier } from './stream-applier.ts';
 import { decodeGap, MessageOp, streamOps } from './stream-op.ts';
+import { leaderlessSubject, type SyncRequest, syncSilenceMs } from './sync-request.ts';
 import { Wakeup } from './wakeup.ts';
-
-export interface SyncRequest {
-  readonly peer: string;
-  readonly first_seq: number;
-  readonly last_seq: number;
-  readonly delete_ranges: boolean;
-  readonly min_applied: number;
-  /** Of that entry. Only tnatsd tells it, and understands corrections. */
-  readonly min_term: number | undefined;
-}
-
-/** Undefined: it is none. */
-export function decodeSyncRequest(body: Buffer): SyncRequest | undefined {
-  const json = parseObject(body.toString('utf8'));
-  return (
-    json && {
-      peer: textOf(json.peer),
-      first_seq: countOf(json.first_seq),
-      last_seq: countOf(json.last_seq),
-      delete_ranges: json.delete_ranges === true,
-      min_applied: countOf(json.min_applied),
-      min_term: json.min_term === undefined ? undefined : countOf(json.min_term),
-    }
-  );
-}
-
-export const leaderlessSubject = (syncSubject: string): string => `${syncSubject}.ANY`;
 
 export interface FetchHost {
   readonly stream: Stream;
@@ -67,8 +42,6 @@ interface Range {
   readonly isMessage: boolean;
 }
 
-/** Either side gives up after so long without a word. */
-export const syncSilenceMs = 5000;
 const retryMs = 250;
 /** Streams of a server that fetch at a time. */
 const fetchingMax = 8;
@@ -106,16 +79,30 @@ export class MessageFetch {
   async run(): Promise<void> {
     const { parts, store, committer } = this.host;
     const turns = fetching(parts.groups);
+    const notePosition = parts.groups.stalls.watch(() => this.describe());
+    const ask = (): Promise<void> => {
+      notePosition(store.local.tailSequence);
+      return this.ask();
+    };
     while (this.lacks > 0) {
       await new Promise<void>((resolve, reject) => {
         this.onCancel = resolve;
         if (committer.isCrowded) resolve();
-        else turns.run(() => this.ask()).then(resolve, reject);
+        else turns.run(ask).then(resolve, reject);
       });
       if (this.lacks > 0 && !this.isCancelled) await this.wakeup.within(retryMs);
       if (this.isCancelled) throw new Error('the stream was closed');
     }
     await store.local.settled();
+  }
+
+  private describe(): string {
+    const { stream, group } = this.host;
+    const { leader } = group.core;
+    return (
+      `JetStream stream ${stream.label} lacks ${this.lacks} sequences on this server, and has got none for ${stalledMs / 1000} s: ` +
+      (leader === '' ? 'its group has no leader' : `look at the log of its leader ${leader}`)
+    );
   }
 
   private async ask(): Promise<void> {
@@ -130,19 +117,21 @@ export class MessageFetch {
     const sub = system.subscribe(reply, (_subject, confirm, _header, bytes) => {
       if (sub.closed || this.isCancelled) return;
       count++;
-      if (this.take(bytes)) this.confirm(confirm);
+      if (isPack(bytes) ? unpack(bytes, (op) => this.take(op)) : this.take(bytes))
+        this.confirm(confirm);
       else {
         system.unsubscribe(sub);
         this.wakeup.wake();
       }
     });
     const request: SyncRequest = {
-      ...{ peer: groups.self, first_seq: store.local.tailSequence + 1, last_seq: this.through },
-      ...{
-        delete_ranges: true,
-        min_applied: this.index,
-        min_term: group.core.describe(this.index).term,
-      },
+      peer: groups.self,
+      first_seq: store.local.tailSequence + 1,
+      last_seq: this.through,
+      delete_ranges: true,
+      min_applied: this.index,
+      min_term: group.core.describe(this.index).term,
+      packs: true,
     };
     const body = Buffer.from(JSON.stringify(request));
     const isHeard = subjects.filter((to) => system.publish(to, body, { reply }) > 0).length > 0;

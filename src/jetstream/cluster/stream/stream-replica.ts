@@ -17,13 +17,14 @@ import type { Replica, ReplicaParts } from '../../groups/replica.ts';
 import type { StateMachine } from '../../groups/state-machine.ts';
 import { settledSoon } from '../../stream/settled-soon.ts';
 import type { Stream, StreamPart } from '../../stream/stream.ts';
-import { leaderlessSubject, MessageFetch } from './fetch-messages.ts';
+import { MessageFetch } from './fetch-messages.ts';
 import { Proposals } from './proposals.ts';
 import { ReplicatedStore } from './replicated-store.ts';
 import { MessageServer } from './serve-messages.ts';
 import { StoreRepair } from './store-repair.ts';
 import { StreamApplier } from './stream-applier.ts';
 import { decodeRemove, streamOps } from './stream-op.ts';
+import { leaderlessSubject } from './sync-request.ts';
 import { Wakeup } from './wakeup.ts';
 
 export interface StreamReplicaParts extends ReplicaParts {

@@ -43,9 +43,11 @@ export class EventPublisher {
     subject: string,
     build: (server: ServerBlock) => object,
     account: Account = this.host.systemAccount,
+    header?: Buffer,
   ): void {
-    if (this.hasInterest(subject, account))
-      this.publish(subject, build(this.blocks.next()), account);
+    if (!this.hasInterest(subject, account)) return;
+    const payload = Buffer.from(goJson(build(this.blocks.next())), 'utf8');
+    this.publishBytes(subject, payload, header, account);
   }
 
   /** For an answer. */

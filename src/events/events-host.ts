@@ -73,6 +73,8 @@ export interface EventsHost {
   account(name: string): Account | undefined;
   /** JetStream's numbers for STATSZ; undefined while it is off. */
   jetStream?(): object | undefined;
+  /** JetStream runs, in a cluster. */
+  isReplicating?(): boolean;
   hasStreams?(account: Account): boolean;
   /** The server of a responder tells how long a measured service took. */
   serviceHalf?(half: ServiceHalf): void;

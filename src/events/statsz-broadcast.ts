@@ -2,6 +2,7 @@
  * Broadcasts the numbers of the server on `$SYS.SERVER.<id>.STATSZ`: often after the start, then
  * every 10 s, on request at once; never two within a second unless asked for.
  */
+import { featuresHeader } from '../base/features.ts';
 import type { Timer } from '../platform/clock.ts';
 import type { EventPublisher } from './event-publisher.ts';
 import type { RemoteServers } from './remote-servers.ts';
@@ -58,10 +59,12 @@ export class StatszBroadcast {
 
   sendTo(subject: string): void {
     const { host } = this.publisher;
-    this.publisher.publishEvent(subject, (server) => ({
-      server,
-      statsz: buildServerStats(host, this.servers.size + 1),
-    }));
+    this.publisher.publishEvent(
+      subject,
+      (server) => ({ server, statsz: buildServerStats(host, this.servers.size + 1) }),
+      host.systemAccount,
+      host.isReplicating?.() === true ? featuresHeader : undefined,
+    );
   }
 
   private arm(delayMs: number): void {

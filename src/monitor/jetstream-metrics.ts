@@ -41,7 +41,24 @@ export function* addJetStream(text: MetricsText, context: MonitorContext): Gener
   add('server_jetstream_disabled', 'JetStream disabled or not', js === undefined ? 1 : 0);
   if (js === undefined) return;
   addServer(add, js);
-  if (cluster !== undefined) addGroup(add, 'meta', cluster.meta.group, labels);
+  if (cluster !== undefined) {
+    const { checks, differences } = cluster.checks.counts;
+    addGroup(add, 'meta', cluster.meta.group, labels);
+    text.add(
+      'jetstream_replica_checks_total',
+      'counter',
+      'Comparisons of a replica here with its peers',
+      checks,
+      labels,
+    );
+    text.add(
+      'jetstream_replica_differences_total',
+      'counter',
+      'Times that a replica here was found to differ',
+      differences,
+      labels,
+    );
+  }
   const room = { streams: streamsMax, consumers: consumersMax };
   for (const account of js.accounts.values()) {
     yield* addAccount(add, account, labels, room);
@@ -97,6 +114,7 @@ function* addAccount(
     addStream(add, stream, named);
     if (stream.replica !== undefined) {
       addGroup(add, 'stream', stream.replica.group, named);
+      addDiffers(add, 'stream', stream.replica, named);
       add(
         'stream_missing_messages',
         'Messages that this replica has yet to fetch',
@@ -107,13 +125,15 @@ function* addAccount(
     if (room.streams % perPiece === 0) yield '';
     for (const consumer of stream.consumers.listed()) {
       if (--room.consumers < 0) break;
-      addConsumer(add, consumerInfo(consumer), [
+      const own: Labels = [
         ...named,
         ['consumer_name', consumer.name],
         ['consumer_leader', leaderOf(account.js, consumer.replica)],
         ['is_consumer_leader', String(consumer.leads)],
         ['consumer_desc', consumer.config.description ?? ''],
-      ]);
+      ];
+      addConsumer(add, consumerInfo(consumer), own);
+      if (consumer.replica !== undefined) addDiffers(add, 'consumer', consumer.replica, own);
       if (room.consumers % perPiece === 0) yield '';
     }
   }
@@ -146,6 +166,15 @@ function addGroup(
     `${kind}_raft_unapplied`,
     'Entries of the Raft log that are not applied here',
     Math.max(0, core.lastIndex - applied),
+    labels,
+  );
+}
+
+function addDiffers(add: Add, kind: string, { differs }: Replica, labels: Labels): void {
+  add(
+    `${kind}_replica_differs`,
+    'Whether this replica differs from its peers',
+    Number(differs),
     labels,
   );
 }

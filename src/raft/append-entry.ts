@@ -27,6 +27,11 @@ export const entryTypes = {
   removePeer: 4,
   leaderTransfer: 5,
   snapshot: 6,
+  // Only tnatsd proposes these. Other members store them, pass them on and apply nothing.
+  config: 0xc0,
+  expire: 0xc1,
+  check: 0xc2,
+  repair: 0xc3,
 } as const;
 
 export interface Entry {

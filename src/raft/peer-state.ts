@@ -2,6 +2,8 @@
  * Who is a member: in a new leader's first entry, in front of a snapshot, and in `peers.idx`.
  *
  *     u32 cluster size, u32 number of peers, 8 B for each, u16 extension
+ *
+ * Every server ignores what follows. In a snapshot tnatsd has an _annex_ there, for which the data has no place.
  */
 import { type PeerId, peerIdBytes, RaftFormatError, readPeer, writePeer } from './words.ts';
 
@@ -25,6 +27,10 @@ export function encodePeerState({ size, peers, extension }: PeerState): Buffer {
   });
   to.writeUInt16LE(extension, end);
   return to;
+}
+
+export function annexOf(peerState: Buffer): Buffer {
+  return peerState.subarray(headBytes + peerState.readUInt32LE(4) * peerIdBytes + 2);
 }
 
 /** Older servers write no extension: 0. */

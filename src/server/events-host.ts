@@ -103,6 +103,10 @@ export class ServerEventsHost implements EventsHost {
     return buildJetStreamStatsz(this.server.jetstream?.current);
   }
 
+  isReplicating(): boolean {
+    return this.server.jetstream?.current?.cluster !== undefined;
+  }
+
   hasStreams(account: Account): boolean {
     const streams = this.server.jetstream?.current?.accounts.get(account.name)?.streams;
     return streams !== undefined && streams.size > 0;

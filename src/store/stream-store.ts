@@ -217,6 +217,8 @@ export interface StreamStore {
   stageRemove(sequence: number, reason: RemovalReason, erase?: boolean): boolean;
   /** Stages the removal of what is too old or past its TTL. Bounded work per call: true when there may be more. */
   expire(nowHi: number, nowLo: number): boolean;
+  /** Right after `expire`: resolves with true when that came upon messages which had to be loaded, and now are. */
+  loadedForExpiry?(): Promise<boolean>;
   /**
    * Removes what the request says among the messages that are stored or staged now; resolves with how many
    * once that is durable.

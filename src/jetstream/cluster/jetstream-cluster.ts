@@ -17,6 +17,7 @@ import { AccountTransports } from './account-transports.ts';
 import { AssetInfos } from './assets/asset-infos.ts';
 import { LocalAssets } from './assets/local-assets.ts';
 import { MemberRequests } from './assign/member-requests.ts';
+import { CheckExchange } from './check/check-exchange.ts';
 import { ClusterAnswers } from './cluster-answers.ts';
 import { ClusterApi } from './cluster-api.ts';
 import type { JetStreamClusterHost } from './cluster-host.ts';
@@ -43,6 +44,7 @@ export class JetStreamCluster {
   readonly answers: ClusterAnswers;
   readonly questions: Questions;
   readonly delays: Delays;
+  readonly checks: CheckExchange;
   readonly usage: SharedUsage;
   /** These two are set by `open`. */
   peers!: ClusterPeers;
@@ -65,6 +67,7 @@ export class JetStreamCluster {
     this.transports = new AccountTransports(js.host, transport);
     this.delays = this.add(new Delays(timers));
     this.questions = this.add(new Questions(this.system, js.host));
+    this.checks = this.add(new CheckExchange(this.self, this.system, timers));
     this.answers = new ClusterAnswers(this);
     this.meta = new MetaGroup(this);
     this.assets = new LocalAssets(this);

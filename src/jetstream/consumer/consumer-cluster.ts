@@ -29,6 +29,8 @@ export interface ConsumerLeadership {
   /** A pull request begins or ends to wait; the group hears of it by `proposeWaiting`. */
   onWaiting(reply: string, by: 1 | -1): void;
   proposeWaiting(): void;
+  /** Its filters or its `max_deliver` may be others from now on. */
+  proposeSettings(): void;
   /** Resolves when all changes so far are committed. Rejects with LeadershipLost. */
   settled(): Promise<void>;
 }

@@ -351,6 +351,7 @@ export class Consumer implements TurnTaker {
     const oldConfig = this.config;
     this.config = toldUpdate(config, oldConfig);
     this.settings = settingsOf(config);
+    this.leadership?.proposeSettings();
     if (old.ackWaitMs !== this.settings.ackWaitMs) this.ackWait.onChanged();
     if (this.leads) {
       this.push?.useSettings(old);

@@ -5,6 +5,8 @@
 import { invariant } from '../../base/invariant.ts';
 import type { Scheduler } from '../../platform/clock.ts';
 import { type AppendEntry, decodeAppendEntry } from '../../raft/append-entry.ts';
+import { annexOf } from '../../raft/peer-state.ts';
+import type { Snapshot } from '../../raft/snapshot-file.ts';
 import type { ByteBudget } from './byte-budget.ts';
 import type { StateMachine } from './state-machine.ts';
 
@@ -16,11 +18,6 @@ export interface ApplyHost {
   read(from: number, through: number, bytes: number): Promise<Buffer[]>;
   onApplied(index: number): void;
   onFailed(error: Error): void;
-}
-
-interface State {
-  readonly index: number;
-  readonly data: Buffer;
 }
 
 /** Of entries that are not applied yet; more is read again from the log. */
@@ -42,7 +39,7 @@ export class ApplyQueue {
   private heldBytes = 0;
   private through = 0;
   /** Takes the place of everything applied so far. */
-  private newState: State | undefined;
+  private newState: Snapshot | undefined;
   private readonly between: (() => Promise<void>)[] = [];
   private isRunning = false;
   private waiting: Promise<void> | undefined;
@@ -88,7 +85,7 @@ export class ApplyQueue {
     return entry;
   }
 
-  install(state: State): void {
+  install(state: Snapshot): void {
     this.truncate(0);
     this.newState = state;
   }
@@ -159,7 +156,8 @@ export class ApplyQueue {
     const { newState } = this;
     if (newState !== undefined) {
       this.newState = undefined;
-      return this.reach(newState.index, this.machine.useState(newState.data, newState.index));
+      const { index, data, peerState } = newState;
+      return this.reach(index, this.machine.useState(data, index, annexOf(peerState)));
     }
     const entry = this.release(this.applied + 1);
     return entry === undefined ? this.readLog(this.applied + 1) : this.apply(entry);

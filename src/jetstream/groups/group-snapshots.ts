@@ -76,7 +76,8 @@ export class GroupSnapshots {
       const data = await machine.encodeState();
       if (data === undefined) return undefined;
       this.tried = { index, bytes: queue.appliedBytes };
-      return { term, index, peerState: encodePeerState(peers), data };
+      const annex = machine.encodeAnnex?.() ?? Buffer.alloc(0);
+      return { term, index, peerState: Buffer.concat([encodePeerState(peers), annex]), data };
     });
     if (snapshot === undefined) return this.index > 0 && queue.applied <= this.index;
     await machine.whenDurable?.();

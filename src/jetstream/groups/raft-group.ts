@@ -78,6 +78,8 @@ export class RaftGroup implements Sleeper {
   hadLeader = false;
   /** When the leader was heard last, by the monotonic clock. */
   heardMs = Number.NEGATIVE_INFINITY;
+  /** Since when this follower has been current without a break; Infinity while it is not. */
+  currentSinceMs = Number.POSITIVE_INFINITY;
   /** Why it does not apply any more. */
   problem: string | undefined;
   isClosed = false;
@@ -197,12 +199,23 @@ export class RaftGroup implements Sleeper {
     if (incoming === undefined) return;
     const isEntry = incoming.message.kind === 'appendEntry';
     this.act((core, nowMs) => {
+      if (isEntry && nowMs - this.heardMs > currentMs)
+        this.currentSinceMs = Number.POSITIVE_INFINITY;
       if (isEntry) this.heardMs = nowMs;
       core.receive(incoming, nowMs);
     });
     if (!isEntry || this.isClosed || this.isHalted) return;
     if (this.hasConflict !== (this.core.conflict !== undefined)) this.onConflict();
+    this.noteCurrent();
     for (const one of this.catchUps.onAppendEntry(incoming, this.applied)) this.receive(one);
+  }
+
+  private noteCurrent(): void {
+    if (!this.core.isLevel) this.currentSinceMs = Number.POSITIVE_INFINITY;
+    else if (this.currentSinceMs === Number.POSITIVE_INFINITY && this.isCurrent) {
+      this.currentSinceMs = this.host.clock.monotonicMs();
+      this.machine.onCurrent?.();
+    }
   }
 
   private onConflict(): void {
@@ -378,6 +391,7 @@ export class RaftGroup implements Sleeper {
     }
     this.act((core, nowMs) => core.onApplied(index, nowMs));
     this.snapshots.onApplied();
+    this.noteCurrent();
   }
 
   private fail(error: Error): void {
@@ -427,6 +441,7 @@ export class RaftGroup implements Sleeper {
     this.catchUps.close();
     this.link?.close();
     this.host.alarms.forget(this);
+    this.machine.onClosed?.();
   }
 }
 

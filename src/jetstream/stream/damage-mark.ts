@@ -6,6 +6,8 @@ import { storeNames } from '../../store/format/meta-files.ts';
 import type { Stream } from './stream.ts';
 
 export const damageMarkName = 'damaged.tnatsd';
+/** The same of a replica that can be read, and has other messages than its peers. */
+export const outvotedMarkName = 'outvoted.tnatsd';
 
 /** Consumers report their damage to the stream, too. */
 export function isOfMessages({ file }: { readonly file: string }): boolean {
@@ -13,13 +15,16 @@ export function isOfMessages({ file }: { readonly file: string }): boolean {
 }
 
 /** Resolves when the mark is durable, or the disk has refused it. */
-export async function markDamaged({ account, config, replica }: Stream): Promise<void> {
+export async function markDamaged(
+  { account, config, replica }: Stream,
+  name = damageMarkName,
+): Promise<void> {
+  if (config.storage !== 'file') return;
   if (config.num_replicas <= 1 && replica === undefined) return;
   const { committer, path } = account.js.storeParts(account, config.name);
   await new Promise<void>((done) =>
     committer.enlist({
-      collect: (group) =>
-        group.replace(`${path}/${damageMarkName}`, Buffer.from('to be repaired\n')),
+      collect: (group) => group.replace(`${path}/${name}`, Buffer.from('to be repaired\n')),
       onCommitted: done,
       onFailed: () => done(),
     }),

@@ -144,6 +144,11 @@ export class StreamIngest implements StreamPart, Tail {
     this.subscribe();
   }
 
+  /** Messages wait until the function returned is called. */
+  hold(): () => void {
+    return this.late.hold();
+  }
+
   /** Another leader decides what becomes of the messages that were proposed: their publishers hear nothing. */
   abandon(): void {
     this.judge.atomic.clear();
@@ -218,7 +223,7 @@ export class StreamIngest implements StreamPart, Tail {
     if (stream.closed) return false;
     if (from !== null && this.pressure.isCrowded(stream.store)) this.pressure.hold(from);
     const { headerSize } = msg;
-    const prompt = rules.simple && this.late.length === 0 && this.deliverer.trace === null;
+    const prompt = rules.simple && this.late.isIdle && this.deliverer.trace === null;
     const fast = isFastReply(msg);
     let plain = prompt && !fast;
     let msgId = '';

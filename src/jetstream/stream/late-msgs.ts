@@ -30,6 +30,7 @@ export interface LateHost {
 export class LateMsgs {
   private readonly host: LateHost;
   private msgs: LateMsg[] = [];
+  private gate: Promise<void> | undefined;
   bytes = 0;
 
   constructor(host: LateHost) {
@@ -38,6 +39,21 @@ export class LateMsgs {
 
   get length(): number {
     return this.msgs.length;
+  }
+
+  /** A message that comes now need not wait. */
+  get isIdle(): boolean {
+    return this.msgs.length === 0 && this.gate === undefined;
+  }
+
+  /** Nothing is judged until the function returned is called. */
+  hold(): () => void {
+    let open = (): void => {};
+    this.gate = new Promise((resolve) => (open = resolve));
+    return () => {
+      this.gate = undefined;
+      open();
+    };
   }
 
   /** Now, or when what it waits for is there. */
@@ -53,6 +69,7 @@ export class LateMsgs {
 
   /** What it has to wait for; undefined: it is done with. */
   private attempt(msg: LateMsg): Promise<void> | undefined {
+    if (this.gate !== undefined) return this.gate;
     try {
       this.host.process(msg);
     } catch (error) {

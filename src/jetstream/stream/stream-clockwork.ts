@@ -13,6 +13,8 @@ import type { Stream, StreamPart } from './stream.ts';
 
 /** Timers fire no more often, so that a stream whose messages end one by one commits in groups. */
 const expiryGapMs = 100;
+/** A replica that waits for its leader to say what has expired looks again after. */
+const expiryRetryMs = 250;
 const scheduleGapMs = 20;
 /** A schedule that is due already, or soon, waits so long, as in nats-server. */
 const scheduleDelayMs = 250;
@@ -137,8 +139,13 @@ export class StreamClockwork implements StreamPart {
   }
 
   private expire(): void {
-    const { store, closed } = this.stream;
+    const { store, closed, replica, leads, account } = this.stream;
     if (closed) return;
+    if (!(replica?.config.expiresByClock ?? leads)) {
+      this.expiring = false;
+      this.expiry.set(account.js.host.clock.nowMs() + expiryRetryMs);
+      return;
+    }
     this.readTime();
     const before = store.stagedCount;
     const more = store.expire(this.time.hi, this.time.lo);

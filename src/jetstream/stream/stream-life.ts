@@ -162,6 +162,7 @@ export function openStore(stream: Stream, clear?: () => Promise<void>): Promise<
     ...account.js.storeParts(account, config.name),
     committer,
     beforeMending: () => markDamaged(stream),
+    keepsExpired: account.js.cluster !== undefined && config.num_replicas > 1,
   };
   return openFileStore(parts, storeConfigOf(config), stream, clear);
 }
@@ -176,6 +177,19 @@ export function definitionOf({ config: now, createdNs }: Stream, config = now): 
  * begins to follow it, and the stream's parts follow in the same moment. Rejects when that fails; then nothing has changed.
  */
 export async function updateStream(stream: Stream, config: StreamConfig): Promise<void> {
+  const finish = await changeConfig(stream, config);
+  await finish();
+}
+
+/**
+ * The first half of `updateStream`; `alongside` is written with the definition. Resolves with the second half, which reads
+ * and removes messages.
+ */
+export async function changeConfig(
+  stream: Stream,
+  config: StreamConfig,
+  alongside?: WriteMeta,
+): Promise<() => Promise<void>> {
   const { account, consumers } = stream;
   const { retention } = stream.config;
   checkParts(stream, config);
@@ -186,16 +200,21 @@ export async function updateStream(stream: Stream, config: StreamConfig): Promis
   }
   const cleanUp = prepareCleanup(stream);
   await stream.store.updateConfig(storeConfigOf(config), {
-    collect,
+    collect(group) {
+      collect(group);
+      alongside?.(group);
+    },
     apply() {
       stream.useConfig(config);
       followMirror(stream);
     },
   });
-  // Sources that are new are followed once it is known where they were left: the answer tells of them.
-  await stream.sources.recover();
-  cleanUp();
-  if (retention !== config.retention) await consumers.retention.onChanged();
+  return async () => {
+    // Sources that are new are followed once it is known where they were left: the answer tells of them.
+    await stream.sources.recover();
+    cleanUp();
+    if (retention !== config.retention) await consumers.retention.onChanged();
+  };
 }
 
 /** Throws for what a part would choke on: once the change is durable it is too late. */

@@ -44,6 +44,7 @@ import { Reader } from './reader.ts';
 import { readAllTtls } from './recovery.ts';
 import { leaveDirectory } from './removal.ts';
 import { Remover } from './remover.ts';
+import type { BlockEnd } from './restore-messages.ts';
 import { reasonCode, stagedKinds } from './staged-queue.ts';
 import { Staging } from './staging.ts';
 import type { StoreCore } from './store-core.ts';
@@ -178,9 +179,8 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     this.applier.enforceSubjects();
     this.applier.enforce();
     await this.applier.settled();
-    if (core.rebuilt && core.config.maxAgeNs > 0n && core.config.subjectDeleteMarkerTtlNs <= 0n) {
-      await this.expireNow();
-    }
+    const ages = core.config.maxAgeNs > 0n && core.config.subjectDeleteMarkerTtlNs <= 0n;
+    if (core.rebuilt && ages && core.parts.keepsExpired !== true) await this.expireNow();
     for (const block of core.leftovers) this.remover.add(block);
     this.life.sweep(true);
     await this.settled();
@@ -196,8 +196,9 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     const lo = Number(now & 0xffff_ffffn);
     for (;;) {
       const more = this.expiry.expireByAge(hi, lo);
+      const loaded = this.expiry.loaded();
       await this.settled();
-      if (!more && !(await this.expiry.loaded())) return;
+      if (!more && !(await loaded)) return;
     }
   }
 
@@ -469,6 +470,10 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     return this.expiry.expire(nowHi, nowLo);
   }
 
+  loadedForExpiry(): Promise<boolean> {
+    return this.expiry.loaded();
+  }
+
   nextExpiryMs(): number {
     return this.expiry.nextExpiryMs();
   }
@@ -553,6 +558,11 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
       core.closed = true;
       for (const block of core.blocks) core.cache.removeAll(block.segments);
     });
+  }
+
+  /** For restore-messages.ts. */
+  get blockEnds(): BlockEnd[] {
+    return this.core.blocks.map(({ number, lastSequence }) => ({ number, lastSequence }));
   }
 
   /** Compaction and the like, now instead of a moment later. */

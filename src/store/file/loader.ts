@@ -246,7 +246,7 @@ function firstRecord(bytes: Buffer, at = 0): number {
 }
 
 /** Where the first good record begins; -1: nowhere. */
-function findRecord(bytes: Buffer, key: HighwayKey): number {
+export function findRecord(bytes: Buffer, key: HighwayKey): number {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const end = bytes.length;
   for (let at = 0; at + emptyRecordBytes <= end; at++) {

@@ -33,6 +33,8 @@ export interface FileStoreParts {
   readonly quarantine: string;
   /** Awaited before a damaged file is changed. */
   readonly beforeMending?: () => Promise<void>;
+  /** Opening removes nothing by age: the configuration may have changed elsewhere. */
+  readonly keepsExpired?: boolean;
   readonly encryption: StoreEncryption | undefined;
   /** A new block larger than this begins a new file; unset: as nats-server decides. */
   readonly blockBytesMax?: number | undefined;

@@ -5,12 +5,19 @@ import type { RaftGroupRules } from '../../groups/raft-group.ts';
 import type { RaftTransport } from '../../groups/raft-transport.ts';
 import type { Replica, ReplicaParts } from '../../groups/replica.ts';
 import type { Stream } from '../../stream/stream.ts';
-import { begin } from '../../stream/stream-life.ts';
+import { begin, updateStream } from '../../stream/stream-life.ts';
 import type { LocalAsset } from '../cluster-part.ts';
 import { ConsumerReplica } from '../consumer/consumer-replica.ts';
-import { type Assignment, accountOf, isReplicated } from '../meta/assignment.ts';
+import {
+  type Assignment,
+  accountOf,
+  isReplicated,
+  type StreamAssignment,
+} from '../meta/assignment.ts';
+import { configText } from '../stream/config-store.ts';
 import { StreamReplica } from '../stream/stream-replica.ts';
 import type { AssetSlot } from './asset-slot.ts';
+import { assignedConsumerConfig, runningConfig, streamConfigSource } from './assigned-config.ts';
 
 export class RunningAsset implements LocalAsset {
   assignment: Assignment;
@@ -46,10 +53,20 @@ export class RunningAsset implements LocalAsset {
     const name = isReplicated(group) ? group.name : undefined;
     this.assignment = assignment;
     if (this.replica?.group.name !== name) await this.replica?.dissolve();
+    const isAlone = this.replica === undefined && (name === undefined || this.leads);
+    if (isAlone && assignment.kind === 'stream') await this.configureAlone(assignment);
     if (name === undefined) this.beginAlone();
     else if (this.replica === undefined) await this.join();
+    if (this.consumer === undefined) await this.stream.replica?.config.follow();
     if (this.slot.newGroup === group.name) this.slot.newGroup = undefined;
     this.onChange();
+  }
+
+  /** A member of a group gets its configuration by the group's log. */
+  private async configureAlone(assignment: StreamAssignment): Promise<void> {
+    const config = runningConfig(assignment);
+    if (configText(this.stream.config) !== configText(config))
+      await updateStream(this.stream, config);
   }
 
   private beginAlone(): void {
@@ -61,19 +78,24 @@ export class RunningAsset implements LocalAsset {
 
   private async join(): Promise<void> {
     const { assignment, consumer, stream } = this;
-    const { groups, system, assets } = this.slot.cluster;
+    const { groups, system, assets, meta, peers, checks } = this.slot.cluster;
     const rules = this.rules();
     const parts: ReplicaParts = {
       groups,
       system,
       rules,
+      hasFeature: (peer, feature) => peers.table.hasFeature(peer, feature),
       onLeader: (leads) => this.onLeader(leads),
       onChange: () => this.onChange(),
     };
     await assets.strays.claimGroup(rules.name);
-    if (assignment.kind === 'stream')
-      await StreamReplica.open(stream, { ...parts, syncSubject: assignment.sync });
-    else if (consumer !== undefined) await ConsumerReplica.open(consumer, parts);
+    if (assignment.kind === 'stream') {
+      const source = streamConfigSource(meta, () => this.assignment);
+      await StreamReplica.open(stream, { ...parts, checks, syncSubject: assignment.sync, source });
+    } else if (consumer !== undefined) {
+      const assigned = () => assignedConsumerConfig(meta, this.assignment);
+      await ConsumerReplica.open(consumer, { ...parts, checks, assigned });
+    }
     // A campaign in the first term deposes nobody.
     this.replica?.group.act((core, nowMs) => {
       if (rules.isPreferred && !rules.isNew && core.term === 0) core.campaignSoon(nowMs);

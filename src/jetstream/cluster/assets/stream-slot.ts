@@ -1,15 +1,14 @@
 /** Makes, changes and ends the stream of one name on this server. */
-import { goJson } from '../../../base/go-json.ts';
 import { checkServerRoom } from '../../account-limits.ts';
-import { streamConfigOf } from '../../config/decode-config.ts';
 import type { JsAccount } from '../../js-account.ts';
 import { deleteStream } from '../../stream/delete-stream.ts';
 import type { Stream } from '../../stream/stream.ts';
 import type { StreamConfig } from '../../stream/stream-config.ts';
-import { createStream, updateStream } from '../../stream/stream-life.ts';
+import { createStream } from '../../stream/stream-life.ts';
 import type { StreamAssignment } from '../meta/assignment.ts';
 import { isSameAsset } from '../meta/assignments.ts';
 import { AssetSlot, checkNames, createdNsOf, type Fate } from './asset-slot.ts';
+import { runningConfig } from './assigned-config.ts';
 import { AssignedRestore } from './assigned-restore.ts';
 import { RunningAsset } from './running-asset.ts';
 
@@ -62,8 +61,6 @@ export class StreamSlot extends AssetSlot<StreamAssignment> {
     const found = account.streams.get(wanted.stream);
     const stream = found ?? (await this.make(account, wanted, config));
     const running = this.running ?? this.adopt(stream, wanted, found !== undefined);
-    if (goJson(streamConfigOf(stream.config)) !== goJson(config))
-      await updateStream(stream, config);
     await running.follow(wanted);
   }
 
@@ -136,12 +133,4 @@ export class StreamSlot extends AssetSlot<StreamAssignment> {
     offline.set(name, reason);
     await stream?.stop(false);
   }
-}
-
-/** While its consumers are being moved, a stream whose retention changes keeps everything. */
-function runningConfig({ config, group }: StreamAssignment): StreamConfig {
-  const origin = group.desired?.origin;
-  if (origin === undefined) return config;
-  const retention = origin.retention === undefined ? config.retention : 'limits';
-  return streamConfigOf({ ...config, placement: origin.placement, retention });
 }

@@ -12,6 +12,7 @@ import { LeadershipLost } from '../../groups/leadership-lost.ts';
 import type { RaftGroup } from '../../groups/raft-group.ts';
 import { encodeAcked, encodeDelivered, encodeRequest } from './consumer-ops.ts';
 import { HeldDeliveries } from './held-deliveries.ts';
+import type { LoggedSettings } from './logged-settings.ts';
 import type { Proposer } from './proposing-state.ts';
 
 /** Ops in flight. Beyond them only acknowledgements are proposed, of which there is one for each delivery. */
@@ -31,6 +32,7 @@ export class ConsumerLeader implements ConsumerLeadership, Proposer {
   private applied = 0;
   private readonly consumer: Consumer;
   private readonly group: RaftGroup;
+  private readonly settings: LoggedSettings;
   private readonly waiters: Waiter[] = [];
   /** How many pull requests wait, by reply subject. */
   private readonly requests = new Map<string, number>();
@@ -43,7 +45,13 @@ export class ConsumerLeader implements ConsumerLeadership, Proposer {
   private isEnded = false;
 
   /** `inherited`: the pull requests that waited at the last leader. */
-  constructor(consumer: Consumer, group: RaftGroup, inherited: Iterable<string>) {
+  constructor(
+    consumer: Consumer,
+    group: RaftGroup,
+    settings: LoggedSettings,
+    inherited: Iterable<string>,
+  ) {
+    this.settings = settings;
     this.consumer = consumer;
     this.group = group;
     this.held = new HeldDeliveries(consumer, this);
@@ -63,10 +71,14 @@ export class ConsumerLeader implements ConsumerLeadership, Proposer {
     return this.applied >= this.proposed && this.latest.sequence === 0;
   }
 
-  propose(op: Buffer): void {
+  propose(op: Buffer, type: number = entryTypes.normal): void {
     this.proposeLatest();
     this.proposed++;
-    this.group.propose(op);
+    this.group.propose(op, type);
+  }
+
+  proposeSettings(): void {
+    this.propose(this.settings.encodeEntry(this.group.core.term), entryTypes.config);
   }
 
   noteLatest(delivery: number, sequence: number, nowMs: number): void {
@@ -85,12 +97,6 @@ export class ConsumerLeader implements ConsumerLeadership, Proposer {
     if (sequence === 0) return;
     this.latest.sequence = 0;
     this.propose(encodeDelivered(delivery, sequence, 1, nowMs));
-  }
-
-  /** Before any op. */
-  proposeState(state: Buffer): void {
-    this.proposed++;
-    this.group.propose(state, entryTypes.snapshot);
   }
 
   /** So many more of its ops are applied. */

@@ -4,7 +4,7 @@
  * Each member has made the consumer from its own replica of the stream, so they may differ in where it begins. The
  * first op of the group settles that: where the first leader begins, or its whole state if it has delivered before.
  */
-import { type AppendEntry, entryTypes } from '../../../raft/append-entry.ts';
+import { type AppendEntry, type Entry, entryTypes } from '../../../raft/append-entry.ts';
 import {
   type ConsumerState,
   decodeConsumerState,
@@ -14,6 +14,7 @@ import type { Consumer } from '../../consumer/consumer.ts';
 import { encodedState, useState } from '../../consumer/recovered-state.ts';
 import { applyAcked, applyDelivered, applySkip } from './committed-state.ts';
 import { ConsumerOp, consumerOps } from './consumer-ops.ts';
+import type { LoggedSettings } from './logged-settings.ts';
 
 /** Pull requests that are remembered; then the oldest is forgotten. */
 const waitingMax = 65_536;
@@ -25,20 +26,30 @@ export class ConsumerMachine {
   /** Reply subjects of the pull requests that wait at the leader. */
   readonly waiting = new Set<string>();
   private readonly consumer: Consumer;
+  private readonly settings: LoggedSettings;
+  /** Of the entry that is being applied. */
+  private term = 0;
 
-  constructor(consumer: Consumer) {
+  constructor(consumer: Consumer, settings: LoggedSettings) {
     this.consumer = consumer;
+    this.settings = settings;
   }
 
-  /** Returns how many of the entries were proposed by a consumer. */
-  apply({ entries }: AppendEntry): number {
+  /** Returns how many of the entries were proposed by a consumer. `other` gets the rest, each in its place. */
+  apply({ entries, term }: AppendEntry, other: (entry: Entry) => void): number {
     const { retention, nowMs } = this.consumer;
     const done: number[] | undefined = retention.active ? [] : undefined;
     let count = 0;
-    for (const { type, data } of entries) {
+    this.term = term;
+    for (const entry of entries) {
+      const { type, data } = entry;
       if (type === entryTypes.normal) this.applyOp(reader.read(data), done, nowMs);
       else if (type === entryTypes.snapshot) this.applyState(decodeConsumerState(data));
-      else continue;
+      else if (type === entryTypes.config) this.settings.apply(data);
+      else {
+        other(entry);
+        continue;
+      }
       count++;
     }
     for (const sequence of done ?? []) retention.onAcked(sequence);
@@ -51,7 +62,7 @@ export class ConsumerMachine {
     switch (op.kind) {
       case consumerOps.delivered:
         if (!this.isAgreed) this.beginAt(op.sequence);
-        applyDelivered(kept, op, consumer.settings.maxDeliver);
+        applyDelivered(kept, op, this.settings.maxDeliverIn(this.term));
         if (!consumer.decides) consumer.lastDeliveredMs = nowMs;
         break;
       case consumerOps.acked:

@@ -6,21 +6,32 @@
  * A consumer that serves alone goes on while it gets a group, and so does the only member of a group that is
  * dissolved: clients notice nothing of either.
  */
-import type { AppendEntry } from '../../../raft/append-entry.ts';
+import { type AppendEntry, type Entry, entryTypes } from '../../../raft/append-entry.ts';
+import { keepDamaged } from '../../../store/file/quarantine.ts';
 import { decodeConsumerState } from '../../../store/format/consumer-state.ts';
 import type { Consumer } from '../../consumer/consumer.ts';
 import { abstainWhileLacking, waitBriefly } from '../../consumer/consumer-cluster.ts';
+import type { ConsumerConfig } from '../../consumer/consumer-config.ts';
 import type { DeliveryState } from '../../consumer/delivery-state.ts';
 import { statusHeader } from '../../consumer/pull-request.ts';
 import { encodedState, recoveredStart, useState } from '../../consumer/recovered-state.ts';
 import { LeadershipLost } from '../../groups/leadership-lost.ts';
 import type { RaftGroup } from '../../groups/raft-group.ts';
-import type { Replica, ReplicaParts } from '../../groups/replica.ts';
+import type { Assigned, Replica, ReplicaParts } from '../../groups/replica.ts';
 import type { StateMachine } from '../../groups/state-machine.ts';
+import type { CheckExchange } from '../check/check-exchange.ts';
+import { ConsumerChecks } from '../check/consumer-checks.ts';
 import { ConsumerLeader } from './consumer-leader.ts';
 import { ConsumerMachine } from './consumer-machine.ts';
 import { encodePosition } from './consumer-ops.ts';
+import { LoggedSettings } from './logged-settings.ts';
 import { ProposingState } from './proposing-state.ts';
+
+export interface ConsumerReplicaParts extends ReplicaParts {
+  readonly checks: CheckExchange;
+  /** Undefined: the meta group passes through states of the past, or has no such consumer any more. */
+  readonly assigned: () => Assigned<ConsumerConfig> | undefined;
+}
 
 const leadershipChange = statusHeader(409, 'Leadership Change');
 /** The log has every change: o.dat counts only without the group. */
@@ -28,24 +39,30 @@ const writeWithinMs = 2000;
 const drainMsMax = 500;
 /** How long a new consumer waits for the leader of its stream to know it. */
 const knownMsMax = 1000;
+/** How long a new leader waits for the meta group to tell it of settings that its predecessor had. */
+const outdatedMsMax = 2000;
 
 export class ConsumerReplica implements Replica, StateMachine {
+  /** These two are set by `open`. */
   group!: RaftGroup;
+  private checks!: ConsumerChecks;
   private readonly consumer: Consumer;
-  private readonly parts: ReplicaParts;
+  private readonly parts: ConsumerReplicaParts;
+  private readonly settings: LoggedSettings;
   private readonly machine: ConsumerMachine;
   private leader: ConsumerLeader | undefined;
   /** The cluster layer was told that it leads. */
   private isAnnounced = false;
 
-  private constructor(consumer: Consumer, parts: ReplicaParts) {
+  private constructor(consumer: Consumer, parts: ConsumerReplicaParts) {
     this.consumer = consumer;
     this.parts = parts;
-    this.machine = new ConsumerMachine(consumer);
+    this.settings = new LoggedSettings(consumer, parts.assigned);
+    this.machine = new ConsumerMachine(consumer, this.settings);
   }
 
   /** Rejects with the error of the disk, or when the consumer has ended meanwhile. */
-  static async open(consumer: Consumer, parts: ReplicaParts): Promise<ConsumerReplica> {
+  static async open(consumer: Consumer, parts: ConsumerReplicaParts): Promise<ConsumerReplica> {
     const replica = new ConsumerReplica(consumer, parts);
     const group = await parts.groups.open(parts.rules, replica);
     replica.group = group;
@@ -53,6 +70,7 @@ export class ConsumerReplica implements Replica, StateMachine {
       await group.close();
       throw new Error('consumer closed');
     }
+    replica.checks = replica.makeChecks();
     group.drain = () => replica.drain();
     consumer.replica = replica;
     if (!replica.isOnlyMember || group.core.lastIndex > 0) replica.follow();
@@ -61,8 +79,33 @@ export class ConsumerReplica implements Replica, StateMachine {
     return replica;
   }
 
+  private makeChecks(): ConsumerChecks {
+    const { consumer, group, machine, parts } = this;
+    const { account, stream, name } = consumer;
+    const { timers, logger } = account.js.host;
+    return new ConsumerChecks(
+      { group, timers, logger, exchange: parts.checks, hasFeature: parts.hasFeature },
+      {
+        label: `consumer '${account.name} > ${stream.name} > ${name}'`,
+        state: () => (machine.isAgreed ? consumer.kept : undefined),
+        whenIdle: (use) => void this.drain(() => use(machine.encodeState())),
+        replaceState(state) {
+          const place = account.js.storeParts(account, stream.name);
+          void keepDamaged(place, `${name}.differed.dat`, machine.encodeState());
+          machine.useState(decodeConsumerState(state));
+        },
+      },
+    );
+  }
+
+  get differs(): boolean {
+    return this.checks.isOutvoted || this.checks.member.dispute !== undefined;
+  }
+
   get problem(): string | undefined {
-    return this.group.problem;
+    return (
+      this.group.problem ?? (this.differs ? 'consumer differs from its other replicas' : undefined)
+    );
   }
 
   private get isOnlyMember(): boolean {
@@ -73,7 +116,9 @@ export class ConsumerReplica implements Replica, StateMachine {
   // ---- StateMachine ----
 
   apply(entry: AppendEntry): void {
-    const count = this.machine.apply(entry);
+    const count = this.machine.apply(entry, (other) =>
+      this.applyOther(other, entry.previousIndex + 1),
+    );
     const { store } = this.consumer;
     // The next start may find the group dissolved. A write that fails is repeated.
     if (this.isOnlyMember) store?.flush().catch(() => {});
@@ -81,11 +126,29 @@ export class ConsumerReplica implements Replica, StateMachine {
     this.leader?.onApplied(count);
   }
 
+  private applyOther({ type, data }: Entry, index: number): void {
+    if (type === entryTypes.check) void this.checks.member.apply(data, index);
+    else if (type === entryTypes.repair) this.checks.applyRepair(data);
+  }
+
+  onCurrent(): void {
+    this.checks.member.onCurrent();
+  }
+
+  onClosed(): void {
+    this.checks?.close();
+  }
+
   encodeState(): Buffer | undefined {
     return this.machine.isAgreed ? this.machine.encodeState() : undefined;
   }
 
-  useState(state: Buffer): void {
+  encodeAnnex(): Buffer | undefined {
+    return this.settings.encodeAnnex();
+  }
+
+  useState(state: Buffer, _index: number, annex: Buffer): void {
+    this.settings.apply(annex);
     this.machine.waiting.clear();
     this.machine.useState(decodeConsumerState(state));
   }
@@ -97,6 +160,7 @@ export class ConsumerReplica implements Replica, StateMachine {
   }
 
   onLeader(leads: boolean): void {
+    this.checks.onLeader(leads);
     if (!leads) {
       if (this.leader !== undefined) this.follow();
     } else if (!this.consumer.closed) {
@@ -112,6 +176,7 @@ export class ConsumerReplica implements Replica, StateMachine {
 
   private async lead(): Promise<void> {
     const { consumer, machine } = this;
+    if (this.settings.isOutdated) await this.awaitSettings();
     const isFirst = !machine.isAgreed;
     const leader = this.takeOver();
     await consumer.count.recount();
@@ -125,13 +190,25 @@ export class ConsumerReplica implements Replica, StateMachine {
     this.parts.onLeader(true);
   }
 
+  /** Rejects with LeadershipLost; in vain it hands over. */
+  private async awaitSettings(): Promise<void> {
+    const { consumer, group, settings } = this;
+    const { term } = group.core;
+    await waitBriefly(consumer.stream, outdatedMsMax, () => !settings.isOutdated);
+    const leads = group.leads && group.core.term === term && !consumer.closed;
+    if (leads && !settings.isOutdated) return;
+    if (leads) void group.stepDown();
+    throw new LeadershipLost();
+  }
+
   private takeOver(): ConsumerLeader {
     const { consumer, machine } = this;
     const { kept } = consumer;
-    const leader = new ConsumerLeader(consumer, this.group, machine.waiting);
+    const leader = new ConsumerLeader(consumer, this.group, this.settings, machine.waiting);
     this.leader = leader;
+    leader.proposeSettings();
     if (machine.isAgreed) consumer.finder.restart();
-    else if (kept.deliveredConsumer > 0) leader.proposeState(machine.encodeState());
+    else if (kept.deliveredConsumer > 0) leader.propose(machine.encodeState(), entryTypes.snapshot);
     else leader.propose(encodePosition('skip', kept.deliveredStream + 1));
     consumer.state = new ProposingState(kept, leader);
     moveDue(kept, consumer.state);
@@ -158,13 +235,14 @@ export class ConsumerReplica implements Replica, StateMachine {
     });
   }
 
-  /** What counts as delivered is sent before another server takes over. */
-  private async drain(): Promise<void> {
+  /** What counts as delivered is sent before another server takes over. `onIdle`: if all that it has proposed is applied. */
+  private async drain(onIdle?: () => void): Promise<void> {
     const { consumer, leader } = this;
     if (leader === undefined) return;
     const release = consumer.hold();
     leader.proposeWaiting();
     await waitBriefly(consumer.stream, drainMsMax, () => leader.isIdle || this.leader !== leader);
+    if (leader.isIdle && this.leader === leader) onIdle?.();
     release();
   }
 

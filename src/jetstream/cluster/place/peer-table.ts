@@ -3,6 +3,7 @@
  * goes, or has been silent for long, is offline and stays known: streams are still assigned to it.
  */
 
+import { decodeFeatures, type Feature } from '../../../base/features.ts';
 import { nameHash } from '../../../base/name-hash.ts';
 import { InternalClient } from '../../../deliver/internal-client.ts';
 import type { Timer } from '../../../platform/clock.ts';
@@ -21,6 +22,7 @@ const silentMs = 35_000;
 const askAgain = { afterMs: 500, times: 20 } as const;
 
 interface HeardPeer extends ToldPeer {
+  readonly features: readonly Feature[];
   readonly heardMs: number;
   isLeaving: boolean;
 }
@@ -45,7 +47,7 @@ export class PeerTable {
     for (const subject of ['$SYS.SERVER.*.STATSZ', this.inbox]) {
       this.client.subscribe(
         subject,
-        (_subject, _reply, _header, payload) => this.processStatsz(payload),
+        (_subject, _reply, header, payload) => this.processStatsz(header, payload),
         '',
         scopes.others,
       );
@@ -68,6 +70,10 @@ export class PeerTable {
   /** Empty: unknown. */
   nameOf(id: PeerId): string {
     return this.get(id)?.name ?? '';
+  }
+
+  hasFeature(id: PeerId, feature: Feature): boolean {
+    return id === this.self || this.heard.get(id)?.features.includes(feature) === true;
   }
 
   isOnline(id: PeerId): boolean {
@@ -94,7 +100,7 @@ export class PeerTable {
     this.client.close();
   }
 
-  private processStatsz(payload: Buffer): void {
+  private processStatsz(header: Buffer | undefined, payload: Buffer): void {
     const told = decodeStatsz(payload);
     const { domain, host } = this.js;
     if (told === undefined || told.name === host.serverName) return;
@@ -106,7 +112,12 @@ export class PeerTable {
     const isLeaving = isSame && before.isLeaving;
     this.heard.delete(id);
     if (this.heard.size >= peersMax) this.forgetOldest();
-    this.heard.set(id, { ...told, heardMs: host.clock.monotonicMs(), isLeaving });
+    this.heard.set(id, {
+      ...told,
+      features: decodeFeatures(header),
+      heardMs: host.clock.monotonicMs(),
+      isLeaving,
+    });
     if (!wasThere && !isLeaving && told.free !== undefined)
       this.onArrived?.(id, before !== undefined && (!isSame || before.free === undefined));
   }

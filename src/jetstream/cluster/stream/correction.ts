@@ -28,6 +28,10 @@ export function encodeCorrection(index: number, state: Buffer): Buffer {
 export const isCorrection = (bytes: Buffer): boolean =>
   bytes[0] === correctionOp && bytes.length > headBytes;
 
+/** Of what `isCorrection`. Throws FormatError. */
+export const stateOfCorrection = (bytes: Buffer): StreamState =>
+  decodeStreamState(bytes.subarray(headBytes));
+
 export class Correction {
   private readonly stream: Stream;
   private readonly committer: DeferredCommitter;
@@ -46,10 +50,15 @@ export class Correction {
     if (bytes && isCorrection(bytes)) this.use(bytes);
   }
 
+  /** The store lacks messages that the log has not removed yet. */
+  get isDue(): boolean {
+    return this.due !== undefined;
+  }
+
   /** Takes the place of an earlier one. `through`: the last fetched sequence. False: it cannot be read. */
   keep(sent: Buffer, through: number): boolean {
     try {
-      decodeStreamState(sent.subarray(headBytes));
+      stateOfCorrection(sent);
     } catch (error) {
       if (error instanceof StoreFormatError) return false;
       throw error;

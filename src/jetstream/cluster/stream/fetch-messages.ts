@@ -8,32 +8,17 @@
  * (correction.ts), for which the last message waits.
  */
 import { fewPerOwner } from '../../../base/few-at-a-time.ts';
-import type { InternalClient } from '../../../deliver/internal-client.ts';
-import type { DeferredCommitter } from '../../../store/raft/deferred-committer.ts';
-import type { RaftGroup } from '../../groups/raft-group.ts';
-import type { RaftGroups } from '../../groups/raft-groups.ts';
 import { stalledMs } from '../../groups/stall-log.ts';
-import { emptyPayload } from '../../stream/candidate.ts';
-import type { Stream } from '../../stream/stream.ts';
 import { isCorrection } from './correction.ts';
-import { isPack, unpack } from './op-pack.ts';
 import type { ReplicatedStore } from './replicated-store.ts';
 import type { StreamApplier } from './stream-applier.ts';
 import { decodeGap, MessageOp, streamOps } from './stream-op.ts';
-import { leaderlessSubject, type SyncRequest, syncSilenceMs } from './sync-request.ts';
+import { type SyncHost, SyncRounds } from './sync-round.ts';
 import { Wakeup } from './wakeup.ts';
 
-export interface FetchHost {
-  readonly stream: Stream;
+export interface FetchHost extends SyncHost {
   readonly store: ReplicatedStore;
-  readonly committer: DeferredCommitter;
   readonly applier: StreamApplier;
-  readonly group: RaftGroup;
-  readonly parts: {
-    readonly groups: RaftGroups;
-    readonly system: InternalClient;
-    readonly syncSubject: string;
-  };
 }
 
 interface Range {
@@ -52,16 +37,17 @@ export class MessageFetch {
   private readonly host: FetchHost;
   private readonly index: number;
   private readonly wakeup: Wakeup;
+  private readonly rounds: SyncRounds;
   private readonly op = new MessageOp();
   /** Of this round: what ends the fetch. */
   private last: Buffer | undefined;
-  private isCancelled = false;
   private onCancel = (): void => {};
 
   constructor(host: FetchHost, through: number, index: number) {
     this.host = host;
     this.through = through;
     this.index = index;
+    this.rounds = new SyncRounds(host);
     this.wakeup = new Wakeup(host.stream.account.js.host.timers);
   }
 
@@ -70,7 +56,7 @@ export class MessageFetch {
   }
 
   cancel(): void {
-    this.isCancelled = true;
+    this.rounds.cancel();
     this.wakeup.wake();
     this.onCancel();
   }
@@ -90,8 +76,8 @@ export class MessageFetch {
         if (committer.isCrowded) resolve();
         else turns.run(ask).then(resolve, reject);
       });
-      if (this.lacks > 0 && !this.isCancelled) await this.wakeup.within(retryMs);
-      if (this.isCancelled) throw new Error('the stream was closed');
+      if (this.lacks > 0 && !this.rounds.isCancelled) await this.wakeup.within(retryMs);
+      if (this.rounds.isCancelled) throw new Error('the stream was closed');
     }
     await store.local.settled();
   }
@@ -105,50 +91,11 @@ export class MessageFetch {
     );
   }
 
-  private async ask(): Promise<void> {
-    const { stream, store, group, parts } = this.host;
-    const { system, syncSubject, groups } = parts;
-    if (this.isCancelled) return;
-    const subjects = [syncSubject, leaderlessSubject(syncSubject)];
-    const reply = `$JSC.R.${stream.account.ids.next()}`;
+  private ask(): Promise<void> {
+    const { through: last, index } = this;
+    const first = this.host.store.local.tailSequence + 1;
     this.last = undefined;
-    let heard = -1;
-    let count = 0;
-    const sub = system.subscribe(reply, (_subject, confirm, _header, bytes) => {
-      if (sub.closed || this.isCancelled) return;
-      count++;
-      if (isPack(bytes) ? unpack(bytes, (op) => this.take(op)) : this.take(bytes))
-        this.confirm(confirm);
-      else {
-        system.unsubscribe(sub);
-        this.wakeup.wake();
-      }
-    });
-    const request: SyncRequest = {
-      peer: groups.self,
-      first_seq: store.local.tailSequence + 1,
-      last_seq: this.through,
-      delete_ranges: true,
-      min_applied: this.index,
-      min_term: group.core.describe(this.index).term,
-      packs: true,
-    };
-    const body = Buffer.from(JSON.stringify(request));
-    const isHeard = subjects.filter((to) => system.publish(to, body, { reply }) > 0).length > 0;
-    while (isHeard && heard < count && !sub.closed && !this.isCancelled) {
-      heard = count;
-      await this.wakeup.within(syncSilenceMs);
-    }
-    system.unsubscribe(sub);
-  }
-
-  /** The leader sends no faster than the disk takes it. */
-  private confirm(subject: string): void {
-    if (subject === '') return;
-    const { committer, parts } = this.host;
-    const send = (): void => void parts.system.publish(subject, emptyPayload);
-    if (committer.isCrowded) committer.whenDurable().then(send, () => {});
-    else send();
+    return this.rounds.ask({ first, last, index }, (bytes) => this.take(bytes));
   }
 
   /** False: this round is over. */

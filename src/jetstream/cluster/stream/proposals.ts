@@ -5,6 +5,7 @@
  * It lives for one term. All its ops stand in one log, in order and with no others in between. So each op that is
  * applied is the oldest one here, and what was judged against an op cannot commit without it.
  */
+import { invariant } from '../../../base/invariant.ts';
 import type { NewMsg, PurgeRequest } from '../../../store/stream-store.ts';
 import { LeadershipLost } from '../../groups/leadership-lost.ts';
 import type { RaftGroup } from '../../groups/raft-group.ts';
@@ -49,7 +50,7 @@ export class Proposals {
   bytes = 0;
   readonly subjects = new Map<string, OfSubject>();
   readonly removing = new Set<number>();
-  private readonly group: RaftGroup;
+  readonly group: RaftGroup;
   private readonly stream: string;
   private readonly failed: number;
   private readonly compressor = new MessageCompressor();
@@ -132,7 +133,8 @@ export class Proposals {
 
   /** The oldest op is in the store. */
   onApplied(purged = 0): void {
-    const { of, bytes, removes, waiters, next } = this.oldest!;
+    invariant(this.oldest !== undefined, 'a leader applies only what it has proposed');
+    const { of, bytes, removes, waiters, next } = this.oldest;
     this.oldest = next;
     if (next === undefined) this.newest = undefined;
     this.count--;

@@ -3,9 +3,10 @@
  * durable when a quorum has it, and visible when stream-applier.ts has brought it to the local store. So checks, batches,
  * mirrors and the API work as on a single server. A follower stages nothing. Budget: see proposals.ts.
  *
- * Messages expire on every member by its own clock. Where that leaves markers only the leader does it, and tells the
- * others.
+ * Messages expire when the leader says so (logged-expiry.ts). Under a leader that is no tnatsd each member goes by its
+ * own clock, unless expiry leaves markers: then that leader tells of each message.
  */
+import { millisOf } from '../../../base/nanos.ts';
 import { StoredMsg } from '../../../store/stored-msg.ts';
 import type {
   ConfigChange,
@@ -23,6 +24,7 @@ import { LeadershipLost } from '../../groups/leadership-lost.ts';
 import { storedSize } from '../../stream/ingest-rules.ts';
 import { type Stream, storeConfigOf } from '../../stream/stream.ts';
 import { GuardedReads } from './guarded-reads.ts';
+import { LoggedExpiry } from './logged-expiry.ts';
 import type { Proposals } from './proposals.ts';
 
 const never = Number.POSITIVE_INFINITY;
@@ -34,6 +36,7 @@ export class ReplicatedStore extends GuardedReads implements StreamStore {
   /** Of the leader. */
   proposals: Proposals | undefined;
   config: StoreConfig;
+  readonly expiry = new LoggedExpiry();
   /** The local store is being exchanged. Never rejects. */
   exchanging: Promise<void> | undefined;
 
@@ -143,11 +146,17 @@ export class ReplicatedStore extends GuardedReads implements StreamStore {
 
   private get expires(): boolean {
     if (this.exchanging !== undefined) return false;
-    return this.proposals !== undefined || this.config.subjectDeleteMarkerTtlNs <= 0n;
+    if (this.proposals !== undefined) return !this.expiry.isProposed;
+    return this.config.subjectDeleteMarkerTtlNs <= 0n;
   }
 
   expire(nowHi: number, nowLo: number): boolean {
-    return this.expires && this.local.expire(nowHi, nowLo);
+    const { proposals, local } = this;
+    if (!this.expires) return false;
+    if (proposals === undefined) return local.expire(nowHi, nowLo);
+    const dueMs = local.nextExpiryMs();
+    if (dueMs <= millisOf(nowHi, nowLo)) this.expiry.propose(proposals.group, dueMs, nowHi, nowLo);
+    return false;
   }
 
   nextExpiryMs(): number {

@@ -8,6 +8,7 @@
  * - After a start the store may be anywhere between the snapshot and the end of the log. Ops that it has seen change
  *   nothing.
  */
+import { invariant } from '../../../base/invariant.ts';
 import { millisOf } from '../../../base/nanos.ts';
 import { type AppendEntry, type Entry, entryTypes } from '../../../raft/append-entry.ts';
 import { parseMessageTtl } from '../../../store/message-ttl.ts';
@@ -15,11 +16,14 @@ import type { DeferredCommitter } from '../../../store/raft/deferred-committer.t
 import { StoredMsg } from '../../../store/stored-msg.ts';
 import type { PurgeRequest, StreamStore } from '../../../store/stream-store.ts';
 import { parseSourceHeader } from '../../sourcing/source-name.ts';
+import { emptyPayload } from '../../stream/candidate.ts';
 import { HeaderScan, headers } from '../../stream/header-scan.ts';
 import { IngestRules, transformed } from '../../stream/ingest-rules.ts';
 import { endedSchedule, StagedMsg } from '../../stream/stager.ts';
 import type { Stream } from '../../stream/stream.ts';
+import type { StreamChecks } from '../check/stream-checks.ts';
 import { Correction } from './correction.ts';
+import type { OrderedConfig } from './ordered-config.ts';
 import { judgedReply } from './proposals.ts';
 import type { ReplicatedStore } from './replicated-store.ts';
 import {
@@ -36,6 +40,8 @@ export interface ApplierHost {
   readonly stream: Stream;
   readonly store: ReplicatedStore;
   readonly committer: DeferredCommitter;
+  readonly config: OrderedConfig;
+  readonly checks: StreamChecks;
   /** Resolves when the store has everything through this sequence, from a leader that has applied `index`. */
   fetch(through: number, index: number): Promise<void>;
 }
@@ -83,14 +89,23 @@ export class StreamApplier {
     return this.host.store.local;
   }
 
-  apply({ entries, previousIndex }: AppendEntry): Waiting {
+  /** After a start the store may have messages that the log has not reached yet. */
+  get isStoreAhead(): boolean {
+    return this.local.tailSequence > this.position;
+  }
+
+  apply({ entries, term, previousIndex }: AppendEntry): Waiting {
     this.index = previousIndex + 1;
-    const waiting = this.applyFrom(entries, 0);
+    const hasOps = entries[0]?.type === entryTypes.normal;
+    const configured = hasOps ? this.host.config.beforeEntry(term, this.index) : undefined;
+    const waiting =
+      configured?.then(() => this.applyFrom(entries, 0)) ?? this.applyFrom(entries, 0);
     return waiting === undefined ? this.correct() : waiting.then(() => this.correct());
   }
 
-  private correct(): Waiting {
-    return this.correction.apply(this.index, (state) => this.removeGone(state));
+  /** Removes what a correction has for `index` or before. */
+  correct(index = this.index): Waiting {
+    return this.correction.apply(index, (state) => this.removeGone(state));
   }
 
   private applyFrom(entries: readonly Entry[], from: number): Waiting {
@@ -115,6 +130,9 @@ export class StreamApplier {
     if (kind === streamOps.purge) return this.applyPurge(data);
     if (kind === streamOps.gap) return this.applySkip(decodeGap(data).last);
     if (kind !== -1) throw new Error(`unknown stream entry op type: ${kind}`);
+    if (type === entryTypes.config) return this.host.config.apply(data, this.index);
+    if (type === entryTypes.expire) return this.host.store.expiry.apply(this.local, data);
+    if (type === entryTypes.check) return this.host.checks.member.apply(data, this.index);
     const isState = type === entryTypes.snapshot || type === entryTypes.oldSnapshot;
     return isState ? this.useState(data, this.index) : undefined;
   }
@@ -216,7 +234,8 @@ export class StreamApplier {
         this.host.stream.ingest,
       );
     }
-    local.stage(staged);
+    const stored = local.stage(staged);
+    invariant(stored === sequence, 'a message is stored under the sequence that the log gives it');
     this.isEnforced = false;
   }
 
@@ -300,20 +319,21 @@ export class StreamApplier {
   // ---- snapshots ----
 
   async encodeState(): Promise<Buffer | undefined> {
-    // A store that is ahead of the log after a start would show later ops.
-    if (this.batch !== undefined || this.local.tailSequence > this.position) return undefined;
+    // Such a store would show later ops.
+    if (this.batch !== undefined || this.isStoreAhead) return undefined;
     await this.local.settled();
     const sources = this.host.stream.sources.positions.durable;
     return encodeStreamState(this.local, { failed: this.failed, sources });
   }
 
-  async useState(bytes: Buffer, index: number): Promise<void> {
+  async useState(bytes: Buffer, index: number, annex: Buffer = emptyPayload): Promise<void> {
     const state = decodeStreamState(bytes);
     const { last, failed, sources } = state;
     const { host, local } = this;
     this.batch = undefined;
     this.failed = failed;
     this.position = last;
+    await host.config.applyAnnex(annex, index);
     await this.removeGone(state);
     if (local.tailSequence < last) await host.fetch(last, index);
     for (const [name, at] of sources) host.stream.sources.positions.durable.set(name, at);

@@ -17,7 +17,10 @@ import type { Replica, ReplicaParts } from '../../groups/replica.ts';
 import type { StateMachine } from '../../groups/state-machine.ts';
 import { settledSoon } from '../../stream/settled-soon.ts';
 import type { Stream, StreamPart } from '../../stream/stream.ts';
+import type { CheckExchange } from '../check/check-exchange.ts';
+import { StreamChecks } from '../check/stream-checks.ts';
 import { MessageFetch } from './fetch-messages.ts';
+import { type ConfigSource, OrderedConfig } from './ordered-config.ts';
 import { Proposals } from './proposals.ts';
 import { ReplicatedStore } from './replicated-store.ts';
 import { MessageServer } from './serve-messages.ts';
@@ -30,6 +33,8 @@ import { Wakeup } from './wakeup.ts';
 export interface StreamReplicaParts extends ReplicaParts {
   /** Where the leader is asked for messages; of the assignment. */
   readonly syncSubject: string;
+  readonly source: ConfigSource;
+  readonly checks: CheckExchange;
 }
 
 /** A follower looks so often whether it may answer direct gets, as in nats-server. */
@@ -47,7 +52,10 @@ export class StreamReplica implements Replica, StateMachine {
   readonly store: ReplicatedStore;
   readonly committer: DeferredCommitter;
   readonly applier: StreamApplier;
+  /** These three are set by `open`. */
   group!: RaftGroup;
+  config!: OrderedConfig;
+  checks!: StreamChecks;
   private readonly repair: StoreRepair;
   private readonly part: StreamPart;
   private server: MessageServer | undefined;
@@ -90,6 +98,10 @@ export class StreamReplica implements Replica, StateMachine {
 
   private async attach(): Promise<void> {
     const { stream, store, group, committer } = this;
+    const { source, hasFeature } = this.parts;
+    const isStoreAhead = (): boolean => this.applier.isStoreAhead;
+    this.config = new OrderedConfig({ stream, store, group, source, hasFeature, isStoreAhead });
+    this.checks = this.makeChecks();
     const wasServing = stream.leads;
     stream.setLeads(false);
     // What it has taken alone is answered, and no commit is under way, before the store changes its ways.
@@ -101,6 +113,7 @@ export class StreamReplica implements Replica, StateMachine {
     stream.replica = this;
     stream.add(this.part);
     stream.account.streams.set(stream.name, stream);
+    await this.config.open();
     await this.repair.open();
     await this.applier.correction.open();
     group.drain = () => {
@@ -113,8 +126,28 @@ export class StreamReplica implements Replica, StateMachine {
     this.joinReadsSoon();
   }
 
+  private makeChecks(): StreamChecks {
+    const { stream, store, group, parts, applier } = this;
+    const { clock, timers, logger } = stream.account.js.host;
+    return new StreamChecks(
+      { group, timers, logger, exchange: parts.checks, hasFeature: parts.hasFeature },
+      {
+        label: `stream ${stream.label}`,
+        clock,
+        store: () => store.local,
+        isComparable: () => this.lacks === 0 && !applier.isStoreAhead && !applier.correction.isDue,
+        onOutvoted: () => this.repair.onOutvoted(),
+      },
+    );
+  }
+
+  get differs(): boolean {
+    return this.repair.isOutvoted || this.checks.member.dispute !== undefined;
+  }
+
   get problem(): string | undefined {
     if (this.group.problem !== undefined) return `stream write error: ${this.group.problem}`;
+    if (this.differs) return 'stream differs from its other replicas';
     return this.lacks > 0 ? 'stream catching up' : undefined;
   }
 
@@ -156,14 +189,34 @@ export class StreamReplica implements Replica, StateMachine {
     return this.committer.whenDurable();
   }
 
-  useState(state: Buffer, index: number): Promise<void> {
-    return this.applier.useState(state, index);
+  encodeAnnex(): Buffer | undefined {
+    return this.config.encodeAnnex();
+  }
+
+  useState(state: Buffer, index: number, annex: Buffer): Promise<void> {
+    return this.applier.useState(state, index, annex);
+  }
+
+  onCurrent(): void {
+    void this.config.follow();
+    this.checks.member.onCurrent();
+  }
+
+  onClosed(): void {
+    this.checks?.close();
   }
 
   onLeader(leads: boolean): void {
-    if (leads) this.lead();
-    else this.follow();
-    if (!this.isEnding) this.parts.onLeader(leads);
+    if (!leads) {
+      this.follow();
+      return;
+    }
+    const { group, applier, store } = this;
+    const { term } = group.core;
+    applier.position = store.local.tailSequence;
+    const configured = this.config.lead();
+    if (configured === undefined) this.lead();
+    else void configured.then(() => group.leads && group.core.term === term && this.lead());
   }
 
   private lead(): void {
@@ -173,12 +226,13 @@ export class StreamReplica implements Replica, StateMachine {
       lastSequence,
       failed: this.applier.failed,
     });
-    this.applier.position = lastSequence;
     store.releaseSchedules();
+    this.checks.onLeader(true);
     this.server = new MessageServer(stream, group, parts.system, parts.syncSubject);
     stream.setLeads(true);
     // Only a snapshot tells others of messages that are older than the group.
     if (group.snapshots.index === 0 && lastSequence > 0) void group.snapshots.take();
+    if (!this.isEnding) parts.onLeader(true);
   }
 
   private follow(): void {
@@ -189,6 +243,10 @@ export class StreamReplica implements Replica, StateMachine {
     this.server = undefined;
     stream.setLeads(false);
     stream.ingest.abandon();
+    this.config.endChange();
+    this.checks.onLeader(false);
+    store.expiry.isProposed = false;
+    if (!this.isEnding) this.parts.onLeader(false);
   }
 
   /** Limits are against a message. If they are those of this server, another one may have room. */
@@ -250,7 +308,10 @@ export class StreamReplica implements Replica, StateMachine {
     void this.group.abstain('lacks messages', isLacking);
     this.stream.consumers.onStoreChanged();
     if (isLacking) this.stream.directGet.stop();
-    else this.joinReadsSoon();
+    else {
+      this.joinReadsSoon();
+      this.checks.member.want();
+    }
   }
 
   // ---- reads on followers ----

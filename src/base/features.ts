@@ -1,0 +1,30 @@
+/**
+ * What this version can do in a cluster beyond nats-server. Each STATSZ of a server with replicated JetStream names it in
+ * a header, so that tnatsd members recognise each other.
+ */
+const features = [
+  /** A leader puts the configuration into the log of its group. */
+  'ordered_config',
+  /** Members compare their data. */
+  'replica_check',
+] as const;
+
+export type Feature = (typeof features)[number];
+
+const headerName = 'Tnatsd-Features';
+
+export const featuresHeader = Buffer.from(`NATS/1.0\r\n${headerName}: ${features.join()}\r\n\r\n`);
+
+/** Those that a header block names, and this version knows. */
+export function decodeFeatures(header: Buffer | undefined): readonly Feature[] {
+  const line = header
+    ?.latin1Slice()
+    .split('\r\n')
+    .find((one) => one.startsWith(`${headerName}:`));
+  const named =
+    line
+      ?.slice(headerName.length + 1)
+      .trim()
+      .split(',') ?? [];
+  return features.filter((feature) => named.includes(feature));
+}

@@ -1,0 +1,38 @@
+/** What the digests of one check say about one member. Pure. */
+import type { PeerId } from '../../../raft/words.ts';
+
+export type Verdict =
+  /** All that have answered have the same, and they are a majority. */
+  | 'equal'
+  /** It has what a majority has, and another member has not. */
+  | 'outvotes'
+  /** A majority has something else. */
+  | 'outvoted'
+  /** All have answered, and no majority has the same. */
+  | 'disputed'
+  /** There is a difference, which a member that is silent could settle. */
+  | 'undecided'
+  /** Too few have answered, or this member has not. */
+  | 'unknown';
+
+export function judge(
+  self: PeerId,
+  members: readonly PeerId[],
+  digests: ReadonlyMap<PeerId, string>,
+): Verdict {
+  const own = members.includes(self) ? digests.get(self) : undefined;
+  if (own === undefined) return 'unknown';
+  const told = members.flatMap((peer) => digests.get(peer) ?? []);
+  const isMajority = (digest: string): boolean =>
+    told.filter((other) => other === digest).length > members.length / 2;
+  if (told.every((digest) => digest === own)) return isMajority(own) ? 'equal' : 'unknown';
+  if (isMajority(own)) return 'outvotes';
+  if (told.some(isMajority)) return 'outvoted';
+  return told.length === members.length ? 'disputed' : 'undecided';
+}
+
+export const showsDifference = (verdict: Verdict): boolean =>
+  verdict !== 'equal' && verdict !== 'unknown';
+
+export const hasMajority = (verdict: Verdict): boolean =>
+  verdict === 'equal' || verdict === 'outvotes' || verdict === 'outvoted';

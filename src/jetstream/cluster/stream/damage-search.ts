@@ -1,0 +1,38 @@
+/** Finds damage that no client comes upon: reads a stream once, slowly. The store reports what it finds. */
+import { fewPerOwner } from '../../../base/few-at-a-time.ts';
+import { StoredMsg } from '../../../store/stored-msg.ts';
+import { everything, type StreamStore } from '../../../store/stream-store.ts';
+import type { Wakeup } from './wakeup.ts';
+
+/** It reads so much, and rests so long: 25 MiB a second, one stream of a server at a time. */
+const pace = { bytes: 256 << 10, restMs: 10, bytesPerMsg: 64 } as const;
+const searching = fewPerOwner(1);
+
+export function searchDamage(
+  server: object,
+  store: StreamStore,
+  wakeup: Wakeup,
+  goesOn: () => boolean,
+): void {
+  searching(server)
+    .run(() => search(store, wakeup, goesOn))
+    .catch(() => {});
+}
+
+async function search(store: StreamStore, wakeup: Wakeup, goesOn: () => boolean): Promise<void> {
+  const { lastSequence } = store.state();
+  const msg = new StoredMsg();
+  let bytes = 0;
+  for (let next = 1; next <= lastSequence && goesOn(); ) {
+    const read = store.readNext(next, everything, msg);
+    if (read === 'cold') await store.warmNext(next, everything);
+    else if (read !== 'ok') return;
+    else {
+      next = msg.sequence + 1;
+      bytes += pace.bytesPerMsg + msg.payloadSize;
+    }
+    if (bytes < pace.bytes) continue;
+    bytes = 0;
+    await wakeup.within(pace.restMs);
+  }
+}

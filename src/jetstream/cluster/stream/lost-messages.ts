@@ -1,0 +1,105 @@
+/** Finds out which messages a damaged store has lost, by the state of its leader, and fetches just those. */
+import type { RestoredMsg } from '../../../store/file/restore-messages.ts';
+import { StoreFormatError } from '../../../store/format/format-error.ts';
+import type { StreamStore } from '../../../store/stream-store.ts';
+import { isCorrection, stateOfCorrection } from './correction.ts';
+import { MessageOp, streamOps } from './stream-op.ts';
+import type { StreamState } from './stream-state.ts';
+import type { SyncRounds } from './sync-round.ts';
+
+export interface LostMessages {
+  /** Ascending. */
+  readonly messages: readonly RestoredMsg[];
+  /** The leader's state: what it does not have goes here, too (correction.ts). */
+  readonly correction: Buffer;
+}
+
+type Range = readonly [first: number, last: number];
+
+/** They are held in memory, and each range is a round trip. Beyond that the whole stream is fetched. */
+const lostMax = { bytes: 128 << 20, ranges: 1024 } as const;
+/** What holding a message costs beside its bytes, about. */
+const messageBytes = 300;
+
+/** `index`: what the store has applied. Undefined: too much is lost, or the leader does not answer as a tnatsd would. */
+export async function fetchLost(
+  rounds: SyncRounds,
+  store: StreamStore,
+  index: number,
+): Promise<LostMessages | undefined> {
+  const last = store.tailSequence;
+  const told = await askState(rounds, last, index);
+  const ranges = told && lostRanges(store, told.state);
+  if (told === undefined || ranges === undefined || ranges.length > lostMax.ranges)
+    return undefined;
+  const messages: RestoredMsg[] = [];
+  let bytes = 0;
+  for (const [first, through] of ranges) {
+    await rounds.ask({ first, last: through, index }, (op) => {
+      if (op[0] === streamOps.gap) return true;
+      const msg = decodeMessage(op);
+      const previous = Math.max(first - 1, messages.at(-1)?.sequence ?? 0);
+      if (msg === undefined || msg.sequence <= previous || msg.sequence > through) return false;
+      if (msg.subject !== '') messages.push(msg);
+      bytes += op.length + messageBytes;
+      return bytes <= lostMax.bytes;
+    });
+    if (bytes > lostMax.bytes) return undefined;
+  }
+  return ranges.length > 0 && messages.length === 0
+    ? undefined
+    : { messages, correction: told.bytes };
+}
+
+/** A request for no messages is answered with the state alone. */
+async function askState(
+  rounds: SyncRounds,
+  last: number,
+  index: number,
+): Promise<{ state: StreamState; bytes: Buffer } | undefined> {
+  let bytes: Buffer | undefined;
+  await rounds.ask({ first: last + 1, last, index }, (answer) => {
+    if (isCorrection(answer)) bytes = answer;
+    return false;
+  });
+  try {
+    return bytes && { state: stateOfCorrection(bytes), bytes };
+  } catch (error) {
+    if (error instanceof StoreFormatError) return undefined;
+    throw error;
+  }
+}
+
+/** Undefined: it is none. */
+function decodeMessage(bytes: Buffer): RestoredMsg | undefined {
+  if (bytes[0] !== streamOps.message && bytes[0] !== streamOps.compressed) return undefined;
+  try {
+    const { number, subject, header, payload, timeHi, timeLo } = new MessageOp().decode(bytes);
+    return { sequence: number, subject, header, payload, timeHi, timeLo };
+  } catch {
+    return undefined;
+  }
+}
+
+/** What the store does not have, up to its end, though `theirs` does. */
+export function lostRanges(
+  store: Pick<StreamStore, 'state' | 'deletedRanges'>,
+  theirs: Pick<StreamState, 'first' | 'deleted'>,
+): Range[] {
+  const { msgs, firstSequence, lastSequence } = store.state();
+  const { deleted } = theirs;
+  const lost: Range[] = [];
+  let at = 0;
+  const addGap = (gapFirst: number, last: number): boolean => {
+    for (let first = Math.max(gapFirst, theirs.first, 1); first <= last; ) {
+      while (at < deleted.length && deleted[at + 1]! < first) at += 2;
+      const gone = deleted[at] ?? Number.POSITIVE_INFINITY;
+      if (gone > first) lost.push([first, Math.min(last, gone - 1)]);
+      first = (deleted[at + 1] ?? Number.POSITIVE_INFINITY) + 1;
+    }
+    return true;
+  };
+  addGap(1, msgs === 0 ? lastSequence : firstSequence - 1);
+  if (msgs > 0) store.deletedRanges(addGap);
+  return lost;
+}

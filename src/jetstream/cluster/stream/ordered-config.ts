@@ -1,0 +1,204 @@
+/**
+ * The configuration of a replicated stream, in order with its messages. The meta group says what it is to be. The
+ * stream's leader proposes that in the stream's own log, and accepts no message until the entry is applied. So every
+ * member applies each operation under the configuration under which it was accepted, however far it lags in either log.
+ *
+ * A leader that is no tnatsd proposes nothing. Then a member takes what the meta group has assigned, before it applies
+ * the next entry of that leader.
+ */
+import { decodeStrictly } from '../../../base/go-struct-decode.ts';
+import { entryTypes } from '../../../raft/append-entry.ts';
+import { streamConfigShape } from '../../config/config-shapes.ts';
+import { streamConfigOf } from '../../config/decode-config.ts';
+import { waitBriefly } from '../../consumer/consumer-cluster.ts';
+import type { RaftGroup } from '../../groups/raft-group.ts';
+import { type Assigned, isBefore, type ReplicaParts } from '../../groups/replica.ts';
+import type { Stream } from '../../stream/stream.ts';
+import type { StreamConfig } from '../../stream/stream-config.ts';
+import { decodeLoggedConfig, encodeLoggedConfig, type LoggedConfig } from '../logged-config.ts';
+import { ConfigStore, configText } from './config-store.ts';
+import type { ReplicatedStore } from './replicated-store.ts';
+
+export interface ConfigSource {
+  /** Undefined: the meta group passes through states of the past, or has no such stream any more. */
+  assigned(): Assigned<StreamConfig> | undefined;
+  /** This server may know in a moment of assignments that it does not know yet. */
+  isBehind(): boolean;
+}
+
+export interface OrderedConfigParts extends Pick<ReplicaParts, 'hasFeature'> {
+  readonly stream: Stream;
+  readonly store: ReplicatedStore;
+  readonly group: RaftGroup;
+  readonly source: ConfigSource;
+  /** After a start the store has messages that the log has not reached yet. */
+  isStoreAhead(): boolean;
+}
+
+/** Of a leader, from the proposal of another configuration until it is applied or the term is over. */
+interface Change {
+  readonly json: Buffer;
+  readonly done: Promise<void>;
+  resolve(): void;
+  /** Lets messages in again. */
+  release(): void;
+}
+
+/** A follower that was out of touch reads old heartbeats first. */
+const settledMs = 1000;
+const metaWaitMs = 2000;
+
+export class OrderedConfig {
+  private readonly parts: OrderedConfigParts;
+  private readonly files: ConfigStore;
+  /** What holds where the log is applied. */
+  private logged: LoggedConfig | undefined;
+  private change: Change | undefined;
+  /** What was compared last under a leader that orders nothing. */
+  private compared: StreamConfig | undefined;
+  private waitsForMeta = true;
+
+  constructor(parts: OrderedConfigParts) {
+    this.parts = parts;
+    this.files = new ConfigStore(parts.stream, parts.group.name);
+  }
+
+  /** Before the group starts. */
+  open(): Promise<void> {
+    return this.files.open();
+  }
+
+  /** This server's clock says when messages expire: it leads, or its leader does not say so, and it lags in nothing. */
+  get expiresByClock(): boolean {
+    const { group, stream } = this.parts;
+    if (group.leads) return true;
+    const currentMs = stream.account.js.host.clock.monotonicMs() - group.currentSinceMs;
+    const isSettled = group.isCurrent && currentMs >= settledMs;
+    return isSettled && !this.isLeaderOrdering;
+  }
+
+  private get isLeaderOrdering(): boolean {
+    const { group, hasFeature } = this.parts;
+    const { term, leader } = group.core;
+    return this.logged?.term === term || hasFeature(leader, 'ordered_config');
+  }
+
+  /** What is assigned, unless the log has something newer. */
+  private get assigned(): Assigned<StreamConfig> | undefined {
+    const assigned = this.parts.source.assigned();
+    const { logged } = this;
+    return assigned && logged && isBefore(assigned.position, logged.position)
+      ? undefined
+      : assigned;
+  }
+
+  /** The assignment may have changed. On a leader it resolves when the stream follows it, or the term is over. */
+  async follow(): Promise<void> {
+    const { group } = this.parts;
+    while (group.leads) {
+      if (this.change === undefined && this.differs(this.assigned)) this.propose();
+      if (this.change === undefined) return this.files.finished;
+      await this.change.done;
+    }
+    if (this.isLeaderOrdering || !group.isCurrent || !this.differs(this.assigned)) return;
+    void group.queue.pause(() => this.takeAssigned(group.applied));
+  }
+
+  private differs(assigned: Assigned<StreamConfig> | undefined): boolean {
+    return assigned !== undefined && !this.files.has(assigned.config);
+  }
+
+  // ---- the leader ----
+
+  /** The first proposal of a term. Undefined: the configuration stays; else it resolves as `follow`. */
+  lead(): Promise<void> | undefined {
+    this.propose();
+    return this.change && this.follow();
+  }
+
+  private propose(): void {
+    const { stream, group } = this.parts;
+    const { assigned } = this;
+    const position = assigned?.position ?? this.logged?.position ?? { term: 0, index: 0 };
+    const config = assigned?.config ?? stream.config;
+    const json = Buffer.from(configText(config));
+    const logged = { term: group.core.term, position, json };
+    group.propose(encodeLoggedConfig(logged), entryTypes.config);
+    if (!this.differs(assigned)) return;
+    const release = stream.ingest.hold();
+    let resolve = (): void => {};
+    const done = new Promise<void>((resolved) => (resolve = resolved));
+    this.change = { json, done, resolve, release };
+  }
+
+  /** Also when the term is over. */
+  endChange(): void {
+    const { change } = this;
+    this.change = undefined;
+    change?.release();
+    change?.resolve();
+  }
+
+  // ---- every member ----
+
+  /** An entry of the log. Undefined: it is done. Throws for what is no configuration. */
+  apply(bytes: Buffer, index: number): Promise<void> | undefined {
+    const logged = decodeLoggedConfig(bytes);
+    return logged && this.applyLogged(logged, index);
+  }
+
+  /** Before the state of a snapshot. */
+  applyAnnex(annex: Buffer, index: number): Promise<void> | undefined {
+    const logged = decodeLoggedConfig(annex);
+    this.logged = undefined;
+    return logged ? this.applyLogged(logged, index) : this.beforeEntry(0, index);
+  }
+
+  private applyLogged(logged: LoggedConfig, index: number): Promise<void> | undefined {
+    const config = streamConfigOf(decodeStrictly(logged.json, streamConfigShape));
+    this.logged = logged;
+    this.compared = undefined;
+    const isAwaited = this.change?.json.equals(logged.json) === true;
+    if (!isAwaited && (this.hasSeen(index) || this.files.has(config))) return undefined;
+    return this.use(config, index).then(() => this.endChange());
+  }
+
+  private hasSeen(index: number): boolean {
+    return index <= this.files.index || this.parts.isStoreAhead();
+  }
+
+  /** Limits have taken what the old ones take before the new ones count. */
+  private async use(config: StreamConfig, index: number): Promise<void> {
+    await this.parts.store.local.settled();
+    await this.files.change(config, index);
+  }
+
+  /** Before the operations of an entry. Undefined: they may be applied. */
+  beforeEntry(term: number, index: number): Promise<void> | undefined {
+    if (term === this.logged?.term || this.hasSeen(index)) return undefined;
+    const { source, stream } = this.parts;
+    const isBehind = source.isBehind();
+    if (!isBehind || !this.waitsForMeta) {
+      this.waitsForMeta = !isBehind;
+      return this.takeAssigned(index - 1);
+    }
+    return waitBriefly(stream, metaWaitMs, () => !source.isBehind()).then(() => {
+      this.waitsForMeta = !source.isBehind();
+      return this.takeAssigned(index - 1);
+    });
+  }
+
+  private takeAssigned(index: number): Promise<void> | undefined {
+    const { assigned } = this;
+    if (assigned === undefined || assigned.config === this.compared) return undefined;
+    const { config, position } = assigned;
+    this.compared = config;
+    if (this.files.has(config)) return undefined;
+    this.logged = { term: 0, position, json: Buffer.from(configText(config)) };
+    return this.use(config, Math.max(index, this.files.index));
+  }
+
+  encodeAnnex(): Buffer | undefined {
+    return this.logged && encodeLoggedConfig(this.logged);
+  }
+}

@@ -1,0 +1,124 @@
+/**
+ * Puts messages back into the blocks of a closed store, which has lost them by damage. Only the blocks that get some are
+ * written, each all or nothing. The index goes first, so that the store is found anew from its blocks.
+ */
+import { checkRecord, HighwayKey } from '../../codec/highway-hash.ts';
+import { readIfThere, removeIfThere } from '../../platform/read-if-there.ts';
+import { replaceFile } from '../../platform/replace-file.ts';
+import { isCompressedBlock } from '../format/block-compression.ts';
+import { blockFileName, blockKeyFileName, storeNames } from '../format/meta-files.ts';
+import { decodeBlockFile } from './block-file.ts';
+import { companionName } from './index-companion.ts';
+import { findRecord } from './loader.ts';
+import {
+  encodeRecord,
+  kindAt,
+  plausibleAt,
+  type RecordParts,
+  recordKinds,
+  recordSize,
+  sequenceAt,
+  sizeAt,
+} from './record.ts';
+import { StoreKeys } from './store-keys.ts';
+import { type FileStoreParts, filePermissions } from './store-parts.ts';
+
+export interface RestoredMsg extends RecordParts {
+  readonly sequence: number;
+}
+
+/** A block of the store as it was open last. */
+export interface BlockEnd {
+  readonly number: number;
+  readonly lastSequence: number;
+}
+
+/** `blocks` and `messages` ascending. Rejects with the error of the disk. */
+export async function restoreMessages(
+  parts: FileStoreParts,
+  blocks: readonly BlockEnd[],
+  messages: readonly RestoredMsg[],
+): Promise<void> {
+  const { disk, committer } = parts;
+  const folder = `${parts.directory}/${storeNames.messages}`;
+  const indexes = [storeNames.index, companionName];
+  const paths = indexes.map((name) => `${parts.path}/${storeNames.messages}/${name}`);
+  await committer.remove(paths, async () => {
+    for (const name of indexes) await removeIfThere(disk, `${folder}/${name}`);
+    await disk.syncDirectory(folder);
+  });
+  let from = 0;
+  for (const block of blocks) {
+    let end = from;
+    while (
+      end < messages.length &&
+      (block === blocks.at(-1) || messages[end]!.sequence <= block.lastSequence)
+    )
+      end++;
+    if (end > from) await rewriteBlock(parts, block.number, messages.slice(from, end));
+    from = end;
+  }
+}
+
+async function rewriteBlock(
+  parts: FileStoreParts,
+  number: number,
+  messages: readonly RestoredMsg[],
+): Promise<void> {
+  const { disk, committer, scheduler } = parts;
+  const folder = `${parts.directory}/${storeNames.messages}`;
+  const path = `${folder}/${blockFileName(number)}`;
+  for (const name of [blockFileName(number), blockKeyFileName(number)]) {
+    await committer.retire(`${parts.path}/${storeNames.messages}/${name}`);
+  }
+  const keys = new StoreKeys(parts);
+  const found = await keys.openBlock(number);
+  const file = (await readIfThere(disk, path)) ?? Buffer.alloc(0);
+  found?.blockCipher().apply(file, 0);
+  const plain = isCompressedBlock(file) ? (await decodeBlockFile(file, scheduler)).plain : file;
+  const merged = merge(plain, messages, HighwayKey.from(`${parts.name}-${number}`));
+  const made = found === undefined && file.length === 0 ? keys.newBlock(number) : undefined;
+  if (made)
+    await replaceFile(disk, `${folder}/${blockKeyFileName(number)}`, made.file, filePermissions);
+  (found ?? made?.key)?.blockCipher().apply(merged, 0);
+  await replaceFile(disk, path, merged, filePermissions);
+}
+
+/** The readable records with the messages in their places, and without any other record of those sequences. */
+function merge(plain: Buffer, messages: readonly RestoredMsg[], key: HighwayKey): Buffer {
+  const view = viewOf(plain);
+  const restored = new Set(messages.map(({ sequence }) => sequence));
+  const records: Buffer[] = [];
+  let next = 0;
+  for (const at of recordsIn(plain, key)) {
+    const sequence = sequenceAt(view, at);
+    const isTombstone = kindAt(view, at) === recordKinds.tombstone;
+    while (!isTombstone && next < messages.length && messages[next]!.sequence < sequence) {
+      records.push(recordOf(messages[next++]!, key));
+    }
+    if (!restored.has(sequence)) records.push(plain.subarray(at, at + sizeAt(view, at)));
+  }
+  return Buffer.concat([...records, ...messages.slice(next).map((msg) => recordOf(msg, key))]);
+}
+
+function* recordsIn(plain: Buffer, key: HighwayKey): Generator<number> {
+  const view = viewOf(plain);
+  for (let at = 0; at < plain.length; at += sizeAt(view, at)) {
+    if (!plausibleAt(view, at, plain.length) || !checkRecord(key, plain, at, sizeAt(view, at))) {
+      const skipped = findRecord(plain.subarray(at + 1), key);
+      if (skipped < 0) return;
+      at += 1 + skipped;
+    }
+    yield at;
+  }
+}
+
+function recordOf(msg: RestoredMsg, key: HighwayKey): Buffer {
+  const size = recordSize(msg.subject.length, msg.header?.length ?? 0, msg.payload.length);
+  const buffer = Buffer.allocUnsafe(size);
+  encodeRecord({ buffer, view: viewOf(buffer) }, 0, size, msg.sequence, msg, key);
+  return buffer;
+}
+
+const viewOf = ({ buffer, byteOffset, length }: Buffer): DataView =>
+  new DataView(buffer, byteOffset, length);

@@ -48,6 +48,8 @@ export class SimDisk implements Disk {
   readonly random: SimRandom;
   /** Longest time of one operation. */
   latencyMs = 1;
+  /** What reads and syncs of open files take beyond that. */
+  costMs = { read: 0, sync: 0 };
   /** Chance that a write is short. */
   shortWrites = 0.05;
   capacityBytes = Number.POSITIVE_INFINITY;
@@ -184,10 +186,14 @@ export class SimDisk implements Disk {
   // ---- asynchrony ----
 
   /** Runs `work` after a random time; what it throws rejects. */
-  later<T>(work: () => T): Promise<T> {
+  later<T>(work: () => T, costMs = 0): Promise<T> {
     const { generation } = this;
+    const schedule = (operation: () => void): void =>
+      this.schedule(
+        costMs === 0 ? operation : () => this.time.io(costMs, () => this.schedule(operation)),
+      );
     return new Promise((resolve, reject) => {
-      this.schedule(() => {
+      schedule(() => {
         // Whoever asked before the power cut is not there any more.
         if (generation !== this.generation) return;
         try {

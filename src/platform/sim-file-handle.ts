@@ -32,11 +32,11 @@ export class SimFileHandle implements FileHandle {
     this.durable = durable;
   }
 
-  private later<T>(work: () => T): Promise<T> {
+  private later<T>(work: () => T, costMs = 0): Promise<T> {
     if (this.closed || this.generation !== this.disk.generation) {
       return Promise.reject(diskError('EBADF', 'file', this.path));
     }
-    return this.disk.later(work);
+    return this.disk.later(work, costMs);
   }
 
   read(buffer: Uint8Array, offset: number, length: number, position: number): Promise<number> {
@@ -45,12 +45,16 @@ export class SimFileHandle implements FileHandle {
       const { content } = this.file;
       if (position >= content.length) return 0;
       return content.copy(buffer, offset, position, position + length);
-    });
+    }, this.disk.costMs.read);
   }
 
   write(buffer: Uint8Array, offset: number, length: number, position: number): Promise<number> {
     if (this.mode === 'r') return Promise.reject(diskError('EBADF', 'write', this.path));
-    return this.later(() => this.writeSome(buffer.subarray(offset, offset + length), position));
+    const costMs = this.durable ? this.disk.costMs.sync : 0;
+    return this.later(
+      () => this.writeSome(buffer.subarray(offset, offset + length), position),
+      costMs,
+    );
   }
 
   writeNow(bytes: Uint8Array, position: number): number {
@@ -97,7 +101,7 @@ export class SimFileHandle implements FileHandle {
 
   datasync(): Promise<void> {
     const covered = this.file.changeCount;
-    return this.later(() => this.syncUpTo(covered));
+    return this.later(() => this.syncUpTo(covered), this.disk.costMs.sync);
   }
 
   sync(): Promise<void> {

@@ -29,6 +29,8 @@ export class SimNetwork implements StreamWorld {
   private readonly partitions = new Set<string>();
   /** What waits for a process that is paused, by its host. */
   private readonly paused = new Map<string, (() => void)[]>();
+  /** The same for one that is in the middle of a turn. */
+  private readonly busy = new Map<string, (() => void)[]>();
   private nextPort = firstEphemeralPort;
 
   constructor(time: SimTime, random: SimRandom, target: ReadTarget) {
@@ -99,8 +101,19 @@ export class SimNetwork implements StreamWorld {
     for (const callback of waiting) callback();
   }
 
+  /** The process on this host computes for so long, unless it does already. What comes meanwhile is its next turn. */
+  occupy(address: string, ms: number): void {
+    if (this.busy.has(address)) return;
+    const waiting: (() => void)[] = [];
+    this.busy.set(address, waiting);
+    this.time.after(ms, () => {
+      this.busy.delete(address);
+      for (const callback of waiting) this.whenRunning(address, callback);
+    });
+  }
+
   whenRunning(address: string, callback: () => void): void {
-    const waiting = this.paused.get(address);
+    const waiting = this.busy.get(address) ?? this.paused.get(address);
     if (waiting === undefined) callback();
     else waiting.push(callback);
   }

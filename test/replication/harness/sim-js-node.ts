@@ -19,6 +19,14 @@ const clientAddress = '10.0.1.1';
 
 const stopMsMax = 120_000;
 
+/** Simulated time that a machine takes for its work. */
+export interface Costs {
+  readonly readMs: number;
+  readonly syncMs: number;
+  /** Of a turn of the event loop that has something to finish. */
+  readonly turnMs: number;
+}
+
 interface Life {
   isOver: boolean;
   readonly leaveDisk: () => void;
@@ -34,6 +42,8 @@ export class SimJsNode implements JsNode {
   clockOffsetMs = 0;
   /** 0.01: its clocks and timers run 1 % fast. Set before its first start. */
   drift = 0;
+  /** Count from its next start. */
+  costs: Costs = { readMs: 0, syncMs: 0, turnMs: 0 };
   isPaused = false;
   /** Undefined while it is down. */
   program: ProgramServer | undefined;
@@ -67,6 +77,7 @@ export class SimJsNode implements JsNode {
 
   async start(): Promise<void> {
     const { platform, area } = this.world;
+    this.disk.costMs = { read: this.costs.readMs, sync: this.costs.syncMs };
     const { disk, kill } = diskOfProcess(this.disk);
     const life = { isOver: false, leaveDisk: kill };
     const network = simServerNetwork(platform, area, (stream) => stream, this.address);
@@ -187,7 +198,11 @@ export class SimJsNode implements JsNode {
           },
         };
       };
-    const endOfTurn = (callback: () => void): void => time.endOfTurn(living(callback));
+    const { turnMs } = this.costs;
+    const endOfTurn = (callback: () => void): void => {
+      time.endOfTurn(living(callback));
+      if (turnMs > 0) time.after(0, () => network.occupy(this.address, turnMs));
+    };
     return {
       clock: {
         nowMs: () => time.nowMs() + aheadMs(),

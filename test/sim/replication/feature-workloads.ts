@@ -174,4 +174,62 @@ async function pushed(users: Users): Promise<Workload> {
   };
 }
 
-export const featureWorkloads = { counters, expiring, schedules, fastBatches, pushed } as const;
+/** Everything that decides what a stream keeps is changed under load, and so is a consumer's patience. */
+async function reconfigured(users: Users): Promise<Workload> {
+  const { random } = users;
+  await users.createStream('CHANGED', { max_msgs: 5, allow_msg_ttl: true, duplicate_window: 1e9 });
+  const consume = (config: object) =>
+    users.client.tryApi('CONSUMER.CREATE.CHANGED.C9', {
+      stream_name: 'CHANGED',
+      config: { durable_name: 'C9', ack_policy: 'explicit', ack_wait: 1e8, ...config },
+    });
+  const changes = (): object[] => [
+    { max_msgs: random.pick([3, 10, -1]) },
+    { max_msgs_per_subject: random.pick([1, 4, -1]) },
+    { max_bytes: random.pick([600, -1]), discard: random.pick(['old', 'new']) },
+    { max_age: random.pick([0, 2e9, 30e9]) },
+    { allow_rollup_hdrs: random.chance(0.5) },
+    {
+      subject_transform: random.chance(0.3)
+        ? undefined
+        : { src: 'CHANGED.*', dest: `to${random.below(2)}.{{wildcard(1)}}` },
+    },
+  ];
+  const change = async (): Promise<void> => {
+    const info = await users.client.tryApi('STREAM.INFO.CHANGED');
+    if (info?.config)
+      await users.client.tryApi('STREAM.UPDATE.CHANGED', {
+        ...info.config,
+        ...random.pick(changes()),
+      });
+  };
+  const publish = (): Promise<unknown> => {
+    const headers = random.pick([
+      {},
+      {},
+      {},
+      { 'Nats-Rollup': 'sub' },
+      { 'Nats-TTL': random.between(1, 5) },
+    ]);
+    return users.client.ask(`CHANGED.${random.below(4)}`, 'x', { headers, timeoutMs: 3000 });
+  };
+  await consume({});
+  return {
+    burst: () =>
+      Promise.all([
+        random.chance(0.4) && change(),
+        random.chance(0.15) && consume({ max_deliver: random.pick([1, 2, 5]) }),
+        users.times(8, publish),
+        users.client.fetch('CHANGED', 'C9', 3, 100),
+      ]),
+  };
+}
+
+export const featureWorkloads = {
+  counters,
+  expiring,
+  schedules,
+  fastBatches,
+  pushed,
+  reconfigured,
+} as const;

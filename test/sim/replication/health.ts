@@ -2,6 +2,7 @@
 import { type Assignment, labelOf } from '../../../src/jetstream/cluster/meta/assignment.ts';
 import type { RaftGroup } from '../../../src/jetstream/groups/raft-group.ts';
 import type { SimJsCluster } from '../../replication/harness/sim-js-cluster.ts';
+import type { SimJsNode } from '../../replication/harness/sim-js-node.ts';
 
 function membersOf({ nodes }: SimJsCluster) {
   return nodes.flatMap(({ name, jetstream }) =>
@@ -61,6 +62,16 @@ function* ailments(members: Members): Generator<string, undefined> {
 
 export function ailmentOf(cluster: SimJsCluster): string | undefined {
   return leaderlessOf(cluster) ?? ailments(membersOf(cluster)).next().value;
+}
+
+/** Under load: what keeps this server from being healthy. */
+export function lagOf(cluster: SimJsCluster, { name, jetstream }: SimJsNode): string | undefined {
+  const { status } = jetstream!.cluster!.peers;
+  const problems = assignmentsOf(membersOf(cluster))
+    .filter(({ group }) => group.peers.includes(jetstream!.cluster!.self))
+    .flatMap((one) => (status.problemOf(one) ? [`${labelOf(one)}: ${status.problemOf(one)}`] : []));
+  const problem = leaderlessOf(cluster) ?? status.metaProblem ?? problems[0];
+  return problem && `${name} has not caught up: ${problem}`;
 }
 
 function describeGroup({ name, core, applied, problem = '', queue }: RaftGroup): string {

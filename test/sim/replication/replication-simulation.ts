@@ -4,6 +4,7 @@
  * burst, while its messages are on their way.
  */
 import { SimRandom } from '../../../src/platform/sim-random.ts';
+import { type Absence, playAbsence } from './absence.ts';
 import { type FaultFamily, faults, type Scene } from './faults.ts';
 import { featureWorkloads } from './feature-workloads.ts';
 import { Trial, type TrialResult, type TrialSetup } from './trial.ts';
@@ -53,6 +54,25 @@ function withFeatures(plan: Plan, random: SimRandom): Plan {
   };
 }
 
+/** Half of the clusters have machines that take their time. */
+function costsOf(random: SimRandom): TrialSetup['costs'] {
+  if (random.chance(0.5)) return undefined;
+  return {
+    readMs: random.pick([1, 4, 10]),
+    syncMs: random.pick([0, 2, 10]),
+    turnMs: random.pick([0, 0.2, 2]),
+  };
+}
+
+function absenceOf({ cluster }: Trial, random: SimRandom): Absence {
+  return {
+    node: random.pick(cluster.nodes),
+    how: random.pick(['stop', 'kill', 'pause', 'partition']),
+    awayMs: random.pick([20_000, 60_000, 60_000, 600_000]),
+    messages: random.pick([100, 800]),
+  };
+}
+
 function sceneOf(trial: Trial, random: SimRandom, { stream, families, servers }: Plan): Scene {
   const { nodes } = trial.cluster;
   const victim = random.pick(nodes);
@@ -87,12 +107,21 @@ export function simulateReplication(
   onLine?: TrialSetup['onLine'],
 ): Promise<TrialResult> {
   const random = new SimRandom(seed).fork('plan');
-  const plan = withFeatures(planOf(seed, random), new SimRandom(seed).fork('features'));
+  const late = new SimRandom(seed).fork('time');
+  const features = new SimRandom(seed).fork('features');
+  const plan = { ...withFeatures(planOf(seed, random), features), costs: costsOf(late) };
   return Trial.play({ ...plan, onLine }, async (trial) => {
     trial.tell(JSON.stringify(plan));
     await playRound(sceneOf(trial, random, plan), plan);
-    if (random.chance(0.8)) return;
+    if (!random.chance(0.8)) {
+      await trial.settle();
+      await playRound(sceneOf(trial, random, plan), plan);
+    }
+    // With fewer replicas nothing may be acknowledged meanwhile.
+    if (late.chance(0.3) && !plan.families.includes('members'))
+      await playAbsence(trial, absenceOf(trial, late));
+    if (late.chance(0.5)) return;
     await trial.settle();
-    await playRound(sceneOf(trial, random, plan), plan);
+    await trial.awaitChecks();
   });
 }

@@ -2,12 +2,14 @@
 import { ConsumerMachine } from '../../../src/jetstream/cluster/consumer/consumer-machine.ts';
 import { consumerOps } from '../../../src/jetstream/cluster/consumer/consumer-ops.ts';
 import { MetaGroup } from '../../../src/jetstream/cluster/meta/meta-group.ts';
+import { OrderedConfig } from '../../../src/jetstream/cluster/stream/ordered-config.ts';
 import { ReplicatedStore } from '../../../src/jetstream/cluster/stream/replicated-store.ts';
 import { MessageServer } from '../../../src/jetstream/cluster/stream/serve-messages.ts';
 import { StoreRepair } from '../../../src/jetstream/cluster/stream/store-repair.ts';
 import { StreamApplier } from '../../../src/jetstream/cluster/stream/stream-applier.ts';
 import { RaftGroup } from '../../../src/jetstream/groups/raft-group.ts';
 import { RaftCore } from '../../../src/raft/raft-core.ts';
+import { RaftLog } from '../../../src/store/raft/raft-log.ts';
 import type { Checker } from './findings.ts';
 import type { Patches } from './patches.ts';
 import { type Script, script, scripts } from './scripts.ts';
@@ -147,6 +149,32 @@ export const sabotages: readonly Sabotage[] = [
     when: 'the meta group forgets what its snapshot says',
     spoil: (patches) => patches.around(MetaGroup, 'useState', () => {}),
     play: script({ workloads: ['assets'] }, restart),
+  },
+  {
+    checker: 'replicas',
+    when: 'followers take configurations from the meta group',
+    spoil(patches) {
+      patches.around(OrderedConfig, 'apply', (config, apply) =>
+        config['parts'].group.leads ? apply() : undefined,
+      );
+    },
+    play: scripts['a stream is changed while a replica lags, and all replicas are equal'],
+  },
+  {
+    checker: 'heals',
+    when: 'the log is read entry by entry, and a follower that asks again voids what was read',
+    spoil: (patches) =>
+      patches.around(RaftLog, 'read', async (log, read, from, through) => {
+        const { clock } = log['parts'];
+        const beganMs = clock.monotonicMs();
+        const entries = [];
+        for (let index = from; index <= through; index++)
+          entries.push(...(await read(index, index, 1)));
+        return clock.monotonicMs() - beganMs < 2000 ? entries : log.read(from, through, 1);
+      }),
+    play: scripts[
+      'a server that was away for a minute catches up, though each read takes its time'
+    ],
   },
   {
     checker: 'heals',

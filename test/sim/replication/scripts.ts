@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import type { SimJsNode } from '../../replication/harness/sim-js-node.ts';
+import { playAbsence } from './absence.ts';
 import { type damageable, flipBit } from './damage.ts';
 import { nextPromise } from './faults.ts';
 import { copiesOf } from './replicas.ts';
@@ -132,6 +133,24 @@ async function worksWhileDamaged(trial: Trial): Promise<void> {
   await trial.work(15);
 }
 
+async function changesWhileLagging(trial: Trial): Promise<void> {
+  const { cluster } = trial;
+  const [node] = cluster.others(await cluster.leaderOf('CHANGED'), await cluster.metaLeader());
+  const client = cluster.client(cluster.others(node!)[0]);
+  const { config } = await client.api('STREAM.INFO.CHANGED');
+  node!.pause();
+  await trial.work(10);
+  await client.api('STREAM.UPDATE.CHANGED', { ...config, max_msgs: 1000 });
+  for (let i = 0; i < 30; i++) await client.store('CHANGED.x');
+  await client.api('STREAM.UPDATE.CHANGED', {
+    ...config,
+    max_msgs: 1000,
+    subject_transform: { dest: 'later.>' },
+  });
+  await trial.settle();
+  await trial.awaitChecks();
+}
+
 const groupRepaired = /Raft group [SC]-.* damaged .* repaired from its peers/;
 const metaRepaired = /Raft group _meta_ .* damaged .* repaired from its peers/;
 
@@ -175,6 +194,17 @@ export const scripts = {
   'a member goes on when a snapshot is due while it is damaged': script(
     { snapshotEntries: 3 },
     worksWhileDamaged,
+  ),
+  'a server that was away for a minute catches up, though each read takes its time': script(
+    { costs: { readMs: 5, syncMs: 2, turnMs: 0.2 } },
+    async (trial) => {
+      const node = (await rolesOf(trial))[1];
+      await playAbsence(trial, { node, how: 'stop', awayMs: 40_000, messages: 800 });
+    },
+  ),
+  'a stream is changed while a replica lags, and all replicas are equal': script(
+    { workloads: ['reconfigured'] },
+    changesWhileLagging,
   ),
   'another server takes the place of one that is lost and removed': script(
     { servers: 4 },

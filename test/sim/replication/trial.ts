@@ -7,7 +7,7 @@ import {
   SimJsCluster,
   type SimJsClusterOptions,
 } from '../../replication/harness/sim-js-cluster.ts';
-import type { SimJsNode } from '../../replication/harness/sim-js-node.ts';
+import type { Costs, SimJsNode } from '../../replication/harness/sim-js-node.ts';
 import { type Checker, Findings } from './findings.ts';
 import { ailmentOf, describeGroups, leaderlessOf } from './health.ts';
 import { Patches } from './patches.ts';
@@ -24,6 +24,10 @@ export interface TrialSetup extends SimJsClusterOptions {
   readonly snapshotEntries?: number;
   /** Of the servers' clocks, in their order. */
   readonly drifts?: readonly number[];
+  /** Of every machine. */
+  readonly costs?: Costs | undefined;
+  /** Replicas are made to differ, and may say so. */
+  readonly mayDiffer?: boolean;
   readonly onLine?: ((line: string) => void) | undefined;
 }
 
@@ -58,6 +62,7 @@ export class Trial {
     this.cluster = new SimJsCluster(setup);
     this.cluster.platform.trace.onLine ??= setup.onLine;
     for (const [i, node] of this.cluster.nodes.entries()) node.drift = setup.drifts?.[i] ?? 0;
+    for (const node of this.cluster.nodes) node.costs = setup.costs ?? node.costs;
     this.users = new Users(this.cluster, this.findings, { num_replicas: 3, ...setup.stream });
   }
 
@@ -80,6 +85,7 @@ export class Trial {
     } catch (error) {
       findings.problems.push((error as Error).stack ?? String(error));
     }
+    trial.checkLogs(setup);
     cluster.time.fail(new Error('the trial is over'));
     await new Promise(setImmediate);
     process.off('unhandledRejection', crash);
@@ -95,6 +101,18 @@ export class Trial {
     await this.cluster.form();
     for (const name of setup.workloads) this.loads.push(await workloads[name](this.users));
     await this.reach('heals', () => ailmentOf(this.cluster));
+  }
+
+  /** Servers mend by themselves what the other checkers look for. That they had to is a finding. */
+  private checkLogs({ mayDiffer }: TrialSetup): void {
+    for (const { name, log } of this.cluster.nodes) {
+      for (const line of log) {
+        if (/assertion failed|cannot follow its leader/.test(line))
+          this.findings.add('raft', `${name} ${line}`);
+        if (mayDiffer !== true && / differs (from|between) /.test(line))
+          this.findings.add('replicas', `${name} ${line}`);
+      }
+    }
   }
 
   get hasFailed(): boolean {
@@ -125,9 +143,7 @@ export class Trial {
 
   /** A difference that stays for a while is not one of timing. */
   async checkDrift(): Promise<void> {
-    for (const [name, config] of this.users.streams) {
-      // Messages expire on each member by its own clock.
-      if (config.allow_msg_ttl) continue;
+    for (const name of this.users.streams.keys()) {
       const drift = driftOf(this.cluster, name);
       if (drift === undefined) continue;
       await this.cluster.sleep(3000);
@@ -161,9 +177,14 @@ export class Trial {
     for (const name of users.streams.keys()) {
       await this.reach('replicas', () => cluster.time.drive(differenceOf(copiesOf(cluster, name))));
     }
-    for (const load of this.loads) await load.check();
+    for (const load of this.loads) await load.check?.();
     for (const consumer of users.consumers) consumer.check();
     await this.reach('heals', () => ailmentOf(cluster));
+  }
+
+  /** Long enough for the servers to compare all their replicas, and to believe a difference. */
+  async awaitChecks(): Promise<void> {
+    await this.cluster.sleep(40_000);
   }
 
   private missingStream(): string | undefined {
@@ -174,7 +195,7 @@ export class Trial {
   }
 
   /** Waits until nothing is `missing`. False: in vain, which is a finding. */
-  private async reach(
+  async reach(
     checker: Checker,
     missing: () => string | undefined | Promise<string | undefined>,
     limitMs = healMsMax,

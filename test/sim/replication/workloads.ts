@@ -12,8 +12,8 @@ export interface Workload {
     readonly checker: Checker;
     readonly missing: () => Promise<string | undefined>;
   };
-  /** At rest. */
-  check(): Promise<void>;
+  /** At rest; beyond that all replicas are equal. */
+  check?(): Promise<void>;
 }
 
 const errorCodes = { noMessage: 10_037, wrongLastSequence: 10_071 } as const;

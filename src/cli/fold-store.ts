@@ -4,17 +4,17 @@
  * all: without one it counts anew what a stream may keep, and can remove too much.
  */
 import { systemAccountName } from '../account/account.ts';
+import { configuredKeys } from '../jetstream/configured-keys.ts';
 import { unlimitedAccountJetStream } from '../options/account-jetstream-block.ts';
 import { emptyAccount } from '../options/account-rows.ts';
 import { defaultOptions } from '../options/default-options.ts';
 import type { JetStreamOptions, Options } from '../options/types.ts';
-import type { Disk } from '../platform/disk.ts';
 import type { Logger } from '../platform/logger.ts';
 import type { Platform } from '../platform/platform.ts';
 import { ProgramServer } from '../server/program-server.ts';
 import { journalDirectoryName } from '../store/commit/open-committer.ts';
 import { findAccounts } from '../store/consumer/find-stores.ts';
-import { storeNames } from '../store/format/meta-files.ts';
+import { isStoreLocked } from '../store/keys/check-keys.ts';
 import { NodeNetwork } from '../transport/node-network.ts';
 
 export interface FoldParts {
@@ -38,8 +38,13 @@ export async function foldStore(parts: FoldParts): Promise<Folded> {
   if (!platform.disk.existsSync(directory)) throw new Error(`no such directory: ${directory}`);
   if (!platform.disk.existsSync(journal)) return 'nothing';
   const accounts = await findAccounts(platform.disk, directory);
-  if (parts.encryption.key === '' && (await isEncrypted(platform.disk, directory, accounts))) {
-    throw new Error('the store is encrypted: name its configuration with -c');
+  const keys = configuredKeys(parts.encryption);
+  if (await isStoreLocked(platform.disk, directory, keys)) {
+    throw new Error(
+      keys === undefined
+        ? 'the store is encrypted: name its configuration with -c'
+        : 'the store is encrypted with another key than that of the configuration',
+    );
   }
   const options = optionsFor(parts, accounts);
   const program = new ProgramServer({
@@ -53,21 +58,6 @@ export async function foldStore(parts: FoldParts): Promise<Folded> {
     await program.shutdown();
   }
   return platform.disk.existsSync(journal) ? 'left' : 'done';
-}
-
-/** Every stream of such a store has a file with its key, encrypted with the one of the configuration. */
-async function isEncrypted(
-  disk: Disk,
-  directory: string,
-  accounts: readonly string[],
-): Promise<boolean> {
-  for (const account of accounts) {
-    const streams = `${directory}/${account}/${storeNames.streams}`;
-    for (const name of await disk.readdir(streams)) {
-      if (disk.existsSync(`${streams}/${name}/${storeNames.key}`)) return true;
-    }
-  }
-  return false;
 }
 
 /** Every account that has streams may keep them. */

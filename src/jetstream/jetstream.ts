@@ -15,6 +15,7 @@ import { BlockCache } from '../store/file/block-cache.ts';
 import type { FileStoreParts, StoreEncryption } from '../store/file/store-parts.ts';
 import { ApiListener, type ApiRequest } from './api-listener.ts';
 import type { JetStreamCluster } from './cluster/jetstream-cluster.ts';
+import { configuredKeys } from './configured-keys.ts';
 import type { ConsumerCluster } from './consumer/consumer-cluster.ts';
 import type { JetStreamHost } from './jetstream-host.ts';
 import { JsAccount } from './js-account.ts';
@@ -219,10 +220,7 @@ export class JetStream {
   }
 
   get encryption(): Omit<StoreEncryption, 'account'> | undefined {
-    const { key, oldKey, cipher } = this.host.options.jetstream;
-    if (key === '') return undefined;
-    const previousKey = oldKey === '' ? undefined : oldKey;
-    return { key, cipher: cipher === 'aes' ? 'aes' : 'chacha', previousKey };
+    return configuredKeys(this.host.options.jetstream);
   }
 
   async close(): Promise<void> {

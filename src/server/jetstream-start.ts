@@ -2,11 +2,14 @@
 
 import { friendlyBytes } from '../base/friendly-bytes.ts';
 import { apiLevel } from '../base/version.ts';
+import { configuredKeys } from '../jetstream/configured-keys.ts';
 import type { Options } from '../options/types.ts';
 import { goFileError } from '../platform/go-file-error.ts';
 import type { Logger } from '../platform/logger.ts';
 import type { Platform } from '../platform/platform.ts';
 import { makeDirectory } from '../platform/replace-file.ts';
+import type { Committer } from '../store/committer.ts';
+import { convertStore } from '../store/keys/convert-store.ts';
 import { lockStore, type StoreLock } from '../store/lock/store-lock.ts';
 import { StoreTakenError } from '../store/lock/take-store.ts';
 import { isOneOfMany, systemAccountOf } from './account-rules.ts';
@@ -95,6 +98,23 @@ export async function lockStoreOf(
   } catch (error) {
     if (error instanceof StoreTakenError) throw error;
     throw new JetStreamStartError('storage directory is not writable');
+  }
+}
+
+/** Brings the store to the configured key. When that rejects, the committer is closed. */
+export async function convertKeys(
+  { options, logger }: { readonly options: Options; readonly logger: Logger },
+  store: Pick<Platform, 'disk' | 'random'> & { committer: Committer; storeDir: string },
+): Promise<void> {
+  const keys = configuredKeys(options.jetstream);
+  if (keys === undefined) return;
+  const { committer, disk, random, storeDir: directory } = store;
+  const isJournalResumed = committer.isResumed === true;
+  try {
+    await convertStore({ disk, random, keys, directory, logger, isJournalResumed });
+  } catch (error) {
+    await committer.close().catch(() => {});
+    throw error;
   }
 }
 

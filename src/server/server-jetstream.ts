@@ -31,6 +31,7 @@ import { JetStreamAccounts } from './jetstream-accounts.ts';
 import { hasJetStream } from './jetstream-domains.ts';
 import {
   checkClustering,
+  convertKeys,
   jetStreamLimits,
   lockStoreOf,
   logJetStreamBanner,
@@ -133,6 +134,7 @@ export class ServerJetStream {
       mode: syncsAlways(options) ? 'always' : 'interval',
       syncIntervalMs: Number(options.jetstream.syncIntervalNs) / 1e6,
     });
+    await convertKeys(server, { committer, disk: committer.disk ?? disk, random, storeDir });
     const jetstream = new JetStream(this.host(committer.disk ?? disk), {
       ...{ committer, storeDir, maxMemory, maxStore, syncsAlways: syncsAlways(options) },
     });

@@ -71,6 +71,11 @@ export interface Committer {
   readonly mode: 'always' | 'interval';
   /** The last server that used the store did not stop in order: its journal was there. */
   readonly afterCrash: boolean;
+  /**
+   * The disk had no room for a new journal, and that of the last server goes on: a replay would still write its bytes to
+   * the files. Otherwise the journal has nothing for any file when it is opened.
+   */
+  readonly isResumed?: boolean;
   enlist(participant: CommitParticipant): void;
   file(path: string): CommitFile;
   /**

@@ -7,9 +7,9 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { nodePlatform } from '../../src/platform/node.ts';
-import { openDefinitionKey } from '../../src/store/consumer/definition-key.ts';
 import { keyContexts } from '../../src/store/format/cipher.ts';
 import { decodeConsumerState } from '../../src/store/format/consumer-state.ts';
+import { openDefinitionKey } from '../../src/store/keys/definition-key.ts';
 import { isStatus, type StoreClient } from './store-client.ts';
 
 export type Look = Map<string, string>;

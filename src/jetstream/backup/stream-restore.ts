@@ -17,6 +17,8 @@ import { makeDirectory, replaceFile } from '../../platform/replace-file.ts';
 import { writeStreamMeta } from '../../store/file/file-store.ts';
 import { directoryPermissions, filePermissions } from '../../store/file/store-parts.ts';
 import { storeNames } from '../../store/format/meta-files.ts';
+import { convertFolder } from '../../store/keys/folder-conversion.ts';
+import { streamFolder } from '../../store/keys/keyed-folder.ts';
 import { noRoomFor } from '../account-limits.ts';
 import { Advisories } from '../advisories.ts';
 import { told } from '../config/asset-metadata.ts';
@@ -207,6 +209,7 @@ export class StreamRestore implements RestorePlan {
     await this.stream.stop(true);
     await files.write({ path: storeNames.unfinished, bytes: unfinished });
     await files.take(config.name);
+    await encryptRestored(account, config.name);
     const createdNs =
       this.inCluster?.createdNs ?? parseRfc3339(definition.Created ?? '') ?? this.stream.createdNs;
     this.stream = await openStream(account, config, createdNs);
@@ -235,6 +238,13 @@ export class StreamRestore implements RestorePlan {
     }
     account.restoring.delete(config.name);
   }
+}
+
+/** The files of a backup are plain. */
+async function encryptRestored(account: JsAccount, stream: string): Promise<void> {
+  const { disk, random, directory, encryption: keys } = account.js.storeParts(account, stream);
+  if (keys === undefined) return;
+  await convertFolder({ disk, random, keys }, streamFolder(keys.account, stream, directory));
 }
 
 function unfinishedFile(account: JsAccount, stream: string): string {

@@ -66,6 +66,7 @@ export interface GroupCommitterParts {
   /** What files should get that had no room for it. */
   readonly refused: ReadonlyMap<string, readonly JournalEntry[]>;
   readonly afterCrash: boolean;
+  readonly isResumed: boolean;
   readonly checkpoint: CheckpointRules;
   /** Appends from here on go to their file at once. */
   readonly largeAppendBytes: number;
@@ -79,6 +80,7 @@ interface Waiter {
 export class GroupCommitter implements Committer, CheckpointHost {
   readonly mode: 'always' | 'interval';
   readonly afterCrash: boolean;
+  readonly isResumed: boolean;
   readonly disk: Disk;
   private readonly access: FileAccess;
   private readonly journal: Journal;
@@ -104,6 +106,7 @@ export class GroupCommitter implements Committer, CheckpointHost {
   constructor(parts: GroupCommitterParts) {
     this.mode = parts.mode;
     this.afterCrash = parts.afterCrash;
+    this.isResumed = parts.isResumed;
     this.access = parts.access;
     this.journal = parts.journal;
     this.scheduler = parts.scheduler;

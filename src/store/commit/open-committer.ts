@@ -66,7 +66,7 @@ export async function openCommitter(parts: CommitterParts): Promise<Committer> {
   // Owners may put other files in their places before they have told us of any.
   await access.open.closeAll();
   report(logger, scan, replayed);
-  const journal = await openJournal(parts, scan, replayed, {
+  const { journal, isResumed } = await openJournal(parts, scan, replayed, {
     ...{ access, timers: parts.timers, directory: journalDirectory, segmentBytes },
     nextSequence: scan.nextSequence,
     base: scan.groups[0]?.sequence ?? scan.nextSequence,
@@ -90,6 +90,7 @@ export async function openCommitter(parts: CommitterParts): Promise<Committer> {
     refused: replayed.refused,
     largeAppendBytes: parts.largeAppendBytes ?? largeAppendBytes[mode],
     afterCrash: scan.groups.length > 0,
+    isResumed,
     checkpoint: parts.checkpoint ?? {
       journalBytesMax: segmentsMax * segmentBytes,
       delayMs: mode === 'always' ? checkpointDelayMs : syncIntervalMs,
@@ -103,7 +104,7 @@ async function openJournal(
   scan: JournalScan,
   replayed: Replayed,
   common: Omit<JournalParts, 'id'>,
-): Promise<Journal> {
+): Promise<{ journal: Journal; isResumed: boolean }> {
   const { disk } = parts;
   const last = scan.groups.at(-1);
   if (replayed.refused.size === 0) {
@@ -111,7 +112,7 @@ async function openJournal(
     const problem = await journal.begin(noteEntries(replayed.notes)).catch((error: Error) => error);
     if (problem === undefined) {
       await putAway(disk, common.directory, scan);
-      return journal;
+      return { journal, isResumed: false };
     }
     await journal.end(true);
     if (!isOutOfSpace(problem)) throw problem;
@@ -119,7 +120,7 @@ async function openJournal(
   const journal = new Journal({ ...common, id: Buffer.from(last?.id ?? noBytes) });
   const unsynced = scan.groups.some((group) => group.unsynced);
   await journal.resume(liveSegments(scan), unsynced);
-  return journal;
+  return { journal, isResumed: true };
 }
 
 function liveSegments({ groups, segments }: JournalScan): FoundSegment[] {

@@ -8,6 +8,8 @@ import {
   encodeConsumerState,
   untouchedConsumer,
 } from '../format/consumer-state.ts';
+import { convertFolder } from '../keys/folder-conversion.ts';
+import { streamFolder } from '../keys/keyed-folder.ts';
 import { ConsumerFilesWorld, streamDirectory } from './consumer-world.ts';
 import type { FileConsumerStore } from './file-consumer-store.ts';
 import { findConsumers } from './find-stores.ts';
@@ -254,6 +256,9 @@ for (const cipher of ['aes', 'chacha'] as const) {
       world.encryption = { key: 'two', cipher, account: 'A', previousKey: 'one' };
       for (let starts = 0; starts < 2; starts++) {
         await world.start();
+        const { disk, random } = world.parts;
+        const keys = world.encryption;
+        await convertFolder({ disk, random, keys }, streamFolder('A', 'S', streamDirectory));
         const [found] = await findConsumers(world.parts, streamDirectory, 'S');
         assert.equal(found?.definition?.toString(), '{"Name":"secret"}');
         const again = await world.open('c');

@@ -34,9 +34,9 @@ import {
   untouchedConsumer,
 } from '../format/consumer-state.ts';
 import { encodeMeta, metaHashNames, storeNames } from '../format/meta-files.ts';
+import { createDefinitionKey, openDefinitionKey } from '../keys/definition-key.ts';
 import type { DamageReport } from '../stream-store.ts';
 import { applyConsumerDelta, decodeDeltas, encodeDeltas, sortPending } from './consumer-delta.ts';
-import { createDefinitionKey, openDefinitionKey } from './definition-key.ts';
 
 /** What a stream's store is given serves its consumers as well. */
 export interface ConsumerStoreParts {

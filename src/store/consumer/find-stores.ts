@@ -13,7 +13,7 @@ import { namesIn, readIfThere, removeTree } from '../../platform/read-if-there.t
 import type { StoreEncryption } from '../file/store-parts.ts';
 import { keyContexts } from '../format/cipher.ts';
 import { decodeMeta, metaHashNames, storeNames, temporarySuffix } from '../format/meta-files.ts';
-import { openDefinitionKey } from './definition-key.ts';
+import { openDefinitionKey, refuseHalfConverted } from '../keys/definition-key.ts';
 
 /** Streams that are looked at at a time. */
 const parallel = 16;
@@ -143,6 +143,7 @@ async function removeTemporary(disk: Disk, path: string): Promise<void> {
 async function readStream(parts: FindParts, name: string, directory: string): Promise<FoundStore> {
   await removeTemporaries(parts.disk, directory);
   return readDefinition(name, directory, async () => {
+    await refuseHalfConverted(parts.disk, directory);
     const meta = await readMeta(parts.disk, directory, storeNames.meta);
     const sum = await readMeta(parts.disk, directory, storeNames.sum);
     const key = await openDefinitionKey(parts, directory, keyContexts.stream(name));

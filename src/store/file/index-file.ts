@@ -17,7 +17,12 @@ import {
   openIndexDb,
 } from '../format/index-db.ts';
 import { blockKeyFileName, blockNumber, storeNames } from '../format/meta-files.ts';
-import { decodeSchedulesDb, encodeSchedulesDb } from '../format/schedules.ts';
+import {
+  decodeSchedulesDb,
+  encodeSchedulesDb,
+  openSchedulesDb,
+  sealSchedulesDb,
+} from '../format/schedules.ts';
 import { Block } from './block.ts';
 import {
   applyCompanion,
@@ -69,7 +74,7 @@ export async function writeIndex(
   const hash = index[index.length - 1] as Buffer;
   const files: [string, Buffer][] = [
     [companionName, Buffer.concat(encodeCompanion(core, writtenBlocks(core), hash))],
-    ...sideFiles(core),
+    ...sideFiles(core, keys),
     [storeNames.index, Buffer.concat(index)],
   ];
   // It must not know more than the blocks.
@@ -132,14 +137,14 @@ function indexBlock(core: StoreCore, block: Block, isLast: boolean): IndexBlock 
   };
 }
 
-function sideFiles(core: StoreCore): [string, Buffer][] {
+function sideFiles(core: StoreCore, keys: StoreKeys): [string, Buffer][] {
   const { config, timed } = core;
   const stamp = core.lastSequence + 1;
   const files: [string, Buffer][] = [];
   if (config.allowMsgTtl) files.push([storeNames.ttls, encodeHashWheel(timed.wheel, stamp)]);
   if (config.allowMsgSchedules) {
-    const entries = timed.schedules.entries();
-    files.push([storeNames.schedules, encodeSchedulesDb({ stamp, entries })]);
+    const plain = encodeSchedulesDb({ stamp, entries: timed.schedules.entries() });
+    files.push([storeNames.schedules, sealSchedulesDb(plain, keys.meta, core.parts.random)]);
   }
   return files;
 }
@@ -358,7 +363,10 @@ function fill(block: Block, known: IndexBlock): void {
 // ---- TTLs and schedules ----
 
 /** From where on messages have to be read for their TTLs and schedules; 0: from nowhere. */
-export async function readSideFiles(core: StoreCore): Promise<{ ttls: number; schedules: number }> {
+export async function readSideFiles(
+  core: StoreCore,
+  keys: StoreKeys,
+): Promise<{ ttls: number; schedules: number }> {
   const from = { ttls: 0, schedules: 0 };
   const first = Math.max(1, core.firstSequence);
   if (core.config.allowMsgTtl) {
@@ -370,7 +378,8 @@ export async function readSideFiles(core: StoreCore): Promise<{ ttls: number; sc
     from.ttls = Math.max(first, found?.stamp ?? 0);
   }
   if (core.config.allowMsgSchedules) {
-    const bytes = await readIfThere(core.parts, path(core, storeNames.schedules));
+    const file = await readIfThere(core.parts, path(core, storeNames.schedules));
+    const bytes = file && openSchedulesDb(file, keys.meta);
     const found = bytes === undefined ? undefined : decodeSchedulesDb(bytes);
     for (const { subject, sequence, timeHi, timeLo } of found?.entries ?? []) {
       if (core.blockOf(sequence) === undefined) continue;

@@ -2,10 +2,9 @@
  * Finds the state of a stream when it is opened: from index.db when it agrees with the last block, otherwise from the
  * blocks. An interrupted purge of nats-server is finished first.
  */
-import { removeTree } from '../../platform/read-if-there.ts';
-import { storeNames } from '../format/meta-files.ts';
 import type { Block } from './block.ts';
 import { readIndex, readSideFiles } from './index-file.ts';
+import { finishPurge } from './interrupted-purge.ts';
 import { Loader } from './loader.ts';
 import { Rebuild } from './rebuild.ts';
 import { headerOf, sequenceAt, subjectOf, timeHiAt, timeLoAt } from './record.ts';
@@ -15,12 +14,12 @@ import type { StoreKeys } from './store-keys.ts';
 
 /** Rejects when the disk fails. */
 export async function recoverStore(core: StoreCore, keys: StoreKeys): Promise<void> {
-  await finishPurge(core);
+  await finishPurge(core.parts.disk, core.parts.directory);
   const suspect = (block: Block): void => void core.suspects.add(block);
   const loader = new Loader(core, { onBadSegment: suspect, onCutBlock: suspect });
   if (await readIndex(core, keys, loader)) {
     if (await readTail(core, loader)) {
-      await readTimed(core, loader);
+      await readTimed(core, keys, loader);
       if (!core.lastsKnown) await findLasts(core, loader);
       return;
     }
@@ -33,7 +32,9 @@ export async function recoverStore(core: StoreCore, keys: StoreKeys): Promise<vo
 async function readTail(core: StoreCore, loader: Loader): Promise<boolean> {
   const last = core.blocks[core.blocks.length - 1] as Block;
   await loader.completeTable(last);
-  last.closed = last.fileSize >= 0;
+  // Nothing is added in plain text to an encrypted stream.
+  const lacksKey = core.parts.encryption !== undefined && last.cipher === undefined;
+  last.closed = last.fileSize >= 0 || lacksKey;
   return last.segments.every((segment) => segment?.bad === undefined);
 }
 
@@ -43,8 +44,8 @@ export function readAllTtls(core: StoreCore, loader: Loader): Promise<void> {
 }
 
 /** TTLs and schedules that came after the side files, from the headers. */
-async function readTimed(core: StoreCore, loader: Loader): Promise<void> {
-  await readTimedFrom(core, loader, await readSideFiles(core));
+async function readTimed(core: StoreCore, keys: StoreKeys, loader: Loader): Promise<void> {
+  await readTimedFrom(core, loader, await readSideFiles(core, keys));
 }
 
 /** Sequences from which on messages are read; 0: none are. */
@@ -124,27 +125,4 @@ async function eachSegment(
     if (segment !== undefined) visit(segment);
     if (i % 8 === 7) await new Promise<void>((resolve) => core.parts.scheduler.yieldThen(resolve));
   }
-}
-
-/** A full purge of nats-server that was interrupted. */
-async function finishPurge(core: StoreCore): Promise<void> {
-  const { disk, directory } = core.parts;
-  const fresh = `${directory}/${storeNames.newMessages}`;
-  const msgs = `${directory}/${storeNames.messages}`;
-  const names = (await disk.stat(fresh)) === undefined ? undefined : await disk.readdir(fresh);
-  if (names !== undefined) {
-    if (names.some((name) => name.endsWith('.blk'))) {
-      await removeTree(disk, msgs);
-      await disk.rename(fresh, msgs);
-    } else {
-      for (const name of names) {
-        const block = /^(\d+)\.key$/.exec(name)?.[1];
-        if (block !== undefined) await disk.unlink(`${msgs}/${block}.blk`).catch(() => {});
-      }
-      await removeTree(disk, fresh);
-    }
-    await disk.syncDirectory(directory);
-  }
-  const old = `${directory}/${storeNames.oldMessages}`;
-  if ((await disk.stat(old)) !== undefined) await removeTree(disk, old);
 }

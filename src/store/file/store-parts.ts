@@ -10,7 +10,7 @@ export interface StoreEncryption {
   readonly cipher: 'chacha' | 'aes';
   /** Name of the account: part of the context of every key. */
   readonly account: string;
-  /** An earlier key, for what the current one does not open. */
+  /** An earlier key. Only the conversion at a start uses it (store/keys). */
   readonly previousKey?: string | undefined;
 }
 

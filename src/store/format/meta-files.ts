@@ -14,7 +14,12 @@ export const storeNames = {
   streams: 'streams',
   consumers: 'obs',
   messages: 'msgs',
+  /** The blocks of a replica while it is being repaired. */
+  damagedMessages: 'damaged.msgs',
   batches: 'batches',
+  /** Raft groups, in the system account. */
+  groups: '_js_',
+  metaGroup: '_meta_',
   meta: 'meta.inf',
   sum: 'meta.sum',
   key: 'meta.key',
@@ -33,6 +38,8 @@ export const storeNames = {
 export const temporarySuffix = '.tmp';
 /** Of a compacted block. */
 export const newSuffix = '.new';
+/** Of a file with the next key, until what belongs to it has that key too (store/keys). */
+export const stagedSuffix = '.next';
 
 export const blockFileName = (block: number) => `${block}.blk`;
 export const blockKeyFileName = (block: number) => `${block}.key`;
@@ -66,7 +73,7 @@ export function encodeMeta(
 }
 
 /** 16 hexadecimal digits. */
-function metaSum(hashName: string, meta: Buffer): Buffer {
+export function metaSum(hashName: string, meta: Buffer): Buffer {
   return Buffer.from(hash64(HighwayKey.from(hashName), meta).toString('hex'), 'latin1');
 }
 

@@ -1,0 +1,160 @@
+/**
+ * The owner of the life of keys. At a start, after the journal is replayed and before anything is opened, this brings
+ * the whole store to the configured key and cipher: from plain text, from `prev_key`, from the other cipher, or from any
+ * mixture of them. Everybody else knows one key (definition-key.ts).
+ *
+ * It keeps no state but the files: a start after a power cut finds what is left to do (survey.ts) and does it
+ * (folder-conversion.ts). What must stay true:
+ *
+ * - Keys that open nothing of an encrypted store change nothing in it.
+ * - The journal has nothing for the files that are converted: a replay would write the old bytes into them.
+ * - The meta group is begun first and finished last. A server of a cluster does not start without it, so it never takes
+ *   part with half of its streams locked.
+ */
+import { errorText } from '../../base/error-text.ts';
+import { inLanes } from '../../base/in-lanes.ts';
+import type { Logger } from '../../platform/logger.ts';
+import { journalDirectoryName } from '../commit/open-committer.ts';
+import { isOutOfSpace } from '../commit/write-all.ts';
+import { storeNames } from '../format/meta-files.ts';
+import { eachInLanes } from './each-in-lanes.ts';
+import { beginConversion, convertFolder, type FinishConversion } from './folder-conversion.ts';
+import { findKeyedFolders, type KeyedFolder, labelOf, listFolder } from './keyed-folder.ts';
+import type { ConversionParts } from './keyring.ts';
+import { removeDeleted } from './leftovers.ts';
+import { type FolderState, needsConversion, surveyFolder } from './survey.ts';
+
+const surveyedTogether = 16;
+const convertedTogether = 4;
+
+export interface StoreConversionParts extends ConversionParts {
+  /** `<store_dir>/jetstream`. */
+  readonly directory: string;
+  readonly logger: Logger;
+  /** See `Committer.isResumed`. */
+  readonly isJournalResumed: boolean;
+}
+
+/**
+ * Rejects when the disk has no room for the conversion. A stream or Raft group that fails in another way, or needs a key
+ * that is not configured, is logged and left for a later start.
+ */
+export async function convertStore(parts: StoreConversionParts): Promise<void> {
+  try {
+    await new StoreConversion(parts).run();
+  } catch (error) {
+    throw isOutOfSpace(error) ? noRoom(error) : error;
+  }
+}
+
+function noRoom(cause?: unknown): Error {
+  const text = 'the disk has no room to convert the store to the configured key';
+  return new Error(`${text}: make some, and start again with the same keys`, { cause });
+}
+
+class StoreConversion {
+  private readonly parts: StoreConversionParts;
+  private readonly failed = new Set<KeyedFolder>();
+
+  constructor(parts: StoreConversionParts) {
+    this.parts = parts;
+  }
+
+  async run(): Promise<void> {
+    const { disk, directory, keys, logger } = this.parts;
+    const folders = await findKeyedFolders(disk, directory);
+    const states = await inLanes(folders, surveyedTogether, (folder) => this.survey(folder));
+    const locked = folders.filter((_, i) => states[i] === 'locked');
+    if (locked[0] !== undefined) {
+      const isWrongKey = !states.includes('current') && !states.includes('stale');
+      this.reportLocked(locked[0], locked.length, isWrongKey);
+      if (isWrongKey) return;
+    }
+    const due = folders.filter((_, i) => needsConversion(states[i] as FolderState));
+    if (due.length > 0) await this.convert(due);
+    if (keys.previousKey !== undefined && this.failed.size + locked.length === 0) {
+      logger.notice("JetStream store: nothing needs 'prev_key' any more");
+    }
+  }
+
+  private async survey(folder: KeyedFolder): Promise<FolderState> {
+    try {
+      if (!folder.name.startsWith('.')) return await surveyFolder(this.parts, folder);
+      await removeDeleted(this.parts.disk, folder.directory);
+    } catch (error) {
+      this.fail(folder, error);
+    }
+    return 'empty';
+  }
+
+  private reportLocked(first: KeyedFolder, count: number, isWrongKey: boolean): void {
+    const which = labelOf(first) + (count > 1 ? ` and ${count - 1} more` : '');
+    const hint = isWrongKey
+      ? "; nothing is converted. After a change of 'key', set 'prev_key'"
+      : '';
+    this.parts.logger.error(`JetStream store: no configured key opens ${which}${hint}`);
+  }
+
+  private async convert(due: readonly KeyedFolder[]): Promise<void> {
+    const { logger, isJournalResumed } = this.parts;
+    if (isJournalResumed) throw noRoom();
+    const streams = due.filter(({ kind }) => kind === 'stream').length;
+    const counts = `streams: ${streams}, Raft groups: ${due.length - streams}`;
+    logger.notice(`JetStream store: converting to the configured key and cipher (${counts})`);
+    await this.warnOfKeptFiles();
+    const meta = due.find(
+      ({ kind, name }) => kind === 'Raft group' && name === storeNames.metaGroup,
+    );
+    let finishMeta: FinishConversion | undefined;
+    if (meta !== undefined) finishMeta = await beginConversion(this.parts, meta);
+    await this.convertAll(due.filter((folder) => folder !== meta));
+    await finishMeta?.();
+    if (this.failed.size === 0) logger.notice('JetStream store: converted');
+  }
+
+  private async convertAll(folders: readonly KeyedFolder[]): Promise<void> {
+    const left = new Set(folders);
+    const convertLeft = (lanes: number): Promise<void> =>
+      eachInLanes([...left], lanes, async (folder) => {
+        await this.convertOne(folder);
+        left.delete(folder);
+      });
+    // Where there is no room for several blocks, there may be for one.
+    await convertLeft(convertedTogether).catch(() => convertLeft(1));
+  }
+
+  /** Rejects only for want of room. */
+  private async convertOne(folder: KeyedFolder): Promise<void> {
+    const level = folder.kind === 'stream' ? 'notice' : 'debug';
+    this.parts.logger[level](`  Converting ${labelOf(folder)}`);
+    try {
+      await convertFolder(this.parts, folder);
+    } catch (error) {
+      if (isOutOfSpace(error)) throw error;
+      this.fail(folder, error);
+    }
+  }
+
+  private fail(folder: KeyedFolder, error: unknown): void {
+    this.failed.add(folder);
+    this.parts.logger.error(
+      `JetStream store: ${labelOf(folder)} cannot be brought to the configured key: ${errorText(error)}`,
+    );
+  }
+
+  /** They may be the last copy of something, and are kept as they were found. */
+  private async warnOfKeptFiles(): Promise<void> {
+    const { disk, directory, logger } = this.parts;
+    const journal = `${directory}/${journalDirectoryName}`;
+    const kept = (await listFolder(disk, journal))
+      .filter((name) => name.endsWith('.damaged'))
+      .map((name) => `${journal}/${name}`);
+    const quarantine = `${directory}.quarantine`;
+    if ((await disk.stat(quarantine)) !== undefined) kept.push(quarantine);
+    for (const path of kept) {
+      logger.warn(
+        `JetStream store: ${path} is not converted, and may hold plain text or need the previous key: delete it when it is not needed`,
+      );
+    }
+  }
+}

@@ -1,0 +1,17 @@
+import { inLanes } from '../../base/in-lanes.ts';
+
+/**
+ * Works on so many at a time. After an error nothing more begins, and it rejects when what had begun has ended: whoever
+ * hears of the error may give up the store's lock, or try again.
+ */
+export async function eachInLanes<Item>(
+  items: readonly Item[],
+  lanes: number,
+  work: (item: Item) => Promise<void>,
+): Promise<void> {
+  const errors: unknown[] = [];
+  await inLanes(items, lanes, async (item) => {
+    if (errors.length === 0) await work(item).catch((error: unknown) => errors.push(error));
+  });
+  if (errors.length > 0) throw errors[0];
+}

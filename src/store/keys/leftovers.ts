@@ -1,0 +1,34 @@
+/** Files that nobody needs and that may hold plain text: an encrypted store is rid of them. */
+
+import { dirname } from 'node:path';
+import type { Disk } from '../../platform/disk.ts';
+import { removeIfThere, removeTree } from '../../platform/read-if-there.ts';
+import { encodeMsgIds, msgIdsName } from '../format/msg-ids-db.ts';
+
+/** Unfinished replacements and compactions, and the indexes of blocks that nats-server had before 2.10. */
+const leftoverName = /\.tmp$|^\d+\.(new|idx|fss)$/;
+
+/** `names`: what the directory has. */
+export async function removeLeftovers(
+  disk: Disk,
+  directory: string,
+  names: readonly string[],
+): Promise<void> {
+  const leftovers = names.filter((name) => leftoverName.test(name));
+  if (names.includes(msgIdsName) && (await hasIds(disk, directory))) leftovers.push(msgIdsName);
+  for (const name of leftovers) await removeIfThere(disk, `${directory}/${name}`);
+  if (leftovers.length > 0) await disk.syncDirectory(directory);
+}
+
+/** A stream or Raft group that was being deleted. An account without JetStream would keep it for ever. */
+export async function removeDeleted(disk: Disk, directory: string): Promise<void> {
+  if ((await disk.stat(directory))?.isDirectory !== true) return;
+  await removeTree(disk, directory);
+  await disk.syncDirectory(dirname(directory));
+}
+
+/** Without the file they are read from the messages. One without ids spares a start that reading. */
+async function hasIds(disk: Disk, directory: string): Promise<boolean> {
+  const size = (await disk.stat(`${directory}/${msgIdsName}`))?.size ?? 0;
+  return size > encodeMsgIds(0, []).length;
+}

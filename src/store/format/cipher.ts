@@ -15,6 +15,9 @@ const seedBytes = 32;
 const tagBytes = 16;
 const nonceBytes = { chacha: 24, aes: 16 } as const;
 
+/** Whatever `cipher` says: nats-server opens the files of Raft groups with no other. */
+export const raftGroupCipher: StoreCipherName = 'chacha';
+
 /** What a key-encrypting key is bound to, after the account. */
 export const keyContexts = {
   /** meta.inf and index.db. */

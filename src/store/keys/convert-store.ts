@@ -16,6 +16,7 @@ import { inLanes } from '../../base/in-lanes.ts';
 import type { Logger } from '../../platform/logger.ts';
 import { journalDirectoryName } from '../commit/open-committer.ts';
 import { isOutOfSpace } from '../commit/write-all.ts';
+import { raftGroupCipher } from '../format/cipher.ts';
 import { storeNames } from '../format/meta-files.ts';
 import { eachInLanes } from './each-in-lanes.ts';
 import { beginConversion, convertFolder, type FinishConversion } from './folder-conversion.ts';
@@ -77,9 +78,18 @@ class StoreConversion {
     }
   }
 
+  private partsFor({ kind }: KeyedFolder): ConversionParts {
+    const { disk, random, keys } = this.parts;
+    return {
+      disk,
+      random,
+      keys: kind === 'Raft group' ? { ...keys, cipher: raftGroupCipher } : keys,
+    };
+  }
+
   private async survey(folder: KeyedFolder): Promise<FolderState> {
     try {
-      if (!folder.name.startsWith('.')) return await surveyFolder(this.parts, folder);
+      if (!folder.name.startsWith('.')) return await surveyFolder(this.partsFor(folder), folder);
       await removeDeleted(this.parts.disk, folder.directory);
     } catch (error) {
       this.fail(folder, error);
@@ -106,7 +116,7 @@ class StoreConversion {
       ({ kind, name }) => kind === 'Raft group' && name === storeNames.metaGroup,
     );
     let finishMeta: FinishConversion | undefined;
-    if (meta !== undefined) finishMeta = await beginConversion(this.parts, meta);
+    if (meta !== undefined) finishMeta = await beginConversion(this.partsFor(meta), meta);
     await this.convertAll(due.filter((folder) => folder !== meta));
     await finishMeta?.();
     if (this.failed.size === 0) logger.notice('JetStream store: converted');
@@ -128,7 +138,7 @@ class StoreConversion {
     const level = folder.kind === 'stream' ? 'notice' : 'debug';
     this.parts.logger[level](`  Converting ${labelOf(folder)}`);
     try {
-      await convertFolder(this.parts, folder);
+      await convertFolder(this.partsFor(folder), folder);
     } catch (error) {
       if (isOutOfSpace(error)) throw error;
       this.fail(folder, error);

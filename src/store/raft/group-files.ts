@@ -30,6 +30,7 @@ import {
 import { keepDamaged } from '../file/quarantine.ts';
 import { leaveDirectory } from '../file/removal.ts';
 import { StoreKeys } from '../file/store-keys.ts';
+import { raftGroupCipher } from '../format/cipher.ts';
 import { encodeMeta, storeNames } from '../format/meta-files.ts';
 import { MemoryLog } from './memory-log.ts';
 import type { RaftGroupParts } from './raft-group-parts.ts';
@@ -99,7 +100,8 @@ export class GroupFiles {
     const isNew = await committer.makeDirectory(parts.path);
     await committer.makeDirectory(`${parts.path}/${storeNames.messages}`);
     await committer.makeDirectory(`${parts.path}/${names.snapshots}`);
-    const keys = new StoreKeys(parts);
+    const encryption = parts.encryption && { ...parts.encryption, cipher: raftGroupCipher };
+    const keys = new StoreKeys({ ...parts, encryption });
     if (!isNew || keys.encrypted) await keys.open(true);
     const files = new GroupFiles(parts, keys);
     if (isNew) files.define(keys);

@@ -9,7 +9,7 @@ export async function finishPurge(disk: Disk, directory: string): Promise<void> 
   const names = (await disk.stat(fresh)) === undefined ? undefined : await disk.readdir(fresh);
   if (names !== undefined) {
     if (names.some((name) => name.endsWith('.blk'))) {
-      await removeTree(disk, msgs);
+      if ((await disk.stat(msgs)) !== undefined) await removeTree(disk, msgs);
       await disk.rename(fresh, msgs);
     } else {
       for (const name of names) {

@@ -350,7 +350,7 @@ export const jetstreamRows: Row[] = [
   },
   secretText(
     ['key', 'ek', 'encryption_key'],
-    'Key of encryption at rest.',
+    'Key of encryption at rest. A start encrypts what is stored without it.',
     shows('key, prev_key and cipher'),
     (jetstream, value) => {
       jetstream.key = value;
@@ -358,7 +358,7 @@ export const jetstreamRows: Row[] = [
   ),
   secretText(
     ['prev_key', 'prev_ek', 'prev_encryption_key'],
-    'Key with which the store was encrypted before.',
+    'Key with which the store was encrypted before. Needed for one start.',
     shows('key, prev_key and cipher'),
     (jetstream, value) => {
       jetstream.oldKey = value;

@@ -5,6 +5,7 @@ import type { Logger } from '../../platform/logger.ts';
 import type { PeerId } from '../../raft/words.ts';
 import type { Committer } from '../../store/committer.ts';
 import type { StoreEncryption } from '../../store/file/store-parts.ts';
+import { storeNames } from '../../store/format/meta-files.ts';
 import { GroupFiles } from '../../store/raft/group-files.ts';
 import { StagedWrites } from '../../store/raft/staged-writes.ts';
 import { GroupBudgets } from './group-budgets.ts';
@@ -31,9 +32,7 @@ export interface RaftGroupsParts {
   readonly encryption: Omit<StoreEncryption, 'account'> | undefined;
 }
 
-/** nats-server's folder for groups. */
-const groupsFolder = '_js_';
-export const metaGroupName = '_meta_';
+export const metaGroupName = storeNames.metaGroup;
 /** Out of step with the other groups, or they would fail together again. */
 const metaRetryMs = 70;
 const blockBytesMax = { meta: 1 << 20, others: 4 << 20 } as const;
@@ -76,7 +75,7 @@ export class RaftGroups {
     const { storeDir, accountName, encryption } = this.parts;
     const { name } = rules;
     const host = name === metaGroupName ? this.metaHost : this.host;
-    const path = `${accountName}/${groupsFolder}/${name}`;
+    const path = `${accountName}/${storeNames.groups}/${name}`;
     const { files, found } = await GroupFiles.open({
       ...{ ...this.parts, name, path, writes: host.writes },
       inMemory: rules.inMemory === true,

@@ -70,8 +70,8 @@ export class OrderedConfig {
 
   /** This server's clock says when messages expire: it leads, or its leader does not say so, and it lags in nothing. */
   get expiresByClock(): boolean {
-    const { group, stream } = this.parts;
-    if (group.leads) return true;
+    const { group, stream, store } = this.parts;
+    if (group.leads) return store.proposals !== undefined;
     const currentMs = stream.account.js.host.clock.monotonicMs() - group.currentSinceMs;
     const isSettled = group.isCurrent && currentMs >= settledMs;
     return isSettled && !this.isLeaderOrdering;

@@ -33,7 +33,6 @@ export interface RepairHost extends FetchHost, Pick<ApplierHost, 'fetch'> {
   onRepair(): void;
 }
 
-const asideName = 'damaged.msgs';
 const lookAgainMs = 500;
 /** Reading all blocks may show more damage, and the leader may have been busy. */
 const patchesMax = 3;
@@ -170,7 +169,7 @@ export class StoreRepair {
   private async refill(through: number): Promise<string> {
     const { host, files } = this;
     const { stream, store, group } = host;
-    const aside = `${files.directory}/${asideName}`;
+    const aside = `${files.directory}/${storeNames.damagedMessages}`;
     let kept = '';
     await this.exchange(async () => {
       if (store.storage !== 'file') await store.local.destroy();

@@ -33,7 +33,7 @@ export function jetStreamArms(row, arms) {
   known.floor = { label: 'one fdatasync per round trip', floor: true };
   // In a cluster tnatsd always syncs.
   const third = row.flags.replicas ? 'always' : 'interval';
-  const more = row.storesNothing ? [] : [third, ...(row.more ?? [])];
+  const more = row.storesNothing || row.load === 'healing' ? [] : [third, ...(row.more ?? [])];
   const made = ['reference', 'tested', ...more].map((id) => {
     const { of, label, config, share = 1 } = variants[id];
     return {
@@ -216,6 +216,20 @@ const idle = (name, title, metric, unit) =>
     },
   );
 
+const healing = (name, title, flags, count, more = {}) =>
+  replicated(name, title, 'healing', flags, 0, {
+    group: 'js-heal',
+    metric: 'healed_ms',
+    unit: 'milliseconds',
+    lower: true,
+    rounds: 3,
+    timeoutMs: 900_000,
+    work: { count },
+    quickWork: { count: 500 },
+    goals: [goal('tested', 'reference', 0.8)],
+    ...more,
+  });
+
 export const replicatedRows = [
   replicated('async', 'async, 4 publishers, 128 B', 'js-async', { publishers: 4 }, 30_000, {
     goals: [goal('tested', 'reference', 1), goal('tested', 'always', 10)],
@@ -230,4 +244,14 @@ export const replicatedRows = [
   replicated('work', 'work queue, each acknowledged, 128 B', 'js-work', {}, 10_000),
   idle('idle-cpu', 'share of a core per server', 'cores', 'percent'),
   idle('idle-memory', 'memory per server', 'rss', 'mebibytes'),
+  healing(
+    'missed',
+    'a server has missed 100,000 entries, until it is current',
+    { inflight: 1 },
+    100_000,
+  ),
+  healing('refill', 'an emptied server is refilled with 1 GB', { size: 1024 }, 1_000_000, {
+    losesDisk: true,
+    smoke: true,
+  }),
 ];

@@ -3,6 +3,7 @@
 // one run of the generator with its own warm-up.
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
+import { measureHealing } from './healing.mjs';
 import { jetStreamArms } from './jetstream-rows.mjs';
 import { answersJetStream, freshStore, own, startCluster, startServer } from './servers.mjs';
 import { measureStart } from './start-time.mjs';
@@ -12,8 +13,8 @@ const generatorTimeoutMs = 150_000;
 /** Other programs may use so many cores in a round that is called calm. */
 const calmCores = 0.15;
 
-/** Runs the load generator and returns its result, an object (see bench/load/measure.go). */
-export function runGenerator(context, server, row, work) {
+/** Runs the load generator and returns its result, an object (see bench/load/measure.go). It is told to end when `stop` settles. */
+export function runGenerator(context, server, row, work, stop) {
   const flags = { ...row.flags, ...(context.quick ? row.quick : {}), ...work };
   const args = [row.load, '-url', server.url, '-pid', String(server.pid)];
   if (server.far) args.push('-far', server.far.join(','));
@@ -22,6 +23,7 @@ export function runGenerator(context, server, row, work) {
   if (row.tls) args.push('-ca', `${context.certs}/ca.pem`);
   for (const [name, value] of Object.entries(flags)) args.push(`-${name}=${value}`);
   const child = own(spawn(context.generator, args, { stdio: ['ignore', 'pipe', 'pipe'] }));
+  void Promise.allSettled([stop]).then(() => stop && child.kill('SIGTERM'));
   let out = '';
   let err = '';
   child.stdout.on('data', (chunk) => (out += chunk));
@@ -30,7 +32,7 @@ export function runGenerator(context, server, row, work) {
     const timer = setTimeout(() => {
       child.kill('SIGKILL');
       err += 'load: took too long';
-    }, generatorTimeoutMs);
+    }, row.timeoutMs ?? generatorTimeoutMs);
     child.on('error', reject);
     child.on('close', (code) => {
       clearTimeout(timer);
@@ -134,6 +136,11 @@ async function measureOnce(context, row, pool, arm, work) {
   if (row.load === 'start') return measureStart(arm);
   if (arm.bare) return undefined;
   if (arm.floor) return measureFloor(context, row, work);
+  if (row.load === 'healing') {
+    return measureHealing(context, row, arm, work, (server, load, flags, stop) =>
+      runGenerator(context, server, { ...row, load }, flags, stop),
+    );
+  }
   const own = arm.share === undefined ? work : shareOf(work, arm.share);
   const result = await pool.use(arm, (server) => runGenerator(context, server, row, own));
   const wrong = context.quick ? undefined : row.check?.(result);

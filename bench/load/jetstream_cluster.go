@@ -4,6 +4,8 @@ package main
 import (
 	"context"
 	"fmt"
+	"os/signal"
+	"syscall"
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -81,4 +83,49 @@ func runJsIdle(l *load) (result, error) {
 	r.Cores = r.ServerCPU / 1e9 / r.Seconds / float64(servers)
 	r.ServerCPU, r.ClientCPU = 0, 0
 	return r, troubled()
+}
+
+// runJsFill makes the stream unless it is there, and adds messages: one by one, so that each is an entry of the Raft log, or
+// with `inflight` above 1 as fast as they go.
+func runJsFill(l *load) (result, error) {
+	c, err := l.openJetStream("filler")
+	if err != nil {
+		return result{}, err
+	}
+	if err := c.create(jetstream.StreamConfig{}); err != nil {
+		return result{}, err
+	}
+	payload := payloadOf(l.size)
+	w := openWindow(l.pid)
+	if l.inflight > 1 {
+		err = c.publishAsync(oneSubject, l.count, payload)
+	}
+	for i := 0; l.inflight == 1 && i < l.count && err == nil; i++ {
+		_, err = c.js.Publish(context.Background(), benchSubject, payload)
+	}
+	return w.close(int64(l.count)), err
+}
+
+// runJsTrickle publishes `rate` messages a second, awaiting each, until it is told to end.
+func runJsTrickle(l *load) (result, error) {
+	c, err := l.openJetStream("trickler")
+	if err != nil {
+		return result{}, err
+	}
+	told, cancel := signal.NotifyContext(context.Background(), syscall.SIGTERM)
+	defer cancel()
+	payload := payloadOf(l.size)
+	var waits []int64
+	w := openWindow(l.pid)
+	for tick := time.Tick(time.Second / time.Duration(l.rate)); told.Err() == nil && err == nil; <-tick {
+		began := time.Now()
+		err = retry(func(ctx context.Context) error {
+			_, err := c.js.Publish(ctx, benchSubject, payload)
+			return err
+		})
+		waits = append(waits, int64(time.Since(began)))
+	}
+	r := w.close(int64(len(waits)))
+	r.percentiles(waits)
+	return r, err
 }

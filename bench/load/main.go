@@ -78,6 +78,8 @@ var kinds = map[string]func(*load) (result, error){
 	"js-subjects":  runJsManySubjects,
 	"js-consumers": runJsConsumers,
 	"js-idle":      runJsIdle,
+	"js-fill":      runJsFill,
+	"js-trickle":   runJsTrickle,
 	"sync-floor":   runSyncFloor,
 
 	"mqtt":      runMqtt,

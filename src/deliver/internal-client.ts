@@ -70,8 +70,10 @@ export class InternalClient {
     sink: InboundSink,
     queue = '',
     traceSink?: InboundSink,
+    scope: SubscriptionScope = scopes.everybody,
   ): Subscription {
     const sub = this.newSubscription(subject, queue);
+    sub.scope = scope;
     sub.sink = sink as MessageSink;
     sub.traceSink = (traceSink as MessageSink | undefined) ?? null;
     return this.insert(sub);

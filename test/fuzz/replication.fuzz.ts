@@ -1,7 +1,8 @@
 /**
  * Replicated JetStream on three processes: `npm run soak -- <minutes> replication`. A stream, a work queue, a key-value
- * bucket and consumers are in use while servers are killed, paused and cut off. After each fault all of them must work
- * again; in the end every copy must have what the clients were promised.
+ * bucket and consumers are in use, and a stream is changed, while servers are killed, paused, cut off and emptied, for
+ * moments or for minutes. For a third of the time each server is held to a quarter of a core. After each fault all of them
+ * must be healthy soon, and work; in the end every copy must have what the clients were promised.
  * Options: --minutes N, --seed N, --server PATH, --node PATH. SOAK_PROXIES=1 does without network namespaces.
  */
 import { cpSync, mkdtempSync, writeFileSync } from 'node:fs';
@@ -10,6 +11,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { SimRandom } from '../../src/platform/sim-random.ts';
 import type { Cleanup } from '../conformance/spawned-server.ts';
+import { pause } from '../patience.ts';
 import { ProcessJsCluster } from '../replication/harness/process-js-cluster.ts';
 import { judgeSoak } from '../replication/soak/judge-soak.ts';
 import {
@@ -20,6 +22,7 @@ import {
 import type { Partitions } from '../replication/soak/partitions.ts';
 import { proxyPartitions } from '../replication/soak/proxies.ts';
 import { SoakLoad } from '../replication/soak/soak-load.ts';
+import { throttle } from '../replication/soak/throttle.ts';
 
 const text = { type: 'string' } as const;
 const { values } = parseArgs({ options: { minutes: text, seed: text, server: text, node: text } });
@@ -28,6 +31,10 @@ const kind = /\.[cm]?js$/.test(values.server ?? '.js') ? 'tnatsd' : 'nats-server
 if (values.server)
   process.env[kind === 'tnatsd' ? 'TNATSD_PROGRAM' : 'NATS_SERVER'] = values.server;
 if (values.node) process.env.TNATSD_NODE = values.node;
+
+const endMs = Number(values.minutes ?? 1) * 60_000;
+/** From the start of the last server until all say ok. An election takes up to 9 s, and may fail once. */
+const healMsMax = { free: 30_000, throttled: 90_000 } as const;
 
 const say = (line: string): void =>
   console.log(`  ${Math.round(performance.now() / 1000)} s: ${line}`);
@@ -58,13 +65,72 @@ async function strike(cluster: ProcessJsCluster, partitions: Partitions): Promis
   await cluster.sleep(random.pick([200, 2000, 6000, 13_000]));
 }
 
-async function recover(cluster: ProcessJsCluster, load: SoakLoad): Promise<void> {
+/** One server is gone for minutes, with its disk or without, and the others work on. */
+async function beAway(cluster: ProcessJsCluster): Promise<void> {
+  const node = random.pick(cluster.nodes);
+  const how = random.pick(['stop', 'kill', 'pause', 'wipe'] as const);
+  const wantedMs = random.pick([30_000, 30_000, 60_000, 60_000, 150_000, 600_000]);
+  const awayMs = Math.min(wantedMs, Math.max(0, endMs - performance.now()) / 4);
+  say(`${how} ${node.name} for ${Math.round(awayMs / 1000)} s`);
+  await node[how]();
+  await cluster.sleep(awayMs);
+}
+
+async function awaitHealth({ nodes }: ProcessJsCluster, limitMs: number): Promise<number> {
+  const beganMs = performance.now();
+  for (const node of nodes) {
+    for (
+      let ailment = await node.ailment();
+      ailment !== undefined;
+      ailment = await node.ailment()
+    ) {
+      if (performance.now() - beganMs > limitMs)
+        throw new Error(`${node.name} does not heal: ${ailment}`);
+      await pause(100);
+    }
+  }
+  return Math.round(performance.now() - beganMs);
+}
+
+/** What servers mend by themselves is a finding all the same. */
+function checkLogs({ nodes }: ProcessJsCluster, { findings }: SoakLoad): void {
+  const alarm = / differs (from|between) |assertion failed|cannot follow its leader|stops to apply/;
+  for (const { name, log } of nodes) {
+    for (const line of log) if (alarm.test(line)) findings.add('replicas', `${name} ${line}`);
+  }
+}
+
+async function playRound(
+  cluster: ProcessJsCluster,
+  partitions: Partitions,
+  load: SoakLoad,
+): Promise<void> {
+  const isThrottled = random.chance(1 / 3);
+  const release = isThrottled ? throttle(cluster.nodes, 0.25) : undefined;
+  if (isThrottled) say('a quarter of a core for each');
+  try {
+    watchExits(cluster, load);
+    if (random.chance(0.12)) await beAway(cluster);
+    else {
+      await strike(cluster, partitions);
+      if (random.chance(0.3)) await strike(cluster, partitions);
+    }
+    partitions.heal();
+    await recover(cluster, load, isThrottled ? healMsMax.throttled : healMsMax.free);
+  } finally {
+    release?.();
+  }
+  checkLogs(cluster, load);
+}
+
+async function recover(cluster: ProcessJsCluster, load: SoakLoad, limitMs: number): Promise<void> {
   for (const node of cluster.nodes) node.resume();
   await cluster.startAll();
+  const healedMs = await awaitHealth(cluster, limitMs);
   const before = Object.entries(load.counts);
   for (const [name, count] of before)
     await cluster.until(`${name} goes on`, () => load.counts[name]! > count + 20);
-  say(`all work: ${JSON.stringify(load.counts)}`);
+  say(`healthy after ${healedMs} ms, all work: ${JSON.stringify(load.counts)}`);
   await cluster.sleep(random.below(5000));
 }
 
@@ -103,15 +169,11 @@ async function soak(t: Cleanup): Promise<number> {
   try {
     await cluster.ready();
     await load.start(cluster);
-    await recover(cluster, load);
-    while (performance.now() < Number(values.minutes ?? 1) * 60_000 && problems.length === 0) {
-      watchExits(cluster, load);
-      await strike(cluster, partitions);
-      if (random.chance(0.3)) await strike(cluster, partitions);
-      partitions.heal();
-      await recover(cluster, load);
-    }
+    await recover(cluster, load, healMsMax.free);
+    while (performance.now() < endMs && problems.length === 0)
+      await playRound(cluster, partitions, load);
     await judgeSoak(cluster, load);
+    checkLogs(cluster, load);
   } catch (error) {
     problems.push((error as Error).stack ?? String(error));
   }

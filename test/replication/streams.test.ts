@@ -1,15 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encodeCorrection } from '../../src/jetstream/cluster/stream/correction.ts';
-import { SimJsCluster } from './harness/sim-js-cluster.ts';
+import type { SimJsCluster } from './harness/sim-js-cluster.ts';
+import { withStream } from './healing-steps.ts';
 import { create, everyOp, everyOption, lead, messagesOf, sameEverywhere } from './stream-works.ts';
-
-async function withStream(config: object = {}, options = {}) {
-  const cluster = await SimJsCluster.start(options);
-  await create(cluster.client(), 'S', config);
-  const [n1, n2, n3] = [cluster.node('n1'), cluster.node('n2'), cluster.node('n3')];
-  return { cluster, n1, n2, n3, client: await lead(cluster, 'S', n1) };
-}
 
 async function cutPower(cluster: SimJsCluster) {
   await Promise.all(cluster.nodes.map((node) => node.powerCut()));
@@ -24,7 +18,7 @@ for (const [name, storage, jetstream] of [
   ['files', 'file', ''],
   ['encrypted files', 'file', 'key: secret'],
   ['memory', 'memory', ''],
-]) {
+] as const) {
   test(`every op leaves the same on all members, by the log and by a snapshot: ${name}`, async () => {
     const { cluster, client, n1, n2, n3 } = await withStream(
       { ...everyOption, storage },

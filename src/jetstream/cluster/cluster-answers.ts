@@ -7,6 +7,7 @@ import { accountOf, type Requester } from './meta/assignment.ts';
 const noPayload = Buffer.alloc(0);
 /** How long an answer waits for a server that hangs: that of the client, and any other. */
 const announcedMs = { own: 1000, others: 100 } as const;
+const withdrawnMs = 500;
 
 export class ClusterAnswers {
   private readonly cluster: JetStreamCluster;
@@ -42,5 +43,19 @@ export class ClusterAnswers {
         return delays.wait(isOwn ? announcedMs.own : announcedMs.others, pings.roundTrip());
       }),
     );
+  }
+
+  /** Resolves when they know of subscriptions that have ended, so that nothing more is on its way to those. */
+  async whenWithdrawn(account: string): Promise<void> {
+    const { host, js } = this.cluster;
+    const trips = [...host.routesOf(account)].map(({ pings }) => pings.roundTrip());
+    // Also while the server stops, when other delays have ended.
+    await new Promise<void>((resolve) => {
+      const timer = js.host.timers.after(withdrawnMs, resolve);
+      void Promise.all(trips).then(() => {
+        timer.clear();
+        resolve();
+      });
+    });
   }
 }

@@ -20,7 +20,7 @@ import type { Connection } from '../../connection/connection.ts';
 import type { Deliverer } from '../../deliver/deliver.ts';
 import { traceDestHeader, traceDisabled } from '../../deliver/message-trace.ts';
 import type { StreamStore } from '../../store/stream-store.ts';
-import type { Subscription } from '../../subject/subscription.ts';
+import { type Subscription, type SubscriptionScope, scopes } from '../../subject/subscription.ts';
 import { isLiteral } from '../../subject/tokens.ts';
 import type { InboundMsg } from '../../wire/inbound-msg.ts';
 import type { ApiError } from '../api-error.ts';
@@ -90,6 +90,7 @@ export class StreamIngest implements StreamPart, Tail {
   private readonly scan = new HeaderScan();
   private readonly subjects = new LastSubject();
   private listens = false;
+  private scope: SubscriptionScope = scopes.everybody;
   private readonly subs = new Map<string, Subscription>();
 
   constructor(stream: Stream) {
@@ -141,6 +142,16 @@ export class StreamIngest implements StreamPart, Tail {
 
   private unsubscribe(): void {
     this.listens = false;
+    this.scope = scopes.everybody;
+    this.subscribe();
+  }
+
+  /** Other servers are told to send no more. What is on its way is still taken, until the stream ends to lead. */
+  withdraw(): void {
+    if (!this.listens || this.scope === scopes.here) return;
+    this.unsubscribe();
+    this.listens = true;
+    this.scope = scopes.here;
     this.subscribe();
   }
 
@@ -174,6 +185,7 @@ export class StreamIngest implements StreamPart, Tail {
         (from, msg) => this.takeOrRefuse(from, msg),
         '',
         (_from, msg) => this.judge.judgeOnly(msg),
+        this.scope,
       );
       this.subs.set(subject, sub);
     }

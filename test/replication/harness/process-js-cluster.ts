@@ -63,6 +63,14 @@ export class ProcessJsNode implements JsNode {
     this.target = await startTarget(kind, { text: this.text, flags: [], under: this.under });
   }
 
+  /** Undefined: /healthz says ok. */
+  async ailment(): Promise<string | undefined> {
+    const url = `http://${this.host}:${this.ports.http}/healthz`;
+    const answer = await fetch(url, { signal: AbortSignal.timeout(5000) }).catch(() => undefined);
+    const text = await answer?.text().catch(() => '');
+    return answer?.ok === true ? undefined : (text ?? 'no answer');
+  }
+
   async reload(): Promise<void> {
     await this.target!.reload(this.text);
   }

@@ -12,6 +12,8 @@ import type { ProcessJsCluster } from '../harness/process-js-cluster.ts';
 const timeout = 2000;
 const bucket = 'KEYS';
 const wrongLastSequence = 10_071;
+/** Its limits and its transform change all the time. The servers say so if its replicas come to differ. */
+const changed = { name: 'CHANGED', subjects: ['CHANGED.*'], num_replicas: 3, allow_msg_ttl: true };
 
 export class SoakLoad {
   readonly findings = new Findings();
@@ -49,6 +51,7 @@ export class SoakLoad {
       await admin.api(`STREAM.CREATE.${name}`, stream);
       await admin.api(`CONSUMER.CREATE.${name}.C`, { stream_name: name, config });
     }
+    await admin.api('STREAM.CREATE.CHANGED', changed);
     admin.close();
     for (const { url } of cluster.nodes) await this.startOn(url);
   }
@@ -71,6 +74,14 @@ export class SoakLoad {
       Promise.all(Array.from({ length: 8 }, () => this.publish(js, this.work, 300_000))),
     );
     this.repeat('writing', 40, () => this.compareAndSet(kv));
+    this.repeat('writing', 40, () =>
+      js.publish(
+        `CHANGED.${this.random.below(8)}`,
+        'x',
+        this.random.chance(0.2) ? { ttl: '3s' } : {},
+      ),
+    );
+    this.repeat('writing', 3000, () => this.change(connection));
     for (const history of this.consumers)
       this.repeat('reading', 20, () => this.consume(js, history));
   }
@@ -108,6 +119,19 @@ export class SoakLoad {
       if (!(error instanceof JetStreamApiError) || error.code !== wrongLastSequence) throw error;
       keys.refused(attempt, Number(error.message.split(' ').at(-1)));
     }
+  }
+
+  private async change(connection: NatsConnection): Promise<void> {
+    const { random } = this;
+    const config = {
+      ...changed,
+      max_msgs: random.pick([10, 300, 5000]),
+      max_msgs_per_subject: random.pick([-1, 20]),
+      max_age: random.pick([0, 5e9]),
+      duplicate_window: 1e9,
+      subject_transform: { dest: `to${random.below(2)}.>` },
+    };
+    await connection.request('$JS.API.STREAM.UPDATE.CHANGED', JSON.stringify(config), { timeout });
   }
 
   private async consume(js: JetStreamClient, history: ConsumerHistory): Promise<void> {

@@ -78,7 +78,7 @@ export class RunningAsset implements LocalAsset {
 
   private async join(): Promise<void> {
     const { assignment, consumer, stream } = this;
-    const { groups, system, assets, meta, peers, checks } = this.slot.cluster;
+    const { groups, system, assets, meta, peers, checks, answers } = this.slot.cluster;
     const rules = this.rules();
     const parts: ReplicaParts = {
       groups,
@@ -91,7 +91,14 @@ export class RunningAsset implements LocalAsset {
     await assets.strays.claimGroup(rules.name);
     if (assignment.kind === 'stream') {
       const source = streamConfigSource(meta, () => this.assignment);
-      await StreamReplica.open(stream, { ...parts, checks, syncSubject: assignment.sync, source });
+      const whenWithdrawn = () => answers.whenWithdrawn(stream.account.name);
+      await StreamReplica.open(stream, {
+        ...parts,
+        checks,
+        syncSubject: assignment.sync,
+        source,
+        whenWithdrawn,
+      });
     } else if (consumer !== undefined) {
       const assigned = () => assignedConsumerConfig(meta, this.assignment);
       await ConsumerReplica.open(consumer, { ...parts, checks, assigned });

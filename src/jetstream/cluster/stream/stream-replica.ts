@@ -35,6 +35,8 @@ export interface StreamReplicaParts extends ReplicaParts {
   readonly syncSubject: string;
   readonly source: ConfigSource;
   readonly checks: CheckExchange;
+  /** See `ClusterAnswers.whenWithdrawn`. */
+  readonly whenWithdrawn: () => Promise<void>;
 }
 
 /** A follower looks so often whether it may answer direct gets, as in nats-server. */
@@ -116,10 +118,7 @@ export class StreamReplica implements Replica, StateMachine {
     await this.config.open();
     await this.repair.open();
     await this.applier.correction.open();
-    group.drain = () => {
-      stream.setLeads(false);
-      return settledSoon(stream);
-    };
+    group.drain = () => this.drain();
     stream.ingest.onCommitted();
     stream.consumers.start();
     group.start();
@@ -233,6 +232,17 @@ export class StreamReplica implements Replica, StateMachine {
     // Only a snapshot tells others of messages that are older than the group.
     if (group.snapshots.index === 0 && lastSequence > 0) void group.snapshots.take();
     if (!this.isEnding) parts.onLeader(true);
+  }
+
+  /** Every publisher gets an answer: an acknowledgement, or at once "no responders". */
+  private async drain(): Promise<void> {
+    const { stream } = this;
+    if (stream.leads && this.problem === undefined) {
+      stream.ingest.withdraw();
+      await this.parts.whenWithdrawn();
+    }
+    stream.setLeads(false);
+    await settledSoon(stream);
   }
 
   private follow(): void {

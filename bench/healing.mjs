@@ -1,0 +1,94 @@
+// Measures how long one of three servers needs to have everything again, while publishing goes on: from its start until
+// /healthz is ok and its own store has all that the leader had at that start. It has missed messages, or has lost its disk.
+import { readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { freePort, freshStore, startServer } from './servers.mjs';
+
+const patienceMs = 300_000;
+
+async function startNodes(arm, store) {
+  const nodes = [];
+  for (let i = 0; i < 3; i++) {
+    nodes.push({
+      name: `n${i}`,
+      route: await freePort(),
+      http: await freePort(),
+      store: join(store, `n${i}`),
+    });
+  }
+  const routes = nodes.map(({ route }) => `nats://127.0.0.1:${route}`).join(', ');
+  for (const node of nodes) {
+    const config =
+      `server_name: ${node.name}\nhttp: "127.0.0.1:${node.http}"\n${arm.config(node)}` +
+      `cluster { name: bench, listen: "127.0.0.1:${node.route}", routes: [${routes}] }`;
+    node.start = async () => (node.server = await startServer(arm, { config }));
+  }
+  return nodes;
+}
+
+async function ask({ http }, path) {
+  const answer = await fetch(`http://127.0.0.1:${http}${path}`).catch(() => undefined);
+  return answer?.json();
+}
+
+async function stateOf(node) {
+  const { account_details } = (await ask(node, '/jsz?streams=true')) ?? {};
+  return account_details?.[0]?.stream_detail?.[0]?.state;
+}
+
+async function untilHealed(node, messages) {
+  for (const endMs = performance.now() + patienceMs; performance.now() < endMs; await sleep(25)) {
+    const isFilled = (await stateOf(node))?.messages >= messages;
+    if (isFilled && (await ask(node, '/healthz'))?.status === 'ok') return;
+  }
+  throw new Error(`${node.name} has not caught up\n${node.server.log()}`);
+}
+
+/** Linux only. */
+function peakBytesOf({ server }) {
+  const status =
+    process.platform === 'linux' ? readFileSync(`/proc/${server.pid}/status`, 'utf8') : '';
+  return Number(/VmHWM:\s*(\d+)/.exec(status)?.[1] ?? 0) * 1024;
+}
+
+/** `generate(server, load, flags, stop)` runs the load generator, until the promise `stop` resolves if there is one. */
+export async function measureHealing({ storeParent }, { losesDisk }, arm, work, generate) {
+  const store = freshStore(storeParent);
+  const nodes = await startNodes(arm, store.path);
+  const [leader, , away] = nodes;
+  try {
+    for (const node of nodes) await node.start();
+    const first = { ...leader.server, peers: [] };
+    await generate(first, 'js-fill', { count: 1 });
+    await untilHealed(away, 1);
+    await away.server.stop();
+    if (losesDisk) rmSync(away.store, { recursive: true });
+    await generate(first, 'js-fill', work);
+    return await timeReturn(leader, away, (stop) =>
+      generate(first, 'js-trickle', { rate: 200 }, stop),
+    );
+  } finally {
+    for (const node of nodes) await node.server?.stop();
+    store.remove();
+  }
+}
+
+async function timeReturn(leader, away, trickle) {
+  const healed = (async () => {
+    await sleep(500);
+    const { messages } = await stateOf(leader);
+    const beganMs = performance.now();
+    await away.start();
+    await untilHealed(away, messages);
+    return performance.now() - beganMs;
+  })();
+  const [healedMs, { p50_us, p99_us }] = await Promise.all([healed, trickle(healed)]);
+  return {
+    healed_ms: healedMs,
+    p50_us,
+    p99_us,
+    peak_rss: peakBytesOf(away),
+    leader_peak_rss: peakBytesOf(leader),
+  };
+}

@@ -1,0 +1,208 @@
+/** Each operation is applied under the configuration under which its leader accepted it. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { MetaGroup } from '../../src/jetstream/cluster/meta/meta-group.ts';
+import { RaftGroup } from '../../src/jetstream/groups/raft-group.ts';
+import type { Patches } from '../sim/replication/patches.ts';
+import { copiesOf, differenceOf } from '../sim/replication/replicas.ts';
+import type { JsClient } from './harness/js-client.ts';
+import type { SimJsCluster } from './harness/sim-js-cluster.ts';
+import type { SimJsNode } from './harness/sim-js-node.ts';
+import { logged, patchesOf, streamOn, untilHealthy, withStream } from './healing-steps.ts';
+
+async function update(client: JsClient, changes: object): Promise<void> {
+  const { config } = await client.api('STREAM.INFO.S');
+  await client.api('STREAM.UPDATE.S', { ...config, ...changes });
+}
+
+async function fill(client: JsClient, count: number, headers = {}): Promise<void> {
+  for (let i = 0; i < count; i++) await client.store(`S.${i % 3}`, 'x', { headers });
+}
+
+/** Before the servers could notice a difference, and mend it. */
+async function assertEqual(cluster: SimJsCluster, messages: number): Promise<void> {
+  for (const node of cluster.nodes) await untilHealthy(cluster, node);
+  await cluster.sleep(1500);
+  assert.equal(await cluster.time.drive(differenceOf(copiesOf(cluster, 'S'))), undefined);
+  assert.equal(streamOn(cluster.node('n1')).store.state().msgs, messages);
+  assert.deepEqual(
+    cluster.nodes.flatMap((node) => logged(node, /differs/)),
+    [],
+  );
+}
+
+async function leadMeta(cluster: SimJsCluster, node: SimJsNode): Promise<void> {
+  if ((await cluster.metaLeader()) === node) return;
+  await cluster
+    .client(node, 'SYS')
+    .api('META.LEADER.STEPDOWN', { placement: { preferred: node.name } });
+  assert.equal((await cluster.metaLeader()).name, node.name);
+}
+
+/** Nothing of the meta group reaches it any more but heartbeats without news. */
+function freezeMeta(patches: Patches, node: SimJsNode): void {
+  const { meta } = node.jetstream!.cluster!;
+  patches.around(RaftGroup, 'receive', (group, receive) => group === meta.group || receive());
+  patches.around(MetaGroup, 'apply', (group, apply) => group === meta || apply());
+}
+
+const rollup = { 'Nats-Rollup': 'sub' };
+const changes: Record<
+  string,
+  { from: object; before?: object; to: object; after?: object; left: number }
+> = {
+  'a raised limit': { from: { max_msgs: 4 }, to: { max_msgs: 100 }, left: 16 },
+  'a lowered limit': {
+    from: {},
+    to: { max_msgs_per_subject: 2, discard: 'new', discard_new_per_subject: false },
+    left: 6,
+  },
+  'another transform': {
+    from: { subject_transform: { dest: 'a.>' } },
+    to: { subject_transform: { dest: 'b.>' } },
+    left: 24,
+  },
+  'rollups that are allowed': { from: {}, to: { allow_rollup_hdrs: true }, after: rollup, left: 3 },
+  'rollups that are allowed no more': {
+    from: { allow_rollup_hdrs: true },
+    before: rollup,
+    to: { allow_rollup_hdrs: false },
+    left: 15,
+  },
+  'a longer age': {
+    from: { max_age: 15e9, duplicate_window: 1e9 },
+    to: { max_age: 3600e9 },
+    left: 24,
+  },
+  'a TTL that is allowed': {
+    from: {},
+    to: { allow_msg_ttl: true },
+    after: { 'Nats-TTL': '2s' },
+    left: 12,
+  },
+};
+
+for (const [name, { from, before, to, after, left }] of Object.entries(changes)) {
+  for (const how of ['pause', 'kill'] as const) {
+    test(`${name} takes effect at the same message on a replica that lags: ${how}`, async () => {
+      const { cluster, client, n1, n3 } = await withStream(from);
+      await leadMeta(cluster, n1);
+      await fill(client, 6, before);
+      await cluster.sleep(1000);
+      await n3[how]();
+      await fill(client, 6, before);
+      await update(client, to);
+      await fill(client, 12, after);
+      await cluster.sleep(20_000);
+      n3.resume();
+      await cluster.startAll();
+      await assertEqual(cluster, left);
+    });
+  }
+}
+
+test('a snapshot tells the configuration of its moment', async () => {
+  const { cluster, client, n3 } = await withStream({ subject_transform: { dest: 'a.>' } });
+  await n3.stop();
+  await update(client, { subject_transform: { dest: 'b.>' } });
+  await fill(client, 3);
+  await cluster.sleep(125_000);
+  await fill(client, 3);
+  await update(client, { subject_transform: { dest: 'c.>' } });
+  await fill(client, 3);
+  await n3.start();
+  await assertEqual(cluster, 9);
+});
+
+test('a start that applies the log again does not bring back an earlier limit', async () => {
+  const { cluster, client, n3 } = await withStream({ max_msgs: 100 });
+  await update(client, { max_msgs: 2 });
+  await update(client, { max_msgs: 50 });
+  await fill(client, 10);
+  await cluster.sleep(2000);
+  await n3.kill();
+  await n3.start();
+  await assertEqual(cluster, 10);
+});
+
+test('messages that come while a change is on its way are judged under the new configuration', async () => {
+  const { cluster, client } = await withStream({ max_msgs: 5, discard: 'old' });
+  cluster.platform.network.link.latencyMs = 5;
+  await fill(client, 5);
+  const updated = update(client, { discard: 'new' });
+  const answers = [];
+  for (let i = 0; i < 80; i++, await cluster.sleep(1)) answers.push(client.ask('S.x'));
+  await updated;
+  // One that was accepted as if old messages could go would be a sixth.
+  assert.ok((await Promise.all(answers)).at(-1).error);
+  await assertEqual(cluster, 5);
+});
+
+test('a leader that has not heard of a change does not take it back', async (t) => {
+  const { cluster, client, n1, n3 } = await withStream({ max_msgs: 4 });
+  await leadMeta(cluster, n1);
+  const patches = patchesOf(t);
+  freezeMeta(patches, n3);
+  await update(client, { max_msgs: 100 });
+  await fill(client, 10);
+  await client.api('STREAM.LEADER.STEPDOWN.S', { placement: { preferred: 'n3' } });
+  await cluster.until('n3 leads', () => streamOn(n3).leads, 2000);
+  await fill(client, 10);
+  patches.undo();
+  await assertEqual(cluster, 20);
+});
+
+test('clocks that differ make no difference in what expires, or in what limits take afterwards', async () => {
+  const { cluster, client, n2, n3 } = await withStream({ max_msgs: 6, allow_msg_ttl: true });
+  n2.clockOffsetMs = 30_000;
+  n3.clockOffsetMs = -30_000;
+  await fill(client, 3);
+  await fill(client, 3, { 'Nats-TTL': '5s' });
+  await cluster.sleep(3000);
+  await fill(client, 2);
+  await cluster.sleep(3000);
+  await fill(client, 2);
+  await assertEqual(cluster, 5);
+});
+
+test('after a long rest much expires, in entries of bounded work', async () => {
+  const { cluster, client } = await withStream({ max_age: 600e9 });
+  for (let i = 0; i < 50; i++, await cluster.sleep(2000)) await client.store('S.x');
+  await Promise.all(cluster.nodes.map((node) => node.stop()));
+  await cluster.sleep(3_600_000);
+  await cluster.startAll();
+  await cluster.leaderOf('S');
+  await assertEqual(cluster, 0);
+});
+
+test('a consumer is not led by a member that has not heard of its new filter', async (t) => {
+  const { cluster, client, n1, n3 } = await withStream();
+  await leadMeta(cluster, n1);
+  const filter = (filter_subject: string) =>
+    client.api('CONSUMER.CREATE.S.C', {
+      stream_name: 'S',
+      config: { durable_name: 'C', ack_policy: 'explicit', filter_subject },
+    });
+  await filter('S.0');
+  if ((await cluster.leaderOf('S', 'C')) === n3) await client.api('CONSUMER.LEADER.STEPDOWN.S.C');
+  await cluster.leaderOf('S', 'C');
+  freezeMeta(patchesOf(t), n3);
+  await filter('S.*');
+  await client.api('CONSUMER.LEADER.STEPDOWN.S.C', { placement: { preferred: 'n3' } });
+  await fill(client, 6);
+  const got: string[] = [];
+  await cluster.until(
+    'messages',
+    async () => got.push(...(await client.fetch('S', 'C', 6)).map(({ subject }) => subject)) > 0,
+  );
+  assert.equal(got.length, 6);
+});
+
+test('a STATSZ of a cluster names the features of tnatsd in a header', async () => {
+  const { cluster, n1, n2 } = await withStream();
+  const answer = await cluster.client(n1, 'SYS').request('$SYS.REQ.SERVER.PING.STATSZ');
+  assert.match(answer!.header, /Tnatsd-Features: ordered_config,replica_check\r\n/);
+  assert.ok(
+    n1.jetstream!.cluster!.peers.table.hasFeature(n2.jetstream!.cluster!.self, 'replica_check'),
+  );
+});

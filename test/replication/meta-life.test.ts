@@ -73,7 +73,7 @@ for (const by of ['log', 'snapshot']) {
     );
     const { config, consumers } = streamOf(follower, 'CHANGED')!;
     assert.deepEqual([config.max_msgs, consumers.size], [7n, 0]);
-    assert.equal(keptIn(follower).length, by === 'log' ? 0 : 3);
+    assert.deepEqual(keptIn(follower), []);
     assert.equal((await cluster.time.drive(namesIn(follower.disk, `${store}/SYS/_js_`))).length, 3);
   });
 }

@@ -1,7 +1,7 @@
 /**
  * JetStream of a server that is one of many. The meta group (meta/) agrees on which streams and consumers there are and
  * where. Its leader checks and proposes changes (assign/, place/, peers/), and every server runs what is assigned to it
- * (assets/). API requests reach all servers; one of them answers (cluster-api.ts).
+ * (assets/, reconcile/). API requests reach all servers; one of them answers (cluster-api.ts).
  *
  * Life: `open`, then the accounts recover their streams, which serve nobody yet, then `start`. At the end `stop` while
  * the routes are open, then the streams stop, then `close`.
@@ -78,7 +78,7 @@ export class JetStreamCluster {
   static async open(js: JetStream, host: JetStreamClusterHost): Promise<JetStreamCluster> {
     const cluster = new JetStreamCluster(js, host);
     try {
-      await cluster.assets.strays.findGroups();
+      await cluster.assets.groupFolders.find();
       await cluster.meta.open(expectedServers(js.host.options));
     } catch (error) {
       await cluster.stop();
@@ -95,6 +95,11 @@ export class JetStreamCluster {
 
   get name(): string {
     return this.host.clusterName;
+  }
+
+  /** The folder of all Raft groups, below the store directory. */
+  get groupsPath(): string {
+    return `${this.js.host.systemAccount.name}/_js_`;
   }
 
   add<Part extends ClusterPart>(part: Part): Part {
@@ -146,7 +151,7 @@ export class JetStreamCluster {
   }
 
   async close(): Promise<void> {
-    await this.assets.strays.idle();
+    await this.assets.groupFolders.idle();
     await this.groups.close();
     this.transports.close();
     this.system.close();

@@ -16,6 +16,7 @@ import type { Stream } from '../../stream/stream.ts';
 import { type StreamInfo, streamInfo, streamState } from '../../stream/stream-info.ts';
 import type { JetStreamCluster } from '../jetstream-cluster.ts';
 import { type Assignment, accountOf } from '../meta/assignment.ts';
+import { holdersOf, without } from '../place/peer-sets.ts';
 import { decodeStoreEnd, storeEndQuestion } from '../store-end.ts';
 import { dutyFor, suspicionMs } from '../who-answers.ts';
 
@@ -106,6 +107,19 @@ export class AssetInfos {
       return open.size === 0;
     });
     return open.size === 0;
+  }
+
+  /** Whether another server that is to hold the stream's data runs it. */
+  async runsElsewhere(stream: Assignment): Promise<boolean> {
+    const others = without(holdersOf(stream.group), [this.cluster.self]);
+    let isFound = false;
+    await this.cluster.questions.ask(subjectOf(stream), storeEndQuestion, askAgainMs, (answer) => {
+      const { peer, lastSequence } = decodeStoreEnd(answer);
+      // Of an older nats-server only the leader answers, and does not name itself.
+      isFound = peer === '' ? lastSequence > 0 : others.includes(peer);
+      return isFound;
+    });
+    return isFound;
   }
 
   /**

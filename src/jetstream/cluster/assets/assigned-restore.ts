@@ -15,8 +15,8 @@ import type { JsAccount } from '../../js-account.ts';
 import type { Stream } from '../../stream/stream.ts';
 import { reportFailure, reportRestored } from '../assign/member-requests.ts';
 import type { JetStreamCluster } from '../jetstream-cluster.ts';
+import { createdNsOf } from '../meta/asset-id.ts';
 import type { StreamAssignment } from '../meta/assignment.ts';
-import { createdNsOf } from './asset-slot.ts';
 
 /** For the other members to have the messages; they go on fetching after that. */
 const copiedWithinMs = 30_000;

@@ -1,39 +1,62 @@
 /**
  * Brings the streams and consumers of this server in line with the assignments. An op only marks what it is about;
- * the work compares what is there with what is assigned by then (stream-site.ts). So a start, a catch-up, a snapshot,
+ * the work compares what is there with what is assigned by then (reconcile/). So a start, a catch-up, a snapshot,
  * an account that comes late and a second try after a failure all take the same way.
  */
+import { namesIn } from '../../../platform/read-if-there.ts';
+import { storeNames } from '../../../store/format/meta-files.ts';
 import type { Consumer } from '../../consumer/consumer.ts';
 import type { ConsumerCluster } from '../../consumer/consumer-cluster.ts';
 import type { Stream } from '../../stream/stream.ts';
 import { reportUnused } from '../assign/member-requests.ts';
 import type { LocalAsset } from '../cluster-part.ts';
 import type { JetStreamCluster } from '../jetstream-cluster.ts';
-import { type Assignment, accountOf, type MetaOp } from '../meta/assignment.ts';
+import { type Assignment, accountOf, isReplicated, type MetaOp } from '../meta/assignment.ts';
 import type { Assignments } from '../meta/assignments.ts';
-import type { OpAge } from '../meta/meta-group.ts';
+import type { OpOrigin } from '../meta/meta-group.ts';
+import { GroupFolders } from '../reconcile/group-folders.ts';
+import { Quarantine } from '../reconcile/quarantine.ts';
+import type { ClusterView } from '../reconcile/run.ts';
+import { type ReconcilerParts, StreamReconciler } from '../reconcile/stream-reconciler.ts';
 import { isOffline } from '../who-answers.ts';
 import type { AssetSlot } from './asset-slot.ts';
 import { answerRemoval } from './owed-answers.ts';
-import { Strays } from './strays.ts';
-import { StreamSite } from './stream-site.ts';
 
 /** The name of a stream has no dot. */
 const keyOf = (account: string, stream: string): string => `${stream}.${account}`;
 
 export class LocalAssets implements ConsumerCluster {
-  readonly strays: Strays;
-  /** Streams of which every assigned consumer is open here. */
-  readonly complete = new WeakSet<Stream>();
+  readonly groupFolders: GroupFolders;
+  private readonly parts: ReconcilerParts;
   private readonly cluster: JetStreamCluster;
-  private readonly sites = new Map<string, StreamSite>();
-  private readonly due = new Set<StreamSite>();
+  private readonly reconcilers = new Map<string, StreamReconciler>();
+  private readonly due = new Set<StreamReconciler>();
   /** Those that were told to wait for the meta group. */
   private readonly doubting = new Set<Stream>();
 
   constructor(cluster: JetStreamCluster) {
+    const { committer, storeDir, host } = cluster.js;
+    const { disk, clock, logger } = host;
+    const view = viewOf(cluster);
+    const quarantine = new Quarantine({ disk, clock, logger, committer, storeDir });
     this.cluster = cluster;
-    this.strays = new Strays(cluster);
+    this.groupFolders = new GroupFolders({
+      disk,
+      logger,
+      quarantine,
+      view,
+      storeDir,
+      path: cluster.groupsPath,
+      inUse: () => groupsInUse(cluster),
+    });
+    this.parts = {
+      cluster,
+      view,
+      quarantine,
+      groupFolders: this.groupFolders,
+      complete: new WeakSet(),
+      revisit: (account, stream) => this.revisit(account, stream),
+    };
   }
 
   of(assignment: Assignment): LocalAsset | undefined {
@@ -41,8 +64,8 @@ export class LocalAssets implements ConsumerCluster {
   }
 
   *all(): Generator<LocalAsset> {
-    for (const site of this.sites.values()) {
-      for (const { running } of site.slots()) if (running !== undefined) yield running;
+    for (const reconciler of this.reconcilers.values()) {
+      for (const { running } of reconciler.slots()) if (running !== undefined) yield running;
     }
   }
 
@@ -59,7 +82,7 @@ export class LocalAssets implements ConsumerCluster {
 
   /** This server is taking the backup from which its stream is made. */
   awaitsBackup(assignment: Assignment): boolean {
-    return this.siteOf(assignment)?.streamSlot.restore?.state === 'taking';
+    return this.reconcilerOf(assignment)?.restore?.state === 'taking';
   }
 
   /** Its newest assignment is not followed yet. */
@@ -73,19 +96,20 @@ export class LocalAssets implements ConsumerCluster {
   }
 
   private slotOf(assignment: Assignment): AssetSlot | undefined {
-    return this.siteOf(assignment)?.find(assignment);
+    return this.reconcilerOf(assignment)?.find(assignment);
   }
 
-  private siteOf(assignment: Assignment): StreamSite | undefined {
-    return this.sites.get(keyOf(accountOf(assignment), assignment.stream));
+  private reconcilerOf(assignment: Assignment): StreamReconciler | undefined {
+    return this.reconcilers.get(keyOf(accountOf(assignment), assignment.stream));
   }
 
-  private site(account: string, stream: string): StreamSite {
+  private reconciler(account: string, stream: string): StreamReconciler {
     const key = keyOf(account, stream);
-    const site = this.sites.get(key) ?? new StreamSite(this.cluster, account, stream);
-    this.sites.set(key, site);
-    this.due.add(site);
-    return site;
+    const reconciler =
+      this.reconcilers.get(key) ?? new StreamReconciler(this.parts, account, stream);
+    this.reconcilers.set(key, reconciler);
+    this.due.add(reconciler);
+    return reconciler;
   }
 
   /** Undefined: this server has nothing to do with its stream. */
@@ -95,18 +119,19 @@ export class LocalAssets implements ConsumerCluster {
     const account = accountOf(assignment);
     const isHere =
       group.peers.includes(self) ||
-      this.sites.has(keyOf(account, stream)) ||
+      this.reconcilers.has(keyOf(account, stream)) ||
       js.account(account)?.streams.has(stream);
-    return isHere ? this.site(account, stream).mark(assignment) : undefined;
+    return isHere ? this.reconciler(account, stream).mark(assignment) : undefined;
   }
 
   // ---- what happens ----
 
-  onApplied(op: MetaOp, before: Assignment | undefined, age: OpAge): void {
+  onApplied(op: MetaOp, before: Assignment | undefined, origin: OpOrigin): void {
     const { cluster } = this;
     const { assignment } = op;
-    this.mark(assignment)?.note(op, before, age);
-    if (age === 'replayed') return;
+    this.mark(assignment)?.note(op, before, origin);
+    if (before !== undefined) this.groupFolders.askForSweep();
+    if (origin.age === 'replayed') return;
     if (op.op === 'remove' && cluster.meta.leads && isOffline(cluster, assignment))
       answerRemoval(cluster, assignment, true);
     const account = cluster.js.account(accountOf(assignment));
@@ -116,34 +141,47 @@ export class LocalAssets implements ConsumerCluster {
   }
 
   /** A snapshot has taken the place of `before`. */
-  onReplaced(before: Assignments): void {
-    for (const assignment of before.all()) this.mark(assignment);
-    for (const assignment of this.cluster.meta.applied.all()) {
-      this.mark(assignment)?.note(
-        { op: 'assign', assignment },
-        before.current(assignment),
-        'replayed',
-      );
+  onReplaced(before: Assignments, origin: OpOrigin): void {
+    const { applied } = this.cluster.meta;
+    for (const assignment of before.all()) {
+      const slot = this.mark(assignment);
+      if (applied.current(assignment) === undefined) slot?.history.end('unexplained', origin);
     }
+    for (const assignment of applied.all())
+      this.mark(assignment)?.note({ op: 'assign', assignment }, before.current(assignment), origin);
+    this.groupFolders.askForSweep();
   }
 
-  /** From now on what has no assignment is a stray. */
+  /** From now on what has no assignment is an orphan. */
   onSure(): void {
-    for (const name of this.cluster.js.accounts.keys()) this.onAccount(name);
-    this.strays.sweepGroups();
+    const { js } = this.cluster;
+    for (const reconciler of this.reconcilers.values())
+      this.reconciler(reconciler.accountName, reconciler.name).markStream();
+    for (const name of js.accounts.keys()) this.onAccount(name);
+    for (const name of new Set(js.unserved.map(({ account }) => account)))
+      void this.visitUnserved(name);
+  }
+
+  /** It may have been purged while this server was away. */
+  private async visitUnserved(account: string): Promise<void> {
+    const { host, storeDir } = this.cluster.js;
+    const directory = `${storeDir}/${account}/${storeNames.streams}`;
+    for (const name of await namesIn(host.disk, directory).catch(() => []))
+      this.revisit(account, name);
   }
 
   onAccount(name: string): void {
     const { js, meta } = this.cluster;
-    for (const stream of js.account(name)?.streams.keys() ?? [])
-      this.site(name, stream).markStream();
+    const account = js.account(name);
+    for (const stream of account ? [...account.streams.keys(), ...account.offline.keys()] : [])
+      this.reconciler(name, stream).markStream();
     for (const assignment of meta.applied.streams(name)) this.mark(assignment);
     this.proceed();
   }
 
   /** Has a stream and its consumers looked at again. */
   revisit(account: string, stream: string): void {
-    this.site(account, stream).markStream();
+    this.reconciler(account, stream).markStream();
     this.proceed();
   }
 
@@ -155,27 +193,30 @@ export class LocalAssets implements ConsumerCluster {
       if (meta.group.core.isCatchingUp) meta.lookLater();
       return;
     }
-    for (const site of this.due) {
-      this.due.delete(site);
-      if (!site.isWorking) void site.work().then(() => this.onWorked(site));
+    for (const reconciler of this.due) {
+      this.due.delete(reconciler);
+      if (!reconciler.isWorking) void reconciler.work().then(() => this.onWorked(reconciler));
     }
+    this.groupFolders.sweepIfDue();
     if (!meta.isUpToDate) return;
     for (const stream of this.doubting) if (!stream.closed) stream.consumers.onKnown();
     this.doubting.clear();
   }
 
-  private onWorked(site: StreamSite): void {
-    if (site.isWorking) return;
-    if (site.isMarked) {
-      this.due.add(site);
+  private onWorked(reconciler: StreamReconciler): void {
+    if (reconciler.isWorking) return;
+    this.groupFolders.sweepIfDue();
+    if (reconciler.isMarked) {
+      this.due.add(reconciler);
       this.proceed();
-    } else if (site.isEmpty) this.sites.delete(keyOf(site.accountName, site.name));
+    } else if (reconciler.isEmpty)
+      this.reconcilers.delete(keyOf(reconciler.accountName, reconciler.name));
   }
 
   // ---- ConsumerCluster ----
 
   knowsAll(stream: Stream): boolean {
-    if (this.cluster.meta.isUpToDate) return this.complete.has(stream);
+    if (this.cluster.meta.isUpToDate) return this.parts.complete.has(stream);
     this.doubting.add(stream);
     return false;
   }
@@ -185,4 +226,24 @@ export class LocalAssets implements ConsumerCluster {
     const asset = assignment && this.of(assignment);
     if (asset !== undefined) reportUnused(this.cluster, asset.assignment);
   }
+}
+
+function viewOf(cluster: JetStreamCluster): ClusterView {
+  const { meta, self } = cluster;
+  return {
+    self,
+    mayAct: () => meta.isSteady && !cluster.isStopped,
+    isCaughtUp: () => meta.isSure,
+    hasGroupFolder: (name) => cluster.assets.groupFolders.wasFound(name),
+    tombstoneOf: (scope, id) => meta.keeper.tombstones.find(scope, id, self),
+    hasAskedForTombstones: () => meta.keeper.hasAsked,
+    askForTombstones: () => meta.keeper.ask(),
+  };
+}
+
+function groupsInUse({ meta, groups, self }: JetStreamCluster): Set<string> {
+  const names = new Set(groups.all.keys());
+  for (const { group } of meta.applied.all())
+    if (isReplicated(group) && group.peers.includes(self)) names.add(group.name);
+  return names;
 }

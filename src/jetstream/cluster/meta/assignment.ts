@@ -4,6 +4,7 @@
  */
 import type { JsonText } from '../../../base/go-json.ts';
 import type { ClientInfo } from '../../../connection/client-info.ts';
+import { isAssetName } from '../../config/asset-names.ts';
 import type { ConsumerConfig } from '../../consumer/consumer-config.ts';
 import type {
   Placement,
@@ -103,6 +104,12 @@ export function isReplicated({ peers, desired }: AssignedGroup): boolean {
 export function labelOf(assignment: Assignment): string {
   const ofStream = `${accountOf(assignment)} > ${assignment.stream}`;
   return assignment.kind === 'stream' ? ofStream : `${ofStream} > ${assignment.name}`;
+}
+
+/** Throws unless its names can be those of folders: they come from another server. */
+export function checkNames(assignment: Assignment): void {
+  const own = assignment.kind === 'stream' ? assignment.stream : assignment.name;
+  if (!isAssetName(own) || !isAssetName(assignment.group.name)) throw new Error('invalid name');
 }
 
 /** A change of assignments. Consumers are updated by `assign`. */

@@ -91,6 +91,6 @@ export class Assignments {
 }
 
 /** Of two with one name: not one that was deleted and another that was made afterwards. */
-export function isSameAsset(one: Assignment, other: Assignment): boolean {
+function isSameAsset(one: Assignment, other: Assignment): boolean {
   return one.created === other.created || one.group.name === other.group.name;
 }

@@ -12,7 +12,7 @@ import type { RaftGroup } from '../../groups/raft-group.ts';
 import { metaGroupName } from '../../groups/raft-groups.ts';
 import type { StateMachine } from '../../groups/state-machine.ts';
 import type { JetStreamCluster } from '../jetstream-cluster.ts';
-import type { Assignment, MetaOp } from './assignment.ts';
+import { type Assignment, accountOf, type MetaOp } from './assignment.ts';
 import { Assignments } from './assignments.ts';
 import {
   decodeMetaOp,
@@ -20,9 +20,16 @@ import {
   encodeMetaOp,
   encodeMetaSnapshot,
 } from './meta-codec.ts';
+import { TombstoneKeeper } from './tombstone-keeper.ts';
 
 /** `replayed`: the own log had it at the start. `missed`: a catch-up brought it. */
 export type OpAge = 'replayed' | 'missed' | 'news';
+
+export interface OpOrigin {
+  readonly age: OpAge;
+  /** The own files had it at the start, committed or not: the server's last life may have followed it. */
+  readonly isBeforeStart: boolean;
+}
 
 const lookEveryMs = 50;
 
@@ -30,6 +37,7 @@ export class MetaGroup implements StateMachine {
   /** Set by `open`. */
   group!: RaftGroup;
   applied = new Assignments();
+  readonly keeper: TombstoneKeeper;
   /** Everything is applied that was applied before the start. */
   isRecovered = false;
   /** It has been as far as a leader since the start: what has no assignment will not get one by catching up. */
@@ -46,7 +54,18 @@ export class MetaGroup implements StateMachine {
   private timer: Timer | undefined;
 
   constructor(cluster: JetStreamCluster) {
+    const { js, self, system, questions } = cluster;
     this.cluster = cluster;
+    this.keeper = new TombstoneKeeper({
+      self,
+      system,
+      questions,
+      disk: js.host.disk,
+      committer: js.committer,
+      storeDir: js.storeDir,
+      folder: `${cluster.groupsPath}/${metaGroupName}`,
+      members: () => this.group.core.members.peers,
+    });
   }
 
   /** `size`: how many servers a cluster that is new waits for. */
@@ -58,6 +77,7 @@ export class MetaGroup implements StateMachine {
       this,
     );
     this.replayedThrough = this.group.core.lastIndex;
+    await this.keeper.open();
   }
 
   get leads(): boolean {
@@ -116,10 +136,12 @@ export class MetaGroup implements StateMachine {
 
   apply({ entries, previousIndex }: AppendEntry): void {
     this.lookSoon();
-    const age = this.ageOf(previousIndex + 1);
+    const index = previousIndex + 1;
+    const age = this.ageOf(index);
+    const origin = { age, isBeforeStart: index <= this.replayedThrough };
     for (const { type, data } of entries) {
-      if (type === entryTypes.normal) this.applyOp(decodeMetaOp(data), age);
-      else if (type === entryTypes.snapshot) this.useState(data);
+      if (type === entryTypes.normal) this.applyOp(decodeMetaOp(data), origin);
+      else if (type === entryTypes.snapshot) this.useState(data, index);
       else if (type === entryTypes.addPeer || type === entryTypes.removePeer) {
         const change = type === entryTypes.addPeer ? 'add' : 'remove';
         this.cluster.tell((part) =>
@@ -134,10 +156,25 @@ export class MetaGroup implements StateMachine {
     return index <= Math.max(this.replayedThrough, this.missedThrough) ? 'missed' : 'news';
   }
 
-  private applyOp(op: MetaOp, age: OpAge): void {
-    const before = this.applied.current(op.assignment);
+  private applyOp(op: MetaOp, origin: OpOrigin): void {
+    const { applied } = this;
+    const { tombstones } = this.keeper;
+    const { assignment } = op;
+    const before = applied.current(assignment);
+    const endsStream = op.op === 'remove' && assignment.kind === 'stream';
+    const consumers = endsStream
+      ? [...applied.consumers(accountOf(assignment), assignment.stream)]
+      : [];
     this.own.applied++;
-    if (this.applied.apply(op)) this.cluster.assets.onApplied(op, before, age);
+    if (!applied.apply(op)) return;
+    if (op.op !== 'remove') tombstones.onAssigned(before, assignment, applied);
+    else if (before !== undefined) tombstones.onRemoved(before, consumers, applied);
+    this.cluster.assets.onApplied(op, before, origin);
+  }
+
+  /** The log is about to lose the ops from which tombstones were made. */
+  whenDurable(): Promise<void> {
+    return this.group.isClosed ? Promise.resolve() : this.keeper.save();
   }
 
   encodeState(): Buffer | undefined {
@@ -155,10 +192,15 @@ export class MetaGroup implements StateMachine {
     return metaCompactSize > 0 && queue.appliedBytes - this.snapshotBytes > metaCompactSize;
   }
 
-  useState(state: Buffer): void {
-    const before = this.applied;
+  useState(state: Buffer, index: number): void {
+    const { applied: before, keeper } = this;
     this.applied = decodeMetaSnapshot(state);
-    this.cluster.assets.onReplaced(before);
+    for (const one of this.applied.all())
+      keeper.tombstones.onAssigned(before.current(one), one, this.applied);
+    keeper.onGap();
+    void this.whenDurable();
+    const isBeforeStart = index <= this.replayedThrough;
+    this.cluster.assets.onReplaced(before, { age: 'replayed', isBeforeStart });
     this.lookSoon();
   }
 

@@ -70,7 +70,7 @@ export class RunningAsset implements LocalAsset {
       onLeader: (leads) => this.onLeader(leads),
       onChange: () => this.onChange(),
     };
-    await assets.strays.claimGroup(rules.name);
+    await assets.groupFolders.claim(rules.name);
     if (assignment.kind === 'stream')
       await StreamReplica.open(stream, { ...parts, syncSubject: assignment.sync });
     else if (consumer !== undefined) await ConsumerReplica.open(consumer, parts);

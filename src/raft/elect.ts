@@ -49,10 +49,30 @@ export function processVote(state: RaftState, vote: Vote): void {
   const { members, votes } = state;
   if (state.role !== 'candidate' || vote.term < state.term || !vote.granted) return;
   if (!members.has(vote.voter) && !members.isGathering) return;
-  const trustsEmpty = state.isPreferred && state.nowMs < state.trustsEmptyUntilMs;
-  votes.set(vote.voter, vote.empty && !trustsEmpty);
-  const full = [...votes.values()].filter((isEmpty) => !isEmpty).length;
-  if (full >= members.quorum || votes.size === members.current.size) becomeLeader(state);
+  votes.set(vote.voter, vote.empty && !trustsEmptyLogs(state));
+  const grantedWithLog = [...votes.values()].filter((isEmpty) => !isEmpty).length;
+  // A voter with an empty log may have lost committed entries: it counts only in a unanimous vote.
+  const isUnanimous = votes.size === members.current.size;
+  if (grantedWithLog >= members.quorum || isUnanimous) becomeLeader(state);
+}
+
+/**
+ * In the first election of a new group nothing can be lost. In a rescue the operator has given up what only the lost
+ * members had; but empty logs never elect one of them.
+ */
+function trustsEmptyLogs(state: RaftState): boolean {
+  if (state.members.rescue !== undefined && state.log.lastIndex > 0) return true;
+  return state.isPreferred && state.nowMs < state.trustsEmptyUntilMs;
+}
+
+/** How many votes the first election of an open group needs. False: it knows its members, or has had a leader. */
+export function expectMembers(state: RaftState, size: number): boolean {
+  const { members, rules, log, leader } = state;
+  const isBlank = log.lastIndex === 0 && members.current.peers.length === 1;
+  if (rules.isManaged || !isBlank || leader !== '') return false;
+  members.expect(size);
+  state.campaignSoon();
+  return true;
 }
 
 /** Looks again later; the leader is unknown. */

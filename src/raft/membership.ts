@@ -106,6 +106,11 @@ export class Membership {
     });
   }
 
+  /** Of a group that knows nothing but its own member yet. */
+  expect(size: number): void {
+    this.restart({ ...this.current, size }, 0);
+  }
+
   truncate(index: number): void {
     while (this.known.length > 1 && this.known.at(-1)!.index > index) this.known.pop();
   }

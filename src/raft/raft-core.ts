@@ -11,7 +11,13 @@
 import { appendEntryLimits, type Entry, entryTypes } from './append-entry.ts';
 import { checkCatchUps, noteSent, processProgress } from './catch-up.ts';
 import type { Effects, Incoming } from './effects.ts';
-import { onElectionTimeout, processVote, processVoteRequest, requestVotes } from './elect.ts';
+import {
+  expectMembers,
+  onElectionTimeout,
+  processVote,
+  processVoteRequest,
+  requestVotes,
+} from './elect.ts';
 import { processAppendEntry } from './follow.ts';
 import {
   appendOwn,
@@ -240,6 +246,11 @@ export class RaftCore {
   /** Shortens the wait for an election to less than a second, unless a leader is known. */
   campaignSoon(nowMs: number): void {
     if (this.advance(nowMs) && this.state.leader === '') this.state.campaignSoon();
+  }
+
+  /** See elect.ts. */
+  expectMembers(size: number, nowMs: number): boolean {
+    return this.advance(nowMs) && expectMembers(this.state, size);
   }
 
   /** A leader asks everybody how far they are, without waiting for the next heartbeat. */

@@ -32,9 +32,10 @@ export function rescueQuorum(state: RaftState, quorum: number): string | undefin
   return undefined;
 }
 
-/** When its time is over, or it is not needed any more. */
-export function endRescue({ members, nowMs }: RaftState): void {
+/** When its time is over, or it is not needed any more. Until there is a leader it also lets empty logs vote. */
+export function endRescue({ members, nowMs, leader }: RaftState): void {
   const { rescue } = members;
   if (rescue === undefined) return;
-  if (nowMs >= rescue.untilMs || members.majority <= rescue.quorum) members.rescue = undefined;
+  const isNeeded = leader === '' || members.majority > rescue.quorum;
+  if (nowMs >= rescue.untilMs || !isNeeded) members.rescue = undefined;
 }

@@ -19,6 +19,7 @@ import type { JetStreamClusterHost } from '../jetstream/cluster/cluster-host.ts'
 import { JetStream } from '../jetstream/jetstream.ts';
 import type { JetStreamHost } from '../jetstream/jetstream-host.ts';
 import { formatDuration } from '../options/duration.ts';
+import { joinHostPort } from '../options/go-url.ts';
 import type { Disk } from '../platform/disk.ts';
 import type { Platform } from '../platform/platform.ts';
 import { makeDirectory } from '../platform/replace-file.ts';
@@ -292,7 +293,18 @@ export class ServerJetStream {
         return server.clusterName;
       },
       routedServers: () =>
-        [...links.routeConnections()].flatMap(({ link }) => link?.remoteName || []),
+        [...(links.routes?.table.firsts() ?? [])].map(({ link, info }) => ({
+          name: link.remoteName,
+          hasJetStream: info.jetstream === true,
+        })),
+      silentRoutes: () => {
+        const { routes, cluster } = server.options;
+        const reached = [...(links.routes?.all() ?? [])].map(({ url }) => url?.host);
+        const own = joinHostPort(cluster.host, cluster.port);
+        const isSilent = (host: string): boolean =>
+          host !== own && !reached.includes(host) && !links.routes?.dialer.isOwn(host);
+        return routes.map(({ host }) => host).filter(isSilent);
+      },
       otherClusters: () => server.otherClusters ?? [],
       routesOf: (account) =>
         [...(links.routes?.table.carriers(account) ?? [])].map(({ connection }) => connection),

@@ -49,6 +49,11 @@ export class RouteDialer {
     this.self = new Set(addresses.map((address) => joinHostPort(address, port)));
   }
 
+  /** `address`: `host:port`. */
+  isOwn(address: string): boolean {
+    return this.self.has(address);
+  }
+
   dial(target: RouteTarget): void {
     void this.attempt(target, this.retries.begin(true));
   }

@@ -4,8 +4,10 @@ import type { Connection } from '../../connection/connection.ts';
 
 export interface JetStreamClusterHost {
   readonly clusterName: string;
-  /** Names of the servers that routes lead to; one may come several times. */
-  routedServers(): Iterable<string>;
+  /** The servers that routes lead to, each once. */
+  routedServers(): { readonly name: string; readonly hasJetStream: boolean }[];
+  /** `host:port` of those in `routes` that are not known to lead to a connected server, or to this one. */
+  silentRoutes(): string[];
   /** Those that gateways lead to. */
   otherClusters(): readonly string[];
   /** The routes over which other servers learn of the subscriptions of an account. */

@@ -14,7 +14,10 @@ import {
 export function clusterFindings(cluster: JetStreamCluster, options: HealthzOptions): Finding[] {
   const { js, meta, peers, self } = cluster;
   const { metaProblem } = peers.status;
-  if (metaProblem !== undefined) return [serverFinding(metaProblem)];
+  if (metaProblem !== undefined) {
+    // The first is nats-server's text, and the only one without `details`.
+    return [metaProblem, cluster.leaderWait?.reason ?? []].flat().map(serverFinding);
+  }
   if (options.jsMetaOnly) return [];
   const { account, stream, consumer } = options;
   const ofAccount = [...meta.applied.all()].filter(

@@ -23,7 +23,9 @@ import type { JetStreamClusterHost } from './cluster-host.ts';
 import type { ClusterPart } from './cluster-part.ts';
 import { Delays } from './delays.ts';
 import { LeaderLog } from './leader-log.ts';
-import { expectedServers, FirstElection } from './meta/first-election.ts';
+import { expectedServers, listedServers } from './meta/census.ts';
+import { FirstElection } from './meta/first-election.ts';
+import { LeaderWait } from './meta/leader-wait.ts';
 import { MetaGroup } from './meta/meta-group.ts';
 import { ClusterPeers } from './peers/cluster-peers.ts';
 import { Questions } from './questions.ts';
@@ -47,6 +49,8 @@ export class JetStreamCluster {
   /** These two are set by `open`. */
   peers!: ClusterPeers;
   api!: ClusterApi;
+  /** Set by `start`. */
+  leaderWait: LeaderWait | undefined;
   isStopped = false;
   private readonly parts: ClusterPart[] = [];
 
@@ -79,7 +83,7 @@ export class JetStreamCluster {
     const cluster = new JetStreamCluster(js, host);
     try {
       await cluster.assets.groupFolders.find();
-      await cluster.meta.open(expectedServers(js.host.options));
+      await cluster.meta.open(expectedServers(listedServers(js.host.options, host.clusterName)));
     } catch (error) {
       await cluster.stop();
       await cluster.close();
@@ -121,7 +125,10 @@ export class JetStreamCluster {
       `JetStream cluster ${group.core.lastIndex === 0 ? 'bootstrapping' : 'recovering state'}`,
     );
     this.add(new FirstElection(this));
+    const { questions, host } = this;
+    this.leaderWait = this.add(new LeaderWait({ group, questions, host, server: this.js.host }));
     group.start();
+    void this.leaderWait.run();
   }
 
   /** The account has got JetStream, has lost it, or has other settings. */

@@ -2,7 +2,6 @@
  * A server that starts does not wait for a whole election timeout. It campaigns as soon as enough servers are there to
  * elect it, unless it hears of a leader. Not earlier: each campaign raises its term, which would depose a leader later.
  */
-import type { Options } from '../../../options/types.ts';
 import type { Timer } from '../../../platform/clock.ts';
 import { raftTimes } from '../../../raft/rules.ts';
 import type { ClusterPart } from '../cluster-part.ts';
@@ -10,12 +9,6 @@ import type { JetStreamCluster } from '../jetstream-cluster.ts';
 
 const lookEveryMs = 50;
 const campaignsMax = 4;
-
-/** How many servers a new cluster has, as nats-server guesses it. */
-export function expectedServers({ routes, gateway, cluster }: Options): number {
-  const others = gateway.gateways.filter(({ name }) => name !== cluster.name);
-  return Math.max(2, routes.length + others.flatMap(({ urls }) => urls).length);
-}
 
 export class FirstElection implements ClusterPart {
   private readonly cluster: JetStreamCluster;
@@ -49,7 +42,8 @@ export class FirstElection implements ClusterPart {
   /** How many are behind a gateway is not known. */
   private reaches(servers: number): boolean {
     const { host } = this.cluster;
-    return new Set(host.routedServers()).size + 1 >= servers || host.otherClusters().length > 0;
+    const voters = host.routedServers().filter(({ hasJetStream }) => hasJetStream);
+    return voters.length + 1 >= servers || host.otherClusters().length > 0;
   }
 
   stop(): void {

@@ -8,9 +8,9 @@ export const commandRows = [
   },
   {
     name: 'store',
-    synopsis: 'fold -sd <dir>',
-    words: ['fold'],
-    doc: 'Write the journal of a store into its files',
+    synopsis: '<command> -sd <dir>',
+    words: ['fold', 'list', 'restore', 'delete', 'detach'],
+    doc: 'Fold the journal of a store, or manage its quarantine',
   },
   {
     name: 'completion',

@@ -58,7 +58,7 @@ function zshScript(program: string): string {
 ((CURRENT == 3)) && case $words[2] in
 ${commands.join('\n')}
 esac
-[[ $words[2,3] == 'store fold' ]] && shift 2 words && ((CURRENT -= 2))
+[[ $words[2] == store ]] && shift 2 words && ((CURRENT -= 2))
 _arguments \\
   ${flagRows.flatMap(zshFlags).join(' \\\n  ')} \\
   '1::command:(${commandRows.map(({ name }) => name).join(' ')})'

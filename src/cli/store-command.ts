@@ -1,5 +1,6 @@
 import { resolve } from 'node:path';
 import { errorText } from '../base/error-text.ts';
+import { friendlyBytes } from '../base/friendly-bytes.ts';
 import { goQuote } from '../base/go-quote.ts';
 import { defaultOptions } from '../options/default-options.ts';
 import { processConfigFile } from '../options/process-config.ts';
@@ -8,24 +9,52 @@ import { nodePlatform } from '../platform/node.ts';
 import { nodeConfigFiles } from '../platform/node-config-files.ts';
 import { foldStore } from './fold-store.ts';
 import { print } from './print.ts';
+import { type QuarantineEntry, StoreFolder } from './store-folder.ts';
 
-/* `tnatsd store fold`: for who opens a store directory with nats-server after a crash of tnatsd. */
+/* `tnatsd store`: what an operator does to a store directory without a server. */
 
 const usage = `Usage: tnatsd store fold -sd <dir>
+       tnatsd store list -sd <dir>
+       tnatsd store restore -sd <dir> [--replace] <entry>
+       tnatsd store delete -sd <dir> <entry>...
+       tnatsd store detach -sd <dir> <account> <stream>
 
-Writes what a crash left in the journal of a store directory into its files, and removes the journal, so that
-nats-server finds everything that was acknowledged. While a server has the directory this is refused. A server
-that was stopped in order has left no journal, and nothing is done.
+fold     Writes what a crash left in the journal into the files, and removes the journal, so that nats-server finds
+         everything that was acknowledged. A server that was stopped in order has left no journal.
+list     Shows what is in quarantine: streams, consumers and Raft logs that their cluster does not know, and copies
+         of damaged files.
+restore  Moves a stream or consumer from quarantine back into the store. A stream is detached.
+delete   Removes entries from quarantine for good.
+detach   Takes a stream out of its cluster. A single server then serves it. In a cluster it becomes the stream of
+         its name if this server has the only replica of that; otherwise it goes to quarantine.
+
+fold, restore and detach are refused while a server has the directory.
 
     -sd, --store_dir <dir>    The store directory, as configured (its streams are below <dir>/jetstream)
-    -c, --config <file>       Configuration with the key of an encrypted store
+    -c, --config <file>       fold: configuration with the key of an encrypted store
+    --replace                 restore: what has the name in the store goes to quarantine
     -h, --help                Show this text
 `;
 
-type StoreRequest =
-  | { readonly directory: string; readonly configFile: string }
-  | { readonly help: true }
-  | { readonly problem: string };
+/** How many words each takes beside its flags, and how they are called. */
+const commands = {
+  fold: { least: 0, most: 0, words: 'no arguments' },
+  list: { least: 0, most: 0, words: 'no arguments' },
+  restore: { least: 1, most: 1, words: 'one entry' },
+  delete: { least: 1, most: Number.POSITIVE_INFINITY, words: 'entries' },
+  detach: { least: 2, most: 2, words: 'an account and a stream' },
+} as const;
+
+type Command = keyof typeof commands;
+
+interface StoreArgs {
+  directory: string;
+  configFile: string;
+  words?: string[];
+  replaces?: true;
+}
+
+type StoreRequest = StoreArgs | { readonly help: true } | { readonly problem: string };
 
 const flags: Record<string, 'directory' | 'configFile' | undefined> = {
   '-sd': 'directory',
@@ -34,21 +63,28 @@ const flags: Record<string, 'directory' | 'configFile' | undefined> = {
   '-config': 'configFile',
 };
 
+const isCommand = (word: string): word is Command => Object.hasOwn(commands, word);
+
 /** Parses the words after `store`. */
 export function parseStoreArgs(args: readonly string[]): StoreRequest {
   const [command, ...rest] = args;
   if (command === undefined || isHelp(command)) return { help: true };
-  if (command !== 'fold') return { problem: `unknown command: store ${goQuote(command)}` };
-  const given = { directory: '', configFile: '' };
+  if (!isCommand(command)) return { problem: `unknown command: store ${goQuote(command)}` };
+  const given: StoreArgs = { directory: '', configFile: '' };
   for (let i = 0; i < rest.length; i++) {
     const word = rest[i] ?? '';
     const [flag = '', joined] = word.replace(/^--/, '-').split('=', 2);
-    if (isHelp(word)) return { help: true };
     const field = flags[flag];
-    if (field === undefined) return { problem: `flag provided but not defined: ${flag}` };
-    given[field] = joined ?? rest[++i] ?? '';
+    if (isHelp(word)) return { help: true };
+    if (!word.startsWith('-')) (given.words ??= []).push(word);
+    else if (command === 'restore' && /^--?replace$/.test(word)) given.replaces = true;
+    else if (field === undefined) return { problem: `flag provided but not defined: ${flag}` };
+    else given[field] = joined ?? rest[++i] ?? '';
   }
-  return given.directory === '' ? { problem: 'flag needs an argument: -sd' } : given;
+  if (given.directory === '') return { problem: 'flag needs an argument: -sd' };
+  const { least, most, words } = commands[command];
+  const count = given.words?.length ?? 0;
+  return count < least || count > most ? { problem: `store ${command} takes ${words}` } : given;
 }
 
 function isHelp(word: string): boolean {
@@ -71,12 +107,44 @@ export async function storeCommand(args: readonly string[]): Promise<number> {
     print(2, `${request.problem}\n${usage}`);
     return 2;
   }
+  const command = args[0] as Command;
   try {
-    return await fold(resolve(request.directory), request.configFile);
+    if (command === 'fold') return await fold(resolve(request.directory), request.configFile);
+    await manage(command, request);
+    return 0;
   } catch (error) {
-    print(2, `tnatsd store fold: ${errorText(error)}\n`);
+    print(2, `tnatsd store ${command}: ${errorText(error)}\n`);
     return 1;
   }
+}
+
+async function manage(command: Exclude<Command, 'fold'>, args: StoreArgs): Promise<void> {
+  const { directory, words = [], replaces = false } = args;
+  const [first = '', second = ''] = words;
+  const store = new StoreFolder(nodePlatform(), resolve(directory));
+  switch (command) {
+    case 'list':
+      return print(1, tableOf(await store.list()));
+    case 'restore':
+      return print(1, `Restored to ${await store.restore(first, replaces)}\n`);
+    case 'delete':
+      for (const id of words) {
+        await store.delete(id);
+        print(1, `Deleted ${id}\n`);
+      }
+      return;
+    case 'detach':
+      await store.detach(first, second);
+      return print(1, `Stream '${first} > ${second}' is detached from its cluster.\n`);
+  }
+}
+
+function tableOf(entries: readonly QuarantineEntry[]): string {
+  if (entries.length === 0) return 'Nothing is in quarantine.\n';
+  const line = (kind: string, size: string, id: string): string =>
+    `${kind.padEnd(8)}  ${size.padStart(10)}  ${id}\n`;
+  const rows = entries.map(({ kind, bytes, id }) => line(kind, friendlyBytes(bytes), id));
+  return line('KIND', 'SIZE', 'ENTRY') + rows.join('');
 }
 
 async function fold(storeDir: string, configFile: string): Promise<number> {

@@ -1,0 +1,142 @@
+/** What `tnatsd store` does with the quarantine of a store, and with streams that leave their cluster. */
+import { basename, dirname } from 'node:path';
+import { moveTree } from '../jetstream/cluster/reconcile/move-tree.ts';
+import { detach, orphanPlace, orphansFolder } from '../jetstream/cluster/reconcile/quarantine.ts';
+import { isAssetName } from '../jetstream/config/asset-names.ts';
+import type { Disk } from '../platform/disk.ts';
+import { silentLogger } from '../platform/logger.ts';
+import type { Platform } from '../platform/platform.ts';
+import { namesIn, removeTree } from '../platform/read-if-there.ts';
+import { lockStoreOf } from '../server/jetstream-start.ts';
+import { journalDirectoryName } from '../store/commit/open-committer.ts';
+import { storeNames } from '../store/format/meta-files.ts';
+
+export interface QuarantineEntry {
+  /** Its path below the quarantine. */
+  readonly id: string;
+  /** `damaged`: copies of files that could not be read, or were not like those of other replicas. */
+  readonly kind: 'stream' | 'consumer' | 'raft' | 'damaged';
+  readonly bytes: number;
+}
+
+/** The path of an orphan in its store: account, then these. */
+const orphanPaths = [
+  ['stream', /^[^/]+\/streams\/[^/]+$/],
+  ['consumer', /^[^/]+\/streams\/[^/]+\/obs\/[^/]+$/],
+  ['raft', /^[^/]+\/_js_\/[^/]+$/],
+] as const;
+
+/** Undefined: it is no orphan. An orphan is below `strays/<time>/`. */
+function homeOf(id: string): string | undefined {
+  const [folder, , ...path] = id.split('/');
+  return folder === orphansFolder && path.length > 0 ? path.join('/') : undefined;
+}
+
+export class StoreFolder {
+  private readonly platform: Platform;
+  private readonly disk: Disk;
+  private readonly directory: string;
+  private readonly quarantine: string;
+
+  /** `storeDir`: as `store_dir` has it. */
+  constructor(platform: Platform, storeDir: string) {
+    this.platform = platform;
+    this.disk = platform.disk;
+    this.directory = `${storeDir}/jetstream`;
+    this.quarantine = `${this.directory}.quarantine`;
+  }
+
+  /** Also while a server runs. */
+  async list(): Promise<QuarantineEntry[]> {
+    const isThere =
+      (await this.disk.stat(this.directory)) ?? (await this.disk.stat(this.quarantine));
+    if (isThere === undefined) throw new Error(`no such directory: ${this.directory}`);
+    const entries: QuarantineEntry[] = [];
+    for (const name of await namesIn(this.disk, this.quarantine)) await this.collect(name, entries);
+    return entries;
+  }
+
+  /** An entry is the topmost folder that has files of its own, or is a Raft group. */
+  private async collect(id: string, entries: QuarantineEntry[]): Promise<void> {
+    const path = `${this.quarantine}/${id}`;
+    const names = await namesIn(this.disk, path);
+    const stats = await Promise.all(names.map((name) => this.disk.stat(`${path}/${name}`)));
+    const kind = orphanPaths.find(([, shape]) => shape.test(homeOf(id) ?? ''))?.[0] ?? 'damaged';
+    if (kind === 'raft' || stats.some((stat) => stat?.isDirectory === false))
+      entries.push({ id, kind, bytes: await this.bytesOf(path) });
+    else for (const name of names) await this.collect(`${id}/${name}`, entries);
+  }
+
+  private async bytesOf(path: string): Promise<number> {
+    const stat = await this.disk.stat(path);
+    if (stat?.isDirectory !== true) return stat?.size ?? 0;
+    let bytes = 0;
+    for (const name of await namesIn(this.disk, path))
+      bytes += await this.bytesOf(`${path}/${name}`);
+    return bytes;
+  }
+
+  /** Only what is listed can be named, so no id leads elsewhere. */
+  private async find(id: string): Promise<QuarantineEntry> {
+    const entry = (await this.list()).find((one) => one.id === id);
+    if (entry === undefined) throw new Error(`not in quarantine: ${id}`);
+    return entry;
+  }
+
+  /** Also while a server runs. */
+  async delete(id: string): Promise<void> {
+    await this.find(id);
+    await removeTree(this.disk, `${this.quarantine}/${id}`);
+    await this.removeEmptyParents(id);
+  }
+
+  /** Resolves with its path in the store. `replaces`: what has its name there goes to quarantine. */
+  async restore(id: string, replaces: boolean): Promise<string> {
+    const { kind } = await this.find(id);
+    const home = homeOf(id);
+    if (home === undefined || (kind !== 'stream' && kind !== 'consumer'))
+      throw new Error('only streams and consumers can be restored');
+    const [from, to] = [`${this.quarantine}/${id}`, `${this.directory}/${home}`];
+    await this.whileStopped(async (disk) => {
+      const stream = dirname(dirname(to));
+      if (kind === 'consumer' && (await disk.stat(`${stream}/${storeNames.meta}`)) === undefined)
+        throw new Error(`its stream ${basename(stream)} is not in the store`);
+      if ((await disk.stat(to)) !== undefined) {
+        if (!replaces) throw new Error(`${to} exists: --replace takes it into quarantine`);
+        await moveTree(disk, to, orphanPlace(this.directory, home, this.platform.clock.nowNs()));
+      }
+      if (kind === 'stream') await detach(disk, from);
+      await moveTree(disk, from, to);
+    });
+    await this.removeEmptyParents(id);
+    return to;
+  }
+
+  async detach(account: string, stream: string): Promise<void> {
+    const path = `${this.directory}/${account}/${storeNames.streams}/${stream}`;
+    const isListed = (await namesIn(this.disk, this.directory)).includes(account);
+    if (!isListed || !isAssetName(stream) || (await this.disk.stat(path)) === undefined)
+      throw new Error(`no such stream: ${path}`);
+    await this.whileStopped((disk) => detach(disk, path));
+  }
+
+  private async whileStopped(work: (disk: Disk) => Promise<void>): Promise<void> {
+    const lock = await lockStoreOf(this.platform, this.directory, silentLogger);
+    try {
+      // The next start would write it over what is changed here.
+      if ((await lock.disk.stat(`${this.directory}/${journalDirectoryName}`)) !== undefined)
+        throw new Error('the server has not stopped in order: run "tnatsd store fold" first');
+      await work(lock.disk);
+    } finally {
+      await lock.release();
+    }
+  }
+
+  private async removeEmptyParents(id: string): Promise<void> {
+    for (let parent = dirname(id); parent !== '.'; parent = dirname(parent)) {
+      const path = `${this.quarantine}/${parent}`;
+      if ((await this.disk.readdir(path)).length > 0) return;
+      await this.disk.rmdir(path);
+    }
+  }
+}

@@ -74,6 +74,7 @@ async function isEncrypted(
 function optionsFor({ encryption, storeDir }: FoldParts, accounts: readonly string[]): Options {
   const options = defaultOptions();
   options.dontListen = true;
+  options.onlyFolds = true;
   options.storeDir = storeDir;
   Object.assign(options.jetstream, encryption, { enabled: true });
   options.accounts = accounts

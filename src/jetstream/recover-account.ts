@@ -4,7 +4,7 @@
  * could not be read.
  *
  * A stream that needs a higher API level, or has unknown fields, is offline: it appears in lists with the reason, and
- * does nothing (ADR-44, as nats-server).
+ * does nothing (ADR-44, as nats-server). So is a replica on a server that runs alone (held-replicas.ts).
  */
 import { formatDuration } from '../base/duration.ts';
 import { goQuote } from '../base/go-quote.ts';
@@ -15,6 +15,7 @@ import { supportsRequiredLevel } from './config/asset-metadata.ts';
 import { streamConfigShape } from './config/config-shapes.ts';
 import { streamConfigOf } from './config/decode-config.ts';
 import { recoverConsumers } from './consumer/recover-consumers.ts';
+import { HeldReplicas } from './held-replicas.ts';
 import type { JsAccount } from './js-account.ts';
 import type { Stream } from './stream/stream.ts';
 import type { StreamConfig } from './stream/stream-config.ts';
@@ -59,8 +60,10 @@ async function openStreams(account: JsAccount): Promise<void> {
   const definitions = found.sort(byName).map(readDefinition);
   account.expected = definitions.flatMap(({ config }) => (config === undefined ? [] : [config]));
   life.list();
+  const isServedAlone = js.cluster === undefined && host.options.onlyFolds !== true;
+  const held = isServedAlone ? new HeldReplicas(account) : undefined;
   const opened = await Promise.all(
-    definitions.map((one) => turns.run(account, () => recoverStream(account, one))),
+    definitions.map((one) => turns.run(account, () => recoverStream(account, one, held))),
   );
   account.expected = [];
   // Mirrors and sources look for the others: all are there before the first one begins.
@@ -76,6 +79,7 @@ function byName(one: FoundStore, other: FoundStore): number {
 async function recoverStream(
   account: JsAccount,
   { name, config, createdNs, problem }: Definition,
+  held?: HeldReplicas,
 ): Promise<Stream | undefined> {
   if (account.life.isClosed) return undefined;
   const { logger, clock } = account.js.host;
@@ -83,6 +87,7 @@ async function recoverStream(
   let stream: Stream | undefined;
   try {
     if (config === undefined) throw new Error(problem);
+    await held?.check(config);
     logger.notice(`  Starting restore for stream ${label}`);
     const beganMs = clock.monotonicMs();
     stream = await openStream(account, config, createdNs);
@@ -124,7 +129,8 @@ async function giveUp(stream: Stream, error: Error): Promise<void> {
 
 function beginOrNot(stream: Stream): void {
   // In a cluster its assignment says whether it serves.
-  if (stream.account.js.cluster !== undefined) return;
+  const { cluster, host } = stream.account.js;
+  if (cluster !== undefined || (host.options.onlyFolds && stream.config.num_replicas > 1)) return;
   try {
     begin(stream);
   } catch (error) {

@@ -389,6 +389,8 @@ export interface Options {
   host: string;
   port: number;
   dontListen: boolean;
+  /** `tnatsd store fold`: replicas are opened and closed, and do not begin. */
+  onlyFolds?: boolean;
   clientAdvertise: string;
   trace: boolean;
   debug: boolean;

@@ -56,14 +56,17 @@ function planOwn({ unreadable }: Stored, wanted: Assigned, { kind }: Facts): Ste
   return { action: 'offline', because: 'unreadable' };
 }
 
-/** Consumers have no owner file. One that is older than its assignment may be what a crash left of its predecessor. */
+/** Files without a record that are older than their assignment may be what a crash has left of a predecessor. */
 function planPresumed(stored: Stored, wanted: Assigned, facts: Facts): Step {
-  const { createdNs } = stored;
-  if (facts.kind === 'consumer' && createdNs < wanted.id.createdNs) {
-    if (facts.tombstoneOf({ createdNs, group: '', sync: '' }) === 'removed')
-      return { action: 'delete', because: 'removed' };
-    if (!facts.hasAskedForTombstones) return { action: 'ask', about: 'tombstones' };
+  const id = { createdNs: stored.createdNs, group: '', sync: '' };
+  const isExplained = stored.recorded === 'detached' || facts.tenures.at(-1)?.isRestored === true;
+  if (isExplained || id.createdNs >= wanted.id.createdNs) return planOwn(stored, wanted, facts);
+  if (facts.tombstoneOf(id) === 'removed') {
+    // Not so with a stream: nats-server may have restored it with the time of the one that was deleted.
+    if (facts.kind === 'consumer') return { action: 'delete', because: 'removed' };
+    return planForeign(stored, { owner: { id, certainty: 'unknown' }, wanted }, facts);
   }
+  if (!facts.hasAskedForTombstones) return { action: 'ask', about: 'tombstones' };
   return planOwn(stored, wanted, facts);
 }
 

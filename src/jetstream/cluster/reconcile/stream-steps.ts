@@ -57,13 +57,13 @@ export class StreamSteps implements Steps<StreamAssignment> {
   }
 
   get advice(): string {
-    const { account, name } = this.parts;
+    const { account, name, slot } = this.parts;
     const place = account.js.storeParts(account, name).directory;
-    return (
-      `the files in ${place} may be of another stream of this name, and no other server runs the stream. ` +
-      `Start its other servers, if it has any. To serve these files as its only replica, stop this server and run ` +
-      `"tnatsd store detach"; to begin empty, delete the stream and create it again`
-    );
+    const remedy =
+      slot.wanted && isReplicated(slot.wanted.group)
+        ? 'They go to quarantine when another server runs the stream, or it is deleted'
+        : 'To serve them, stop this server and run "tnatsd store detach". To begin empty, delete the stream and create it again';
+    return `the files in ${place} may be of another stream of this name, or were changed outside of the cluster. ${remedy}`;
   }
 
   private get stream(): Stream | undefined {

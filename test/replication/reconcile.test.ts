@@ -105,11 +105,13 @@ test('a stream with one replica that is made again behind a partition begins emp
 });
 
 test('a power cut at any moment of the return brings no old message back, and leaves none', async () => {
-  for (let operations = 0; ; operations += 6) {
+  for (let afterMs = 0; ; afterMs += 9) {
     const { cluster, client, away } = await started();
     for (const name of ['GONE', 'AGAIN']) await fill(client, name);
     await cluster.sleep(500);
     await away.stop();
+    if (afterMs % 2 === 1)
+      for (const name of ['GONE', 'AGAIN']) await forgetOwner(cluster, away, name);
     await cluster.sleep(500);
     for (const name of ['GONE', 'AGAIN']) await client.api(`STREAM.DELETE.${name}`);
     await addStream(client, 'AGAIN');
@@ -118,7 +120,7 @@ test('a power cut at any moment of the return brings no old message back, and le
     await away.start();
     const isReplaced = (): boolean => metaOf(away).applied.stream('A', 'GONE') === undefined;
     while (!metaOf(away).isRecovered || !isReplaced()) await cluster.sleep(1);
-    await cluster.sleep(operations);
+    await cluster.sleep(afterMs);
     const isOver =
       streamOf(away, 'AGAIN')?.replica?.group.isCurrent &&
       streamOf(away, 'AGAIN')?.consumers.size === 0;
@@ -226,6 +228,26 @@ test('nothing is deleted when the snapshot is that of servers which began anew',
   assert.deepEqual(await quarantined(cluster, away), ['raft', 'raft', 'stream R1', 'stream R3']);
   for (const name of ['R1', 'R3'])
     assert.notDeepEqual(await filesWith(cluster, away, `old-${name}`), []);
+});
+
+test('a power cut on the way into quarantine loses nothing', async () => {
+  for (let afterMs = 0, isOver = false; !isOver; afterMs += 15) {
+    const { cluster, client, away } = await started();
+    await fill(client, 'S', onlyOn(away));
+    for (const node of cluster.nodes) {
+      await node.stop();
+      await remove(cluster, node, 'SYS/_js_/_meta_');
+    }
+    await cluster.startAll();
+    while (streamOf(away, 'S') !== undefined) await cluster.sleep(1);
+    await cluster.sleep(afterMs);
+    isOver = away.log.some((line) => line.includes('are kept in'));
+    away.powerCut();
+    await away.start();
+    await cluster.sleep(12_000);
+    assert.deepEqual(await quarantined(cluster, away), ['stream S']);
+    assert.match((await filesWith(cluster, away, 'old-S')).join(), /^[^,]*quarantine[^,]*\.blk$/);
+  }
 });
 
 test('an orphan is restored into a cluster as the only replica of a new stream', async () => {

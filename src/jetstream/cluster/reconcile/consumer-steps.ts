@@ -30,7 +30,7 @@ export interface ConsumerStepsParts {
   readonly slot: AssetSlot<ConsumerAssignment>;
   readonly quarantine: Quarantine;
   readonly groupFolders: GroupFolders;
-  clusterInfo(assignment: Assignment): ClusterInfo;
+  readonly clusterInfo: (assignment: Assignment) => ClusterInfo;
 }
 
 export class ConsumerSteps implements Steps<ConsumerAssignment> {

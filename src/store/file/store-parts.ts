@@ -10,7 +10,7 @@ export interface StoreEncryption {
   readonly cipher: 'chacha' | 'aes';
   /** Name of the account: part of the context of every key. */
   readonly account: string;
-  /** An earlier key, for what the current one does not open. */
+  /** An earlier key. Only the conversion at a start uses it (store/keys). */
   readonly previousKey?: string | undefined;
 }
 
@@ -33,6 +33,8 @@ export interface FileStoreParts {
   readonly quarantine: string;
   /** Awaited before a damaged file is changed. */
   readonly beforeMending?: () => Promise<void>;
+  /** Opening removes nothing by age: the configuration may have changed elsewhere. */
+  readonly keepsExpired?: boolean;
   readonly encryption: StoreEncryption | undefined;
   /** A new block larger than this begins a new file; unset: as nats-server decides. */
   readonly blockBytesMax?: number | undefined;

@@ -1,16 +1,15 @@
 /** Keeps, makes, deletes and quarantines the stream of one name in an account that has JetStream here. */
-import { goJson } from '../../../base/go-json.ts';
 import { checkServerRoom } from '../../account-limits.ts';
 import { commitFile } from '../../commit-file.ts';
 import { isAssetName } from '../../config/asset-names.ts';
-import { streamConfigOf } from '../../config/decode-config.ts';
 import type { JsAccount } from '../../js-account.ts';
 import { decodeOwner, encodeOwner, ownerFileName } from '../../owner-file.ts';
 import { deleteStream } from '../../stream/delete-stream.ts';
 import type { Stream } from '../../stream/stream.ts';
 import type { StreamConfig } from '../../stream/stream-config.ts';
-import { createStream, updateStream } from '../../stream/stream-life.ts';
+import { createStream } from '../../stream/stream-life.ts';
 import type { AssetSlot } from '../assets/asset-slot.ts';
+import { runningConfig } from '../assets/assigned-config.ts';
 import { RunningAsset } from '../assets/running-asset.ts';
 import { createdNsOf, idOf } from '../meta/asset-id.ts';
 import {
@@ -113,7 +112,7 @@ export class StreamSteps implements Steps<StreamAssignment> {
     const { slot, groupFolders } = this.parts;
     if (slot.wanted === undefined) return false;
     const { config, group } = slot.wanted;
-    // A member has the number of replicas in its definition before it opens the group.
+    // Servers that write no owner file put the number of replicas into the definition before they open the group.
     const wasMember = group.desired === undefined && groupFolders.wasFound(group.name);
     return (
       storage !== config.storage || (wasMember && num_replicas <= 1 && config.num_replicas > 1)
@@ -132,12 +131,9 @@ export class StreamSteps implements Steps<StreamAssignment> {
     if (unsupported !== undefined) return this.takeOffline(unsupported);
     const found = this.stream;
     if (found === undefined && this.parts.beginsRestore(wanted)) return;
-    const config = runningConfig(wanted);
-    const stream = found ?? (await this.make(wanted, config));
+    const stream = found ?? (await this.make(wanted, runningConfig(wanted)));
     const running = slot.running ?? this.adopt(stream, wanted, found !== undefined);
     await this.recordOwner(stream, wanted);
-    if (goJson(streamConfigOf(stream.config)) !== goJson(config))
-      await updateStream(stream, config);
     await running.follow(wanted);
   }
 
@@ -228,12 +224,4 @@ export class StreamSteps implements Steps<StreamAssignment> {
     account.offline.delete(name);
     account.offlineConsumers.delete(name);
   }
-}
-
-/** While its consumers are being moved, a stream whose retention changes keeps everything. */
-function runningConfig({ config, group }: StreamAssignment): StreamConfig {
-  const origin = group.desired?.origin;
-  if (origin === undefined) return config;
-  const retention = origin.retention === undefined ? config.retention : 'limits';
-  return streamConfigOf({ ...config, placement: origin.placement, retention });
 }

@@ -78,8 +78,14 @@ for (const end of ['stop', 'powerCut'] as const) {
 
 test('nothing expires in a replica while its server runs alone', async () => {
   const { cluster, node } = await stoppedMember({ max_age: 20e9 });
+  const contents = async (): Promise<Buffer[]> => {
+    const paths = (await filesWith(cluster, node, '')).filter((path) => path.includes('/S/'));
+    return cluster.time.drive(Promise.all(paths.map((path) => node.disk.readFile(path))));
+  };
+  const before = await contents();
   await whileAlone(node, () => cluster.sleep(30_000));
-  assert.ok((await filesWith(cluster, node, 'old-S')).some((path) => path.includes('/streams/S/')));
+  assert.ok(before.length > 0);
+  assert.deepEqual(await contents(), before);
 });
 
 test('a replica that was detached is served alone, and is fetched anew in the cluster', async () => {

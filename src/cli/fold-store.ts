@@ -64,6 +64,7 @@ export async function foldStore(parts: FoldParts): Promise<Folded> {
 function optionsFor({ encryption, storeDir }: FoldParts, accounts: readonly string[]): Options {
   const options = defaultOptions();
   options.dontListen = true;
+  options.onlyFolds = true;
   options.storeDir = storeDir;
   Object.assign(options.jetstream, encryption, { enabled: true });
   options.accounts = accounts

@@ -1,7 +1,7 @@
 /**
  * JetStream of a server that is one of many. The meta group (meta/) agrees on which streams and consumers there are and
  * where. Its leader checks and proposes changes (assign/, place/, peers/), and every server runs what is assigned to it
- * (assets/). API requests reach all servers; one of them answers (cluster-api.ts).
+ * (assets/, reconcile/). API requests reach all servers; one of them answers (cluster-api.ts).
  *
  * Life: `open`, then the accounts recover their streams, which serve nobody yet, then `start`. At the end `stop` while
  * the routes are open, then the streams stop, then `close`.
@@ -24,7 +24,9 @@ import type { JetStreamClusterHost } from './cluster-host.ts';
 import type { ClusterPart } from './cluster-part.ts';
 import { Delays } from './delays.ts';
 import { LeaderLog } from './leader-log.ts';
-import { expectedServers, FirstElection } from './meta/first-election.ts';
+import { expectedServers, listedServers } from './meta/census.ts';
+import { FirstElection } from './meta/first-election.ts';
+import { LeaderWait } from './meta/leader-wait.ts';
 import { MetaGroup } from './meta/meta-group.ts';
 import { ClusterPeers } from './peers/cluster-peers.ts';
 import { Questions } from './questions.ts';
@@ -49,6 +51,8 @@ export class JetStreamCluster {
   /** These two are set by `open`. */
   peers!: ClusterPeers;
   api!: ClusterApi;
+  /** Set by `start`. */
+  leaderWait: LeaderWait | undefined;
   isStopped = false;
   private readonly parts: ClusterPart[] = [];
 
@@ -81,8 +85,8 @@ export class JetStreamCluster {
   static async open(js: JetStream, host: JetStreamClusterHost): Promise<JetStreamCluster> {
     const cluster = new JetStreamCluster(js, host);
     try {
-      await cluster.assets.strays.findGroups();
-      await cluster.meta.open(expectedServers(js.host.options));
+      await cluster.assets.groupFolders.find();
+      await cluster.meta.open(expectedServers(listedServers(js.host.options, host.clusterName)));
     } catch (error) {
       await cluster.stop();
       await cluster.close();
@@ -98,6 +102,11 @@ export class JetStreamCluster {
 
   get name(): string {
     return this.host.clusterName;
+  }
+
+  /** The folder of all Raft groups, below the store directory. */
+  get groupsPath(): string {
+    return `${this.js.host.systemAccount.name}/_js_`;
   }
 
   add<Part extends ClusterPart>(part: Part): Part {
@@ -119,7 +128,10 @@ export class JetStreamCluster {
       `JetStream cluster ${group.core.lastIndex === 0 ? 'bootstrapping' : 'recovering state'}`,
     );
     this.add(new FirstElection(this));
+    const { questions, host } = this;
+    this.leaderWait = this.add(new LeaderWait({ group, questions, host, server: this.js.host }));
     group.start();
+    void this.leaderWait.run();
   }
 
   /** The account has got JetStream, has lost it, or has other settings. */
@@ -149,7 +161,7 @@ export class JetStreamCluster {
   }
 
   async close(): Promise<void> {
-    await this.assets.strays.idle();
+    await this.assets.groupFolders.idle();
     await this.groups.close();
     this.transports.close();
     this.system.close();

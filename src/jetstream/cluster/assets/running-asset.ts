@@ -88,7 +88,7 @@ export class RunningAsset implements LocalAsset {
       onLeader: (leads) => this.onLeader(leads),
       onChange: () => this.onChange(),
     };
-    await assets.strays.claimGroup(rules.name);
+    await assets.groupFolders.claim(rules.name);
     if (assignment.kind === 'stream') {
       const source = streamConfigSource(meta, () => this.assignment);
       const whenWithdrawn = () => answers.whenWithdrawn(stream.account.name);

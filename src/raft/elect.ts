@@ -30,8 +30,7 @@ export function processVoteRequest(state: RaftState, request: VoteRequest, reply
     state.enterTerm(request.term);
   }
   const isFree = state.vote === '' || state.vote === request.candidate;
-  const knowsAsMuch =
-    isUpTo(request, { term: log.lastTerm, index: log.lastIndex }) && isUpTo(request, state.floor);
+  const knowsAsMuch = isUpTo(request, { term: log.lastTerm, index: log.lastIndex });
   const granted = isFree && knowsAsMuch;
   if (granted) {
     state.saveVote(request.candidate);
@@ -98,9 +97,7 @@ export function onElectionTimeout(state: RaftState): void {
  * Members may, and who is coming or going while nobody knows whether that is committed: its log can be the only one
  * that all others accept. nats-server keeps these two from campaigning, and such a group never has a leader again.
  */
-function mayCampaign({ members, rules, self, commit, log, floor }: RaftState): boolean {
-  const { lastTerm, lastIndex } = log;
-  if (!isUpTo({ lastTerm, lastIndex }, floor)) return false;
+function mayCampaign({ members, rules, self, commit }: RaftState): boolean {
   if (members.has(self) || members.changing(commit) === self) return true;
   return !rules.isManaged && members.isGathering;
 }

@@ -8,7 +8,7 @@ import { invariant } from '../base/invariant.ts';
 import { type AppendEntry, entryTypes } from './append-entry.ts';
 import { askForCatchUp, hasCaughtUp, isStalled } from './catch-up.ts';
 import type { Incoming } from './effects.ts';
-import { decodePeerState } from './peer-state.ts';
+import { annexOf, decodePeerState } from './peer-state.ts';
 import type { RaftState } from './raft-state.ts';
 import { raftTimes } from './rules.ts';
 import { RaftFormatError } from './words.ts';
@@ -61,9 +61,9 @@ export function processAppendEntry(state: RaftState, arrived: Arrived): void {
 function noteConflict(state: RaftState, { message: entry, inbox }: Arrived): void {
   const { log, commit } = state;
   const { previousIndex: index, previousTerm } = entry;
-  // The term at the base may be that of an older snapshot; see `goesOnEarlier`.
+  const firstSure = state.isBaseExact ? log.baseIndex : log.baseIndex + 1;
   const differs = (at: number, term: number): boolean =>
-    at > log.baseIndex && at <= commit && log.termAt(at) !== term;
+    at >= firstSure && at <= commit && log.termAt(at) !== term;
   // What a leader sends to all lies behind everything of earlier terms.
   const endsEarly = inbox === 0 && index < commit && log.termAt(commit) < entry.term;
   if (differs(index, previousTerm)) state.conflict = index;
@@ -137,8 +137,7 @@ function goesOnEarlier(state: RaftState, { message: entry, reply, inbox }: Arriv
   // Nothing with a newer term than the leader has here can be in its log.
   const common = index === log.baseIndex ? index : log.lastUpTo(previousTerm, index - 1);
   truncate(state, Math.max(common, kept));
-  // nats-server may send a snapshot with the term of an older one.
-  if (index === log.baseIndex) log.restart(index, previousTerm);
+  if (index === log.baseIndex && !state.isBaseExact) log.restart(index, previousTerm);
   return false;
 }
 
@@ -198,6 +197,8 @@ function installSnapshot(state: RaftState, entry: AppendEntry): void {
   const { previousTerm: term, previousIndex: index, entries } = entry;
   const { log, commit, members } = state;
   if (index <= commit || log.termAt(index) === term) return;
+  // It would take the place of all that this server knows of its streams.
+  if (state.conflict !== undefined && !state.rules.isManaged) return;
   const [snapshot, peers] = entries;
   try {
     members.restart(decodePeerState(peers!.data), index);
@@ -207,6 +208,7 @@ function installSnapshot(state: RaftState, entry: AppendEntry): void {
     return;
   }
   log.restart(index, term);
+  state.isBaseExact = annexOf(peers!.data).length > 0;
   state.logBytes = 0;
   state.isNew = false;
   state.effects.install = { term, index, peerState: peers!.data, data: snapshot!.data };

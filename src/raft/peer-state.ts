@@ -3,7 +3,7 @@
  *
  *     u32 cluster size, u32 number of peers, 8 B for each, u16 extension
  *
- * Every server ignores what follows. In a snapshot tnatsd has an _annex_ there, for which the data has no place.
+ * Every server ignores what follows. In its snapshots tnatsd has an _annex_ there: what the data has no place for, or a zero.
  */
 import { type PeerId, peerIdBytes, RaftFormatError, readPeer, writePeer } from './words.ts';
 

@@ -8,6 +8,7 @@
  * An index is an append entry, whatever number of entries it has. Payloads pass through and are not kept.
  */
 
+import { invariant } from '../base/invariant.ts';
 import { appendEntryLimits, type Entry, entryTypes } from './append-entry.ts';
 import { checkCatchUps, noteSent, noteSnapshotSent, processProgress, workOf } from './catch-up.ts';
 import type { CatchUpWork, Effects, Incoming } from './effects.ts';
@@ -286,6 +287,15 @@ export class RaftCore {
       this.state.commitTo(index);
   }
 
+  /** Of a follower with a `conflict`: it begins again as one that has lost its disk. The caller empties log and state. */
+  forgetLog(): void {
+    invariant(
+      this.state.conflict !== undefined,
+      'only a log that contradicts its leader is given up',
+    );
+    this.state.forgetLog();
+  }
+
   /** See rescue.ts. Returns who is no member any more. */
   evict(peers: readonly PeerId[], nowMs: number): PeerId[] {
     return this.advance(nowMs) ? evictPeers(this.state, peers) : [];
@@ -340,6 +350,7 @@ export class RaftCore {
     if (index <= log.baseIndex || index > state.applied) return;
     state.logBytes = state.bytesOf(log.lastIndex - index);
     log.compact(index);
+    state.isBaseExact = true;
     checkCatchUps(state);
   }
 

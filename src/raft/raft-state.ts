@@ -22,8 +22,8 @@ export interface Randomness {
 export interface RestoredGroup {
   readonly term: number;
   readonly vote: PeerId;
-  /** Of the last entry that the snapshot covers; without one 0 and 0. */
-  readonly snapshot: { readonly term: number; readonly index: number };
+  /** Of the last entry that the snapshot covers; without one 0 and 0. `isExact`: see `RaftState.isBaseExact`. */
+  readonly snapshot: { readonly term: number; readonly index: number; readonly isExact?: boolean };
   /** The snapshot's, or that of `peers.idx`. */
   readonly peers: PeerState;
   /** What follows the snapshot. */
@@ -37,13 +37,8 @@ export interface RestoredGroup {
    * says nothing until it has everything.
    */
   readonly isJoining: boolean;
-  /** The log may lack entries that this member confirmed. */
+  /** The log may lack entries that this member confirmed: its disk was lost, or it was taken out of the group before. */
   readonly isInDoubt: boolean;
-  /**
-   * Where the log ended that this member gave up when it was taken out of the group; without one 0 and 0. Somebody who
-   * has not heard of that may ask for its vote, and would count it.
-   */
-  readonly floor: { readonly term: number; readonly index: number };
 }
 
 /** A follower that is sent what it lacks. */
@@ -64,7 +59,6 @@ export class RaftState {
   readonly effects = new Effects();
   readonly log = new TermRuns();
   readonly members: Membership;
-  readonly floor: RestoredGroup['floor'];
   role: Role = 'follower';
   term: number;
   vote: PeerId;
@@ -87,6 +81,8 @@ export class RaftState {
   levelIndex = Number.POSITIVE_INFINITY;
   /** An index that is committed here, where the leader has something else, or nothing. */
   conflict: number | undefined;
+  /** The snapshot has the term of its index. One of nats-server may have that of an entry nearby. */
+  isBaseExact: boolean;
   /** Number of the last inbox for a catch-up. */
   inboxes = 0;
   isObserver = false;
@@ -114,10 +110,10 @@ export class RaftState {
     this.voteTerm = restored.term;
     this.isJoining = restored.isJoining;
     this.isInDoubt = restored.isInDoubt;
-    this.floor = restored.floor;
     const { snapshot } = restored;
     this.members = new Membership(restored.peers, snapshot.index);
     this.log.restart(snapshot.index, snapshot.term);
+    this.isBaseExact = snapshot.isExact === true;
     let commit = Math.max(restored.commit, snapshot.index);
     for (const entry of restored.log) {
       this.append(entry);
@@ -161,6 +157,19 @@ export class RaftState {
     this.effects.applyThrough = next;
   }
 
+  /** Gives up the log with all that was committed in it. Term and vote stay. */
+  forgetLog(): void {
+    this.members.restart(this.members.current, 0);
+    this.log.restart(0, 0);
+    this.commit = 0;
+    this.applied = 0;
+    this.logBytes = 0;
+    this.catchUp = undefined;
+    this.conflict = undefined;
+    this.levelIndex = Number.POSITIVE_INFINITY;
+    this.isInDoubt = true;
+  }
+
   saveVote(vote: PeerId): void {
     invariant(
       this.vote === '' || this.vote === vote || this.voteTerm < this.term,
@@ -176,6 +185,7 @@ export class RaftState {
     invariant(term > this.term, 'terms grow');
     this.becomeFollower('');
     this.term = term;
+    this.conflict = undefined;
     this.saveVote('');
   }
 

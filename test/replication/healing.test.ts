@@ -81,7 +81,7 @@ test('a member that is far away is sent more than 1 MiB in a round trip', async 
   await n3.wipe();
   for (let i = 0; i < 100; i++) await client.store('S.x', 'x'.repeat(200_000));
   await cluster.sleep(125_000);
-  cluster.platform.network.link.latencyMs = 40;
+  Object.assign(cluster.platform.network.link, { latencyMs: 40, kernelBytes: 16 << 20 });
   let mostBytes = 0;
   patchesOf(t).around(MessageRun, 'send', (run, send) => {
     send();

@@ -18,6 +18,7 @@ import {
   untilHealthy,
   withStream,
 } from './healing-steps.ts';
+import { quarantined } from './reconcile-world.ts';
 
 async function fill(client: JsClient, count: number, payload = 'right'): Promise<void> {
   for (let done = 0; done < count; done += 100) {
@@ -89,6 +90,7 @@ test('a missing message and an extra one are noticed, however old, and what the 
   await assertRepaired(cluster, n3);
   const [, kept] = /what it had is kept in (\S+)/.exec(logged(n3, / was repaired /)[0]!)!;
   assert.ok(n3.disk.filesBelow(kept!).some((path) => n3.disk.readFileSync(path).includes('right')));
+  assert.deepEqual(await quarantined(cluster, n3), ['stream S']);
   for (const node of cluster.others(n2))
     streamOn(node).replica!.store.local.stageRemove(4, 'delete');
   n3.log.length = 0;

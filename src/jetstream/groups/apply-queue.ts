@@ -85,6 +85,13 @@ export class ApplyQueue {
     return entry;
   }
 
+  /** The log begins anew. Nothing is under way. */
+  restart(): void {
+    this.truncate(0);
+    this.applied = 0;
+    this.through = 0;
+  }
+
   install(state: Snapshot): void {
     this.truncate(0);
     this.newState = state;

@@ -76,17 +76,25 @@ export class GroupSnapshots {
       const data = await machine.encodeState();
       if (data === undefined) return undefined;
       this.tried = { index, bytes: queue.appliedBytes };
-      const annex = machine.encodeAnnex?.() ?? Buffer.alloc(0);
+      const annex = machine.encodeAnnex?.() ?? Buffer.of(0);
       return { term, index, peerState: Buffer.concat([encodePeerState(peers), annex]), data };
     });
     if (snapshot === undefined) return this.index > 0 && queue.applied <= this.index;
     await machine.whenDurable?.();
-    if (this.isClosed || snapshot.index <= this.index) return !this.isClosed;
+    if (this.isClosed || snapshot.index > queue.applied) return false;
+    if (snapshot.index <= this.index) return true;
     this.index = snapshot.index;
     this.stateBytes = snapshot.data.length;
     files.saveSnapshot(snapshot);
     core.onCompacted(snapshot.index);
     return true;
+  }
+
+  /** The log begins anew. */
+  restart(): void {
+    this.index = 0;
+    this.askedIndex = 0;
+    this.tried = { ...this.tried, index: 0 };
   }
 
   close(): void {

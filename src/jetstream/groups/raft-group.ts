@@ -13,7 +13,7 @@ import type { Clock, Random, Scheduler, Timers } from '../../platform/clock.ts';
 import type { Logger } from '../../platform/logger.ts';
 import { type Entry, encodeAppendEntry, entryTypes } from '../../raft/append-entry.ts';
 import { type Incoming, type Outgoing, targets } from '../../raft/effects.ts';
-import { decodePeerState, type PeerState } from '../../raft/peer-state.ts';
+import { annexOf, decodePeerState, type PeerState } from '../../raft/peer-state.ts';
 import { RaftCore } from '../../raft/raft-core.ts';
 import type { RestoredGroup } from '../../raft/raft-state.ts';
 import type { PeerId } from '../../raft/words.ts';
@@ -102,8 +102,8 @@ export class RaftGroup implements Sleeper {
   private recoverThrough: number;
   private knownMembers: PeerState | undefined;
   private knownLeader = '';
-  private hasConflict = false;
-  private readonly floor: FoundGroup['floor'];
+  /** The leader that was found to contradict this member. */
+  private contradicted: PeerId | undefined;
   private readonly pace: CommitPace;
   private readonly abstains = new Set<string>();
 
@@ -118,7 +118,6 @@ export class RaftGroup implements Sleeper {
     this.rules = rules;
     this.files = files;
     this.machine = machine;
-    this.floor = found.floor;
     this.openedMs = host.clock.monotonicMs();
     const parts = { rules, random, nowMs: this.openedMs };
     this.core = new RaftCore(self, restored(found, rules, self), parts);
@@ -175,7 +174,7 @@ export class RaftGroup implements Sleeper {
     return this.queue.applied;
   }
 
-  /** It leads, or follows a leader that it has heard lately, and lacks nothing of the log. */
+  /** It leads, or follows a leader that it has heard lately, lacks nothing of its log, and has applied what it has missed. */
   get isCurrent(): boolean {
     const { core } = this;
     if (this.isClosed || this.problem !== undefined || this.applied === 0) return false;
@@ -205,7 +204,7 @@ export class RaftGroup implements Sleeper {
       core.receive(incoming, nowMs);
     });
     if (!isEntry || this.isClosed || this.isHalted) return;
-    if (this.hasConflict !== (this.core.conflict !== undefined)) this.onConflict();
+    if (this.core.conflict !== undefined) this.onConflict();
     this.noteCurrent();
     for (const one of this.catchUps.onAppendEntry(incoming, this.applied)) this.receive(one);
   }
@@ -220,13 +219,25 @@ export class RaftGroup implements Sleeper {
 
   private onConflict(): void {
     const { conflict, leader } = this.core;
-    this.hasConflict = conflict !== undefined;
-    if (!this.hasConflict) return;
+    const isIdle = !this.queue.isWaiting && this.applied === this.core.commit;
+    if (isIdle && this.machine.beginAgain?.() === true) this.forgetLog();
+    if (this.core.conflict === undefined || this.contradicted === leader) return;
+    this.contradicted = leader;
     this.host.logger.error(
       `Raft group ${this.name} cannot follow its leader ${leader}, whose log does not have entry ${conflict} as it is committed here. ` +
         'Servers that did not know each other have each elected a leader, or the group was rescued without this one. ' +
         'Stop the servers that have the wrong data, and start them with an empty store',
     );
+  }
+
+  private forgetLog(): void {
+    this.host.logger.warn(
+      `Raft group ${this.name} had another leader before ${this.core.leader}, and has no data from it: it begins again`,
+    );
+    this.files.clear();
+    this.queue.restart();
+    this.snapshots.restart();
+    this.act((core) => core.forgetLog());
   }
 
   /** Does something with the core, and then what the core says. Not in the middle of a delivery. */
@@ -347,7 +358,7 @@ export class RaftGroup implements Sleeper {
     }
     if (this.knownMembers !== core.members) files.savePeers(core.members);
     this.knownMembers = core.members;
-    files.saveMarks({ isJoining: core.isJoining, isInDoubt: core.isInDoubt, floor: this.floor });
+    files.saveMarks({ isJoining: core.isJoining, isInDoubt: core.isInDoubt });
     // Before anything that follows from it: a start knows of every stream that it finds.
     if (applyThrough > 0 && !this.rules.isManaged) files.saveCommit(applyThrough);
     return truncateTo >= 0 || (hardState ?? install) !== undefined || append.length > 0;
@@ -465,10 +476,11 @@ function fitting(entries: readonly Entry[]): number {
 function restored(found: FoundGroup, rules: RaftGroupRules, self: PeerId): RestoredGroup {
   const { snapshot } = found;
   const peers = snapshot ? decodePeerState(snapshot.peerState) : (found.peers ?? rules.peers);
+  const isExact = snapshot !== undefined && annexOf(snapshot.peerState).length > 0;
   const isEmpty = snapshot === undefined && found.log.length === 0;
   return {
     ...found,
-    snapshot: { term: snapshot?.term ?? 0, index: snapshot?.index ?? 0 },
+    snapshot: { term: snapshot?.term ?? 0, index: snapshot?.index ?? 0, isExact },
     peers,
     isNew: rules.isNew,
     isJoining: found.isJoining || (isEmpty && rules.isManaged && !peers.peers.includes(self)),

@@ -55,10 +55,9 @@ const start: Position = { term: 0, index: 0 };
 export interface MemberMarks {
   readonly isJoining: boolean;
   readonly isInDoubt: boolean;
-  readonly floor: Position;
 }
 
-const noMarks: MemberMarks = { isJoining: false, isInDoubt: false, floor: start };
+const noMarks: MemberMarks = { isJoining: false, isInDoubt: false };
 
 /** What a start finds. */
 export interface FoundGroup extends MemberMarks {
@@ -219,11 +218,10 @@ export class GroupFiles {
   }
 
   saveMarks(marks: MemberMarks): void {
-    const { isJoining, isInDoubt, floor } = marks;
+    const { isJoining, isInDoubt } = marks;
     const known = this.marks;
-    const isSame = isJoining === known.isJoining && isInDoubt === known.isInDoubt;
-    if (isSame && floor.index === known.floor.index && floor.term === known.floor.term) return;
-    this.marks = { isJoining, isInDoubt, floor };
+    if (isJoining === known.isJoining && isInDoubt === known.isInDoubt) return;
+    this.marks = { isJoining, isInDoubt };
     this.replace(names.marks, Buffer.from(JSON.stringify(this.marks)));
   }
 
@@ -231,6 +229,14 @@ export class GroupFiles {
     const bytes = Buffer.alloc(8);
     writeCount(bytes, 0, index);
     this.replace(names.commit, Buffer.concat(withHash(this.key, [bytes])));
+  }
+
+  /** Neither log nor snapshot is left. */
+  clear(): void {
+    this.log.truncate(-1);
+    this.snapshot = undefined;
+    this.removeSnapshot();
+    this.saveCommit(0);
   }
 
   /** A leader's state takes the place of the log. */

@@ -59,7 +59,14 @@ const ofEveryServer = [
   ...['$MQTT.*', '$MQTT.JSA.*.ML.*', '$MQTT.JSA.*.SP.*', '$MQTT.JSA.*.CC.*', '$MQTT.JSA.*.SL.*'],
 ];
 const ofClusters = [
-  ...['$JSC.SI.A.*', '$JSC.CI.A.*', '$JSC.SYNC.*', '$JSC.ARU.A.*', '$SYS.LATENCY.M2.*'],
+  ...[
+    '$JSC.SI.A.*',
+    '$JSC.CI.A.*',
+    '$JSC.SYNC.*',
+    '$JSC.ARU.A.*',
+    '$JSC.CHECK.*',
+    '$SYS.LATENCY.M2.*',
+  ],
   ...['$SYS.JSC.STREAM.ASSIGNMENT.RECONCILE', '$SYS.JSC.CONSUMER.ASSIGNMENT.CREATE'],
   ...['$SYS.SERVER.*.STATSZ', '$SYS.SERVER.ACCOUNT.*.CONNS', '$JS.API.META.LEADER.STEPDOWN'],
 ];

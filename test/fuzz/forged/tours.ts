@@ -186,7 +186,7 @@ async function operations(v: Visitor, answers: string[]): Promise<void> {
   await cluster.sleep(3000);
   await cluster.node('n3').wipe();
   await cluster.node('n3').start();
-  await cluster.sleep(6000);
+  await cluster.sleep(16_000);
 }
 
 /** It confirms whatever it gets. */

@@ -79,7 +79,7 @@ export function followRecording(part: Part): { answers: string[]; expected: stri
   const messages = readRecording(recording);
   const restored = {
     ...{ term: log.term, vote, snapshot: log, peers, log: [], commit: 0, isNew: false },
-    ...{ isJoining: false, isInDoubt: false, floor: { term: 0, index: 0 } },
+    ...{ isJoining: false, isInDoubt: false },
   };
   const isManaged = group !== '_meta_';
   // Elections are not its own: it waits for ever.

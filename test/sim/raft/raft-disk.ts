@@ -18,8 +18,6 @@ export interface Files {
   isNew: boolean;
   isJoining: boolean;
   isInDoubt: boolean;
-  /** Where an earlier log ended; see `RestoredGroup`. */
-  readonly floor: { readonly term: number; readonly index: number };
 }
 
 export const baseOf = ({ snapshot }: Files): number => snapshot?.index ?? 0;

@@ -74,7 +74,7 @@ export class RaftMember {
     this.isApplying = false;
     const { snapshot } = files;
     const restored = {
-      ...{ term: files.term, vote: files.vote, log: files.log, commit: 0, floor: files.floor },
+      ...{ term: files.term, vote: files.vote, log: files.log, commit: 0 },
       ...{
         peers: files.peers,
         isNew: files.isNew,

@@ -361,7 +361,6 @@ class World implements Surroundings {
 
 function emptyFiles(peers: readonly string[], isNew: boolean): Files {
   const state = { size: peers.length, peers, extension: 0 };
-  const floor = { term: 0, index: 0 };
   return {
     term: 0,
     vote: '',
@@ -371,7 +370,6 @@ function emptyFiles(peers: readonly string[], isNew: boolean): Files {
     isNew,
     isJoining: !isNew,
     isInDoubt: false,
-    floor,
   };
 }
 

@@ -166,11 +166,10 @@ export class Stage {
       const message = { kind: 'answer', term, index, peer: nameOf(from), success: true } as const;
       this.act(to, (core) => core.receive({ message, reply: '', inbox: 0 }, this.nowMs));
     },
-    /** `back c 1/9`: it was taken out and comes back, with an empty log that once ended there. */
-    back: (letter, entry) => {
-      const [term, index] = entry.split('/').map(Number) as [number, number];
+    /** `back c`: it was taken out and comes back, without anything that it had. */
+    back: (letter) => {
       const { files } = this.actor(letter);
-      this.start(letter, { ...files, log: [], isNew: false, floor: { term, index } });
+      this.start(letter, { ...files, term: 0, vote: '', log: [], isNew: false, isInDoubt: true });
     },
     state: (letter) => {
       const { core, files } = this.actor(letter);
@@ -206,7 +205,6 @@ export class Stage {
         isJoining: false,
         isInDoubt: false,
       },
-      floor: { term: 0, index: 0 },
     };
     this.start(letter, files);
   }

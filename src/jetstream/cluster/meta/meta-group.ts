@@ -211,6 +211,17 @@ export class MetaGroup implements StateMachine {
     this.lookSoon();
   }
 
+  /** New servers that have elected one of them, before they met the cluster that they are to join. */
+  beginAgain(): boolean {
+    const [any] = this.applied.all();
+    if (any !== undefined) return false;
+    this.isSure = false;
+    this.sureFrom = undefined;
+    this.replayedThrough = 0;
+    this.missedThrough = 0;
+    return true;
+  }
+
   onRecovered(): void {
     this.isRecovered = true;
     this.lookSoon();

@@ -59,6 +59,8 @@ export class ClusterStatus {
     if (group.problem !== undefined) return `JetStream meta layer apply error: ${group.problem}`;
     if (group.isClosed) return 'JetStream meta layer is not running';
     if (!meta.isRecovered) return 'JetStream is still recovering meta layer';
+    if (group.core.conflict !== undefined)
+      return 'JetStream meta layer contradicts the log of the meta leader';
     if (group.core.leader === '') return 'JetStream has not established contact with a meta leader';
     return group.isCurrent && meta.isSure
       ? undefined

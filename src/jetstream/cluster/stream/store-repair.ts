@@ -170,10 +170,12 @@ export class StoreRepair {
     const { host, files } = this;
     const { stream, store, group } = host;
     const aside = `${files.directory}/${storeNames.damagedMessages}`;
-    let kept = '';
+    const { storeDir, host: server } = stream.account.js;
+    const quarantine = { ...files, storeDir, logger: server.logger };
+    let kept: string | undefined;
     await this.exchange(async () => {
       if (store.storage !== 'file') await store.local.destroy();
-      else if (this.isOutvoted) kept = `; what it had is kept in ${await keepOutvoted(files)}`;
+      else if (this.isOutvoted) kept = await keepOutvoted(quarantine, files);
       else await this.putAside(aside);
       if (store.storage === 'file') await this.removeMarks();
     });
@@ -182,8 +184,8 @@ export class StoreRepair {
     await host.committer.whenDurable();
     if (store.storage === 'file' && (await files.disk.stat(aside)) !== undefined)
       await removeTree(files.disk, aside);
-    if (this.isOutvoted) this.noteRefilled(stream.account.js.host.clock.monotonicMs());
-    return `all its messages were fetched${kept}`;
+    if (this.isOutvoted) this.noteRefilled(server.clock.monotonicMs());
+    return `all its messages were fetched${kept === undefined ? '' : `; what it had is kept in ${kept}`}`;
   }
 
   private noteRefilled(nowMs: number): void {

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { CheckPace } from '../../src/jetstream/cluster/check/check-pace.ts';
 import { judge } from '../../src/jetstream/cluster/check/verdict.ts';
 import { MessageRun } from '../../src/jetstream/cluster/stream/message-run.ts';
+import { unpack } from '../../src/jetstream/cluster/stream/op-pack.ts';
 import { StoreRepair } from '../../src/jetstream/cluster/stream/store-repair.ts';
 import { StreamApplier } from '../../src/jetstream/cluster/stream/stream-applier.ts';
 import { copiesOf, differenceOf } from '../sim/replication/replicas.ts';
@@ -255,8 +256,8 @@ for (const [name, harm] of Object.entries(harms)) {
       assert.ok(blocksOf(n3).length >= 4, blocksOf(n3).join());
       await cluster.time.drive(Promise.resolve(harm(n3)));
       let sent = 0;
-      patchesOf(t).around(MessageRun, 'send', (_run, send, ops) => {
-        sent += ops.length;
+      patchesOf(t).around(MessageRun, 'send', (_run, send, pack) => {
+        unpack(pack, () => ++sent > 0);
         return send();
       });
       await n3.start();

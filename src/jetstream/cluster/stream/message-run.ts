@@ -4,9 +4,9 @@ import type { InternalClient } from '../../../deliver/internal-client.ts';
 import type { Clock, Scheduler, Timers } from '../../../platform/clock.ts';
 import { StoredMsg } from '../../../store/stored-msg.ts';
 import { everything, type StreamStore } from '../../../store/stream-store.ts';
-import { encodePack } from './op-pack.ts';
+import { PackWriter, unpack } from './op-pack.ts';
 import { SendWindow } from './send-window.ts';
-import { encodeGap, encodeMessage, encodeSkip } from './stream-op.ts';
+import { encodeGap, encodeSkip } from './stream-op.ts';
 import { type SyncRequest, syncSilenceMs } from './sync-request.ts';
 import { Wakeup } from './wakeup.ts';
 
@@ -30,6 +30,7 @@ export class MessageRun {
   private readonly window: SendWindow;
   private readonly wakeup: Wakeup;
   private readonly msg = new StoredMsg();
+  private readonly piece = new PackWriter();
   private next: number;
   private isOver = false;
 
@@ -76,45 +77,36 @@ export class MessageRun {
       if (!(await this.wakeup.within(syncSilenceMs))) this.end();
       return;
     }
-    const ops: Buffer[] = [];
-    const isCold = this.read(ops);
-    if (ops.length > 0) this.send(ops);
+    const isCold = this.read();
+    if (this.piece.bytes > 0) this.send(this.piece.take());
     if (isCold) await store.warmNext(this.next, everything);
     else await new Promise<void>((resolve) => time.scheduler.yieldThen(resolve));
   }
 
-  /** Adds a piece to `ops`. True: it ends before a message that has to be loaded. */
-  private read(ops: Buffer[]): boolean {
-    const { msg } = this;
+  /** Fills the next piece. True: it ends before a message that has to be loaded. */
+  private read(): boolean {
+    const { msg, piece } = this;
     const last = this.request.last_seq;
     const { bytes, unconfirmedBytes } = this.window;
-    let room = Math.min(pieceBytesMax, bytes / piecesPerWindowMin, bytes - unconfirmedBytes);
-    while (this.next <= last && room > 0) {
+    const room = Math.min(pieceBytesMax, bytes / piecesPerWindowMin, bytes - unconfirmedBytes);
+    while (this.next <= last && piece.bytes < room) {
       const read = this.parts.store.readNext(this.next, everything, msg);
       if (read === 'damaged') this.end();
       if (read === 'damaged' || read === 'cold') return read === 'cold';
       const sequence = read === 'ok' ? Math.min(msg.sequence, last + 1) : last + 1;
-      if (sequence > this.next) ops.push(gapOf(this.next, sequence - 1));
+      if (sequence > this.next) piece.add(gapOf(this.next, sequence - 1));
+      if (sequence <= last) piece.addMessage(msg);
       this.next = Math.min(sequence, last) + 1;
-      if (sequence > last) break;
-      const content = {
-        header: msg.header(),
-        payload: msg.payload(),
-        timeHi: msg.timeHi,
-        timeLo: msg.timeLo,
-      };
-      ops.push(encodeMessage(sequence, msg.subject(), content));
-      room -= ops.at(-1)!.length;
     }
     return false;
   }
 
-  private send(ops: readonly Buffer[]): void {
+  private send(pack: Buffer): void {
     const { system, inbox, time } = this.parts;
-    const messages = this.request.packs && ops.length > 1 ? [encodePack(ops)] : ops;
-    const bytes = ops.reduce((sum, op) => sum + op.length, 0);
-    const reply = `${inbox}.${bytes}.${Math.floor(time.clock.monotonicMs())}`;
-    this.window.unconfirmedBytes += bytes;
+    const messages = this.request.packs ? [pack] : [];
+    if (!this.request.packs) unpack(pack, (op) => messages.push(op) > 0);
+    const reply = `${inbox}.${pack.length}.${Math.floor(time.clock.monotonicMs())}`;
+    this.window.unconfirmedBytes += pack.length;
     messages.forEach((message, i) => {
       system.publish(this.to, message, i === messages.length - 1 ? { reply } : undefined);
     });

@@ -3,21 +3,52 @@
  *
  *     254, then each op behind its length as u32
  */
+import type { StoredMsg } from '../../../store/stored-msg.ts';
+import { storedOpBytes, writeStoredOp } from './stream-op.ts';
+
 const packOp = 254;
 const lengthBytes = 4;
 
 export const isPack = (bytes: Buffer): boolean => bytes[0] === packOp;
 
-export function encodePack(ops: readonly Buffer[]): Buffer {
-  const to = Buffer.allocUnsafe(ops.reduce((sum, op) => sum + lengthBytes + op.length, 1));
-  to[0] = packOp;
-  let at = 1;
-  for (const op of ops) {
-    at = to.writeUInt32LE(op.length, at);
-    to.set(op, at);
-    at += op.length;
+/** Makes one pack after the other in the same memory. */
+export class PackWriter {
+  private buffer: Buffer = Buffer.of(packOp);
+  private end = 1;
+
+  /** Of the ops so far. */
+  get bytes(): number {
+    return this.end - 1;
   }
-  return to;
+
+  add(op: Buffer): void {
+    const at = this.room(op.length);
+    this.buffer.set(op, at);
+  }
+
+  addMessage(msg: StoredMsg): void {
+    const at = this.room(storedOpBytes(msg));
+    writeStoredOp(this.buffer, at, msg);
+  }
+
+  /** Returns where an op of this length goes. */
+  private room(length: number): number {
+    const start = this.end;
+    this.end += lengthBytes + length;
+    if (this.end > this.buffer.length) {
+      const larger = Buffer.allocUnsafe(Math.ceil(1.5 * this.end));
+      this.buffer.copy(larger, 0, 0, start);
+      this.buffer = larger;
+    }
+    return this.buffer.writeUInt32LE(length, start);
+  }
+
+  /** A view, until something is added again. */
+  take(): Buffer {
+    const pack = this.buffer.subarray(0, this.end);
+    this.end = 1;
+    return pack;
+  }
 }
 
 /** Gives `take` a view of each op until it returns false. False: it has, or the pack is cut off. */

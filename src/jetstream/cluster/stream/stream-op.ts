@@ -12,6 +12,7 @@ import { decodeS2Block, encodeS2Block } from '../../../codec/s2-block.ts';
 import { readCount, writeCount } from '../../../raft/words.ts';
 import { ByteReader } from '../../../store/format/byte-reader.ts';
 import { ByteWriter } from '../../../store/format/byte-writer.ts';
+import type { StoredMsg } from '../../../store/stored-msg.ts';
 import type { BatchPlace, NewMsg, PurgeRequest } from '../../../store/stream-store.ts';
 import { wireSubject } from '../../../subject/tokens.ts';
 import { emptyPayload } from '../../stream/candidate.ts';
@@ -53,6 +54,25 @@ export function encodeMessage(number: number, subject: string, msg: Content, rep
   to.set(payload, at);
   to[at + payload.length] = msg.sourced === true ? 1 : 0;
   return to;
+}
+
+export function storedOpBytes(msg: StoredMsg): number {
+  return frameBytes + msg.subjectEnd - msg.subjectStart + msg.headerSize + msg.payloadSize;
+}
+
+/** The same as `encodeMessage` makes of a stored message under its own sequence, without a buffer of its own. */
+export function writeStoredOp(to: Buffer, start: number, msg: StoredMsg): void {
+  const { buffer: from, subjectStart, subjectEnd } = msg;
+  to[start] = streamOps.message;
+  writeCount(to, start + 1, msg.sequence);
+  to.writeUInt32LE(msg.timeLo, start + 9);
+  to.writeUInt32LE(msg.timeHi, start + 13);
+  let at = to.writeUInt16LE(subjectEnd - subjectStart, start + subjectAt - 2);
+  for (let i = subjectStart; i < subjectEnd; i++) to[at++] = from[i]!;
+  at = to.writeUInt16LE(msg.headerSize, to.writeUInt16LE(0, at));
+  if (msg.headerSize > 0) at += from.copy(to, at, msg.headerStart, msg.headerEnd);
+  at = to.writeUInt32LE(msg.payloadSize, at);
+  to[at + from.copy(to, at, msg.payloadStart, msg.payloadEnd)] = 0;
 }
 
 function writeText(to: Buffer, start: number, text: string): number {

@@ -1,0 +1,134 @@
+/** A cluster of an earlier release, which is built from the history, is upgraded server by server, beside nats-server too. */
+import assert from 'node:assert/strict';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { symlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { temporaryFolder } from '../conformance/spawned-server.ts';
+import type { JsClient } from './harness/js-client.ts';
+import { ProcessJsCluster, type ProcessJsNode } from './harness/process-js-cluster.ts';
+import { create, lead, sameEverywhere } from './stream-works.ts';
+
+const release = 'c15bc64';
+const hasHistory =
+  spawnSync('git', ['cat-file', '-e', release], { cwd: __PROJECT_ROOT__ }).status === 0;
+
+/** Returns what runs it in the place of this version, with the same arguments. */
+function buildRelease(t: TestContext): string[] {
+  const cwd = temporaryFolder(t);
+  const input = execFileSync('git', ['archive', release], {
+    cwd: __PROJECT_ROOT__,
+    maxBuffer: 1 << 30,
+  });
+  execFileSync('tar', ['-x'], { cwd, input });
+  symlinkSync(join(__PROJECT_ROOT__, 'node_modules'), join(cwd, 'node_modules'));
+  execFileSync(process.execPath, ['scripts/build.mjs'], { cwd });
+  return ['sh', '-c', 'node=$1; shift 2; exec "$node" "$0" "$@"', join(cwd, 'bin/nats-server.cjs')];
+}
+
+async function update(client: JsClient, changes: object): Promise<void> {
+  const { config } = await client.api('STREAM.INFO.S');
+  await client.api('STREAM.UPDATE.S', { ...config, ...changes });
+}
+
+async function untilHealthy(cluster: ProcessJsCluster): Promise<void> {
+  for (const node of cluster.nodes)
+    await cluster.until(`${node.name} is healthy`, async () => !(await node.ailment()));
+}
+
+const alarms = ({ nodes }: ProcessJsCluster): string[] =>
+  nodes.flatMap(({ log }) =>
+    log.filter((line) => /differs|assertion|stops to apply|panic|unknown.*entry/i.test(line)),
+  );
+
+/** Under each leader: another limit, a message that expires, a delivery. Resolves with how many messages stay. */
+async function workUnder(
+  cluster: ProcessJsCluster,
+  node: ProcessJsNode,
+  stored: number,
+): Promise<number> {
+  const client = await lead(cluster, 'S', node);
+  await update(client, { max_msgs: stored + 10 });
+  await untilHealthy(cluster);
+  await client.store('S.brief', '', { headers: { 'Nats-TTL': '1s' } });
+  await client.store('S.kept');
+  await client.tryApi('CONSUMER.LEADER.STEPDOWN.S.C', { placement: { preferred: node.name } });
+  await cluster.leaderOf('S', 'C');
+  const [message] = await cluster.until('a delivery', async () => {
+    const fetched = await client.fetch('S', 'C');
+    return fetched.length > 0 && fetched;
+  });
+  assert.ok(await client.ack(message!));
+  return stored + 1;
+}
+
+async function prepare(cluster: ProcessJsCluster): Promise<void> {
+  await cluster.startAll();
+  await cluster.ready();
+  const client = cluster.client();
+  await create(client, 'S', { allow_msg_ttl: true });
+  const config = { durable_name: 'C', ack_policy: 'explicit', filter_subject: 'S.kept' };
+  await client.api('CONSUMER.CREATE.S.C', { stream_name: 'S', config });
+}
+
+async function assertEqual(cluster: ProcessJsCluster, stored: number): Promise<void> {
+  await cluster.sleep(3000);
+  assert.equal((await sameEverywhere(cluster, 'S')).length, stored);
+  assert.deepEqual(alarms(cluster), []);
+}
+
+test(`a cluster of ${release} is upgraded server by server, whoever leads meanwhile`, {
+  skip: !hasHistory,
+}, async (t) => {
+  const cluster = await ProcessJsCluster.prepare(t, ['tnatsd', 'tnatsd', 'tnatsd']);
+  const asRelease = buildRelease(t);
+  for (const node of cluster.nodes) node.under = asRelease;
+  await prepare(cluster);
+  let stored = await workUnder(cluster, cluster.nodes[0]!, 0);
+  for (const [i, node] of cluster.nodes.entries()) {
+    await (i === 1 ? node.kill() : node.stop());
+    node.under = [];
+    await node.start();
+    await untilHealthy(cluster);
+    for (const leader of cluster.nodes) stored = await workUnder(cluster, leader, stored);
+  }
+  await assertEqual(cluster, stored);
+});
+
+test('nats-server passes over the entries of tnatsd, and takes its snapshots', async (t) => {
+  const cluster = await ProcessJsCluster.prepare(t, ['tnatsd', 'tnatsd', 'nats-server']);
+  const [ours, , theirs] = cluster.nodes as [ProcessJsNode, ProcessJsNode, ProcessJsNode];
+  await prepare(cluster);
+  let stored = await workUnder(cluster, ours, 0);
+  const metrics = () =>
+    fetch(`http://127.0.0.1:${ours.ports.http}/metrics`).then((answer) => answer.text());
+  await cluster.until('a check', async () =>
+    /^jetstream_replica_checks_total\S* [1-9]/m.test(await metrics()),
+  );
+  assert.match(await metrics(), /^jetstream_stream_replica_differs\S* 0$/m);
+  for (const leader of cluster.nodes) stored = await workUnder(cluster, leader, stored);
+  await theirs.wipe();
+  for (const node of cluster.others(theirs)) {
+    await node.stop();
+    await node.start();
+  }
+  await theirs.start();
+  await untilHealthy(cluster);
+  await assertEqual(cluster, await workUnder(cluster, theirs, stored));
+});
+
+test('under a nats-server a replica that has hung takes a raised limit before the messages behind it', async (t) => {
+  const cluster = await ProcessJsCluster.start(t, ['nats-server', 'nats-server', 'tnatsd']);
+  const [theirs, , ours] = cluster.nodes as [ProcessJsNode, ProcessJsNode, ProcessJsNode];
+  await create(cluster.client(), 'S', { max_msgs: 10 });
+  if ((await cluster.metaLeader()) === ours)
+    await cluster.client(theirs, 'SYS').api('META.LEADER.STEPDOWN');
+  await cluster.metaLeader();
+  const client = await lead(cluster, 'S', theirs);
+  ours.pause();
+  await update(client, { max_msgs: 1000 });
+  await cluster.sleep(500);
+  for (let i = 0; i < 100; i++) await client.store('S.x');
+  ours.resume();
+  assert.equal((await (await lead(cluster, 'S', ours)).api('STREAM.INFO.S')).state.messages, 100);
+});

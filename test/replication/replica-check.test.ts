@@ -1,12 +1,14 @@
 /** Replicas compare their data. One that differs says so, does not lead, and is repaired from the majority. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { encodeCheck } from '../../src/jetstream/cluster/check/check-entry.ts';
 import { CheckPace } from '../../src/jetstream/cluster/check/check-pace.ts';
 import { judge } from '../../src/jetstream/cluster/check/verdict.ts';
 import { MessageRun } from '../../src/jetstream/cluster/stream/message-run.ts';
 import { unpack } from '../../src/jetstream/cluster/stream/op-pack.ts';
 import { StoreRepair } from '../../src/jetstream/cluster/stream/store-repair.ts';
 import { StreamApplier } from '../../src/jetstream/cluster/stream/stream-applier.ts';
+import { entryTypes } from '../../src/raft/append-entry.ts';
 import { copiesOf, differenceOf } from '../sim/replication/replicas.ts';
 import type { JsClient } from './harness/js-client.ts';
 import type { SimJsCluster } from './harness/sim-js-cluster.ts';
@@ -183,6 +185,23 @@ test('groups at rest are checked once, and then write nothing', async () => {
   assert.ok(checks.counts.checks >= 2);
   await cluster.sleep(600_000);
   assert.deepEqual(ends(), before);
+});
+
+test('checks that share an entry of the log are judged one by one', async () => {
+  const { cluster, client, n1 } = await withStream();
+  await fill(client, 10);
+  const { group } = streamOn(n1).replica!;
+  for (const last of [5, 10, 10]) {
+    group.propose(
+      encodeCheck({ first: 1, last, passNext: undefined, isRepeat: false }),
+      entryTypes.check,
+    );
+  }
+  await cluster.sleep(10_000);
+  for (const node of cluster.nodes) {
+    assert.equal(node.jetstream!.cluster!.checks.counts.checks, 3);
+    assert.deepEqual(logged(node, /differs/), []);
+  }
 });
 
 test('checks rest for what they have cost', async () => {

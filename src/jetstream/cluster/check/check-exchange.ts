@@ -10,6 +10,8 @@ export interface CheckReport {
   readonly peer: PeerId;
   /** Of the entry; 0: this member has data that was never compared, and asks for that. */
   readonly index: number;
+  /** Among the checks of that entry, from 0. */
+  readonly place: number;
   /** Empty: it cannot say. */
   readonly digest: string;
 }
@@ -54,7 +56,13 @@ export class CheckExchange {
 }
 
 function decodeReport(body: Buffer): CheckReport | undefined {
-  const { group, peer, index, digest } = parseObject(body.toString('utf8')) ?? {};
+  const { group, peer, index, place, digest } = parseObject(body.toString('utf8')) ?? {};
   if (!isPeerId(peer) || textOf(digest).length > digestLengthMax) return undefined;
-  return { group: textOf(group), peer, index: countOf(index), digest: textOf(digest) };
+  return {
+    group: textOf(group),
+    peer,
+    index: countOf(index),
+    place: countOf(place),
+    digest: textOf(digest),
+  };
 }

@@ -32,6 +32,10 @@ export interface ReplicaCheckParts {
   readonly logger: Logger;
 }
 
+type Position = Pick<CheckReport, 'index' | 'place'>;
+
+const keyOf = ({ index, place }: Position): string => `${index} ${place}`;
+
 interface Round {
   readonly digests: Map<PeerId, string>;
   /** Once it is applied here. */
@@ -48,8 +52,9 @@ export class ReplicaCheck {
   dispute: Check | undefined;
   private readonly parts: ReplicaCheckParts;
   private readonly checked: Checked;
-  /** By index. */
-  private readonly rounds = new Map<number, Round>();
+  /** By position. */
+  private readonly rounds = new Map<string, Round>();
+  private last: Position = { index: 0, place: 0 };
   /** The last verdict that showed a difference. */
   private suspicion: Verdict | undefined;
   /** What the log had at the start may be in the store already. */
@@ -79,62 +84,68 @@ export class ReplicaCheck {
   onCurrent(): void {
     if (!this.wantsCheck) return;
     this.wantsCheck = false;
-    this.tell(0, '');
+    this.tell({ index: 0, place: 0 }, '');
   }
 
   /** Undefined: it is done. */
   apply(entry: Buffer, index: number): Promise<void> | undefined {
     const { group } = this.parts;
     const check = decodeCheck(entry);
+    const position = { index, place: index === this.last.index ? this.last.place + 1 : 0 };
+    this.last = position;
     this.checked.onCheck(check, index);
     if (index <= this.replayedThrough || !group.isCurrent) {
       this.wantsCheck = true;
       return undefined;
     }
     const digest = this.checked.digest(check);
-    if (digest instanceof Promise) return digest.then((made) => this.onDigest(check, index, made));
-    return this.onDigest(check, index, digest);
+    if (digest instanceof Promise)
+      return digest.then((made) => this.onDigest(check, position, made));
+    return this.onDigest(check, position, digest);
   }
 
-  private onDigest(check: Check, index: number, digest = ''): undefined {
+  private onDigest(check: Check, position: Position, digest = ''): undefined {
     const { exchange, timers, group } = this.parts;
     if (group.isClosed) return;
-    const round = this.roundOf(index);
+    const key = keyOf(position);
+    const round = this.roundOf(key);
     round.check = check;
-    round.timer = timers.after(answerMs, () => this.conclude(index));
+    round.timer = timers.after(answerMs, () => this.conclude(key));
     exchange.counts.checks++;
     exchange.pace.spend(1, 0, 0);
-    this.tell(index, digest);
+    this.tell(position, digest);
   }
 
-  private tell(index: number, digest: string): void {
+  private tell(position: Position, digest: string): void {
     const { exchange, group } = this.parts;
-    const report = { group: group.name, peer: exchange.self, index, digest };
+    const report = { group: group.name, peer: exchange.self, ...position, digest };
     exchange.tell(this.members, report);
     this.onReport(report);
   }
 
-  private onReport({ peer, index, digest }: CheckReport): void {
+  private onReport(report: CheckReport): void {
+    const { peer, index, digest } = report;
+    const key = keyOf(report);
     const { members, rounds } = this;
     if (index === 0) this.checked.onWanted();
-    const isOver = index <= this.parts.group.applied && !rounds.has(index);
+    const isOver = index <= this.parts.group.applied && !rounds.has(key);
     if (isOver || !members.includes(peer)) return;
-    const { digests, check } = this.roundOf(index);
+    const { digests, check } = this.roundOf(key);
     digests.set(peer, digest);
-    if (check !== undefined && members.every((one) => digests.has(one))) this.conclude(index);
+    if (check !== undefined && members.every((one) => digests.has(one))) this.conclude(key);
   }
 
-  private roundOf(index: number): Round {
+  private roundOf(key: string): Round {
     const { rounds } = this;
-    if (!rounds.has(index) && rounds.size >= roundsMax) this.conclude(rounds.keys().next().value!);
-    if (!rounds.has(index)) rounds.set(index, { digests: new Map() });
-    return rounds.get(index)!;
+    if (!rounds.has(key) && rounds.size >= roundsMax) this.conclude(rounds.keys().next().value!);
+    if (!rounds.has(key)) rounds.set(key, { digests: new Map() });
+    return rounds.get(key)!;
   }
 
-  private conclude(index: number): void {
-    const { digests, check, timer } = this.rounds.get(index)!;
+  private conclude(key: string): void {
+    const { digests, check, timer } = this.rounds.get(key)!;
     timer?.clear();
-    this.rounds.delete(index);
+    this.rounds.delete(key);
     if (check === undefined) return;
     const told = new Map([...digests].filter(([, digest]) => digest !== ''));
     const verdict = judge(this.parts.exchange.self, this.members, told);

@@ -141,7 +141,8 @@ export class StreamClockwork implements StreamPart {
   private expire(): void {
     const { store, closed, replica, leads, account } = this.stream;
     if (closed) return;
-    if (!(replica?.config.expiresByClock ?? leads)) {
+    // In a cluster a stream that has not joined its group yet may have an old configuration.
+    if (!(replica?.config.expiresByClock ?? (leads || account.js.cluster === undefined))) {
       this.expiring = false;
       this.expiry.set(account.js.host.clock.nowMs() + expiryRetryMs);
       return;

@@ -47,6 +47,9 @@ interface Change {
 /** A follower that was out of touch reads old heartbeats first. */
 const settledMs = 1000;
 const metaWaitMs = 2000;
+/** After so long without an entry this server may have stood still, and gives its routes a moment. */
+const hangMs = 50;
+const readRoutesMs = 3;
 
 export class OrderedConfig {
   private readonly parts: OrderedConfigParts;
@@ -57,6 +60,8 @@ export class OrderedConfig {
   /** What was compared last under a leader that orders nothing. */
   private compared: StreamConfig | undefined;
   private waitsForMeta = true;
+  /** When the last entry of such a leader came up. */
+  private unorderedMs = Number.NEGATIVE_INFINITY;
 
   constructor(parts: OrderedConfigParts) {
     this.parts = parts;
@@ -177,15 +182,26 @@ export class OrderedConfig {
   beforeEntry(term: number, index: number): Promise<void> | undefined {
     if (term === this.logged?.term || this.hasSeen(index)) return undefined;
     const { source, stream } = this.parts;
-    const isBehind = source.isBehind();
-    if (!isBehind || !this.waitsForMeta) {
-      this.waitsForMeta = !isBehind;
+    const nowMs = stream.account.js.host.clock.monotonicMs();
+    const mayHaveHung = nowMs - this.unorderedMs > hangMs;
+    this.unorderedMs = nowMs;
+    if (!source.isBehind()) this.waitsForMeta = true;
+    if (!mayHaveHung && !(source.isBehind() && this.waitsForMeta))
       return this.takeAssigned(index - 1);
-    }
-    return waitBriefly(stream, metaWaitMs, () => !source.isBehind()).then(() => {
-      this.waitsForMeta = !source.isBehind();
-      return this.takeAssigned(index - 1);
-    });
+    return this.awaitMeta().then(() => this.takeAssigned(index - 1));
+  }
+
+  /** What the meta leader has sent before may lie unread on another route. A meta group that stays behind is waited for once. */
+  private async awaitMeta(): Promise<void> {
+    const { source, stream } = this.parts;
+    const { timers, clock, scheduler } = stream.account.js.host;
+    // The timer may be due before the sockets are looked at again.
+    await new Promise<void>((resolve) =>
+      timers.after(readRoutesMs, () => scheduler.yieldThen(resolve)),
+    );
+    if (this.waitsForMeta) await waitBriefly(stream, metaWaitMs, () => !source.isBehind());
+    this.waitsForMeta = !source.isBehind();
+    this.unorderedMs = clock.monotonicMs();
   }
 
   private takeAssigned(index: number): Promise<void> | undefined {

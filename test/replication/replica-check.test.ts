@@ -216,7 +216,7 @@ test('checks rest for what they have cost', async () => {
   pace.ask('pass', turn);
   await cluster.sleep(10_000);
   pace.close();
-  assert.ok(turns >= 20 && turns <= 45, `${turns} turns`);
+  assert.ok(turns >= 10 && turns <= 16, `${turns} turns`);
 });
 
 test('only a majority of all members outvotes', () => {

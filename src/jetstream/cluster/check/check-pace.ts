@@ -9,7 +9,7 @@ const share = 0.015;
 /** However much others ask of this server, its own groups get a turn. */
 const restMsMax = 2000;
 /** What it takes, about: an entry with its sync and answers; to read and hash a message, and a byte. */
-const costMs = { check: 0.5, message: 0.0006, byte: 2e-6 } as const;
+const costMs = { check: 0.8, message: 0.0015, byte: 6e-6 } as const;
 
 /** Resolves when it is over. Never rejects. */
 export type Turn = () => Promise<void>;

@@ -15,7 +15,7 @@ export interface StreamPlanParts {
 }
 
 /** Of the newest sequences: a round that finds more leaves the older ones to the pass. */
-const recentMax = 100_000;
+const recentMax = 50_000;
 /** So many of them are compared again for a member that asks. */
 const recentOfWanted = 2048;
 const passEveryMs = 24 * 3_600_000;

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MetaGroup } from '../../src/jetstream/cluster/meta/meta-group.ts';
+import { OrderedConfig } from '../../src/jetstream/cluster/stream/ordered-config.ts';
 import { RaftGroup } from '../../src/jetstream/groups/raft-group.ts';
 import type { Patches } from '../sim/replication/patches.ts';
 import { copiesOf, differenceOf } from '../sim/replication/replicas.ts';
@@ -9,6 +10,7 @@ import type { JsClient } from './harness/js-client.ts';
 import type { SimJsCluster } from './harness/sim-js-cluster.ts';
 import type { SimJsNode } from './harness/sim-js-node.ts';
 import { logged, patchesOf, streamOn, untilHealthy, withStream } from './healing-steps.ts';
+import { create } from './stream-works.ts';
 
 async function update(client: JsClient, changes: object): Promise<void> {
   const { config } = await client.api('STREAM.INFO.S');
@@ -150,6 +152,42 @@ test('a leader that has not heard of a change does not take it back', async (t) 
   await fill(client, 10);
   patches.undo();
   await assertEqual(cluster, 20);
+});
+
+test('a change that its leader never proposed is made by the next one, also if that cannot read its assignment at first', async (t) => {
+  const { cluster, client, n1, n2 } = await withStream({ max_msgs: 4 });
+  await leadMeta(cluster, n2);
+  const patches = patchesOf(t);
+  patches.around(
+    OrderedConfig,
+    'propose',
+    (config, propose) => config['parts'].stream === streamOn(n1) || propose(),
+  );
+  const { config } = await client.api('STREAM.INFO.S');
+  await client.tryApi('STREAM.UPDATE.S', { ...config, max_msgs: 100 });
+  const { meta } = n2.jetstream!.cluster!;
+  meta.isRecovered = false;
+  await client.api('STREAM.LEADER.STEPDOWN.S', { placement: { preferred: 'n2' } });
+  await cluster.until('n2 leads', () => streamOn(n2).leads);
+  meta.isRecovered = true;
+  await cluster.sleep(1000);
+  await fill(client, 10);
+  await assertEqual(cluster, 10);
+});
+
+test('a new replica that passes through earlier configurations deletes no consumer of a source', async () => {
+  const { cluster, client, n3 } = await withStream();
+  await create(client, 'WORK', { retention: 'workqueue' });
+  await update(client, { sources: [{ name: 'WORK' }] });
+  await cluster.until(
+    'its consumer',
+    async () => (await client.api('CONSUMER.NAMES.WORK')).total === 1,
+  );
+  const deletions = client.collect('$JS.API.CONSUMER.DELETE.>');
+  await n3.wipe();
+  await n3.start();
+  await assertEqual(cluster, 0);
+  assert.deepEqual(deletions, []);
 });
 
 test('clocks that differ make no difference in what expires, or in what limits take afterwards', async () => {

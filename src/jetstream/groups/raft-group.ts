@@ -13,9 +13,8 @@ import type { Clock, Random, Scheduler, Timers } from '../../platform/clock.ts';
 import type { Logger } from '../../platform/logger.ts';
 import { type Entry, encodeAppendEntry, entryTypes } from '../../raft/append-entry.ts';
 import { type Incoming, type Outgoing, targets } from '../../raft/effects.ts';
-import { annexOf, decodePeerState, type PeerState } from '../../raft/peer-state.ts';
+import type { PeerState } from '../../raft/peer-state.ts';
 import { RaftCore } from '../../raft/raft-core.ts';
-import type { RestoredGroup } from '../../raft/raft-state.ts';
 import type { PeerId } from '../../raft/words.ts';
 import type { FoundGroup, GroupFiles } from '../../store/raft/group-files.ts';
 import type { StagedWrites } from '../../store/raft/staged-writes.ts';
@@ -26,6 +25,7 @@ import type { GroupBudgets } from './group-budgets.ts';
 import { GroupSnapshots } from './group-snapshots.ts';
 import type { RaftAlarms, Sleeper } from './raft-alarms.ts';
 import type { GroupLink, RaftTransport } from './raft-transport.ts';
+import { restoredGroup } from './restored-group.ts';
 import type { StallLog } from './stall-log.ts';
 import type { StateMachine } from './state-machine.ts';
 
@@ -120,7 +120,7 @@ export class RaftGroup implements Sleeper {
     this.machine = machine;
     this.openedMs = host.clock.monotonicMs();
     const parts = { rules, random, nowMs: this.openedMs };
-    this.core = new RaftCore(self, restored(found, rules, self), parts);
+    this.core = new RaftCore(self, restoredGroup(found, rules, self), parts);
     this.pace = new CommitPace(host, { tell: () => this.tick(), flush: () => this.flush() });
     this.recoverThrough = this.core.commit;
     this.queue = new ApplyQueue(
@@ -471,20 +471,4 @@ function fitting(entries: readonly Entry[]): number {
     bytes += entries[count]!.data.length + 1;
   }
   return count;
-}
-
-function restored(found: FoundGroup, rules: RaftGroupRules, self: PeerId): RestoredGroup {
-  const { snapshot } = found;
-  const peers = snapshot ? decodePeerState(snapshot.peerState) : (found.peers ?? rules.peers);
-  const isExact = snapshot !== undefined && annexOf(snapshot.peerState).length > 0;
-  const isEmpty = snapshot === undefined && found.log.length === 0;
-  return {
-    ...found,
-    snapshot: { term: snapshot?.term ?? 0, index: snapshot?.index ?? 0, isExact },
-    peers,
-    isNew: rules.isNew,
-    isJoining: found.isJoining || (isEmpty && rules.isManaged && !peers.peers.includes(self)),
-    // It may have lost its disk, and half of a catch-up is no reason to trust it.
-    isInDoubt: found.isInDoubt || (isEmpty && !rules.isNew),
-  };
 }

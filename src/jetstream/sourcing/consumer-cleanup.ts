@@ -50,8 +50,8 @@ function consumersOf(reader: Reader, config: StreamConfig | undefined): Consumer
  * or everybody who has none.
  */
 export function prepareCleanup(stream: Stream): () => void {
-  const { account, config, leads, replica } = stream;
-  if (!leads && replica?.group.isCurrent) return () => {};
+  const { account, config, replica } = stream;
+  if (replica?.group.leads === false && replica.group.isCurrent) return () => {};
   return () => {
     const wanted = consumersOf(stream, account.configOf(stream.name));
     for (const [subject, source] of consumersOf(stream, config)) {

@@ -198,7 +198,8 @@ export async function changeConfig(
     const parts = account.js.storeParts(account, config.name);
     collect = await encodeStreamMeta(parts, definitionOf(stream, config));
   }
-  const cleanUp = prepareCleanup(stream);
+  // A follower may be passing through configurations of the past.
+  const cleanUp = stream.replica?.group.leads === false ? undefined : prepareCleanup(stream);
   await stream.store.updateConfig(storeConfigOf(config), {
     collect(group) {
       collect(group);
@@ -212,7 +213,7 @@ export async function changeConfig(
   return async () => {
     // Sources that are new are followed once it is known where they were left: the answer tells of them.
     await stream.sources.recover();
-    cleanUp();
+    cleanUp?.();
     if (retention !== config.retention) await consumers.retention.onChanged();
   };
 }

@@ -7,6 +7,7 @@
  * the next entry of that leader.
  */
 import { decodeStrictly } from '../../../base/go-struct-decode.ts';
+import type { Timer } from '../../../platform/clock.ts';
 import { entryTypes } from '../../../raft/append-entry.ts';
 import { streamConfigShape } from '../../config/config-shapes.ts';
 import { streamConfigOf } from '../../config/decode-config.ts';
@@ -37,6 +38,7 @@ export interface OrderedConfigParts extends Pick<ReplicaParts, 'hasFeature'> {
 
 /** Of a leader, from the proposal of another configuration until it is applied or the term is over. */
 interface Change {
+  readonly config: StreamConfig;
   readonly json: Buffer;
   readonly done: Promise<void>;
   resolve(): void;
@@ -46,6 +48,7 @@ interface Change {
 
 /** A follower that was out of touch reads old heartbeats first. */
 const settledMs = 1000;
+const retryMs = 250;
 const metaWaitMs = 2000;
 /** After so long without an entry this server may have stood still, and gives its routes a moment. */
 const hangMs = 50;
@@ -59,6 +62,7 @@ export class OrderedConfig {
   private change: Change | undefined;
   /** What was compared last under a leader that orders nothing. */
   private compared: StreamConfig | undefined;
+  private retry: Timer | undefined;
   private waitsForMeta = true;
   /** When the last entry of such a leader came up. */
   private unorderedMs = Number.NEGATIVE_INFINITY;
@@ -100,6 +104,7 @@ export class OrderedConfig {
   /** The assignment may have changed. On a leader it resolves when the stream follows it, or the term is over. */
   async follow(): Promise<void> {
     const { group } = this.parts;
+    if (this.assigned === undefined) this.followLater();
     while (group.leads) {
       if (this.change === undefined && this.differs(this.assigned)) this.propose();
       if (this.change === undefined) return this.files.finished;
@@ -107,6 +112,20 @@ export class OrderedConfig {
     }
     if (this.isLeaderOrdering || !group.isCurrent || !this.differs(this.assigned)) return;
     void group.queue.pause(() => this.takeAssigned(group.applied));
+  }
+
+  /** The meta group will have caught up without a change of this assignment. */
+  private followLater(): void {
+    const { group, stream } = this.parts;
+    if (group.isClosed || !(group.leads || (group.isCurrent && !this.isLeaderOrdering))) return;
+    this.retry ??= stream.account.js.host.timers.after(retryMs, () => {
+      this.retry = undefined;
+      void this.follow();
+    });
+  }
+
+  close(): void {
+    this.retry?.clear();
   }
 
   private differs(assigned: Assigned<StreamConfig> | undefined): boolean {
@@ -118,7 +137,8 @@ export class OrderedConfig {
   /** The first proposal of a term. Undefined: the configuration stays; else it resolves as `follow`. */
   lead(): Promise<void> | undefined {
     this.propose();
-    return this.change && this.follow();
+    const followed = this.follow();
+    return this.change && followed;
   }
 
   private propose(): void {
@@ -133,7 +153,7 @@ export class OrderedConfig {
     const release = stream.ingest.hold();
     let resolve = (): void => {};
     const done = new Promise<void>((resolved) => (resolve = resolved));
-    this.change = { json, done, resolve, release };
+    this.change = { config, json, done, resolve, release };
   }
 
   /** Also when the term is over. */
@@ -160,11 +180,11 @@ export class OrderedConfig {
   }
 
   private applyLogged(logged: LoggedConfig, index: number): Promise<void> | undefined {
-    const config = streamConfigOf(decodeStrictly(logged.json, streamConfigShape));
+    const own = this.change?.json.equals(logged.json) === true ? this.change.config : undefined;
+    const config = own ?? streamConfigOf(decodeStrictly(logged.json, streamConfigShape));
     this.logged = logged;
     this.compared = undefined;
-    const isAwaited = this.change?.json.equals(logged.json) === true;
-    if (!isAwaited && (this.hasSeen(index) || this.files.has(config))) return undefined;
+    if (own === undefined && (this.hasSeen(index) || this.files.has(config))) return undefined;
     return this.use(config, index).then(() => this.endChange());
   }
 

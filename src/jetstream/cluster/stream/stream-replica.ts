@@ -202,6 +202,7 @@ export class StreamReplica implements Replica, StateMachine {
   }
 
   onClosed(): void {
+    this.config?.close();
     this.checks?.close();
   }
 

@@ -2,8 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MetaGroup } from '../../src/jetstream/cluster/meta/meta-group.ts';
+import { LoggedExpiry } from '../../src/jetstream/cluster/stream/logged-expiry.ts';
 import { OrderedConfig } from '../../src/jetstream/cluster/stream/ordered-config.ts';
 import { RaftGroup } from '../../src/jetstream/groups/raft-group.ts';
+import { StreamIngest } from '../../src/jetstream/stream/ingest.ts';
 import type { Patches } from '../sim/replication/patches.ts';
 import { copiesOf, differenceOf } from '../sim/replication/replicas.ts';
 import type { JsClient } from './harness/js-client.ts';
@@ -201,6 +203,48 @@ test('clocks that differ make no difference in what expires, or in what limits t
   await cluster.sleep(3000);
   await fill(client, 2);
   await assertEqual(cluster, 5);
+});
+
+const withMarkers = {
+  allow_msg_ttl: true,
+  subject_delete_marker_ttl: 60e9,
+  max_age: 5e9,
+  duplicate_window: 1e9,
+};
+
+test('a marker does not roll up a message that was on its way when its subject became empty', async (t) => {
+  const { cluster, client, n1 } = await withStream(withMarkers);
+  await client.store('S.a', 'old');
+  let stored: Promise<number> | undefined;
+  patchesOf(t).around(LoggedExpiry, 'propose', (_expiry, propose) => {
+    propose();
+    stored ??= client.store('S.a', 'new');
+  });
+  cluster.platform.network.link.latencyMs = 2;
+  await cluster.sleep(6000);
+  assert.equal(await stored, 2);
+  assert.equal(streamOn(n1).store.state().lastSequence, 2);
+  await assertEqual(cluster, 1);
+});
+
+test('the next leader publishes the markers that its predecessor owed', async (t) => {
+  const { cluster, client, n1 } = await withStream(withMarkers);
+  await client.store('S.a');
+  patchesOf(t).around(
+    StreamIngest,
+    'publishInternal',
+    (ingest, publish) => ingest.stream === streamOn(n1) || publish(),
+  );
+  await cluster.sleep(6000);
+  for (let i = 0; i < 2; i++) {
+    await client.api('STREAM.LEADER.STEPDOWN.S', {
+      placement: { preferred: i === 0 ? 'n2' : 'n3' },
+    });
+    await cluster.leaderOf('S');
+  }
+  const { message } = await client.api('STREAM.MSG.GET.S', { last_by_subj: 'S.a' });
+  assert.equal(message.seq, 2);
+  assert.match(atob(message.hdrs), /Nats-Marker-Reason: MaxAge/);
 });
 
 test('after a long rest much expires, in entries of bounded work', async () => {

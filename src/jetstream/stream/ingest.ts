@@ -67,6 +67,8 @@ export interface InternalMsg {
   /** Of a message from another stream, with its sequence there. */
   readonly inflow?: Inflow | undefined;
   readonly origin?: number | undefined;
+  /** It says that its subject is empty, and would roll up a message that has come meanwhile. */
+  readonly isMarker?: boolean | undefined;
 }
 
 const msgIdOnly = 1 << headers.msgId;
@@ -369,7 +371,7 @@ export class StreamIngest implements StreamPart, Tail {
   publishInternal(msg: InternalMsg): void {
     if (this.stream.closed || this.stream.replica?.group.leads === false) return;
     // Written out: a spread takes a tenth of the time of a message that comes from another stream.
-    const { subject, header, payload, sequence, timeHi, timeLo, inflow, origin } = msg;
+    const { subject, header, payload, sequence, timeHi, timeLo, inflow, origin, isMarker } = msg;
     this.late.add({
       subject,
       reply: '',
@@ -381,6 +383,7 @@ export class StreamIngest implements StreamPart, Tail {
       timeLo,
       inflow,
       origin,
+      isMarker,
     });
   }
 

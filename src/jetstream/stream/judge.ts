@@ -48,6 +48,7 @@ export class Judge implements LateHost {
   process(msg: LateMsg): void {
     const { inflow, sequence } = msg;
     const { store } = this;
+    if (msg.isMarker === true && store.stagedSubjectSequence(msg.subject) > 0) return;
     if (inflow === undefined) {
       this.judge(msg);
       return;

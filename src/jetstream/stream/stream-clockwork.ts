@@ -164,7 +164,7 @@ export class StreamClockwork implements StreamPart {
     const { markers } = this;
     this.markers = [];
     for (const subject of markers) {
-      ingest.publishInternal({ subject, header, payload: nothing, ...anywhere });
+      ingest.publishInternal({ subject, header, payload: nothing, isMarker: true, ...anywhere });
     }
   }
 

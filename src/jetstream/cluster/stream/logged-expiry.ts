@@ -20,6 +20,8 @@ const futileMax = 8;
 export class LoggedExpiry {
   /** The leader has one entry under way at a time. */
   isProposed = false;
+  /** Subjects that the last entry has emptied. Its leader may have ended before it proposed their markers. */
+  readonly markersDue: string[] = [];
   private stepMs = stepMsMin;
 
   /** `dueMs`: when the first message expires. */
@@ -35,6 +37,7 @@ export class LoggedExpiry {
 
   async apply(store: StreamStore, entry: Buffer): Promise<void> {
     await store.settled();
+    this.markersDue.length = 0;
     const { msgs } = store.state();
     if (entry.length >= entryBytes)
       await expireAll(store, entry.readUInt32LE(0), entry.readUInt32LE(4));

@@ -79,6 +79,7 @@ export class StreamReplica implements Replica, StateMachine {
     this.part = {
       onConfig: () => this.applier.onConfig(),
       onRemoved: (sequence, _subject, _size, reason) => this.onRemoved(sequence, reason),
+      onMarkerDue: (subject) => void this.store.expiry.markersDue.push(subject),
       onSuspect: () => this.repair.onDamage(),
       stop: (deleted) => this.stop(deleted),
     };
@@ -230,6 +231,8 @@ export class StreamReplica implements Replica, StateMachine {
     this.checks.onLeader(true);
     this.server = new MessageServer(stream, group, parts.system, parts.syncSubject);
     stream.setLeads(true);
+    for (const subject of store.expiry.markersDue) stream.ingest.onMarkerDue(subject);
+    stream.ingest.onCommitted();
     // Only a snapshot tells others of messages that are older than the group.
     if (group.snapshots.index === 0 && lastSequence > 0) void group.snapshots.take();
     if (!this.isEnding) parts.onLeader(true);

@@ -20,8 +20,8 @@ const futileMax = 8;
 export class LoggedExpiry {
   /** The leader has one entry under way at a time. */
   isProposed = false;
-  /** Subjects that the last entry has emptied. Its leader may have ended before it proposed their markers. */
-  readonly markersDue: string[] = [];
+  /** Subjects that the last entry has emptied, until they get a message. Its leader may have ended before it proposed their markers. */
+  readonly markersDue = new Set<string>();
   private stepMs = stepMsMin;
 
   /** `dueMs`: when the first message expires. */
@@ -37,7 +37,7 @@ export class LoggedExpiry {
 
   async apply(store: StreamStore, entry: Buffer): Promise<void> {
     await store.settled();
-    this.markersDue.length = 0;
+    this.markersDue.clear();
     const { msgs } = store.state();
     if (entry.length >= entryBytes)
       await expireAll(store, entry.readUInt32LE(0), entry.readUInt32LE(4));

@@ -234,6 +234,8 @@ export class StreamApplier {
         this.host.stream.ingest,
       );
     }
+    const { markersDue } = this.host.store.expiry;
+    if (markersDue.size > 0) markersDue.delete(subject);
     const stored = local.stage(staged);
     invariant(stored === sequence, 'a message is stored under the sequence that the log gives it');
     this.isEnforced = false;

@@ -79,7 +79,7 @@ export class StreamReplica implements Replica, StateMachine {
     this.part = {
       onConfig: () => this.applier.onConfig(),
       onRemoved: (sequence, _subject, _size, reason) => this.onRemoved(sequence, reason),
-      onMarkerDue: (subject) => void this.store.expiry.markersDue.push(subject),
+      onMarkerDue: (subject) => void this.store.expiry.markersDue.add(subject),
       onSuspect: () => this.repair.onDamage(),
       stop: (deleted) => this.stop(deleted),
     };

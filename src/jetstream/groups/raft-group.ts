@@ -8,7 +8,7 @@
  */
 
 import { errorText } from '../../base/error-text.ts';
-import { InvariantError } from '../../base/invariant.ts';
+import { InvariantError, invariant } from '../../base/invariant.ts';
 import type { Clock, Random, Scheduler, Timers } from '../../platform/clock.ts';
 import type { Logger } from '../../platform/logger.ts';
 import { type Entry, encodeAppendEntry, entryTypes } from '../../raft/append-entry.ts';
@@ -342,7 +342,9 @@ export class RaftGroup implements Sleeper {
   private write(): boolean {
     const { core, files, queue } = this;
     const { truncateTo, hardState, install, append, applyThrough } = core.effects;
+    invariant(applyThrough <= core.lastIndex, 'only what the log has is committed');
     if (truncateTo >= 0) {
+      invariant(truncateTo >= queue.applied, 'what is applied stays in the log');
       files.log.truncate(truncateTo);
       queue.truncate(truncateTo);
     }

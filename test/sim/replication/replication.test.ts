@@ -21,6 +21,10 @@ test('a preferred leader that was cut off is not elected by a member that lost i
   assertSound(await simulateReplication(10_374));
 });
 
+test('seeds in which a slow catch-up, or a change while a replica lags, can go wrong', async () => {
+  for (const seed of [105, 42]) assertSound(await simulateReplication(seed));
+});
+
 test('random clusters keep their promises, and a seed takes the same course again', async () => {
   const runs = await eachSeed(3, (seed) => simulateReplication(seed));
   for (const run of runs) assertSound(run);

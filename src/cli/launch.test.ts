@@ -103,6 +103,7 @@ test('a server whose files were replaced by an upgrade loads its own parts', {
     fs.cpSync(join(__PROJECT_ROOT__, 'dist', name), join(dir, 'dist', name));
   fs.writeFileSync(join(dir, 'conf'), 'listen: "127.0.0.1:-1"');
   const server = spawn(process.execPath, ['bin/tnatsd.cjs', '-c', 'conf'], { cwd: dir });
+  const exited = new Promise((resolve) => server.once('exit', resolve));
   t.after(() => server.kill('SIGKILL'));
   let verdict = '';
   for await (const line of createInterface(server.stderr)) {
@@ -112,6 +113,9 @@ test('a server whose files were replaced by an upgrade loads its own parts', {
     for (const name of parts) fs.rmSync(join(dir, 'dist', name));
     server.kill('SIGHUP');
   }
+  // It may still write its code cache into the folder that is about to be removed.
+  server.kill('SIGKILL');
+  await exited;
   assert.match(verdict, /Reloaded/);
 });
 

@@ -14,8 +14,17 @@ declare const __PROJECT_ROOT__: string;
 
 function contentOf({ storeDir }: ProcessJsNode): Map<string, Buffer> {
   const paths = readdirSync(storeDir, { recursive: true, encoding: 'utf8' });
-  const files = paths.filter((path) => statSync(join(storeDir, path)).isFile());
-  return new Map(files.map((path) => [path, readFileSync(join(storeDir, path))]));
+  const content = new Map<string, Buffer>();
+  for (const path of paths) {
+    try {
+      if (statSync(join(storeDir, path)).isFile())
+        content.set(path, readFileSync(join(storeDir, path)));
+    } catch (error) {
+      // A running server renames and removes files.
+      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
+    }
+  }
+  return content;
 }
 
 function filesWithSecret(node: ProcessJsNode): string[] {

@@ -43,10 +43,14 @@ export async function checkEmulated(
   { root }: Image,
   emulator: string,
 ): Promise<void> {
-  const flags = ['-a', '127.0.0.1', '-p', '-1', '-js', '-sd', temporaryFolder(t)];
+  const removals: (() => unknown)[] = [];
+  const store = temporaryFolder({ after: (remove) => void removals.push(remove) });
+  const flags = ['-a', '127.0.0.1', '-p', '-1', '-js', '-sd', store];
   const server = start(t, [emulator, '-L', root, join(root, 'nats-server'), ...flags], {
     PATH: process.env.PATH,
   });
+  // After the end of the server, which may still be writing there.
+  for (const remove of removals) t.after(remove);
   const [, port] = await server.logs(/client connections on \S+:(\d+)\n/);
   const client = await connect({ port: Number(port), reconnect: false });
   await client.request('$JS.API.STREAM.CREATE.S', '{"name":"S"}', { timeout: 60_000 });

@@ -12,12 +12,7 @@ import type { JsClient } from './harness/js-client.ts';
 import type { SimJsCluster } from './harness/sim-js-cluster.ts';
 import type { SimJsNode } from './harness/sim-js-node.ts';
 import { logged, patchesOf, streamOn, untilHealthy, withStream } from './healing-steps.ts';
-import { create } from './stream-works.ts';
-
-async function update(client: JsClient, changes: object): Promise<void> {
-  const { config } = await client.api('STREAM.INFO.S');
-  await client.api('STREAM.UPDATE.S', { ...config, ...changes });
-}
+import { create, update } from './stream-works.ts';
 
 async function fill(client: JsClient, count: number, headers = {}): Promise<void> {
   for (let i = 0; i < count; i++) await client.store(`S.${i % 3}`, 'x', { headers });

@@ -8,6 +8,12 @@ export function create(client: JsClient, name: string, more: object = {}): Promi
   return client.api(`STREAM.CREATE.${name}`, config, { timeoutMs: 20_000 });
 }
 
+/** Of the stream S. */
+export async function update(client: JsClient, changes: object): Promise<void> {
+  const { config } = await client.api('STREAM.INFO.S');
+  await client.api('STREAM.UPDATE.S', { ...config, ...changes });
+}
+
 /** Resolves with a client of that server, once it leads. */
 export async function lead(cluster: JsCluster, stream: string, node: JsNode): Promise<JsClient> {
   const client = cluster.client(node);

@@ -5,9 +5,8 @@ import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { temporaryFolder } from '../conformance/spawned-server.ts';
-import type { JsClient } from './harness/js-client.ts';
 import { ProcessJsCluster, type ProcessJsNode } from './harness/process-js-cluster.ts';
-import { create, lead, sameEverywhere } from './stream-works.ts';
+import { create, lead, sameEverywhere, update } from './stream-works.ts';
 
 const release = 'c15bc64';
 const hasHistory =
@@ -24,11 +23,6 @@ function buildRelease(t: TestContext): string[] {
   symlinkSync(join(__PROJECT_ROOT__, 'node_modules'), join(cwd, 'node_modules'));
   execFileSync(process.execPath, ['scripts/build.mjs'], { cwd });
   return ['sh', '-c', 'node=$1; shift 2; exec "$node" "$0" "$@"', join(cwd, 'bin/nats-server.cjs')];
-}
-
-async function update(client: JsClient, changes: object): Promise<void> {
-  const { config } = await client.api('STREAM.INFO.S');
-  await client.api('STREAM.UPDATE.S', { ...config, ...changes });
 }
 
 async function untilHealthy(cluster: ProcessJsCluster): Promise<void> {

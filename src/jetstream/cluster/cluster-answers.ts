@@ -1,6 +1,7 @@
 /** Answers to requests that another server may have taken: an assignment says who has asked. */
 import { Buffer } from 'node:buffer';
 import { wireSubject } from '../../subject/tokens.ts';
+import { Delays } from './delays.ts';
 import type { JetStreamCluster } from './jetstream-cluster.ts';
 import { accountOf, type Requester } from './meta/assignment.ts';
 
@@ -49,13 +50,7 @@ export class ClusterAnswers {
   async whenWithdrawn(account: string): Promise<void> {
     const { host, js } = this.cluster;
     const trips = [...host.routesOf(account)].map(({ pings }) => pings.roundTrip());
-    // Also while the server stops, when other delays have ended.
-    await new Promise<void>((resolve) => {
-      const timer = js.host.timers.after(withdrawnMs, resolve);
-      void Promise.all(trips).then(() => {
-        timer.clear();
-        resolve();
-      });
-    });
+    // Not those of the cluster: they have ended when a stopping server hands over.
+    await new Delays(js.host.timers).wait(withdrawnMs, Promise.all(trips));
   }
 }

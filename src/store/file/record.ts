@@ -34,6 +34,9 @@ export interface RecordMemory {
   readonly view: DataView;
 }
 
+export const viewOf = ({ buffer, byteOffset, length }: Buffer): DataView =>
+  new DataView(buffer, byteOffset, length);
+
 export interface RecordParts {
   readonly subject: string;
   readonly header: Buffer | undefined;

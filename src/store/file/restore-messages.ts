@@ -19,6 +19,7 @@ import {
   recordSize,
   sequenceAt,
   sizeAt,
+  viewOf,
 } from './record.ts';
 import { StoreKeys } from './store-keys.ts';
 import { type FileStoreParts, filePermissions } from './store-parts.ts';
@@ -119,6 +120,3 @@ function recordOf(msg: RestoredMsg, key: HighwayKey): Buffer {
   encodeRecord({ buffer, view: viewOf(buffer) }, 0, size, msg.sequence, msg, key);
   return buffer;
 }
-
-const viewOf = ({ buffer, byteOffset, length }: Buffer): DataView =>
-  new DataView(buffer, byteOffset, length);

@@ -19,6 +19,7 @@ import {
   recordSize,
   sequenceAt,
   sizeAt,
+  viewOf,
 } from '../file/record.ts';
 import type { StoreKeys } from '../file/store-keys.ts';
 import type { BlockStream } from '../format/block-stream.ts';
@@ -258,9 +259,6 @@ function notThere(error: NodeJS.ErrnoException): number {
   if (error.code === 'ENOENT') return 0;
   throw error;
 }
-
-const viewOf = ({ buffer, byteOffset, length }: Buffer): DataView =>
-  new DataView(buffer, byteOffset, length);
 
 function isEntryAt(key: HighwayKey, bytes: Buffer, at: number, view = viewOf(bytes)): boolean {
   if (!plausibleAt(view, at, bytes.length)) return false;

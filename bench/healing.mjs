@@ -1,27 +1,11 @@
 // Measures how long one of three servers needs to have everything again, while publishing goes on: from its start until
 // /healthz is ok and its own store has all that the leader had at that start. It has missed messages, or has lost its disk.
 import { readFileSync, rmSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { freshStore, startServer } from './servers.mjs';
+import { freshStore, lastingPort, startServer } from './servers.mjs';
 
 const patienceMs = 300_000;
-
-/** Below those that the system gives to outgoing connections, one of which could take it while its server is away. */
-const ports = { first: 30_000, count: 2700 };
-let nextPort = process.pid;
-
-async function lastingPort() {
-  for (;;) {
-    const port = ports.first + (nextPort++ % ports.count);
-    const isFree = await new Promise((resolve) => {
-      const probe = createServer().once('error', () => resolve(false));
-      probe.listen(port, '127.0.0.1', () => probe.close(() => resolve(true)));
-    });
-    if (isFree) return port;
-  }
-}
 
 async function startNodes(arm, store) {
   const nodes = [];

@@ -33,7 +33,7 @@ export function jetStreamArms(row, arms) {
   known.floor = { label: 'one fdatasync per round trip', floor: true };
   // In a cluster tnatsd always syncs.
   const third = row.flags.replicas ? 'always' : 'interval';
-  const more = row.storesNothing || row.load === 'healing' ? [] : [third, ...(row.more ?? [])];
+  const more = row.storesNothing || row.isPair ? [] : [third, ...(row.more ?? [])];
   const made = ['reference', 'tested', ...more].map((id) => {
     const { of, label, config, share = 1 } = variants[id];
     return {
@@ -216,27 +216,93 @@ const idle = (name, title, metric, unit) =>
     },
   );
 
+/** What is measured is a time, of tnatsd and of nats-server as it comes. */
+const timed = { unit: 'milliseconds', lower: true, isPair: true, timeoutMs: 900_000 };
+
 const healing = (name, title, flags, count, more = {}) =>
   replicated(name, title, 'healing', flags, 0, {
+    ...timed,
     group: 'js-heal',
     metric: 'healed_ms',
-    unit: 'milliseconds',
-    lower: true,
     rounds: 3,
-    timeoutMs: 900_000,
     work: { count },
     quickWork: { count: 500 },
     goals: [goal('tested', 'reference', 0.8)],
     ...more,
   });
 
+/** So many times nats-server as it comes, and with `sync_interval: always`. */
+const ahead = (ofDefault, ofAlways) => [
+  goal('tested', 'reference', ofDefault),
+  goal('tested', 'always', ofAlways),
+];
+
+const tasks = [
+  ['stream', 'a stream is made', 1, 40],
+  ['durable', 'a durable is made', 1, 40],
+  ['watcher', 'a watcher (R1, memory) is made and deleted, 20 at once', 20, 1000],
+  ['again', 'a durable is made again, unchanged, 20 at once', 20, 3000],
+  ['both', '1,000 streams with a durable each, 10 at once', 10, 1000, 1],
+];
+
+/** With all the processor time there is, and as in pods with a limit. */
+const administration = [undefined, 1 / 4].flatMap((coreShare) =>
+  tasks.map(([name, title, requesters, count, least = 1 / 1.5]) =>
+    replicated(
+      `make-${name}${coreShare ? '-slow' : ''}`,
+      `${title}${coreShare ? ', a quarter of a core each' : ''}`,
+      `js-make-${name}`,
+      { requesters },
+      0,
+      {
+        ...timed,
+        group: 'js-admin',
+        metric: 'each_ms',
+        coreShare,
+        rounds: 3,
+        work: { count, warmup: name === 'both' ? 0 : count / 5 },
+        quickWork: { count: 2 },
+        goals: [goal('tested', 'reference', Number(least.toFixed(2)))],
+      },
+    ),
+  ),
+);
+
+const failover = (name, title, streams) =>
+  replicated(name, `kill -9, ${title}`, 'js-failover', { streams, requesters: 8, seconds: 3 }, 0, {
+    ...timed,
+    group: 'js-admin',
+    metric: 'healed_ms',
+    rounds: 3,
+    quick: { streams: 2, seconds: 0.2 },
+    goals: [goal('tested', 'reference', 5)],
+  });
+
+const four = { publishers: 4 };
+
 export const replicatedRows = [
-  replicated('async', 'async, 4 publishers, 128 B', 'js-async', { publishers: 4 }, 30_000, {
-    goals: [goal('tested', 'reference', 1), goal('tested', 'always', 10)],
+  replicated('async', 'async, 4 publishers, 128 B', 'js-async', four, 30_000, {
+    goals: ahead(1.3, 1.8),
     smoke: true,
   }),
+  replicated('async-1k', 'async, 4 publishers, 1 KiB', 'js-async', { ...four, size: 1024 }, 20_000, {
+    goals: ahead(1, 1.3),
+  }),
+  replicated('memory', 'async, 4 publishers, 128 B, in memory', 'js-async', { ...four, memory: true }, 30_000, {
+    goals: ahead(1.3, 1.3),
+  }),
+  replicated('waiting', '50 publishers that each wait, 128 B', 'js-waiting', { publishers: 50 }, 10_000, {
+    goals: ahead(1, 1.6),
+  }),
+  replicated('kv-put', 'KV put, 20 at a time, 128 B', 'js-kv-put', { subjects: 1000, requesters: 20 }, 10_000, {
+    goals: ahead(0.8, 1.3),
+  }),
   replicated('sync', 'one publisher awaits each acknowledgement, 128 B', 'js-sync', {}, 1_000, {
-    goals: [goal('tested', 'reference', 0.6)],
+    more: ['floor'],
+    goals: [...ahead(0.5, 1.1), goal('tested', 'floor', 0.8)],
+  }),
+  replicated('fetch', 'fetch by 500, each acknowledged, 128 B', 'js-acked', {}, 20_000, {
+    goals: ahead(1.2, 1.3),
   }),
   replicated('consume', 'pull consumer, consume, 128 B', 'js-consume', read, 30_000, {
     quick: readQuick,
@@ -254,4 +320,7 @@ export const replicatedRows = [
     losesDisk: true,
     smoke: true,
   }),
+  ...administration,
+  failover('failover', 'until the stream takes messages again', 1),
+  failover('failover1000', 'until 1,000 streams take messages again', 1000),
 ];

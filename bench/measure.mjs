@@ -8,6 +8,7 @@ import { jetStreamArms } from './jetstream-rows.mjs';
 import { answersJetStream, freshStore, own, startCluster, startServer } from './servers.mjs';
 import { measureStart } from './start-time.mjs';
 import { roundOrder } from './statistics.mjs';
+import { throttle } from './throttle.mjs';
 
 const generatorTimeoutMs = 150_000;
 /** Other programs may use so many cores in a round that is called calm. */
@@ -63,10 +64,18 @@ export async function startFor(context, row, arm) {
   }
 }
 
-function startWithStore(arm, { flags: { replicas: nodes }, mqtt }, store) {
+async function startWithStore(arm, { flags: { replicas: nodes }, mqtt, coreShare }, store) {
   if (nodes === undefined) return startServer(arm, { config: arm.config({ store }), mqtt });
   const more = (i) => `server_name: n${i}\n${arm.config({ store: join(store, `n${i}`) })}`;
-  return startCluster(arm, { nodes, more });
+  const cluster = await startCluster(arm, { nodes, more });
+  if (coreShare === undefined) return cluster;
+  const pids = [cluster.pid, ...cluster.peers];
+  const release = throttle(() => pids, coreShare);
+  const stop = () => {
+    release();
+    return cluster.stop();
+  };
+  return { ...cluster, stop };
 }
 
 /** The disk alone, without a server. */
@@ -74,7 +83,7 @@ async function measureFloor(context, row, work) {
   const store = freshStore(context.storeParent);
   try {
     const none = { url: '', pid: 0 };
-    const flags = { size: row.flags.size, dir: store.path };
+    const flags = { size: row.flags.size, replicas: row.flags.replicas ?? 1, dir: store.path };
     return await runGenerator(context, none, { load: 'sync-floor', flags }, work);
   } finally {
     store.remove();

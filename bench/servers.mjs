@@ -74,6 +74,21 @@ export function freePort() {
   });
 }
 
+/** Below those that the system gives to outgoing connections, one of which could take it while its server is not there. */
+const ports = { first: 30_000, count: 2700 };
+let nextPort = process.pid;
+
+export async function lastingPort() {
+  for (;;) {
+    const port = ports.first + (nextPort++ % ports.count);
+    const isFree = await new Promise((resolve) => {
+      const probe = net.createServer().once('error', () => resolve(false));
+      probe.listen(port, '127.0.0.1', () => probe.close(() => resolve(true)));
+    });
+    if (isFree) return port;
+  }
+}
+
 /** Resolves with the time (performance.now) when the first byte of INFO arrived. */
 export async function firstByte(port, child, deadlineMs) {
   const end = performance.now() + deadlineMs;
@@ -184,15 +199,15 @@ async function startOnce(arm, setup) {
  *   configuration, by index
  */
 export async function startCluster(arm, { nodes, others = arm, more = () => '' }) {
-  const ports = [];
-  for (let i = 0; i < nodes; i++) ports.push(await freePort());
-  const routes = ports.map((port) => `nats://127.0.0.1:${port}`).join(', ');
+  const routePorts = [];
+  for (let i = 0; i < nodes; i++) routePorts.push(await lastingPort());
+  const routes = routePorts.map((port) => `nats://127.0.0.1:${port}`).join(', ');
   const servers = [];
   const stop = async () => {
     for (const server of servers) await server.stop();
   };
   try {
-    for (const [i, port] of ports.entries()) {
+    for (const [i, port] of routePorts.entries()) {
       const config = `cluster { name: bench, listen: "127.0.0.1:${port}", routes: [${routes}] }`;
       servers.push(await startServer(i === 0 ? arm : others, { config: more(i) + config }));
     }

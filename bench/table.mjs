@@ -8,7 +8,7 @@ const units = {
   perSecond: (n) =>
     n >= 1e6 ? [(x) => (x / 1e6).toFixed(2), 'M/s'] : [(x) => (x / 1e3).toFixed(1), 'k/s'],
   microseconds: () => [(x) => x.toFixed(0), 'µs'],
-  milliseconds: () => [(x) => x.toFixed(0), 'ms'],
+  milliseconds: (n) => [(x) => x.toFixed(n < 20 ? 1 : 0), 'ms'],
   percent: () => [(x) => (x * 100).toFixed(1), '%'],
   mebibytes: () => [(x) => (x / MiB).toFixed(1), 'MiB'],
 };

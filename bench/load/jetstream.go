@@ -30,6 +30,7 @@ type jsClient struct {
 	nc       *nats.Conn
 	js       jetstream.JetStream
 	replicas int
+	memory   bool
 }
 
 func (l *load) openJetStream(name string) (*jsClient, error) {
@@ -43,7 +44,7 @@ func (l *load) openJetStream(name string) (*jsClient, error) {
 		jetstream.WithPublishAsyncErrHandler(func(_ jetstream.JetStream, _ *nats.Msg, err error) {
 			report(fmt.Errorf("publish: %w", err))
 		}))
-	return &jsClient{nc, js, l.replicas}, err
+	return &jsClient{nc, js, l.replicas, l.memory}, err
 }
 
 func (l *load) openJetStreams(n int, name string) ([]*jsClient, error) {
@@ -63,6 +64,9 @@ func (c *jsClient) create(config jetstream.StreamConfig) error {
 	if config.Name == "" {
 		config.Name = benchStream
 		config.Subjects = []string{benchSubject, benchSubject + ".>"}
+	}
+	if c.memory {
+		config.Storage = jetstream.MemoryStorage
 	}
 	if c.replicas > 1 {
 		if err := c.place(config); err != nil {
@@ -199,6 +203,34 @@ func (l *load) publishOneByOne(c *jsClient) (result, error) {
 	return r, nil
 }
 
+// runJsWaiting measures publishers that each await every acknowledgement, on a connection of their own.
+func runJsWaiting(l *load) (result, error) {
+	clients, err := l.openJetStreams(l.publishers, "publisher")
+	if err != nil {
+		return result{}, err
+	}
+	if err := clients[0].create(jetstream.StreamConfig{}); err != nil {
+		return result{}, err
+	}
+	ctx, cancel := background()
+	defer cancel()
+	payload := payloadOf(l.size)
+	publish := func(c *jsClient, _, share int) (err error) {
+		for n := 0; n < share && err == nil; n++ {
+			_, err = c.js.Publish(ctx, benchSubject, payload)
+		}
+		return err
+	}
+	if err := each(clients, l.warmup, publish); err != nil {
+		return result{}, err
+	}
+	w := openWindow(l.pid)
+	if err := each(clients, l.count, publish); err != nil {
+		return result{}, err
+	}
+	return w.close(int64(l.count)), clients[0].expect(benchStream, l.count+l.warmup)
+}
+
 // runJsAsync measures publishers with many messages under way each, to one stream or to several in turn.
 func runJsAsync(l *load) (result, error) {
 	clients, err := l.openJetStreams(l.publishers, "publisher")
@@ -328,6 +360,17 @@ func (l *load) askConcurrently(count int, operation func(n int) error) error {
 	return all
 }
 
+func (c *jsClient) createBucket() (bucket jetstream.KeyValue, err error) {
+	err = retry(func(ctx context.Context) error {
+		bucket, err = c.js.CreateKeyValue(ctx, jetstream.KeyValueConfig{Bucket: "bench", Replicas: c.replicas})
+		return err
+	})
+	if err != nil || c.replicas == 1 {
+		return bucket, err
+	}
+	return bucket, c.leadHere("KV_bench")
+}
+
 // runJsKv measures put or get of a bucket.
 func runJsKv(get bool) func(*load) (result, error) {
 	return func(l *load) (result, error) {
@@ -337,7 +380,7 @@ func runJsKv(get bool) func(*load) (result, error) {
 		}
 		ctx, cancel := background()
 		defer cancel()
-		bucket, err := c.js.CreateKeyValue(ctx, jetstream.KeyValueConfig{Bucket: "bench"})
+		bucket, err := c.createBucket()
 		if err != nil {
 			return result{}, err
 		}

@@ -50,23 +50,26 @@ func (c *jsClient) leadHere(stream string) error {
 	})
 }
 
+// makeStreams makes replicated streams with one message each.
+func (l *load) makeStreams(c *jsClient) error {
+	return l.askConcurrently(l.streams, func(n int) error {
+		if err := c.place(jetstream.StreamConfig{Name: numberedStream(n)}); err != nil {
+			return err
+		}
+		return retry(func(ctx context.Context) error {
+			_, err := c.js.Publish(ctx, numberedStream(n), payloadOf(l.size))
+			return err
+		})
+	})
+}
+
 // runJsIdle measures what a server spends on replicated streams with one message each.
 func runJsIdle(l *load) (result, error) {
 	c, err := l.openJetStream("maker")
 	if err != nil {
 		return result{}, err
 	}
-	err = l.askConcurrently(l.streams, func(n int) error {
-		name := fmt.Sprintf("%s%d", benchStream, n)
-		if err := c.place(jetstream.StreamConfig{Name: name}); err != nil {
-			return err
-		}
-		return retry(func(ctx context.Context) error {
-			_, err := c.js.Publish(ctx, name, payloadOf(l.size))
-			return err
-		})
-	})
-	if err != nil {
+	if err := l.makeStreams(c); err != nil {
 		return result{}, err
 	}
 	rest := time.Duration(l.seconds * float64(time.Second))

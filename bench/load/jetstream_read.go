@@ -138,13 +138,17 @@ func readPush(ctx context.Context, c *jsClient, count int) error {
 	return c.js.DeleteConsumer(ctx, benchStream, consumer.CachedInfo().Name)
 }
 
-// runJsWork measures a work queue: every message is taken, acknowledged and thereby removed.
-func runJsWork(l *load) (result, error) {
+// runJsAcknowledged measures a durable of which every message is taken and acknowledged; a work queue then removes it.
+func runJsAcknowledged(retention jetstream.RetentionPolicy) func(*load) (result, error) {
+	return func(l *load) (result, error) { return l.acknowledgeAll(retention) }
+}
+
+func (l *load) acknowledgeAll(retention jetstream.RetentionPolicy) (result, error) {
 	c, err := l.openJetStream("worker")
 	if err != nil {
 		return result{}, err
 	}
-	if err := c.create(jetstream.StreamConfig{Retention: jetstream.WorkQueuePolicy}); err != nil {
+	if err := c.create(jetstream.StreamConfig{Retention: retention}); err != nil {
 		return result{}, err
 	}
 	if err := l.preload(oneSubject, l.count+l.warmup); err != nil {
@@ -168,6 +172,9 @@ func runJsWork(l *load) (result, error) {
 		return result{}, err
 	}
 	r := w.close(int64(l.count))
+	if retention != jetstream.WorkQueuePolicy {
+		return r, troubled()
+	}
 	// In a cluster the stream removes a message after its acknowledgement was answered.
 	return r, retry(func(context.Context) error { return c.expect(benchStream, 0) })
 }

@@ -45,6 +45,7 @@ type load struct {
 	seed          int64
 	streams       int
 	replicas      int
+	memory        bool
 	consumers     int
 	inflight      int
 	stored        int
@@ -63,6 +64,7 @@ var kinds = map[string]func(*load) (result, error){
 	"soak":    runSoak,
 
 	"js-sync":      runJsSync,
+	"js-waiting":   runJsWaiting,
 	"js-async":     runJsAsync,
 	"js-atomic":    runJsBatches(jetstream.StreamConfig{AllowAtomicPublish: true}, publishAtomic),
 	"js-fast":      runJsBatches(jetstream.StreamConfig{AllowBatchPublish: true}, publishFast),
@@ -70,7 +72,8 @@ var kinds = map[string]func(*load) (result, error){
 	"js-consume":   runJsRead(readConsume),
 	"js-fetch":     runJsRead(readFetch),
 	"js-push":      runJsRead(readPush),
-	"js-work":      runJsWork,
+	"js-work":      runJsAcknowledged(jetstream.WorkQueuePolicy),
+	"js-acked":     runJsAcknowledged(jetstream.LimitsPolicy),
 	"js-kv-put":    runJsKv(false),
 	"js-kv-get":    runJsKv(true),
 	"js-direct":    runJsDirect,
@@ -81,6 +84,13 @@ var kinds = map[string]func(*load) (result, error){
 	"js-fill":      runJsFill,
 	"js-trickle":   runJsTrickle,
 	"sync-floor":   runSyncFloor,
+
+	"js-make-stream":  runJsAdmin(makeStream),
+	"js-make-durable": runJsAdmin(makeDurable),
+	"js-make-again":   runJsAdmin(makeSameDurable),
+	"js-make-both":    runJsAdmin(makeStreamWithDurable),
+	"js-make-watcher": runJsAdmin(makeWatcher),
+	"js-failover":     runJsFailover,
 
 	"mqtt":      runMqtt,
 	"mqtt-hold": runMqttHold,
@@ -100,8 +110,8 @@ func main() {
 		}
 		return
 	}
-	if os.Args[1] == "floor-server" && len(os.Args) == 3 {
-		if err := serveFloor(os.Args[2]); err != nil {
+	if os.Args[1] == "floor-server" && len(os.Args) >= 3 {
+		if err := serveFloor(os.Args[2], os.Args[3:]); err != nil {
 			fail(err)
 		}
 		return
@@ -147,6 +157,7 @@ func parseFlags(args []string) *load {
 	f.Int64Var(&l.seed, "seed", 1, "seed of soak")
 	f.IntVar(&l.streams, "streams", 1, "streams that are published to in turn")
 	f.IntVar(&l.replicas, "replicas", 1, "of each stream, and of pull consumers")
+	f.BoolVar(&l.memory, "memory", false, "streams are kept in memory")
 	f.Func("peer", "process of another server whose CPU time counts, too; may be repeated", func(text string) error {
 		pid, err := strconv.Atoi(text)
 		peerPids = append(peerPids, pid)

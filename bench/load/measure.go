@@ -20,6 +20,9 @@ type result struct {
 	OthersCPU float64 `json:"others_cpu"`
 	// Cores is what each server used while it had nothing to do.
 	Cores float64 `json:"cores,omitempty"`
+	// EachMs is the time of one task of administration, HealedMs that until streams take messages again.
+	EachMs   float64 `json:"each_ms,omitempty"`
+	HealedMs float64 `json:"healed_ms,omitempty"`
 	// Resident memory of the server, bytes; the peak is that of its whole life.
 	RSS     int64 `json:"rss,omitempty"`
 	PeakRSS int64 `json:"peak_rss,omitempty"`

@@ -22,7 +22,7 @@ import {
 import type { Partitions } from '../replication/soak/partitions.ts';
 import { proxyPartitions } from '../replication/soak/proxies.ts';
 import { SoakLoad } from '../replication/soak/soak-load.ts';
-import { throttle } from '../replication/soak/throttle.ts';
+import { throttle } from '../../bench/throttle.mjs';
 
 const text = { type: 'string' } as const;
 const { values } = parseArgs({ options: { minutes: text, seed: text, server: text, node: text } });
@@ -106,7 +106,9 @@ async function playRound(
   load: SoakLoad,
 ): Promise<void> {
   const isThrottled = random.chance(1 / 3);
-  const release = isThrottled ? throttle(cluster.nodes, 0.25) : undefined;
+  const running = (): number[] =>
+    cluster.nodes.flatMap(({ target, isPaused }) => (target && !isPaused ? target.pid : []));
+  const release = isThrottled ? throttle(running, 0.25) : undefined;
   if (isThrottled) say('a quarter of a core for each');
   try {
     watchExits(cluster, load);

@@ -1,0 +1,1 @@
+export function throttle(pids: () => readonly number[], share: number): () => void;

@@ -285,18 +285,46 @@ export const replicatedRows = [
     goals: ahead(1.3, 1.8),
     smoke: true,
   }),
-  replicated('async-1k', 'async, 4 publishers, 1 KiB', 'js-async', { ...four, size: 1024 }, 20_000, {
-    goals: ahead(1, 1.3),
-  }),
-  replicated('memory', 'async, 4 publishers, 128 B, in memory', 'js-async', { ...four, memory: true }, 30_000, {
-    goals: ahead(1.3, 1.3),
-  }),
-  replicated('waiting', '50 publishers that each wait, 128 B', 'js-waiting', { publishers: 50 }, 10_000, {
-    goals: ahead(1, 1.6),
-  }),
-  replicated('kv-put', 'KV put, 20 at a time, 128 B', 'js-kv-put', { subjects: 1000, requesters: 20 }, 10_000, {
-    goals: ahead(0.8, 1.3),
-  }),
+  replicated(
+    'async-1k',
+    'async, 4 publishers, 1 KiB',
+    'js-async',
+    { ...four, size: 1024 },
+    20_000,
+    {
+      goals: ahead(1, 1.3),
+    },
+  ),
+  replicated(
+    'memory',
+    'async, 4 publishers, 128 B, in memory',
+    'js-async',
+    { ...four, memory: true },
+    30_000,
+    {
+      goals: ahead(1.3, 1.3),
+    },
+  ),
+  replicated(
+    'waiting',
+    '50 publishers that each wait, 128 B',
+    'js-waiting',
+    { publishers: 50 },
+    10_000,
+    {
+      goals: ahead(1, 1.6),
+    },
+  ),
+  replicated(
+    'kv-put',
+    'KV put, 20 at a time, 128 B',
+    'js-kv-put',
+    { subjects: 1000, requesters: 20 },
+    10_000,
+    {
+      goals: ahead(0.8, 1.3),
+    },
+  ),
   replicated('sync', 'one publisher awaits each acknowledgement, 128 B', 'js-sync', {}, 1_000, {
     more: ['floor'],
     goals: [...ahead(0.5, 1.1), goal('tested', 'floor', 0.8)],

@@ -79,13 +79,15 @@ export function hash64(key: HighwayKey, ...parts: readonly Uint8Array[]): Buffer
         filled = 0;
       }
       const end = Math.min(part.length, at + inputBytesMax - filled);
-      memory.set(part.subarray(at, end), inputAt + filled);
+      memory.set(end - at === part.length ? part : part.subarray(at, end), inputAt + filled);
       filled += end - at;
       at = end;
     }
   }
   instance.hash(inputAt, filled, begin | flags.finish);
-  return Buffer.from(memory.subarray(0, checksumBytes));
+  const hash = Buffer.allocUnsafe(checksumBytes);
+  for (let i = 0; i < checksumBytes; i++) hash[i] = memory[i]!;
+  return hash;
 }
 
 /** Content of a file with its hash behind it. */

@@ -8,7 +8,7 @@ import { allocate, arenaSlack } from '../base/arena.ts';
 
 const smallSize = 4 * 1024;
 /** A 64 KiB message fits behind the early-flush mark. */
-const largeSize = 144 * 1024;
+export const largeSize = 144 * 1024;
 /** How many buffers outside the arena are kept for reuse. */
 const pooledSmall = 512;
 const pooledLarge = 32;

@@ -10,7 +10,7 @@
  */
 import type { Stream } from '../platform/network.ts';
 import type { FlushQueue } from './flush-queue.ts';
-import { type OutBuffer, returnBuffer, takeBuffer } from './out-buffer.ts';
+import { largeSize, type OutBuffer, returnBuffer, takeBuffer } from './out-buffer.ts';
 
 /** Bytes after which a dirty connection is written before the turn ends. */
 export const earlyFlush = 64 * 1024;
@@ -97,7 +97,7 @@ export class Outbound {
     if (this.pos >= earlyFlush) this.flush();
     if (this.limit - this.pos >= need) return;
     const old = this.current;
-    if (this.pos > 0 && this.pos + need > 4 * earlyFlush) {
+    if (this.pos > 0 && this.pos + need > largeSize) {
       this.flush();
       if (this.limit - this.pos >= need) return;
     }

@@ -54,7 +54,7 @@ export class Aftermath {
       subject: msg.subject(),
       reply: msg.reply(),
       header: header && Buffer.from(header),
-      payload: Buffer.from(msg.payload()),
+      payload: msg.keptPayload(),
       from: from ?? undefined,
     });
   }

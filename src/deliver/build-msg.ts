@@ -1,5 +1,11 @@
 /** Messages that the server makes, in the shape of those that arrive. */
+import { type OutBuffer, takeBuffer } from '../connection/out-buffer.ts';
 import { InboundMsg } from '../wire/inbound-msg.ts';
+
+/** Behind a message, for short copies. */
+const slack = 8;
+/** Two sizes with their blanks, and two line ends. */
+const frameBytesMax = 28;
 
 /** A canonical message as if it had arrived on the wire. `to`: where it goes when that is not its subject. */
 export function buildMsg(
@@ -9,31 +15,67 @@ export function buildMsg(
   header: Buffer | undefined,
   to = '',
 ): InboundMsg {
-  const headerSize = header === undefined ? -1 : header.length;
-  const size = payload.length + (header?.length ?? 0);
-  const sizes = header === undefined ? `${size}` : `${headerSize} ${size}`;
-  const line = `${subject} ${reply === '' ? '' : `${reply} `}${sizes}\r\n`;
-  const parts = [Buffer.from(line, 'latin1'), header ?? empty, payload, lineEnd];
-  if (to !== '') parts.push(Buffer.from(to, 'latin1'));
-  const msg = new InboundMsg();
-  msg.buffer = Buffer.concat(parts);
-  msg.view = new DataView(msg.buffer.buffer, msg.buffer.byteOffset, msg.buffer.length);
-  msg.subjectEnd = subject.length;
-  msg.replyStart = subject.length + 1;
-  msg.replyEnd = msg.replyStart + reply.length;
-  msg.headerSize = headerSize;
-  msg.size = size;
-  msg.sizesEnd = line.length - 2;
-  msg.sizesStart = msg.sizesEnd - sizes.length;
-  msg.tailStart = subject.length + 1;
-  msg.payloadStart = line.length;
-  msg.end = line.length + size + 2;
+  const buffer = Buffer.allocUnsafe(bytesOf(subject, reply, payload, header) + to.length);
+  const view = new DataView(buffer.buffer, buffer.byteOffset, buffer.length);
+  const msg = buildMsgIn({ buffer, view, base: -1 }, subject, reply, payload, header);
   if (to !== '') {
     // The runs of a route begin with the destination: only the general encoder shows the subject.
     msg.tailStart = -1;
-    msg.toEnd = msg.buffer.length;
-    msg.toStart = msg.toEnd - to.length;
+    msg.toStart = msg.end;
+    msg.toEnd = msg.end + buffer.latin1Write(to, msg.end);
   }
+  return msg;
+}
+
+function bytesOf(
+  subject: string,
+  reply: string,
+  payload: Buffer,
+  header: Buffer | undefined,
+): number {
+  const content = payload.length + (header?.length ?? 0);
+  return subject.length + reply.length + content + frameBytesMax + slack;
+}
+
+/** Memory for `buildMsgIn`, to be given to `returnBuffer` when the message is delivered. */
+export function borrowFor(
+  subject: string,
+  reply: string,
+  payload: Buffer,
+  header: Buffer | undefined,
+): OutBuffer {
+  return takeBuffer(bytesOf(subject, reply, payload, header), false);
+}
+
+export function buildMsgIn(
+  { buffer, view, base }: Pick<OutBuffer, 'buffer' | 'view' | 'base'>,
+  subject: string,
+  reply: string,
+  payload: Buffer,
+  header: Buffer | undefined,
+): InboundMsg {
+  const size = payload.length + (header?.length ?? 0);
+  const sizes = header === undefined ? `${size}` : `${header.length} ${size}`;
+  const msg = new InboundMsg();
+  msg.buffer = buffer;
+  msg.view = view;
+  msg.base = base;
+  msg.subjectEnd = subject.length;
+  msg.replyStart = subject.length + 1;
+  msg.replyEnd = msg.replyStart + reply.length;
+  msg.headerSize = header === undefined ? -1 : header.length;
+  msg.size = size;
+  msg.tailStart = subject.length + 1;
+  msg.payloadStart = buffer.latin1Write(
+    `${subject} ${reply === '' ? '' : `${reply} `}${sizes}\r\n`,
+    0,
+  );
+  msg.sizesEnd = msg.payloadStart - 2;
+  msg.sizesStart = msg.sizesEnd - sizes.length;
+  msg.end = msg.payloadStart + size + 2;
+  if (header !== undefined) buffer.set(header, msg.payloadStart);
+  buffer.set(payload, msg.end - 2 - payload.length);
+  view.setUint16(msg.end - 2, 0x0d0a);
   return msg;
 }
 
@@ -41,7 +83,3 @@ export function buildMsg(
 export function withSubject(msg: InboundMsg, subject: string): InboundMsg {
   return buildMsg(subject, msg.reply(), msg.payload(), msg.header());
 }
-
-const empty = Buffer.alloc(0);
-/** CRLF and the slack of short copies. */
-const lineEnd = Buffer.from('\r\n\0\0\0\0\0\0\0\0', 'latin1');

@@ -17,6 +17,7 @@ import { WaysBack } from '../account/ways-back.ts';
 import { type Connection, connectionKinds } from '../connection/connection.ts';
 import type { ServerCounters } from '../connection/connection-host.ts';
 import { fitsPeerLine } from '../connection/link.ts';
+import { returnBuffer } from '../connection/out-buffer.ts';
 import type { Random } from '../platform/clock.ts';
 import type { Members, Route } from '../subject/route.ts';
 import {
@@ -29,7 +30,7 @@ import {
 import { breaksLine } from '../subject/validate.ts';
 import type { InboundMsg } from '../wire/inbound-msg.ts';
 import { Aftermath } from './aftermath.ts';
-import { buildMsg, withSubject } from './build-msg.ts';
+import { borrowFor, buildMsg, buildMsgIn, withSubject } from './build-msg.ts';
 import { appendCanonical, appendGeneral, appendOnce } from './encode.ts';
 import { appendForwarded } from './encode-forwarded.ts';
 import { type Courier, Forwarder, isDenied, originOf, type Passage } from './forward.ts';
@@ -508,7 +509,13 @@ export class Deliverer implements Courier {
     if (breaksLine(subject) || breaksLine(reply)) return 0;
     const { trace } = this;
     this.trace = null;
-    const count = this.deliverAside(null, account, buildMsg(subject, reply, payload, header));
+    const memory = borrowFor(subject, reply, payload, header);
+    const count = this.deliverAside(
+      null,
+      account,
+      buildMsgIn(memory, subject, reply, payload, header),
+    );
+    returnBuffer(memory);
     this.trace = trace;
     return count;
   }

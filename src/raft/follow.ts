@@ -5,9 +5,10 @@
  * silent about everything else; a confirmation too many would be a quorum that does not exist.
  */
 import { invariant } from '../base/invariant.ts';
-import { type AppendEntry, entryTypes } from './append-entry.ts';
+import type { AppendEntry } from './append-entry.ts';
 import { askForCatchUp, hasCaughtUp, isStalled } from './catch-up.ts';
 import type { Incoming } from './effects.ts';
+import { entryTypes } from './entry-list.ts';
 import { annexOf, decodePeerState } from './peer-state.ts';
 import type { RaftState } from './raft-state.ts';
 import { raftTimes } from './rules.ts';
@@ -177,7 +178,8 @@ function noteComplete(state: RaftState): void {
 
 /** Only live: in a log it says who was chosen once. */
 function followTransfer(state: RaftState, { entries }: AppendEntry): void {
-  const isChosen = entries.some(
+  if (entries.areNormal) return;
+  const isChosen = [...entries].some(
     ({ type, data }) => type === entryTypes.leaderTransfer && data.latin1Slice() === state.self,
   );
   if (!isChosen || state.isObserver || state.isJoining) return;
@@ -187,9 +189,9 @@ function followTransfer(state: RaftState, { entries }: AppendEntry): void {
 
 /** Stored entries never look like this, so it is none. */
 function isSnapshot({ entries }: AppendEntry): boolean {
+  if (entries.length !== 2) return false;
   const [snapshot, peers] = entries;
-  const isPair = entries.length === 2 && snapshot!.type === entryTypes.snapshot;
-  return isPair && peers!.type === entryTypes.peerState;
+  return snapshot!.type === entryTypes.snapshot && peers!.type === entryTypes.peerState;
 }
 
 /** The leader's log begins behind it. It takes the place of a log that ends before, or has something else there. */

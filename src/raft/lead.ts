@@ -4,9 +4,10 @@
  * Its own entries leave at once, while its log is still being written; it counts itself when that has ended.
  */
 import { invariant } from '../base/invariant.ts';
-import { type AppendEntry, type Entry, encodeAppendEntry, entryTypes } from './append-entry.ts';
+import { withEncoded } from './append-entry.ts';
 import { noteLiveAnswer, startCatchUp } from './catch-up.ts';
 import { targets } from './effects.ts';
+import { EntryList, entryTypes } from './entry-list.ts';
 import { Leadership, type Progress } from './leadership.ts';
 import { changedPeers } from './membership.ts';
 import { type Answer, encodePeer } from './messages.ts';
@@ -16,9 +17,10 @@ import { raftTimes } from './rules.ts';
 import type { PeerId } from './words.ts';
 
 /** Sends it to all, and stores it if there are entries. Without any it is a heartbeat. */
-export function appendOwn(state: RaftState, entries: readonly Entry[]): void {
+export function appendOwn(state: RaftState, entries: EntryList): void {
   const { log, effects } = state;
-  const entry: { -readonly [Key in keyof AppendEntry]: AppendEntry[Key] } = {
+  // Once, for the log and for all peers.
+  const entry = withEncoded({
     kind: 'appendEntry',
     leader: state.self,
     term: state.term,
@@ -27,9 +29,7 @@ export function appendOwn(state: RaftState, entries: readonly Entry[]): void {
     previousIndex: log.lastIndex,
     entries,
     leaderTerm: 0,
-  };
-  // Once, for the log and for all peers.
-  entry.encoded = encodeAppendEntry(entry);
+  });
   if (entries.length > 0) {
     state.append(entry);
     effects.append.push(entry);
@@ -53,7 +53,7 @@ export function becomeLeader(state: RaftState): void {
   const peers = isStranger
     ? changedPeers(members.current, entryTypes.addPeer, self)
     : members.current;
-  appendOwn(state, [{ type: entryTypes.peerState, data: encodePeerState(peers) }]);
+  appendOwn(state, EntryList.of([{ type: entryTypes.peerState, data: encodePeerState(peers) }]));
 }
 
 /**
@@ -72,7 +72,7 @@ export function changeMember(state: RaftState, type: number, peer: PeerId): bool
   if (!canChangeMembers(state) || members.has(peer) === isAdded) return false;
   if (!isAdded && members.current.peers.length === 1) return false;
   if (isAdded) state.leadership!.sinceMs = state.nowMs;
-  appendOwn(state, [{ type, data: encodePeer(peer) }]);
+  appendOwn(state, EntryList.of([{ type, data: encodePeer(peer) }]));
   return true;
 }
 
@@ -170,7 +170,10 @@ export function handOver(state: RaftState, preferred: PeerId): void {
   const able = successors(state);
   const successor = able.includes(preferred) ? preferred : able[0];
   if (successor !== undefined) {
-    appendOwn(state, [{ type: entryTypes.leaderTransfer, data: encodePeer(successor) }]);
+    appendOwn(
+      state,
+      EntryList.of([{ type: entryTypes.leaderTransfer, data: encodePeer(successor) }]),
+    );
   }
   state.becomeFollower('');
 }
@@ -194,5 +197,5 @@ export function tickLeader(state: RaftState): void {
       return;
     }
   }
-  if (leadership.heartbeatMs <= state.nowMs) appendOwn(state, []);
+  if (leadership.heartbeatMs <= state.nowMs) appendOwn(state, EntryList.none);
 }

@@ -5,7 +5,8 @@
  * Quorums before and after a change overlap, because only one peer comes or goes at a time, and the next change waits
  * until the last one is committed.
  */
-import { type AppendEntry, type Entry, entryTypes } from './append-entry.ts';
+import type { AppendEntry } from './append-entry.ts';
+import { type Entry, entryTypes } from './entry-list.ts';
 import { decodePeer } from './messages.ts';
 import { decodePeerState, type PeerState } from './peer-state.ts';
 import { type PeerId, RaftFormatError } from './words.ts';
@@ -61,6 +62,7 @@ export class Membership {
 
   /** An entry was stored at `index`. */
   store(index: number, { entries }: AppendEntry): void {
+    if (entries.areNormal) return;
     for (const entry of entries) {
       const next = this.afterEntry(entry);
       if (next !== undefined) this.known.push({ ...next, index });

@@ -7,11 +7,12 @@ import { eachSeed } from '../base/seeds.ts';
 import { HighwayKey } from '../codec/highway-hash.ts';
 import { SimRandom } from '../platform/sim-random.ts';
 import {
+  type AppendEntry,
   decodeAppendEntry,
   encodeAppendEntry,
-  entryTypes,
   withLeaderTerm,
 } from './append-entry.ts';
+import { EntryList, entryTypes } from './entry-list.ts';
 import {
   decodeAnswer,
   decodePeer,
@@ -83,13 +84,18 @@ test('fields have the meaning that they have in nats-server', () => {
   assert.ok(first.previousIndex >= first.commit, 'the commit of its first sending');
 });
 
+const contentOf = ({ encoded: _, entries, ...head }: AppendEntry) => ({
+  ...head,
+  entries: [...entries],
+});
+
 test('a stored append entry is served with the term of who leads now', () => {
   const served = readRecording('07-catchup-from-log.txt').find((m) =>
     m.subject.startsWith('$NRG.CR'),
   )!;
   const before = decodeAppendEntry(served.bytes);
   const after = decodeAppendEntry(withLeaderTerm(served.bytes, 300));
-  assert.deepEqual({ ...after, encoded: served.bytes }, { ...before, leaderTerm: 300 });
+  assert.deepEqual(contentOf(after), { ...contentOf(before), leaderTerm: 300 });
   assert.deepEqual(
     withLeaderTerm(withLeaderTerm(served.bytes, 300), before.leaderTerm),
     served.bytes,
@@ -101,15 +107,18 @@ test('large numbers and entries survive', () => {
   const entry = {
     ...({ kind: 'appendEntry', leader: 'ABCDEFGH', term: large, commit: 2 ** 32 } as const),
     ...{ previousTerm: 2 ** 32 - 1, previousIndex: large - 1, leaderTerm: large },
-    entries: [
+    entries: EntryList.of([
       { type: entryTypes.addPeer, data: Buffer.from('12345678') },
       { type: entryTypes.normal, data: Buffer.alloc(0) },
       { type: 200, data: Buffer.alloc(70_000, 7) },
-    ],
+    ]),
   };
-  const { encoded, ...again } = decodeAppendEntry(encodeAppendEntry(entry));
-  assert.deepEqual(again, entry);
-  assert.ok(encoded !== undefined);
+  const again = contentOf(decodeAppendEntry(encodeAppendEntry(entry)));
+  assert.deepEqual(again, contentOf(entry));
+  assert.deepEqual(
+    again.entries.map(({ data }) => data.length),
+    [8, 0, 70_000],
+  );
   assert.equal(decodePeer(again.entries[0]!.data), '12345678');
   assert.throws(() => decodePeer(again.entries[1]!.data), RaftFormatError);
   assert.throws(() => encodePeer('short'), RangeError);

@@ -9,7 +9,6 @@
  */
 
 import { invariant } from '../base/invariant.ts';
-import { appendEntryLimits, type Entry, entryTypes } from './append-entry.ts';
 import { checkCatchUps, noteSent, noteSnapshotSent, processProgress, workOf } from './catch-up.ts';
 import type { CatchUpWork, Effects, Incoming } from './effects.ts';
 import {
@@ -19,6 +18,7 @@ import {
   processVoteRequest,
   requestVotes,
 } from './elect.ts';
+import { EntryList, entryTypes } from './entry-list.ts';
 import { processAppendEntry } from './follow.ts';
 import {
   appendOwn,
@@ -84,6 +84,11 @@ export class RaftCore {
   /** The log begins behind it. */
   get baseIndex(): number {
     return this.state.log.baseIndex;
+  }
+
+  /** False of a learner, which only stores. */
+  get applies(): boolean {
+    return this.state.applies;
   }
 
   get isCatchingUp(): boolean {
@@ -216,12 +221,11 @@ export class RaftCore {
 
   /**
    * Normal entries and snapshots, as one append entry. Returns its index; 0: it does not lead, or does not any more,
-   * because too much is not committed or not applied. Throws RangeError for more than an append entry can have.
+   * because too much is not committed or not applied. They are copied. Throws RangeError for none.
    */
-  propose(entries: readonly Entry[], nowMs: number): number {
-    if (entries.length === 0 || entries.length > appendEntryLimits.entries) {
-      throw new RangeError(`an append entry has 1 to ${appendEntryLimits.entries} entries`);
-    }
+  propose(entries: EntryList, nowMs: number): number {
+    if (entries.length === 0)
+      throw new RangeError('an append entry without entries is a heartbeat');
     const { state } = this;
     if (!this.advance(nowMs) || !state.leadership?.isComplete) return 0;
     const { log, commit, applied } = state;
@@ -278,7 +282,8 @@ export class RaftCore {
 
   /** A leader asks everybody how far they are, without waiting for the next heartbeat. */
   heartbeat(nowMs: number): void {
-    if (this.advance(nowMs) && this.state.leadership !== undefined) appendOwn(this.state, []);
+    if (this.advance(nowMs) && this.state.leadership !== undefined)
+      appendOwn(this.state, EntryList.none);
   }
 
   /** A peer has applied this entry. Without a leader nobody else says that it is committed. */

@@ -131,7 +131,7 @@ export class RaftState {
     // Only in the first election do votes of empty logs count for it.
     this.isPreferred = false;
     this.members.store(this.log.lastIndex, entry);
-    for (const { data } of entry.entries) this.logBytes += data.length;
+    this.logBytes += entry.entries.dataBytes;
     if (this.members.current !== current && !this.rules.isManaged) this.noteRemoved(current.peers);
   }
 

@@ -6,7 +6,8 @@
  * On the wire the same is an append entry behind that index with two entries: data and peer state.
  */
 import { checksumBytes, type HighwayKey, hashedContent, withHash } from '../codec/highway-hash.ts';
-import { type AppendEntry, entryTypes } from './append-entry.ts';
+import type { AppendEntry } from './append-entry.ts';
+import { EntryList, entryTypes } from './entry-list.ts';
 import { type PeerId, RaftFormatError, readCount, writeCount } from './words.ts';
 
 export interface Snapshot {
@@ -60,10 +61,10 @@ export function snapshotEntry(
     commit: leader.commit,
     previousTerm: term,
     previousIndex: index,
-    entries: [
+    entries: EntryList.of([
       { type: entryTypes.snapshot, data },
       { type: entryTypes.peerState, data: peerState },
-    ],
+    ]),
     leaderTerm: 0,
   };
 }

@@ -8,6 +8,8 @@ export class InboundMsg {
   view: DataView = new DataView(new ArrayBuffer(0));
   /** Where `buffer` lies in the arena, -1 outside. */
   base = -1;
+  /** `buffer` was made for this one message: the first who asks may keep it. */
+  isSpare = false;
   subjectStart = 0;
   subjectEnd = 0;
   /** replyStart === replyEnd: no reply subject. */
@@ -83,6 +85,13 @@ export class InboundMsg {
   payload(): Buffer {
     const start = this.payloadStart + Math.max(0, this.headerSize);
     return this.buffer.subarray(start, this.end - 2);
+  }
+
+  /** The payload, for who reads it after the delivery. */
+  keptPayload(): Buffer {
+    if (!this.isSpare) return Buffer.from(this.payload());
+    this.isSpare = false;
+    return this.payload();
   }
 
   /** The subject that decides who gets it. */

@@ -147,11 +147,19 @@ export class PeerParser {
     this.run(copy, view, -1, 0, copy.length - parseSlack);
   }
 
-  private run(buffer: Buffer, view: DataView, base: number, from: number, end: number): void {
+  private run(
+    buffer: Buffer,
+    view: DataView,
+    base: number,
+    from: number,
+    end: number,
+    isSpare = false,
+  ): void {
     const { to } = this;
     currentMsg.buffer = buffer;
     currentMsg.view = view;
     currentMsg.base = base;
+    currentMsg.isSpare = isSpare;
     let at = from;
     while (at < end) {
       if (to.closed) return;
@@ -269,7 +277,7 @@ export class PeerParser {
     if (this.bigFilled < this.bigSize) return end;
     this.big = null;
     const view = new DataView(big.buffer, big.byteOffset, big.length);
-    this.run(big, view, -1, 0, this.bigSize);
+    this.run(big, view, -1, 0, this.bigSize, true);
     return start + count;
   }
 }

@@ -9,6 +9,7 @@ import { cpSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { throttle } from '../../bench/throttle.mjs';
 import { SimRandom } from '../../src/platform/sim-random.ts';
 import type { Cleanup } from '../conformance/spawned-server.ts';
 import { pause } from '../patience.ts';
@@ -22,7 +23,6 @@ import {
 import type { Partitions } from '../replication/soak/partitions.ts';
 import { proxyPartitions } from '../replication/soak/proxies.ts';
 import { SoakLoad } from '../replication/soak/soak-load.ts';
-import { throttle } from '../../bench/throttle.mjs';
 
 const text = { type: 'string' } as const;
 const { values } = parseArgs({ options: { minutes: text, seed: text, server: text, node: text } });

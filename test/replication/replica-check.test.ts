@@ -8,7 +8,7 @@ import { MessageRun } from '../../src/jetstream/cluster/stream/message-run.ts';
 import { unpack } from '../../src/jetstream/cluster/stream/op-pack.ts';
 import { StoreRepair } from '../../src/jetstream/cluster/stream/store-repair.ts';
 import { StreamApplier } from '../../src/jetstream/cluster/stream/stream-applier.ts';
-import { entryTypes } from '../../src/raft/append-entry.ts';
+import { entryTypes } from '../../src/raft/entry-list.ts';
 import { copiesOf, differenceOf } from '../sim/replication/replicas.ts';
 import type { JsClient } from './harness/js-client.ts';
 import type { SimJsCluster } from './harness/sim-js-cluster.ts';

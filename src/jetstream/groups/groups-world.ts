@@ -2,8 +2,9 @@
 import { type Logger, silentLogger } from '../../platform/logger.ts';
 import { type SimPlatform, simPlatform } from '../../platform/sim.ts';
 import { diskOfProcess, type ProcessDisk } from '../../platform/sim-disk-of-process.ts';
-import { type AppendEntry, entryTypes } from '../../raft/append-entry.ts';
+import type { AppendEntry } from '../../raft/append-entry.ts';
 import { type Incoming, type Outgoing, targets } from '../../raft/effects.ts';
+import { entryTypes } from '../../raft/entry-list.ts';
 import { openCommitter } from '../../store/commit/open-committer.ts';
 import type { Committer } from '../../store/committer.ts';
 import type { RaftGroup } from './raft-group.ts';

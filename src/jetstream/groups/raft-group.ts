@@ -11,8 +11,9 @@ import { errorText } from '../../base/error-text.ts';
 import { InvariantError, invariant } from '../../base/invariant.ts';
 import type { Clock, Random, Scheduler, Timers } from '../../platform/clock.ts';
 import type { Logger } from '../../platform/logger.ts';
-import { type Entry, encodeAppendEntry, entryTypes } from '../../raft/append-entry.ts';
+import { encodeAppendEntry } from '../../raft/append-entry.ts';
 import { type Incoming, type Outgoing, targets } from '../../raft/effects.ts';
+import { EntryList, entryTypes } from '../../raft/entry-list.ts';
 import type { PeerState } from '../../raft/peer-state.ts';
 import { RaftCore } from '../../raft/raft-core.ts';
 import type { PeerId } from '../../raft/words.ts';
@@ -23,6 +24,7 @@ import { CatchUps } from './catch-ups.ts';
 import { CommitPace } from './commit-pace.ts';
 import type { GroupBudgets } from './group-budgets.ts';
 import { GroupSnapshots } from './group-snapshots.ts';
+import { ProposedEntries } from './proposed-entries.ts';
 import type { RaftAlarms, Sleeper } from './raft-alarms.ts';
 import type { GroupLink, RaftTransport } from './raft-transport.ts';
 import { restoredGroup } from './restored-group.ts';
@@ -59,8 +61,6 @@ export interface RaftGroupRules {
   readonly transport?: RaftTransport;
 }
 
-/** An append entry is full with so much, as in nats-server. */
-const proposedMax = { entries: 4096, bytes: 256 << 10 } as const;
 const gatheredBytesMax = 64 << 10;
 /** A follower is current when it has heard its leader within. */
 const currentMs = 2500;
@@ -93,8 +93,7 @@ export class RaftGroup implements Sleeper {
   private readonly catchUps: CatchUps;
   /** It has broken an assertion. */
   private isHalted = false;
-  private proposed: Entry[] = [];
-  private proposedBytes = 0;
+  private readonly proposed = new ProposedEntries();
   private isFlushAsked = false;
   /** Calls of `whenStored` that were not answered yet. */
   private unstored = 0;
@@ -257,11 +256,18 @@ export class RaftGroup implements Sleeper {
 
   /** The op leaves at the end of the turn, or soon after. False: it does not lead. Ops of a term are applied in this order. */
   propose(data: Buffer, type: number = entryTypes.normal): boolean {
-    if (!this.leads) return false;
-    this.proposed.push({ type, data });
-    this.proposedBytes += data.length;
-    this.askFlush();
+    const proposed = this.proposing();
+    if (proposed === undefined) return false;
+    const at = proposed.add(data.length, type);
+    proposed.buffer.set(data, at);
     return true;
+  }
+
+  /** For who writes an op in its place. Undefined: it does not lead. */
+  proposing(): Pick<ProposedEntries, 'add' | 'buffer'> | undefined {
+    if (!this.leads) return undefined;
+    this.askFlush();
+    return this.proposed;
   }
 
   /** Asks the leader to propose the op. Nobody answers. */
@@ -281,17 +287,13 @@ export class RaftGroup implements Sleeper {
 
   /** What is proposed is little, and the last entry is not committed yet. */
   private get mayGather(): boolean {
-    const { core, proposedBytes } = this;
-    return proposedBytes > 0 && proposedBytes < gatheredBytesMax && core.commit < core.lastIndex;
+    const { core, proposed } = this;
+    return proposed.bytes > 0 && proposed.bytes < gatheredBytesMax && core.commit < core.lastIndex;
   }
 
   private flush(): void {
-    this.proposedBytes = 0;
-    if (this.proposed.length > 0) this.pace.onProposal();
-    while (this.proposed.length > 0) {
-      const entries = this.proposed.splice(0, fitting(this.proposed));
-      this.act((core, nowMs) => core.propose(entries, nowMs));
-    }
+    if (this.proposed.bytes > 0) this.pace.onProposal();
+    this.proposed.drain((entries) => this.act((core, nowMs) => core.propose(entries, nowMs)));
     if (this.leads && this.rules.isManaged && this.host.writes.isOverrun) {
       this.act((core, nowMs) => core.stepDown('', nowMs));
     }
@@ -344,7 +346,7 @@ export class RaftGroup implements Sleeper {
     const { truncateTo, hardState, install, append, applyThrough } = core.effects;
     invariant(applyThrough <= core.lastIndex, 'only what the log has is committed');
     if (truncateTo >= 0) {
-      invariant(truncateTo >= queue.applied, 'what is applied stays in the log');
+      invariant(truncateTo >= queue.applied || !core.applies, 'what is applied stays in the log');
       files.log.truncate(truncateTo);
       queue.truncate(truncateTo);
     }
@@ -390,7 +392,7 @@ export class RaftGroup implements Sleeper {
     if (leads && this.abstains.size > 0) void this.stepDown();
     else if (leads !== this.leads) {
       this.leads = leads;
-      this.proposed = [];
+      this.proposed.clear();
       this.link?.lead(leads && this.machine.onForwarded !== undefined);
       this.machine.onLeader(leads);
     }
@@ -462,15 +464,7 @@ export class RaftGroup implements Sleeper {
 function withoutEntries(incoming: Incoming): Incoming | undefined {
   const { message, inbox } = incoming;
   if (message.kind !== 'appendEntry') return incoming;
-  return inbox === 0 ? { ...incoming, message: { ...message, entries: [] } } : undefined;
-}
-
-/** How many of them go into the next append entry. */
-function fitting(entries: readonly Entry[]): number {
-  const most = Math.min(entries.length, proposedMax.entries);
-  let count = 0;
-  for (let bytes = 0; count < most && bytes < proposedMax.bytes; count++) {
-    bytes += entries[count]!.data.length + 1;
-  }
-  return count;
+  return inbox === 0
+    ? { ...incoming, message: { ...message, entries: EntryList.none } }
+    : undefined;
 }

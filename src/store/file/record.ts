@@ -6,7 +6,7 @@
  * Bit 31 of the length says that there is a header. Bit 63 of the sequence marks an erased or skipped
  * one, bit 62 a tombstone, whose sequence names the message that is gone.
  */
-import { type HighwayKey, recordBytesMin, sealRecord } from '../../codec/highway-hash.ts';
+import { type HighwayKey, hash64, recordBytesMin, sealRecord } from '../../codec/highway-hash.ts';
 
 export const emptyRecordBytes = recordBytesMin;
 /** As nats-server: what claims to be longer is no record. */
@@ -70,6 +70,22 @@ export function encodeRecord(
   }
   buffer.set(payload, to);
   sealRecord(key, buffer, at, size);
+}
+
+/** The pieces of a record without subject and header: what stands before the payload, the payload itself, the checksum. */
+export function recordAround(
+  payload: Buffer,
+  sequence: number,
+  timeNs: bigint,
+  key: HighwayKey,
+): Buffer[] {
+  const head = Buffer.allocUnsafe(subjectAt);
+  head.writeUInt32LE(recordSize(0, 0, payload.length), 0);
+  head.writeUInt32LE(sequence >>> 0, 4);
+  head.writeUInt32LE(Math.floor(sequence / two32), 8);
+  head.writeBigUInt64LE(timeNs, 12);
+  head.writeUInt16LE(0, 20);
+  return [head, payload, hash64(key, head.subarray(4, 20), payload)];
 }
 
 /** Short ones by hand: a call into the runtime costs more. */

@@ -8,6 +8,7 @@ import { test } from 'node:test';
 import { eachSeed } from '../../base/seeds.ts';
 import type { SimRandom } from '../../platform/sim-random.ts';
 import { encodeAppendEntry } from '../../raft/append-entry.ts';
+import { EntryList } from '../../raft/entry-list.ts';
 import { encodePeerState } from '../../raft/peer-state.ts';
 import { CommitWorld, storeDirectory } from '../commit/commit-world.ts';
 import type { Committer } from '../committer.ts';
@@ -108,7 +109,9 @@ class Model {
       const entry = {
         ...{ kind: 'appendEntry' as const, leader: 'server_0', term: this.term, commit: 0 },
         ...{ previousTerm: this.termAt(last), previousIndex: last, leaderTerm: 0 },
-        entries: [{ type: 0, data: Buffer.alloc(random.pick([1, 30, 3000]), 'x') }],
+        entries: EntryList.of([
+          { type: 0, data: Buffer.alloc(random.pick([1, 30, 3000, 5000]), 'x') },
+        ]),
       };
       this.files.log.append(last + 1, encodeAppendEntry(entry));
       this.log.push(this.term);
@@ -185,7 +188,7 @@ test('a damaged block or snapshot is kept aside, and the member does not vouch f
       let parts = partsOf(world, committer, false);
       const { files } = await GroupFiles.open(parts);
       const head = { kind: 'appendEntry' as const, leader: 'server_0', term: 1, commit: 0 };
-      const entries = [{ type: 0, data: Buffer.from('text') }];
+      const entries = EntryList.of([{ type: 0, data: Buffer.from('text') }]);
       for (let index = 1; index <= 4; index++) {
         const previous = { previousTerm: index > 1 ? 1 : 0, previousIndex: index - 1 };
         const entry = { ...head, ...previous, entries, leaderTerm: 0 };

@@ -11,12 +11,11 @@ import { removeIfThere } from '../../platform/read-if-there.ts';
 import type { CommitFile } from '../committer.ts';
 import { keepDamaged } from '../file/quarantine.ts';
 import {
-  encodeRecord,
   fillMsg,
   kindAt,
   plausibleAt,
+  recordAround,
   recordKinds,
-  recordSize,
   sequenceAt,
   sizeAt,
   viewOf,
@@ -37,6 +36,9 @@ interface LogBlock {
   readonly starts: number[];
   end: number;
 }
+
+/** Each piece costs the journal an entry. */
+const joinedBytesMax = 4 << 10;
 
 const lastOf = ({ first, starts }: LogBlock): number => first + starts.length - 1;
 
@@ -129,22 +131,21 @@ export class RaftLog {
     const block = hasRoom && !this.isClosed && !last.file.sealed ? last : this.newBlock(index);
     const { file, end } = block;
     invariant(index === lastOf(block) + 1, 'a block has its entries in a row');
-    const bytes = this.encode(block, index, entry);
     block.starts.push(end);
-    block.end += bytes.length;
-    writes.add((group) => group.write(file, end, bytes), bytes.length);
+    for (const bytes of this.encode(block, index, entry)) {
+      const position = block.end;
+      block.end += bytes.length;
+      writes.add((group) => group.write(file, position, bytes), bytes.length);
+    }
   }
 
-  private encode({ key, cipher, end }: LogBlock, index: number, entry: Buffer): Buffer {
-    const size = recordSize(0, 0, entry.length);
-    const bytes = Buffer.allocUnsafe(size);
-    const view = viewOf(bytes);
-    const now = this.parts.clock.nowNs();
-    const time = { timeHi: Number(now >> 32n), timeLo: Number(now & 0xffff_ffffn) };
-    const message = { subject: '', header: undefined, payload: entry, ...time };
-    encodeRecord({ buffer: bytes, view }, 0, size, index, message, key);
+  /** Its record, in pieces. A large entry is written from where it lies. */
+  private encode({ key, cipher, end }: LogBlock, index: number, entry: Buffer): Buffer[] {
+    const pieces = recordAround(entry, index, this.parts.clock.nowNs(), key);
+    if (cipher === undefined && entry.length > joinedBytesMax) return pieces;
+    const bytes = Buffer.concat(pieces);
     cipher?.apply(bytes, end);
-    return bytes;
+    return [bytes];
   }
 
   private newBlock(first: number): LogBlock {

@@ -2,7 +2,8 @@
  * What Raft promises, checked while it happens. Entries are compared by a hash of their content; what is kept is one
  * line per index, so a check costs the same after a million of them.
  */
-import { type AppendEntry, entryTypes } from '../../../src/raft/append-entry.ts';
+import type { AppendEntry } from '../../../src/raft/append-entry.ts';
+import { entryTypes } from '../../../src/raft/entry-list.ts';
 import type { PeerId } from '../../../src/raft/words.ts';
 import { entryAt, type Files, holds, lastOf } from './raft-disk.ts';
 
@@ -108,4 +109,4 @@ export class Promises {
 
 /** Entries of clients in a log. */
 export const isNormal = (entry: AppendEntry): boolean =>
-  entry.entries.some(({ type }) => type === entryTypes.normal);
+  [...entry.entries].some(({ type }) => type === entryTypes.normal);

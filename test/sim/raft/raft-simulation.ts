@@ -6,12 +6,9 @@
 
 import { SimRandom } from '../../../src/platform/sim-random.ts';
 import type { SimTrace } from '../../../src/platform/sim-trace.ts';
-import {
-  decodeAppendEntry,
-  encodeAppendEntry,
-  entryTypes,
-} from '../../../src/raft/append-entry.ts';
+import { decodeAppendEntry, encodeAppendEntry } from '../../../src/raft/append-entry.ts';
 import { type Outgoing, type RaftMessage, targets } from '../../../src/raft/effects.ts';
+import { EntryList, entryTypes } from '../../../src/raft/entry-list.ts';
 import {
   decodeAnswer,
   decodeVote,
@@ -223,7 +220,7 @@ class World implements Surroundings {
       data.writeUInt32LE(++this.proposed);
       const entry = { type: entryTypes.normal, data };
       const entries = this.random.chance(0.9) ? [entry] : [entry, entry, entry];
-      member.act((core, nowMs) => core.propose(entries, nowMs));
+      member.act((core, nowMs) => core.propose(EntryList.of(entries), nowMs));
     }
   }
 

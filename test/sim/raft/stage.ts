@@ -7,12 +7,11 @@
  */
 import {
   type AppendEntry,
-  type Entry,
   encodeAppendEntry,
-  entryTypes,
   withLeaderTerm,
 } from '../../../src/raft/append-entry.ts';
 import { type CatchUpWork, type Outgoing, targets } from '../../../src/raft/effects.ts';
+import { type Entry, EntryList, entryTypes } from '../../../src/raft/entry-list.ts';
 
 import { decodePeerState, encodePeerState, type PeerState } from '../../../src/raft/peer-state.ts';
 import { RaftCore } from '../../../src/raft/raft-core.ts';
@@ -64,7 +63,7 @@ function showMessage({ message }: Outgoing): string {
     return `${message.success ? 'has' : 'not,'} ${message.term}/${message.index}`;
   }
   const { entries, previousTerm, previousIndex, commit, leaderTerm } = message;
-  const what = entries.length === 0 ? 'heartbeat' : entries.map(showEntry).join(', ');
+  const what = entries.length === 0 ? 'heartbeat' : [...entries].map(showEntry).join(', ');
   const sender = leaderTerm === 0 ? '' : `, sent in term ${leaderTerm}`;
   return `${what} of term ${message.term} after ${previousTerm}/${previousIndex}, commit ${commit}${sender}`;
 }
@@ -120,7 +119,7 @@ export class Stage {
       const entries = Array.from({ length: Number(count) }, () => ({
         ...{ type: entryTypes.normal, data: Buffer.from('x') },
       }));
-      const index = this.act(letter, (core) => core.propose(entries, this.nowMs));
+      const index = this.act(letter, (core) => core.propose(EntryList.of(entries), this.nowMs));
       this.say(index === 0 ? `${letter} refuses` : `index ${index}`);
     },
     add: (letter, peer) => this.change(letter, 'add', peer),
@@ -232,7 +231,7 @@ export class Stage {
       const entries = [{ type: entryTypes.normal, data: Buffer.from('x') }];
       files.log.push({
         ...{ kind: 'appendEntry', leader: nameOf('z'), term: entryTerm, commit: 0 },
-        ...{ previousTerm, previousIndex, entries, leaderTerm: 0 },
+        ...{ previousTerm, previousIndex, entries: EntryList.of(entries), leaderTerm: 0 },
       });
       previousTerm = entryTerm;
     });
@@ -260,7 +259,7 @@ export class Stage {
     const [previousTerm, previousIndex] = previous!.split('/').map(Number) as [number, number];
     const message: AppendEntry = {
       ...{ kind: 'appendEntry', leader: nameOf(from), term: Number(term), commit: Number(commit) },
-      ...{ previousTerm, previousIndex, entries, leaderTerm: 0 },
+      ...{ previousTerm, previousIndex, entries: EntryList.of(entries), leaderTerm: 0 },
     };
     this.act(to!, (core) =>
       core.receive({ message, reply: `$NRG.R.${from}.0`, inbox: 0 }, this.nowMs),
@@ -298,7 +297,7 @@ export class Stage {
     for (const entry of append) {
       const index = entry.previousIndex + 1;
       this.say(
-        `${letter} writes ${entry.term}/${index}: ${entry.entries.map(showEntry).join(', ')}`,
+        `${letter} writes ${entry.term}/${index}: ${[...entry.entries].map(showEntry).join(', ')}`,
       );
     }
     const files = actor.files;

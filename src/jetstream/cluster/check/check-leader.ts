@@ -3,7 +3,7 @@
  * and once more whatever has shown a difference. A group in which nothing happens writes nothing.
  */
 import type { Timer, Timers } from '../../../platform/clock.ts';
-import { entryTypes } from '../../../raft/append-entry.ts';
+import { entryTypes } from '../../../raft/entry-list.ts';
 import type { RaftGroup } from '../../groups/raft-group.ts';
 import { type Check, encodeCheck } from './check-entry.ts';
 import type { CheckPace } from './check-pace.ts';

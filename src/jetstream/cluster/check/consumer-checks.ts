@@ -2,7 +2,7 @@
  * The replicas of a consumer compare how far it has delivered, and what is not acknowledged. One that is outvoted does
  * not lead until it has the state of the others, which their leader proposes as an entry of type `repair`.
  */
-import { entryTypes } from '../../../raft/append-entry.ts';
+import { entryTypes } from '../../../raft/entry-list.ts';
 import type { DeliveryState } from '../../consumer/delivery-state.ts';
 import type { Check } from './check-entry.ts';
 import type { CheckPlan } from './check-leader.ts';

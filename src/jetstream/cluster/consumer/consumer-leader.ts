@@ -5,7 +5,7 @@
  * Pull requests are told to the group at the end of a turn, so one that is served at once costs no op.
  */
 import type { Timer } from '../../../platform/clock.ts';
-import { entryTypes } from '../../../raft/append-entry.ts';
+import { entryTypes } from '../../../raft/entry-list.ts';
 import type { Consumer } from '../../consumer/consumer.ts';
 import type { ConsumerLeadership } from '../../consumer/consumer-cluster.ts';
 import { LeadershipLost } from '../../groups/leadership-lost.ts';

@@ -4,7 +4,8 @@
  * Each member has made the consumer from its own replica of the stream, so they may differ in where it begins. The
  * first op of the group settles that: where the first leader begins, or its whole state if it has delivered before.
  */
-import { type AppendEntry, type Entry, entryTypes } from '../../../raft/append-entry.ts';
+import type { AppendEntry } from '../../../raft/append-entry.ts';
+import { type Entry, entryHeadBytes, entryTypes } from '../../../raft/entry-list.ts';
 import {
   type ConsumerState,
   decodeConsumerState,
@@ -41,13 +42,19 @@ export class ConsumerMachine {
     const done: number[] | undefined = retention.active ? [] : undefined;
     let count = 0;
     this.term = term;
-    for (const entry of entries) {
-      const { type, data } = entry;
-      if (type === entryTypes.normal) this.applyOp(reader.read(data), done, nowMs);
-      else if (type === entryTypes.snapshot) this.applyState(decodeConsumerState(data));
-      else if (type === entryTypes.config) this.settings.apply(data);
+    for (let at = entries.start; at < entries.end; at = entries.endAt(at)) {
+      const type = entries.typeAt(at);
+      if (type === entryTypes.normal) {
+        this.applyOp(
+          reader.read(entries.bytes, at + entryHeadBytes, entries.endAt(at)),
+          done,
+          nowMs,
+        );
+      } else if (type === entryTypes.snapshot)
+        this.applyState(decodeConsumerState(entries.entryAt(at).data));
+      else if (type === entryTypes.config) this.settings.apply(entries.entryAt(at).data);
       else {
-        other(entry);
+        other(entries.entryAt(at));
         continue;
       }
       count++;

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { readRecording, recordings } from '../../../../test/sim/raft/recorded.ts';
-import { decodeAppendEntry, entryTypes } from '../../../raft/append-entry.ts';
+import { decodeAppendEntry } from '../../../raft/append-entry.ts';
+import { entryTypes } from '../../../raft/entry-list.ts';
 import { DeliveryState } from '../../consumer/delivery-state.ts';
 import { encodedState } from '../../consumer/recovered-state.ts';
 import { applyAcked, applyDelivered, applySkip } from './committed-state.ts';
@@ -20,7 +21,7 @@ test('the recorded ops of nats-server are read, and written alike', () => {
   const entries = recordings
     .flatMap(readRecording)
     .filter(({ subject }) => subject.startsWith('$NRG.AE.C-'))
-    .flatMap(({ bytes }) => decodeAppendEntry(bytes).entries)
+    .flatMap(({ bytes }) => [...decodeAppendEntry(bytes).entries])
     .filter(({ type }) => type === entryTypes.normal);
   const kinds = new Set<number>();
   for (const { data } of entries) {

@@ -1,4 +1,3 @@
-import { writeUvarint } from '../../../codec/uvarint.ts';
 /**
  * Hot: the entries of a consumer's Raft log, as nats-server writes them. Budget: one small buffer for an op that is
  * encoded, none for one that is read. The first byte names the op.
@@ -11,6 +10,8 @@ import { writeUvarint } from '../../../codec/uvarint.ts';
  * | waits, waitsNoMore | the reply subject of a pull request |
  * | reset | 64 bits: the next stream sequence; perhaps a reply subject, which only its proposer answers |
  */
+import { writeUvarint } from '../../../codec/uvarint.ts';
+
 export const consumerOps = {
   delivered: 7,
   acked: 8,
@@ -75,11 +76,13 @@ export class ConsumerOp {
   timeMs = 0;
   reply = '';
   private at = 0;
+  private end = 0;
 
   /** Throws for an op that is cut off or unknown. */
-  read(op: Buffer): this {
-    this.kind = op[0] ?? -1;
-    this.at = 1;
+  read(op: Buffer, start = 0, end = op.length): this {
+    this.kind = start < end ? op[start]! : -1;
+    this.at = start + 1;
+    this.end = end;
     switch (this.kind) {
       case consumerOps.delivered:
       case consumerOps.acked:
@@ -91,12 +94,12 @@ export class ConsumerOp {
         break;
       case consumerOps.skip:
       case consumerOps.reset:
-        if (op.length < 9) throw this.cutOff();
-        this.sequence = Math.max(1, safe(Number(op.readBigUInt64LE(1))));
+        if (end - start < 9) throw this.cutOff();
+        this.sequence = Math.max(1, safe(Number(op.readBigUInt64LE(start + 1))));
         break;
       case consumerOps.waits:
       case consumerOps.waitsNoMore:
-        this.reply = op.latin1Slice(1);
+        this.reply = op.latin1Slice(start + 1, end);
         break;
       default:
         throw new Error(`unknown consumer entry op type: ${this.kind}`);
@@ -105,7 +108,7 @@ export class ConsumerOp {
   }
 
   private uvarint(op: Buffer): number {
-    const end = Math.min(op.length, this.at + 10);
+    const end = Math.min(this.end, this.at + 10);
     for (let value = 0, unit = 1; this.at < end; unit *= 128) {
       const byte = op[this.at++]!;
       value += (byte & 0x7f) * unit;

@@ -6,7 +6,8 @@
  * A consumer that serves alone goes on while it gets a group, and so does the only member of a group that is
  * dissolved: clients notice nothing of either.
  */
-import { type AppendEntry, type Entry, entryTypes } from '../../../raft/append-entry.ts';
+import type { AppendEntry } from '../../../raft/append-entry.ts';
+import { type Entry, entryTypes } from '../../../raft/entry-list.ts';
 import { keepDamaged } from '../../../store/file/quarantine.ts';
 import { decodeConsumerState } from '../../../store/format/consumer-state.ts';
 import type { Consumer } from '../../consumer/consumer.ts';

@@ -6,7 +6,8 @@
  * A start and a catch-up pass through states of the past. Nothing may follow those: see `isSteady`.
  */
 import type { Timer } from '../../../platform/clock.ts';
-import { type AppendEntry, entryTypes } from '../../../raft/append-entry.ts';
+import type { AppendEntry } from '../../../raft/append-entry.ts';
+import { entryTypes } from '../../../raft/entry-list.ts';
 import { raftTimes } from '../../../raft/rules.ts';
 import type { RaftGroup } from '../../groups/raft-group.ts';
 import { metaGroupName } from '../../groups/raft-groups.ts';

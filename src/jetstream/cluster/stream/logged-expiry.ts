@@ -6,7 +6,7 @@
  *     u32 high half, u32 low half of nanoseconds since 1970
  */
 import { millisOf, setNanosFromBigInt } from '../../../base/nanos.ts';
-import { entryTypes } from '../../../raft/append-entry.ts';
+import { entryTypes } from '../../../raft/entry-list.ts';
 import type { StreamStore } from '../../../store/stream-store.ts';
 import type { RaftGroup } from '../../groups/raft-group.ts';
 

@@ -8,7 +8,7 @@
  */
 import { decodeStrictly } from '../../../base/go-struct-decode.ts';
 import type { Timer } from '../../../platform/clock.ts';
-import { entryTypes } from '../../../raft/append-entry.ts';
+import { entryTypes } from '../../../raft/entry-list.ts';
 import { streamConfigShape } from '../../config/config-shapes.ts';
 import { streamConfigOf } from '../../config/decode-config.ts';
 import { waitBriefly } from '../../consumer/consumer-cluster.ts';

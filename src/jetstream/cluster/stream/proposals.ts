@@ -1,6 +1,6 @@
 /**
  * Hot: what the leader of a stream has proposed and not applied yet: the end of the stream, as the next message has to
- * be judged against it. Budget: one op and one small record per message. Guarded by the bench rows `js-r3`.
+ * be judged against it. Budget: one small record per message. Guarded by the bench rows `js-r3`.
  *
  * It lives for one term. All its ops stand in one log, in order and with no others in between. So each op that is
  * applied is the oldest one here, and what was judged against an op cannot commit without it.
@@ -17,7 +17,9 @@ import {
   encodeRemove,
   encodeSkip,
   MessageCompressor,
+  messageOpBytes,
   type RemoveOp,
+  writeMessage,
 } from './stream-op.ts';
 
 /**
@@ -70,19 +72,38 @@ export class Proposals {
   message(msg: NewMsg, bytes: number): number {
     const { subject, batch } = msg;
     this.skipThrough(msg.sequence - 1);
-    const reply = msg.expectsMsgId === true ? judgedReply : '';
-    const number = this.lastSequence + this.failed;
-    const op = this.compressor.compress(encodeMessage(number, msg.sentAs || subject, msg, reply));
+    this.proposeMessage(msg);
     let of = this.subjects.get(subject);
     if (of === undefined) this.subjects.set(subject, (of = { subject, last: 0, count: 0 }));
     of.last = ++this.lastSequence;
     of.count++;
     this.msgs++;
     this.bytes += bytes;
-    this.add(batch === undefined ? op : encodeInBatch(batch, op), of, bytes, 0);
+    this.note(of, bytes, 0);
     if (batch?.isLast === true) this.endBatch();
     else if (batch !== undefined) this.behindBatch ??= [];
     return this.lastSequence;
+  }
+
+  private proposeMessage(msg: NewMsg): void {
+    const { group, compressor } = this;
+    const head = {
+      number: this.lastSequence + this.failed,
+      subject: msg.sentAs || msg.subject,
+      reply: msg.expectsMsgId === true ? judgedReply : '',
+    };
+    const size = messageOpBytes(head, msg);
+    const compresses = compressor.wants(size);
+    if (compresses || msg.batch !== undefined) {
+      const plain = encodeMessage(head, msg);
+      const op = compresses ? compressor.compress(plain) : plain;
+      group.propose(msg.batch === undefined ? op : encodeInBatch(msg.batch, op));
+      return;
+    }
+    const proposed = group.proposing();
+    if (proposed === undefined) return;
+    const at = proposed.add(size);
+    writeMessage(proposed.buffer, at, head, msg);
   }
 
   private endBatch(): void {
@@ -96,18 +117,18 @@ export class Proposals {
     if (through <= last) return;
     const op = through === last + 1 ? encodeSkip(last + this.failed) : encodeGap(last + 1, through);
     this.lastSequence = through;
-    this.add(op, undefined, 0, 0);
+    this.add(op);
   }
 
   remove(removal: RemoveOp): void {
     this.removing.add(removal.sequence);
     if (this.behindBatch !== undefined) this.behindBatch.push(removal);
-    else this.add(encodeRemove(this.stream, removal), undefined, 0, removal.sequence);
+    else this.add(encodeRemove(this.stream, removal), removal.sequence);
   }
 
   purge(request: PurgeRequest): Promise<number> {
     const { filter, below, keep } = request;
-    this.add(encodePurge(this.stream, { ...request, last: this.lastSequence }), undefined, 0, 0);
+    this.add(encodePurge(this.stream, { ...request, last: this.lastSequence }));
     // The stream begins there, also beyond its end.
     if ((filter === '' || filter === '>') && keep === 0) {
       this.lastSequence = Math.max(this.lastSequence, below - 1);
@@ -115,13 +136,17 @@ export class Proposals {
     return this.settled();
   }
 
-  private add(op: Buffer, of: OfSubject | undefined, bytes: number, removes: number): void {
+  private add(op: Buffer, removes = 0): void {
+    this.group.propose(op);
+    this.note(undefined, 0, removes);
+  }
+
+  private note(of: OfSubject | undefined, bytes: number, removes: number): void {
     const proposal: Proposal = { of, bytes, removes, waiters: undefined, next: undefined };
     if (this.newest === undefined) this.oldest = proposal;
     else this.newest.next = proposal;
     this.newest = proposal;
     this.count++;
-    this.group.propose(op);
   }
 
   /** Resolves when the newest op is applied, with what it purged. Rejects with LeadershipLost. */
@@ -135,6 +160,8 @@ export class Proposals {
   onApplied(purged = 0): void {
     invariant(this.oldest !== undefined, 'a leader applies only what it has proposed');
     const { of, bytes, removes, waiters, next } = this.oldest;
+    // One that has grown old in the heap would keep all its successors from the young collector.
+    this.oldest.next = undefined;
     this.oldest = next;
     if (next === undefined) this.newest = undefined;
     this.count--;

@@ -10,7 +10,8 @@
  */
 import { invariant } from '../../../base/invariant.ts';
 import { millisOf } from '../../../base/nanos.ts';
-import { type AppendEntry, type Entry, entryTypes } from '../../../raft/append-entry.ts';
+import type { AppendEntry } from '../../../raft/append-entry.ts';
+import { type Entry, EntryList, entryHeadBytes, entryTypes } from '../../../raft/entry-list.ts';
 import { parseMessageTtl } from '../../../store/message-ttl.ts';
 import type { DeferredCommitter } from '../../../store/raft/deferred-committer.ts';
 import { StoredMsg } from '../../../store/stored-msg.ts';
@@ -96,10 +97,9 @@ export class StreamApplier {
 
   apply({ entries, term, previousIndex }: AppendEntry): Waiting {
     this.index = previousIndex + 1;
-    const hasOps = entries[0]?.type === entryTypes.normal;
+    const hasOps = entries.length > 0 && entries.typeAt(entries.start) === entryTypes.normal;
     const configured = hasOps ? this.host.config.beforeEntry(term, this.index) : undefined;
-    const waiting =
-      configured?.then(() => this.applyFrom(entries, 0)) ?? this.applyFrom(entries, 0);
+    const waiting = configured?.then(() => this.applyFrom(entries)) ?? this.applyFrom(entries);
     return waiting === undefined ? this.correct() : waiting.then(() => this.correct());
   }
 
@@ -108,24 +108,40 @@ export class StreamApplier {
     return this.correction.apply(index, (state) => this.removeGone(state));
   }
 
-  private applyFrom(entries: readonly Entry[], from: number): Waiting {
+  private applyFrom(entries: EntryList, from = entries.start): Waiting {
     const { committer, stream } = this.host;
-    for (let i = from; i < entries.length; i++) {
-      const waiting = this.applyOne(entries[i]!);
+    for (let at = from; at < entries.end; ) {
+      const end = entries.endAt(at);
+      const waiting = this.applyAt(entries, at, end);
+      at = end;
       if (waiting === undefined) continue;
       committer.commitNow();
-      return waiting.then(() => this.applyFrom(entries, i + 1));
+      return this.applyAfter(waiting, entries, end);
     }
     // Answers may wait for ops that changed nothing.
     if (!committer.commitNow()) stream.ingest.onCommitted();
     return undefined;
   }
 
-  private applyOne({ type, data }: Entry): Waiting {
+  private applyAfter(waiting: Promise<void>, entries: EntryList, from: number): Promise<void> {
+    return waiting.then(() => this.applyFrom(entries, from));
+  }
+
+  private applyAt(entries: EntryList, at: number, end: number): Waiting {
+    const start = at + entryHeadBytes;
+    const kind =
+      entries.typeAt(at) === entryTypes.normal && start < end ? entries.bytes[start] : -1;
+    if (kind !== streamOps.message && kind !== streamOps.compressed) {
+      return this.applyOther(entries.entryAt(at));
+    }
+    if (this.batch !== undefined) this.dropBatch();
+    return this.applyMessage(entries.bytes, start, end);
+  }
+
+  private applyOther({ type, data }: Entry): Waiting {
     const kind = type === entryTypes.normal ? data[0] : -1;
     if (kind === streamOps.inBatch || kind === streamOps.batchEnd) return this.applyInBatch(data);
     if (this.batch !== undefined) this.dropBatch();
-    if (kind === streamOps.message || kind === streamOps.compressed) return this.applyMessage(data);
     if (kind === streamOps.remove) return this.applyRemove(data);
     if (kind === streamOps.purge) return this.applyPurge(data);
     if (kind === streamOps.gap) return this.applySkip(decodeGap(data).last);
@@ -154,21 +170,30 @@ export class StreamApplier {
 
   // ---- messages ----
 
-  private applyMessage(data: Buffer): Waiting {
+  private applyMessageAfter(
+    waiting: Promise<void>,
+    bytes: Buffer,
+    start: number,
+    end: number,
+  ): Waiting {
+    return waiting.then(() => this.applyMessage(bytes, start, end));
+  }
+
+  private applyMessage(bytes: Buffer, start: number, end: number): Waiting {
     const { host, local } = this;
     const enforcing = this.limitsMeet ? this.enforce() : undefined;
-    if (enforcing !== undefined) return enforcing.then(() => this.applyMessage(data));
-    const { subject, header, number } = op.decode(data);
+    if (enforcing !== undefined) return this.applyMessageAfter(enforcing, bytes, start, end);
+    const { subject, header, number } = op.decode(bytes, start, end);
     // nats-server's mirrors answer flow control when this is committed.
     if (subject === '' && header !== undefined) return undefined;
     const sequence = number + 1 - this.failed;
     const last = local.tailSequence;
     if (sequence > last + 1 && !(this.rules.mirror && last === 0)) {
-      return host.fetch(sequence - 1, this.index).then(() => this.applyMessage(data));
+      return this.applyMessageAfter(host.fetch(sequence - 1, this.index), bytes, start, end);
     }
     if (subject === '') return this.applySkip(sequence);
     this.position = sequence;
-    if (header !== undefined) return this.applyWithHeader(data, sequence);
+    if (header !== undefined) return this.applyWithHeader(sequence, bytes, start, end);
     if (sequence > last) this.stage(op, this.subjectOf(subject), sequence);
     const { proposals } = host.store;
     if (proposals === undefined) host.stream.ingest.lastMsgId = '';
@@ -181,13 +206,13 @@ export class StreamApplier {
     return transform === undefined ? sent : (transformed(transform, sent) ?? sent);
   }
 
-  private applyWithHeader(data: Buffer, sequence: number): Waiting {
+  private applyWithHeader(sequence: number, bytes: Buffer, start: number, end: number): Waiting {
     const { local, host } = this;
     const isNew = sequence > local.tailSequence;
     scan.scan(op.header!, 0, op.header!.length);
     if (scan.length(headers.expectedLastMsgId) > 0 && op.reply !== judgedReply) {
       const found = isNew ? 'none' : local.read(sequence, looked);
-      if (found === 'cold') return local.warm(sequence).then(() => this.applyMessage(data));
+      if (found === 'cold') return this.applyMessageAfter(local.warm(sequence), bytes, start, end);
       if (!this.meetsExpectation(found === 'ok')) {
         this.position--;
         this.failed++;
@@ -279,7 +304,7 @@ export class StreamApplier {
     if (ops.push({ type: entryTypes.normal, data: message }) !== place) return this.dropBatch();
     if (!isLast) return undefined;
     this.batch = undefined;
-    return this.applyFrom(ops, 0);
+    return this.applyFrom(EntryList.of(ops));
   }
 
   private dropBatch(): undefined {

@@ -1,6 +1,6 @@
 /**
- * Hot: the entries of a stream's group, as nats-server writes them. The first byte says what it is. Budget: one buffer
- * to encode a message, one view to decode it. Guarded by the bench rows `js-r3`.
+ * Hot: the entries of a stream's group, as nats-server writes them. The first byte says what it is. Budget: nothing
+ * to write a message, one view to decode it. Guarded by the bench rows `js-r3`.
  *
  *     message: u64 sequence before it, i64 time, u16 + subject, u16 + reply, u16 + header, u32 + payload, uvarint flags
  *     in a batch: u16 + id, uvarint place, then a message with its first byte
@@ -37,23 +37,40 @@ const frameBytes = 28;
 
 type Content = Pick<NewMsg, 'header' | 'payload' | 'timeHi' | 'timeLo' | 'sourced'>;
 
-export function encodeMessage(number: number, subject: string, msg: Content, reply = ''): Buffer {
+/** What the op of a message says beside its content. */
+export interface MessageHead {
+  /** See `MessageOp.number`. */
+  readonly number: number;
+  readonly subject: string;
+  readonly reply: string;
+}
+
+export function messageOpBytes(
+  { subject, reply }: MessageHead,
+  { header, payload }: Content,
+): number {
+  return frameBytes + subject.length + reply.length + (header?.length ?? 0) + payload.length;
+}
+
+export function encodeMessage(head: MessageHead, msg: Content): Buffer {
+  const to = Buffer.allocUnsafe(messageOpBytes(head, msg));
+  writeMessage(to, 0, head, msg);
+  return to;
+}
+
+export function writeMessage(to: Buffer, start: number, head: MessageHead, msg: Content): void {
   const { header, payload } = msg;
   const headerSize = header === undefined ? 0 : header.length;
-  const to = Buffer.allocUnsafe(
-    frameBytes + subject.length + reply.length + headerSize + payload.length,
-  );
-  to[0] = streamOps.message;
-  writeCount(to, 1, number);
-  to.writeUInt32LE(msg.timeLo, 9);
-  to.writeUInt32LE(msg.timeHi, 13);
-  let at = writeText(to, writeText(to, subjectAt - 2, subject), reply);
+  to[start] = streamOps.message;
+  writeCount(to, start + 1, head.number);
+  to.writeUInt32LE(msg.timeLo, start + 9);
+  to.writeUInt32LE(msg.timeHi, start + 13);
+  let at = writeText(to, writeText(to, start + subjectAt - 2, head.subject), head.reply);
   at = to.writeUInt16LE(headerSize, at);
   if (header !== undefined) to.set(header, at);
   at = to.writeUInt32LE(payload.length, at + headerSize);
   to.set(payload, at);
   to[at + payload.length] = msg.sourced === true ? 1 : 0;
-  return to;
 }
 
 export function storedOpBytes(msg: StoredMsg): number {
@@ -85,7 +102,7 @@ const nothing: Content = { header: undefined, payload: emptyPayload, timeHi: 0, 
 
 /** One sequence without a message. */
 export function encodeSkip(number: number): Buffer {
-  return encodeMessage(number, '', nothing);
+  return encodeMessage({ number, subject: '', reply: '' }, nothing);
 }
 
 /** A message as it was decoded last. */
@@ -102,11 +119,14 @@ export class MessageOp {
   private replyEnd = 0;
 
   /** Plain or compressed, with its first byte. Throws when it is cut off. */
-  decode(op: Buffer): this {
-    const isPlain = op[0] !== streamOps.compressed;
-    const from = isPlain ? op : decodeS2Block(op.subarray(1), decodedBytesMax);
+  decode(bytes: Buffer, start = 0, end = bytes.length): this {
+    if (bytes[start] !== streamOps.compressed) return this.read(bytes, start + 1, end);
     // What was compressed lacks the first byte.
-    const at = isPlain ? 1 : 0;
+    const plain = decodeS2Block(bytes.subarray(start + 1, end), decodedBytesMax);
+    return this.read(plain, 0, plain.length);
+  }
+
+  private read(from: Buffer, at: number, opEnd: number): this {
     const start = at + subjectAt - 1;
     const subjectEnd = start + from.readUInt16LE(start - 2);
     this.bytes = from;
@@ -115,7 +135,7 @@ export class MessageOp {
     const headerAt = this.replyEnd + 2;
     const headerEnd = headerAt + from.readUInt16LE(this.replyEnd);
     const end = headerEnd + 4 + from.readUInt32LE(headerEnd);
-    if (end > from.length) throw new RangeError('a replicated message is cut off');
+    if (end > opEnd) throw new RangeError('a replicated message is cut off');
     this.number = readCount(from, at, 'the sequence of a message');
     this.timeLo = from.readUInt32LE(at + 8);
     this.timeHi = from.readUInt32LE(at + 12);
@@ -144,8 +164,12 @@ function isSubject(from: Buffer, start: number, end: number, subject: string): b
 export class MessageCompressor {
   private skips = 0;
 
+  /** Whether the next op, which has so many bytes, is to be given to `compress`. */
+  wants(bytes: number): boolean {
+    return bytes > compression.bytesMin && this.skips-- <= 0;
+  }
+
   compress(op: Buffer): Buffer {
-    if (op.length <= compression.bytesMin || this.skips-- > 0) return op;
     const block = encodeS2Block(op.subarray(1));
     const pays = block.length < op.length * compression.shareMax;
     this.skips = pays ? 0 : compression.skipped;

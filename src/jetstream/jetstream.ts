@@ -8,6 +8,7 @@
 
 import type { Account } from '../account/account.ts';
 import { Nuid } from '../base/nuid.ts';
+import { sweepReusedMemory } from '../base/reused-memory.ts';
 import { rfc3339 } from '../base/rfc3339.ts';
 import type { Timer } from '../platform/clock.ts';
 import type { Committer } from '../store/committer.ts';
@@ -103,7 +104,7 @@ export class JetStream {
 
   /** Memory of a load that is over goes back to the system. */
   private sweep(): void {
-    const freed = this.cache.sweep();
+    const freed = this.cache.sweep() + sweepReusedMemory();
     if (freed > releasedBytesMin && this.cache.bytes < releasedBytesMin) {
       this.host.releaseMemory?.();
     }

@@ -8,6 +8,7 @@
  * index and is not stored. A log keeps the bytes as they came: a member serves them when it leads, with the leader,
  * term and commit of their first sending. Only the leader term behind them is then another (`withLeaderTerm`).
  */
+import { takeMemory } from '../base/reused-memory.ts';
 import { writeUvarint } from '../codec/uvarint.ts';
 import { EntryList } from './entry-list.ts';
 import {
@@ -102,7 +103,7 @@ export function withEncoded(entry: AppendEntry): Required<AppendEntry> {
   const { kind, leader, term, commit, previousTerm, previousIndex, leaderTerm } = entry;
   const { start, end, length } = entry.entries;
   if (length > entriesMax) throw new RangeError(`${length} entries in one append entry`);
-  const encoded = Buffer.allocUnsafe(entriesAt + end - start + uvarintBytes(leaderTerm));
+  const encoded = takeMemory(entriesAt + end - start + uvarintBytes(leaderTerm));
   writePeer(encoded, 0, leader);
   writeCount(encoded, termAt, term);
   writeCount(encoded, commitAt, commit);

@@ -1,6 +1,6 @@
 /**
  * Hot: the entries of one index, as they lie in an append entry: u32 length of what follows, u8 type, data. Budget: no
- * object per entry for who walks them by position; the iterator makes two. Guarded by the bench rows `js-r3`.
+ * object per entry for who walks them by position; the iterator makes copies. Guarded by the bench rows `js-r3`.
  */
 import { RaftFormatError } from './words.ts';
 
@@ -99,11 +99,11 @@ export class EntryList implements Iterable<Entry> {
     return at + 4 + this.bytes.readUInt32LE(at);
   }
 
-  /** Its data is a view. */
+  /** Its data is a copy: `bytes` is used again when a snapshot covers the entry. */
   entryAt(at: number): Entry {
     return {
       type: this.typeAt(at),
-      data: this.bytes.subarray(at + entryHeadBytes, this.endAt(at)),
+      data: Buffer.from(this.bytes.subarray(at + entryHeadBytes, this.endAt(at))),
     };
   }
 

@@ -3,6 +3,8 @@
  * One record is reused for every message (run to completion: nobody keeps it), so that the parser
  * allocates nothing. All slices are dead when the handler returns.
  */
+import { takeMemory } from '../base/reused-memory.ts';
+
 export class InboundMsg {
   buffer: Buffer = Buffer.alloc(0);
   view: DataView = new DataView(new ArrayBuffer(0));
@@ -89,9 +91,14 @@ export class InboundMsg {
 
   /** The payload, for who reads it after the delivery. */
   keptPayload(): Buffer {
-    if (!this.isSpare) return Buffer.from(this.payload());
-    this.isSpare = false;
-    return this.payload();
+    const payload = this.payload();
+    if (this.isSpare) {
+      this.isSpare = false;
+      return payload;
+    }
+    const copy = takeMemory(payload.length);
+    copy.set(payload);
+    return copy;
   }
 
   /** The subject that decides who gets it. */

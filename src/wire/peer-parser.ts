@@ -9,6 +9,7 @@
  * A line may end reading: whoever switches to compression sets `switching`, and takes what came behind
  * that line by `takeRest`.
  */
+import { giveBackMemory, takeMemory } from '../base/reused-memory.ts';
 import type { ReadBuffer } from './client-parser.ts';
 import { parseSlack } from './client-parser.ts';
 import { InboundMsg } from './inbound-msg.ts';
@@ -262,7 +263,7 @@ export class PeerParser {
   private keepMessage(buffer: Buffer, at: number, end: number): number {
     const total = currentMsg.end - at;
     if (total <= bigMessage) return this.keep(buffer, at, end);
-    this.big = Buffer.allocUnsafeSlow(total + parseSlack);
+    this.big = takeMemory(total + parseSlack);
     this.bigSize = total;
     this.bigFilled = buffer.copy(this.big, 0, at, end);
     return needMore;
@@ -278,6 +279,7 @@ export class PeerParser {
     this.big = null;
     const view = new DataView(big.buffer, big.byteOffset, big.length);
     this.run(big, view, -1, 0, this.bigSize, true);
+    if (currentMsg.isSpare) giveBackMemory(big);
     return start + count;
   }
 }

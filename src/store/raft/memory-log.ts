@@ -1,4 +1,5 @@
 import { invariant } from '../../base/invariant.ts';
+import { giveBackMemory } from '../../base/reused-memory.ts';
 
 /** The log of a Raft group whose stream or consumer is in memory: a member that starts again is filled by its peers. */
 export class MemoryLog {
@@ -18,7 +19,9 @@ export class MemoryLog {
 
   /** A snapshot covers everything up to `index`. */
   compact(index: number): void {
-    this.first += this.entries.splice(0, index - this.first + 1).length;
+    const covered = this.entries.splice(0, index - this.first + 1);
+    this.first += covered.length;
+    for (const entry of covered) giveBackMemory(entry);
   }
 
   /** As `RaftLog.read`. */
@@ -27,7 +30,7 @@ export class MemoryLog {
     for (let index = from, left = bytes; index <= through && left > 0; index++) {
       const entry = this.entries[index - this.first];
       if (entry === undefined) break;
-      found.push(entry);
+      found.push(Buffer.from(entry));
       left -= entry.length;
     }
     return Promise.resolve(found);

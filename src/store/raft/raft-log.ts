@@ -6,6 +6,7 @@
  * begins a new block. Blocks that a snapshot covers are removed as a whole.
  */
 import { invariant } from '../../base/invariant.ts';
+import { giveBackMemory, type Lease } from '../../base/reused-memory.ts';
 import { checkRecord, HighwayKey } from '../../codec/highway-hash.ts';
 import { removeIfThere } from '../../platform/read-if-there.ts';
 import type { CommitFile } from '../committer.ts';
@@ -35,10 +36,12 @@ interface LogBlock {
   /** Where each entry begins, and where the last one ends. */
   readonly starts: number[];
   end: number;
+  /** Of its entries. Nobody reads it any more when a snapshot covers the block and its file is gone. */
+  readonly memory: Lease;
 }
 
 /** Each piece costs the journal an entry. */
-const joinedBytesMax = 4 << 10;
+const joinedBytesMax = 1 << 10;
 
 const lastOf = ({ first, starts }: LogBlock): number => first + starts.length - 1;
 
@@ -118,12 +121,12 @@ export class RaftLog {
     const file = this.parts.writes.committer.file(`${this.path}/${blockFileName(number)}`);
     file.writeLazily?.();
     const key = HighwayKey.from(`${this.parts.name}-${number}`);
-    return { number, file, key, cipher, first: 0, starts: [], end: 0 };
+    return { number, file, key, cipher, first: 0, starts: [], end: 0, memory: { isOver: false } };
   }
 
   // ---- changes ----
 
-  /** The entry behind the last one. */
+  /** The entry behind the last one. Its memory is used again when a snapshot covers it. */
   append(index: number, entry: Buffer): void {
     const { writes, blockBytesMax } = this.parts;
     const last = this.blocks.at(-1);
@@ -132,6 +135,7 @@ export class RaftLog {
     const { file, end } = block;
     invariant(index === lastOf(block) + 1, 'a block has its entries in a row');
     block.starts.push(end);
+    giveBackMemory(entry, block.memory);
     for (const bytes of this.encode(block, index, entry)) {
       const position = block.end;
       block.end += bytes.length;
@@ -185,11 +189,14 @@ export class RaftLog {
   compact(index: number): void {
     const kept = this.blocks.findIndex((block) => lastOf(block) > index);
     const gone = this.blocks.splice(0, kept < 0 ? this.blocks.length : kept);
-    this.remove(gone.map(({ number }) => number));
+    const numbers = gone.map(({ number }) => number);
+    this.remove(numbers, () => {
+      for (const { memory } of gone) memory.isOver = true;
+    });
   }
 
   /** Blocks that nothing needs any more, once everything staged before is durable. */
-  private remove(numbers: readonly number[]): void {
+  private remove(numbers: readonly number[], onRemoved?: () => void): void {
     if (numbers.length === 0) return;
     const { disk, directory, writes } = this.parts;
     const names = numbers.flatMap((number) => [blockFileName(number), blockKeyFileName(number)]);
@@ -205,7 +212,7 @@ export class RaftLog {
     const paths = names.map((name) => `${this.path}/${name}`);
     writes.whenStored(() => {
       // What stays is found at the next start, and is not needed then either.
-      writes.committer.remove(paths, leave).catch(() => {});
+      writes.committer.remove(paths, leave).then(onRemoved, () => {});
     });
   }
 

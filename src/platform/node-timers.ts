@@ -79,6 +79,7 @@ export function afterIfAlive(delayMs: number, callback: () => void): Timer {
 const wakefulness = new Wakefulness(
   () => performance.now(),
   (callback) => setImmediate(callback),
+  () => activity.reads,
 );
 
 export const nodeScheduler: Scheduler = {

@@ -17,13 +17,16 @@ export class Wakefulness {
   private readonly nowMs: () => number;
   private readonly nextTurn: (callback: () => void) => void;
   private readonly look: () => void;
+  private readonly reads: () => number;
   private running = false;
+  private readsSeen = 0;
   private untilMs = 0;
   private score = 0;
   private skipped = 0;
 
-  /** `nextTurn` runs its callback in the next turn without letting the loop sleep. */
-  constructor(nowMs: () => number, nextTurn: (callback: () => void) => void) {
+  /** `nextTurn` runs its callback in the next turn without letting the loop sleep. `reads` counts what has arrived. */
+  constructor(nowMs: () => number, nextTurn: (callback: () => void) => void, reads: () => number) {
+    this.reads = reads;
     this.nowMs = nowMs;
     this.nextTurn = nextTurn;
     this.look = () => {
@@ -38,8 +41,12 @@ export class Wakefulness {
 
   /** There was work, and more may come at once. */
   stayAwake(): void {
+    const before = this.readsSeen;
+    this.readsSeen = this.reads();
     if (this.running) {
-      this.score = Math.min(this.score + 1, scoreMax);
+      // Else the loop was busy with its own work, or somebody else had the core meanwhile, and needs it.
+      const cameInTime = this.readsSeen > before && this.nowMs() < this.untilMs + windowMs;
+      if (cameInTime) this.score = Math.min(this.score + 1, scoreMax);
       this.untilMs = this.nowMs() + windowMs;
       return;
     }

@@ -8,7 +8,7 @@ import type { Stream } from '../platform/network.ts';
 import type { ProxyTarget } from './http-tunnel.ts';
 import type { SecureState } from './node-network.ts';
 import { readArea } from './read-area.ts';
-import { LateStream, SocketStream } from './tcp.ts';
+import { LateStream, PlainStream, type SocketStream } from './tcp.ts';
 
 export interface DialOptions {
   readonly host: string;
@@ -50,7 +50,7 @@ export async function dialTcp(options: DialOptions): Promise<DialledSocket> {
     const socket = net.connect(mayUpgrade ? where : { ...where, onread });
     return socket.once('connect', () => {
       socket.pause();
-      stream = mayUpgrade ? new LateStream(socket) : new SocketStream(socket);
+      stream = mayUpgrade ? new LateStream(socket) : new PlainStream(socket);
     });
   };
   const socket = await connectByName({ host, port, timeoutMs, open }).catch((error: Error) => {

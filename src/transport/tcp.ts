@@ -3,6 +3,7 @@
  * (`onread`), which saves Node the allocation of a buffer per read; where a runtime does not offer
  * that, data events are copied into it. Guarded by the bench rows publish only and request.
  */
+import { writeSync } from 'node:fs';
 import * as net from 'node:net';
 import type { Listener, Stream, StreamHandler } from '../platform/network.ts';
 import { type BoundPort, bindPort } from './bound-port.ts';
@@ -17,7 +18,7 @@ const nothing = Buffer.alloc(0);
 
 interface RawWriter {
   _writableState?: { writelen?: unknown };
-  _handle?: { writeQueueSize?: unknown } | null;
+  _handle?: { writeQueueSize?: unknown; fd?: unknown } | null;
 }
 
 /** A Stream over a Duplex-like Node socket (TCP, TLS). */
@@ -150,6 +151,37 @@ export class SocketStream implements Stream {
   }
 }
 
+/**
+ * Over plain TCP. While nothing is queued it writes to the descriptor itself: Node's stream takes a request object, a
+ * view and a tick for each write, a third of what a small one costs. What the kernel leaves, or refuses, goes that way.
+ */
+export class PlainStream extends SocketStream {
+  /** -1 where sockets have none, as on Windows. */
+  private readonly fd: number;
+
+  constructor(socket: net.Socket) {
+    super(socket);
+    const fd = (socket as unknown as RawWriter)._handle?.fd;
+    this.fd = typeof fd === 'number' && fd >= 0 ? fd : -1;
+  }
+
+  override write(buffer: Buffer, start: number, end: number): boolean {
+    const rest = start + this.writeNow(buffer, start, end);
+    return (rest === end && end > start) || super.write(buffer, rest, end);
+  }
+
+  private writeNow(buffer: Buffer, start: number, end: number): number {
+    const { fd, socket } = this;
+    // A socket that is not writable may be closed, and its number somebody else's.
+    if (fd < 0 || !socket.writable || socket.writableLength > 0) return 0;
+    try {
+      return writeSync(fd, buffer, start, end - start);
+    } catch {
+      return 0;
+    }
+  }
+}
+
 /** A stream that does not read before `resume`, so that the socket can still be upgraded. */
 export class LateStream extends SocketStream {
   private reading = false;
@@ -192,7 +224,7 @@ function readDirectly(accepted: net.Socket): SocketStream | undefined {
     writable: true,
   };
   const socket = new net.Socket(options as net.SocketConstructorOpts);
-  stream = new SocketStream(socket);
+  stream = new PlainStream(socket);
   return stream;
 }
 

@@ -2,40 +2,95 @@
  * Saves a leader append entries, each of which costs every member a write to a socket and to its disk.
  *
  * - While an entry is not committed, proposals gather for the next one. Peers that are far away are not waited for.
+ * - Those whom a commit answers propose again a moment later. Twenty such writers would be split into two halves that
+ *   take turns, so what has gathered waits for them: as long as they have come sooner than a commit takes.
  * - The next entry tells of a commit for nothing. So the heartbeat that would tell of it waits a moment, if a proposal
  *   came that soon the last time, as from a publisher who awaits each acknowledgement.
  */
 import type { Clock, Timer, Timers } from '../../platform/clock.ts';
 
 const waitMs = 2;
+/** With so much nothing is waited for. */
+const enoughBytes = 64 << 10;
+/** After so many waits in vain only one commit in `probeEvery` is followed by a wait. */
+const missesMax = 3;
+const probeEvery = 128;
+
+interface PacedGroup {
+  /** What has gathered. */
+  readonly proposed: { readonly count: number; readonly bytes: number };
+  /** Sends a heartbeat, if one is due. */
+  tell(): void;
+  /** Sends what has gathered. */
+  flush(): void;
+}
 
 export class CommitPace {
   private readonly time: { readonly clock: Clock; readonly timers: Timers };
-  private readonly group: { tell(): void; flush(): void };
+  private readonly group: PacedGroup;
   private gathering: Timer | undefined;
   /** Of the last commit, if no proposal came since. */
   private commitMs: number | undefined;
   private expectsProposal = false;
   private isWaiting = false;
+  /** Proposals that have left since all were committed last, and when the last of them did. */
+  private sent = 0;
+  private sentMs = 0;
+  /** So many proposals are waited for; that pays if they are there before `expectedByMs`. */
+  private expected = 0;
+  private expectedByMs = 0;
+  private misses = 0;
+  private skipped = 0;
 
-  constructor(time: CommitPace['time'], group: CommitPace['group']) {
+  constructor(time: CommitPace['time'], group: PacedGroup) {
     this.time = time;
     this.group = group;
   }
 
-  gather(): void {
+  /** At the end of a turn with proposals or a commit. `isCommitted`: all that has left is. */
+  onTurnEnd(isCommitted: boolean): void {
+    const { count, bytes } = this.group.proposed;
+    if (isCommitted && this.sent > 0) this.expect(count);
+    const mayGather = !isCommitted || (count < this.expected && this.time.clock.monotonicMs() < this.expectedByMs);
+    if (count > 0 && bytes < enoughBytes && mayGather) this.gather();
+    else this.group.flush();
+  }
+
+  private expect(gathered: number): void {
+    const nowMs = this.time.clock.monotonicMs();
+    const pays = this.misses < missesMax || ++this.skipped % probeEvery === 0;
+    this.expected = pays ? this.sent + gathered : 0;
+    this.expectedByMs = nowMs + (nowMs - this.sentMs);
+    this.sent = 0;
+    this.stopGathering();
+  }
+
+  private gather(): void {
     this.gathering ??= this.time.timers.after(waitMs, () => {
       this.gathering = undefined;
       this.group.flush();
     });
   }
 
-  /** An entry leaves. */
-  onProposal(): void {
+  private stopGathering(): void {
     this.gathering?.clear();
     this.gathering = undefined;
+  }
+
+  /** What has gathered leaves. */
+  onSending(): void {
+    const nowMs = this.time.clock.monotonicMs();
+    const { count } = this.group.proposed;
+    if (this.expected > 1) {
+      const hasPaid = count >= this.expected && nowMs <= this.expectedByMs;
+      this.misses = hasPaid ? 0 : this.misses + 1;
+    }
+    this.expected = 0;
+    this.sent += count;
+    this.sentMs = nowMs;
+    this.stopGathering();
     if (this.commitMs === undefined) return;
-    this.expectsProposal = this.time.clock.monotonicMs() - this.commitMs < waitMs / 2;
+    this.expectsProposal = nowMs - this.commitMs < waitMs / 2;
     this.commitMs = undefined;
   }
 

@@ -61,7 +61,6 @@ export interface RaftGroupRules {
   readonly transport?: RaftTransport;
 }
 
-const gatheredBytesMax = 64 << 10;
 /** A follower is current when it has heard its leader within. */
 const currentMs = 2500;
 
@@ -120,7 +119,11 @@ export class RaftGroup implements Sleeper {
     this.openedMs = host.clock.monotonicMs();
     const parts = { rules, random, nowMs: this.openedMs };
     this.core = new RaftCore(self, restoredGroup(found, rules, self), parts);
-    this.pace = new CommitPace(host, { tell: () => this.tick(), flush: () => this.flush() });
+    this.pace = new CommitPace(host, {
+      proposed: this.proposed,
+      tell: () => this.tick(),
+      flush: () => this.flush(),
+    });
     this.recoverThrough = this.core.commit;
     this.queue = new ApplyQueue(
       {
@@ -280,19 +283,12 @@ export class RaftGroup implements Sleeper {
     this.isFlushAsked = true;
     this.host.scheduler.endOfTurn(() => {
       this.isFlushAsked = false;
-      if (this.mayGather) this.pace.gather();
-      else this.flush();
+      this.pace.onTurnEnd(this.core.commit === this.core.lastIndex);
     });
   }
 
-  /** What is proposed is little, and the last entry is not committed yet. */
-  private get mayGather(): boolean {
-    const { core, proposed } = this;
-    return proposed.bytes > 0 && proposed.bytes < gatheredBytesMax && core.commit < core.lastIndex;
-  }
-
   private flush(): void {
-    if (this.proposed.bytes > 0) this.pace.onProposal();
+    if (this.proposed.count > 0) this.pace.onSending();
     this.proposed.drain((entries) => this.act((core, nowMs) => core.propose(entries, nowMs)));
     if (this.leads && this.rules.isManaged && this.host.writes.isOverrun) {
       this.act((core, nowMs) => core.stepDown('', nowMs));

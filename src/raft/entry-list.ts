@@ -2,6 +2,7 @@
  * Hot: the entries of one index, as they lie in an append entry: u32 length of what follows, u8 type, data. Budget: no
  * object per entry for who walks them by position; the iterator makes copies. Guarded by the bench rows `js-r3`.
  */
+import { putUint32, uint32At } from '../base/little-endian.ts';
 import { RaftFormatError } from './words.ts';
 
 /** Types of entries on the wire. */
@@ -34,7 +35,7 @@ const dataBytesMax = 2 ** 31 - 1;
 
 /** Returns where the data belongs. */
 export function writeEntryHead(to: Buffer, at: number, type: number, dataBytes: number): number {
-  to[to.writeUInt32LE(dataBytes + 1, at)] = type;
+  to[putUint32(to, at, dataBytes + 1)] = type;
   return at + entryHeadBytes;
 }
 
@@ -96,7 +97,7 @@ export class EntryList implements Iterable<Entry> {
 
   /** Where the data of the entry at `at` ends, which is the position of the next. */
   endAt(at: number): number {
-    return at + 4 + this.bytes.readUInt32LE(at);
+    return at + 4 + uint32At(this.bytes, at);
   }
 
   /** Its data is a copy: `bytes` is used again when a snapshot covers the entry. */
@@ -122,7 +123,7 @@ function checkedEnd(from: Buffer, at: number, number: number): number {
   if (from.length - at < entryHeadBytes) {
     throw new RaftFormatError(`an append entry ends in the head of its entry ${number}`);
   }
-  const length = from.readUInt32LE(at);
+  const length = uint32At(from, at);
   const end = at + 4 + length;
   if (length === 0 || end > from.length) {
     const left = from.length - at - 4;

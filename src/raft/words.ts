@@ -1,4 +1,5 @@
 /** Numbers and names of Raft's messages. All lengths are those of nats-server 2.15.2. */
+import { putUint32, uint32At } from '../base/little-endian.ts';
 
 /** Eight bytes, as latin1 text: a hash of the server's name. Empty: nobody. */
 export type PeerId = string;
@@ -23,7 +24,7 @@ const TWO_32 = 2 ** 32;
 
 /** Terms and indexes stay below 2^53: at a million a second that takes 285 years. */
 export function readCount(from: Buffer, at: number, name: string): number {
-  const value = from.readUInt32LE(at) + from.readUInt32LE(at + 4) * TWO_32;
+  const value = uint32At(from, at) + uint32At(from, at + 4) * TWO_32;
   if (value > Number.MAX_SAFE_INTEGER) {
     throw new RaftFormatError(`${name} is above 2^53: 0x${from.readBigUInt64LE(at).toString(16)}`);
   }
@@ -31,8 +32,8 @@ export function readCount(from: Buffer, at: number, name: string): number {
 }
 
 export function writeCount(to: Buffer, at: number, value: number): void {
-  to.writeUInt32LE(value >>> 0, at);
-  to.writeUInt32LE(Math.floor(value / TWO_32), at + 4);
+  putUint32(to, at, value >>> 0);
+  putUint32(to, at + 4, Math.floor(value / TWO_32));
 }
 
 export function readPeer(from: Buffer, at: number): PeerId {

@@ -51,7 +51,8 @@ export class CommitPace {
   onTurnEnd(isCommitted: boolean): void {
     const { count, bytes } = this.group.proposed;
     if (isCommitted && this.sent > 0) this.expect(count);
-    const mayGather = !isCommitted || (count < this.expected && this.time.clock.monotonicMs() < this.expectedByMs);
+    const mayGather =
+      !isCommitted || (count < this.expected && this.time.clock.monotonicMs() < this.expectedByMs);
     if (count > 0 && bytes < enoughBytes && mayGather) this.gather();
     else this.group.flush();
   }

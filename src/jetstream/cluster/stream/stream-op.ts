@@ -6,8 +6,10 @@
  *     in a batch: u16 + id, uvarint place, then a message with its first byte
  *     purge, removal, gap: JSON and a line feed
  */
+
 import { isObject, isText, type Json, parseObject, textOf } from '../../../base/foreign-json.ts';
 import { utf8FromLatin1 } from '../../../base/go-json.ts';
+import { putUint16, putUint32, uint16At, uint32At } from '../../../base/little-endian.ts';
 import { decodeS2Block, encodeS2Block } from '../../../codec/s2-block.ts';
 import { readCount, writeCount } from '../../../raft/words.ts';
 import { ByteReader } from '../../../store/format/byte-reader.ts';
@@ -34,6 +36,7 @@ const compression = { bytesMin: 8192, shareMax: 0.75, skipped: 32 } as const;
 const subjectAt = 19;
 /** All of a message that is no text or payload. */
 const frameBytes = 28;
+const textBytesMax = 0xffff;
 
 type Content = Pick<NewMsg, 'header' | 'payload' | 'timeHi' | 'timeLo' | 'sourced'>;
 
@@ -45,11 +48,19 @@ export interface MessageHead {
   readonly reply: string;
 }
 
+/** Throws RangeError for a message that no op can hold. */
 export function messageOpBytes(
   { subject, reply }: MessageHead,
   { header, payload }: Content,
 ): number {
-  return frameBytes + subject.length + reply.length + (header?.length ?? 0) + payload.length;
+  return opBytes(subject.length, header?.length ?? 0, reply.length + payload.length);
+}
+
+function opBytes(subject: number, header: number, rest: number): number {
+  if (subject > textBytesMax || header > textBytesMax) {
+    throw new RangeError(`subject and header of a replicated message have at most ${textBytesMax} bytes each`);
+  }
+  return frameBytes + subject + header + rest;
 }
 
 export function encodeMessage(head: MessageHead, msg: Content): Buffer {
@@ -63,18 +74,18 @@ export function writeMessage(to: Buffer, start: number, head: MessageHead, msg: 
   const headerSize = header === undefined ? 0 : header.length;
   to[start] = streamOps.message;
   writeCount(to, start + 1, head.number);
-  to.writeUInt32LE(msg.timeLo, start + 9);
-  to.writeUInt32LE(msg.timeHi, start + 13);
+  putUint32(to, start + 9, msg.timeLo);
+  putUint32(to, start + 13, msg.timeHi);
   let at = writeText(to, writeText(to, start + subjectAt - 2, head.subject), head.reply);
-  at = to.writeUInt16LE(headerSize, at);
+  at = putUint16(to, at, headerSize);
   if (header !== undefined) to.set(header, at);
-  at = to.writeUInt32LE(payload.length, at + headerSize);
+  at = putUint32(to, at + headerSize, payload.length);
   to.set(payload, at);
   to[at + payload.length] = msg.sourced === true ? 1 : 0;
 }
 
 export function storedOpBytes(msg: StoredMsg): number {
-  return frameBytes + msg.subjectEnd - msg.subjectStart + msg.headerSize + msg.payloadSize;
+  return opBytes(msg.subjectEnd - msg.subjectStart, msg.headerSize, msg.payloadSize);
 }
 
 /** The same as `encodeMessage` makes of a stored message under its own sequence, without a buffer of its own. */
@@ -82,18 +93,18 @@ export function writeStoredOp(to: Buffer, start: number, msg: StoredMsg): void {
   const { buffer: from, subjectStart, subjectEnd } = msg;
   to[start] = streamOps.message;
   writeCount(to, start + 1, msg.sequence);
-  to.writeUInt32LE(msg.timeLo, start + 9);
-  to.writeUInt32LE(msg.timeHi, start + 13);
-  let at = to.writeUInt16LE(subjectEnd - subjectStart, start + subjectAt - 2);
+  putUint32(to, start + 9, msg.timeLo);
+  putUint32(to, start + 13, msg.timeHi);
+  let at = putUint16(to, start + subjectAt - 2, subjectEnd - subjectStart);
   for (let i = subjectStart; i < subjectEnd; i++) to[at++] = from[i]!;
-  at = to.writeUInt16LE(msg.headerSize, to.writeUInt16LE(0, at));
+  at = putUint16(to, putUint16(to, at, 0), msg.headerSize);
   if (msg.headerSize > 0) at += from.copy(to, at, msg.headerStart, msg.headerEnd);
-  at = to.writeUInt32LE(msg.payloadSize, at);
+  at = putUint32(to, at, msg.payloadSize);
   to[at + from.copy(to, at, msg.payloadStart, msg.payloadEnd)] = 0;
 }
 
 function writeText(to: Buffer, start: number, text: string): number {
-  const at = to.writeUInt16LE(text.length, start);
+  const at = putUint16(to, start, text.length);
   for (let i = 0; i < text.length; i++) to[at + i] = text.charCodeAt(i);
   return at + text.length;
 }
@@ -128,17 +139,17 @@ export class MessageOp {
 
   private read(from: Buffer, at: number, opEnd: number): this {
     const start = at + subjectAt - 1;
-    const subjectEnd = start + from.readUInt16LE(start - 2);
+    const subjectEnd = start + uint16At(from, start - 2);
     this.bytes = from;
     this.replyAt = subjectEnd + 2;
-    this.replyEnd = this.replyAt + from.readUInt16LE(subjectEnd);
+    this.replyEnd = this.replyAt + uint16At(from, subjectEnd);
     const headerAt = this.replyEnd + 2;
-    const headerEnd = headerAt + from.readUInt16LE(this.replyEnd);
-    const end = headerEnd + 4 + from.readUInt32LE(headerEnd);
+    const headerEnd = headerAt + uint16At(from, this.replyEnd);
+    const end = headerEnd + 4 + uint32At(from, headerEnd);
     if (end > opEnd) throw new RangeError('a replicated message is cut off');
     this.number = readCount(from, at, 'the sequence of a message');
-    this.timeLo = from.readUInt32LE(at + 8);
-    this.timeHi = from.readUInt32LE(at + 12);
+    this.timeLo = uint32At(from, at + 8);
+    this.timeHi = uint32At(from, at + 12);
     if (!isSubject(from, start, subjectEnd, this.subject)) {
       this.subject = from.latin1Slice(start, subjectEnd);
     }

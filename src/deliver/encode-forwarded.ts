@@ -13,7 +13,8 @@ import { earlyFlush } from '../connection/outbound.ts';
 import type { Subscription } from '../subject/subscription.ts';
 import type { InboundMsg } from '../wire/inbound-msg.ts';
 import { copyShort } from './copy.ts';
-import { copyRange, copyTail } from './encode.ts';
+import { copyPart, copyRange, copyTail } from './encode.ts';
+import { writeDecimal } from './numbered-reply.ts';
 
 const letterH = 0x48;
 const letterL = 0x4c;
@@ -21,6 +22,8 @@ const letterR = 0x52;
 /** 'MSG ' as a big-endian number. */
 const msgWord = 0x4d534720;
 const space = 0x20;
+const atSign = 0x40;
+const lineEnd = 0x0d0a;
 /** Operation, blanks, indicator, sizes and line end. */
 const lineSlack = 64;
 
@@ -47,15 +50,18 @@ export function appendForwarded(
   const toLeaf = to.kind === connectionKinds.leaf;
   const withOrigin = origin !== '' && !toLeaf && link.wantsOrigin;
   const strips = msg.headerSize > 0 && !to.headers;
-  const rewrites = way !== '' || msg.replyWay > 0 || msg.toEnd > msg.toStart;
-  if (withOrigin || strips || rewrites || queues.length > 0 || msg.tailStart < 0 || sub.imported) {
+  const rewrites = way !== '' || msg.replyWay > 0 || sub.imported !== null;
+  const isStored = msg.toEnd > msg.toStart;
+  const isUsual = isStored ? msg.hasReply && msg.headerSize !== 0 : msg.tailStart >= 0;
+  if (withOrigin || strips || rewrites || queues.length > 0 || !isUsual) {
     appendWhole(out, sub, msg, { account, queues, origin: withOrigin ? origin : '', way });
     return;
   }
   const prefix = toLeaf || link.accountName !== '' ? 0 : account.wireName.length + 1;
   const tailLength = msg.end - msg.tailStart;
   const subjectLength = msg.subjectEnd - msg.subjectStart + 1;
-  const need = 6 + prefix + subjectLength + tailLength;
+  const rest = isStored ? msg.subjectBytes + msg.size + lineSlack : subjectLength + tailLength;
+  const need = 6 + prefix + rest;
   if (out.limit - out.pos < need) out.makeRoom(need);
   const { buffer, view } = out;
   let pos = out.pos;
@@ -63,6 +69,10 @@ export function appendForwarded(
   view.setInt32(pos, msgWord);
   pos += 4;
   if (prefix > 0) pos = appendName(out, pos, account.wireName);
+  if (isStored) {
+    finish(out, appendStored(out, pos, msg));
+    return;
+  }
   if (msg.tailStart === msg.subjectEnd + 1) {
     // One blank between them: they leave as they came, in one piece.
     copyRange(out, pos, msg, msg.subjectStart, subjectLength + tailLength);
@@ -72,6 +82,24 @@ export function appendForwarded(
     copyTail(out, pos + subjectLength, msg, tailLength);
   }
   finish(out, pos + subjectLength + tailLength);
+}
+
+/** `inbox reply@subject sizes`, and the message. Returns the position behind it. */
+function appendStored(out: Outbound, start: number, msg: InboundMsg): number {
+  const { buffer, view } = out;
+  let pos = copyPart(out, start, msg, msg.toStart, msg.toEnd);
+  buffer[pos++] = space;
+  pos = copyPart(out, pos, msg, msg.replyStart, msg.replyEnd);
+  buffer[pos++] = atSign;
+  pos = copyPart(out, pos, msg, msg.subjectStart, msg.subjectEnd);
+  buffer[pos++] = space;
+  if (msg.headerSize > 0) {
+    pos = writeDecimal(buffer, pos, msg.headerSize);
+    buffer[pos++] = space;
+  }
+  pos = writeDecimal(buffer, pos, msg.size);
+  view.setUint16(pos, lineEnd);
+  return copyPart(out, pos + 2, msg, msg.payloadStart, msg.end);
 }
 
 /** The last account's name and a blank: writing a string costs more than copying its bytes. */

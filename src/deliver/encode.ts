@@ -87,6 +87,18 @@ export function copyRange(
   else msg.buffer.copy(out.buffer, pos, start, start + length);
 }
 
+/** The same by its ends. Returns the position behind the copy. */
+export function copyPart(
+  out: Outbound,
+  pos: number,
+  msg: InboundMsg,
+  start: number,
+  end: number,
+): number {
+  copyRange(out, pos, msg, start, end - start);
+  return pos + end - start;
+}
+
 /** Appends the message in the general way. `withHeader` false strips the header block. */
 export function appendGeneral(
   out: Outbound,
@@ -112,25 +124,24 @@ export function appendGeneral(
   out.view.setInt32(pos, msgWord);
   pos += 4;
   if (shown !== '') pos += buffer.latin1Write(shown, pos);
-  else pos += msg.buffer.copy(buffer, pos, msg.subjectStart, msg.subjectEnd);
+  else pos = copyPart(out, pos, msg, msg.subjectStart, msg.subjectEnd);
   buffer[pos++] = space;
-  pos += buffer.latin1Write(sid, pos);
+  for (let i = 0; i < sid.length; i++) buffer[pos++] = sid.charCodeAt(i);
   buffer[pos++] = space;
   if (msg.replyEnd > msg.replyStart) {
-    pos += msg.buffer.copy(buffer, pos, msg.replyStart, msg.replyEnd);
+    pos = copyPart(out, pos, msg, msg.replyStart, msg.replyEnd);
     buffer[pos++] = space;
   }
-  pos += buffer.latin1Write(strip ? `${msg.size - msg.headerSize}` : sizesOf(msg), pos);
+  if (msg.headerSize < 0) pos = copyPart(out, pos, msg, msg.sizesStart, msg.sizesEnd);
+  else pos += buffer.latin1Write(strip ? `${msg.size - msg.headerSize}` : sizesOf(msg), pos);
   buffer[pos++] = 0x0d;
   buffer[pos++] = 0x0a;
-  pos += msg.buffer.copy(buffer, pos, payloadStart, msg.end);
-  out.pos = pos;
+  out.pos = copyPart(out, pos, msg, payloadStart, msg.end);
   if (!out.dirty) out.markDirty();
   if (out.pos >= earlyFlush) out.flush();
 }
 
-/** `hdr total` or `size`, digits as the publisher wrote them. */
+/** `hdr total`, digits as the publisher wrote them. */
 function sizesOf(msg: InboundMsg): string {
-  const text = msg.buffer.latin1Slice(msg.sizesStart, msg.sizesEnd);
-  return msg.headerSize >= 0 ? text.replace(/[ \t]+/, ' ') : text;
+  return msg.buffer.latin1Slice(msg.sizesStart, msg.sizesEnd).replace(/[ \t]+/, ' ');
 }

@@ -58,7 +58,9 @@ export function messageOpBytes(
 
 function opBytes(subject: number, header: number, rest: number): number {
   if (subject > textBytesMax || header > textBytesMax) {
-    throw new RangeError(`subject and header of a replicated message have at most ${textBytesMax} bytes each`);
+    throw new RangeError(
+      `subject and header of a replicated message have at most ${textBytesMax} bytes each`,
+    );
   }
   return frameBytes + subject + header + rest;
 }

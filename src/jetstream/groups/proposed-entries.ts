@@ -21,7 +21,6 @@ interface Draft {
 
 export class ProposedEntries {
   /** Of all. */
-  count = 0;
   bytes = 0;
   /** What `add` has given a position in. */
   buffer: Buffer = nothing;
@@ -35,7 +34,6 @@ export class ProposedEntries {
     draft.end += size;
     draft.length++;
     draft.areNormal &&= type === entryTypes.normal;
-    this.count++;
     this.bytes += size;
     this.buffer = draft.memory.buffer;
     return writeEntryHead(this.buffer, at, type, dataBytes);
@@ -65,7 +63,6 @@ export class ProposedEntries {
   drain(take: (entries: EntryList) => void): void {
     for (let draft = this.drafts.shift(); draft !== undefined; draft = this.drafts.shift()) {
       const { memory, end, length, areNormal } = draft;
-      this.count -= length;
       this.bytes -= end;
       take(new EntryList(memory.buffer, 0, end, length, areNormal));
       returnBuffer(memory);

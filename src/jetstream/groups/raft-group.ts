@@ -259,16 +259,30 @@ export class RaftGroup implements Sleeper {
 
   /** The op leaves at the end of the turn, or soon after. False: it does not lead. Ops of a term are applied in this order. */
   propose(data: Buffer, type: number = entryTypes.normal): boolean {
-    const proposed = this.proposing();
-    if (proposed === undefined) return false;
-    const at = proposed.add(data.length, type);
-    proposed.buffer.set(data, at);
+    if (this.leads) this.pace.onAwaited();
+    return this.proposeUnawaited(data, type);
+  }
+
+  /** The same for an op that nobody waits for: it may linger for a few milliseconds, unless `hurry` is called. */
+  proposeUnawaited(data: Buffer, type: number = entryTypes.normal): boolean {
+    if (!this.leads) return false;
+    const at = this.proposed.add(data.length, type);
+    this.proposed.buffer.set(data, at);
+    this.askFlush();
     return true;
+  }
+
+  /** Somebody waits for what was proposed. */
+  hurry(): void {
+    if (this.proposed.bytes === 0) return;
+    this.pace.onAwaited();
+    this.askFlush();
   }
 
   /** For who writes an op in its place. Undefined: it does not lead. */
   proposing(): Pick<ProposedEntries, 'add' | 'buffer'> | undefined {
     if (!this.leads) return undefined;
+    this.pace.onAwaited();
     this.askFlush();
     return this.proposed;
   }
@@ -288,7 +302,7 @@ export class RaftGroup implements Sleeper {
   }
 
   private flush(): void {
-    if (this.proposed.count > 0) this.pace.onSending();
+    if (this.proposed.bytes > 0) this.pace.onSending();
     this.proposed.drain((entries) => this.act((core, nowMs) => core.propose(entries, nowMs)));
     if (this.leads && this.rules.isManaged && this.host.writes.isOverrun) {
       this.act((core, nowMs) => core.stepDown('', nowMs));

@@ -77,6 +77,12 @@ export class ConsumerLeader implements ConsumerLeadership, Proposer {
     this.group.propose(op, type);
   }
 
+  proposeAcked(delivery: number, sequence: number): void {
+    this.proposeLatest();
+    this.proposed++;
+    this.group.proposeUnawaited(encodeAcked(delivery, sequence));
+  }
+
   proposeSettings(): void {
     this.propose(this.settings.encodeEntry(this.group.core.term), entryTypes.config);
   }
@@ -112,6 +118,7 @@ export class ConsumerLeader implements ConsumerLeadership, Proposer {
     if (this.isEnded) return Promise.reject(new LeadershipLost());
     this.proposeLatest();
     if (this.isIdle) return Promise.resolve();
+    this.group.hurry();
     return new Promise((resolve, reject) =>
       this.waiters.push({ after: this.proposed, resolve, reject }),
     );
@@ -124,9 +131,10 @@ export class ConsumerLeader implements ConsumerLeadership, Proposer {
   onDone(sequence: number, reply: string): void {
     const { state, account } = this.consumer;
     // Members remove by acknowledgements, also where clients send none.
-    if (state.policy === 'none') this.propose(encodeAcked(state.deliveredConsumer, sequence));
+    if (state.policy === 'none') this.proposeAcked(state.deliveredConsumer, sequence);
     if (reply === '') return;
     this.held.answer(reply);
+    this.group.hurry();
     if (this.isIdle) account.js.host.deliverer.afterwards(() => this.held.release(this.applied));
   }
 

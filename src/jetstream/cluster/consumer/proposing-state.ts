@@ -5,12 +5,13 @@
  */
 import { DeliveryState } from '../../consumer/delivery-state.ts';
 import { encodedState, useState } from '../../consumer/recovered-state.ts';
-import { encodeAcked, encodeDelivered, encodePosition } from './consumer-ops.ts';
+import { encodeDelivered, encodePosition } from './consumer-ops.ts';
 
 export interface Proposer {
   /** So much waits for a quorum that what is only nice to know is left out. */
   readonly isOverrun: boolean;
   propose(op: Buffer): void;
+  proposeAcked(delivery: number, sequence: number): void;
   /** Where nothing is acknowledged, the last delivery stands for all before it. */
   noteLatest(delivery: number, sequence: number, nowMs: number): void;
 }
@@ -42,7 +43,7 @@ export class ProposingState extends DeliveryState {
     if (slot >= 0 || this.redeliveries.has(sequence)) {
       // Without a consumer sequence the op does not cover earlier messages, whatever the policy.
       const isNumbered = slot === 0 || (slot > 0 && this.policy === 'explicit');
-      this.proposer?.propose(encodeAcked(isNumbered ? this.pending.delivery(slot) : 0, sequence));
+      this.proposer?.proposeAcked(isNumbered ? this.pending.delivery(slot) : 0, sequence);
     }
     return super.ack(sequence);
   }
@@ -56,7 +57,7 @@ export class ProposingState extends DeliveryState {
     const sequence = Math.min(Math.floor(asked), this.deliveredStream);
     const delivery = Math.min(Math.floor(askedDelivery), this.deliveredConsumer);
     if (!super.ackAll(sequence, delivery, onAcked)) return false;
-    this.proposer?.propose(encodeAcked(delivery, sequence));
+    this.proposer?.proposeAcked(delivery, sequence);
     return true;
   }
 

@@ -40,6 +40,8 @@ export interface ClusterHost extends ConnectionHost {
   hasJetStream(account: Account): boolean;
   /** A leaf node, or a hub, is connected and knows our interest. */
   onLeafNode(connection: Connection): void;
+  /** The last route to a server has closed. `isGone` finds out whether the server has ended. */
+  onRoutesLost(serverName: string, isGone: () => Promise<boolean>): void;
   /** The name of the cluster was made up, and others have a better one. */
   useClusterName(name: string): void;
   /** INFO says so from now on; clients that can hear it are told. */

@@ -35,9 +35,28 @@ export function processVoteRequest(state: RaftState, request: VoteRequest, reply
   if (granted) {
     state.saveVote(request.candidate);
     state.awaitLeader();
-  } else if (isNewTerm) state.campaignSoon();
+  } else if (state.hurries) hurryAfterRefusal(state, request, isNewTerm);
+  else if (isNewTerm) state.campaignSoon();
   const empty = state.isInDoubt || (log.lastIndex === 0 && !(isFree && state.isNew));
   state.sendOnceStored(reply, { kind: 'vote', term: state.term, voter: self, granted, empty });
+}
+
+/** The members campaign in turns, beginning with 0. */
+export function onLeaderGone(state: RaftState, turn: number): void {
+  if (state.role !== 'follower' || state.leader === '' || state.hurries) return;
+  state.hurriesUntilMs = state.nowMs + raftTimes.electionMin;
+  state.electionMs = Math.min(state.electionMs, state.nowMs + turn * raftTimes.turn);
+}
+
+/** Who knows more than the candidate campaigns at once. Of two candidates in a term, the better one does so again. */
+function hurryAfterRefusal(state: RaftState, request: VoteRequest, isNewTerm: boolean): void {
+  const { log, self } = state;
+  const isLevel = request.lastTerm === log.lastTerm && request.lastIndex === log.lastIndex;
+  const isBetter = isLevel
+    ? self < request.candidate
+    : !isUpTo(request, { term: log.lastTerm, index: log.lastIndex });
+  if (isNewTerm) waitFor(state, 0);
+  else if (state.role === 'candidate' && isBetter) waitFor(state, raftTimes.split);
 }
 
 export function processVote(state: RaftState, vote: Vote): void {
@@ -86,7 +105,8 @@ export function onElectionTimeout(state: RaftState): void {
   else if (state.catchUp !== undefined && !hasCaughtUp(state)) {
     if (isStalled(state)) state.catchUp = undefined;
     state.awaitLeader();
-  } else if (applied < commit) waitFor(state, raftTimes.applying);
+  } else if (applied < commit)
+    waitFor(state, state.hurries ? raftTimes.transfer : raftTimes.applying);
   else if (!mayCampaign(state)) {
     state.leader = '';
     waitFor(state, raftTimes.electionMin);

@@ -37,6 +37,7 @@ export function processAppendEntry(state: RaftState, arrived: Arrived): void {
   }
   if (state.role !== 'follower') state.becomeFollower('');
   if (!state.isSuccessor) state.awaitLeader();
+  state.hurriesUntilMs = 0;
   if (isBusy(state, arrived)) return;
   if (isLive) state.leader = entry.leader;
   if (isResting(state)) return;

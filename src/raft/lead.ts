@@ -47,6 +47,7 @@ export function becomeLeader(state: RaftState): void {
   state.leader = self;
   state.isSuccessor = false;
   state.isInDoubt = false;
+  state.hurriesUntilMs = 0;
   state.leadership = new Leadership(state.log.lastIndex + 1, state.nowMs);
   // Whoever gathered the peers of a new open group may not have known this one.
   const isStranger = !rules.isManaged && !members.has(self);

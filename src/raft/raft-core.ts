@@ -14,6 +14,7 @@ import type { CatchUpWork, Effects, Incoming } from './effects.ts';
 import {
   expectMembers,
   onElectionTimeout,
+  onLeaderGone,
   processVote,
   processVoteRequest,
   requestVotes,
@@ -273,6 +274,11 @@ export class RaftCore {
   /** Shortens the wait for an election to less than a second, unless a leader is known. */
   campaignSoon(nowMs: number): void {
     if (this.advance(nowMs) && this.state.leader === '') this.state.campaignSoon();
+  }
+
+  /** A quorum has lost the leader. It may be there all the same: this only ends the wait for it. See elect.ts. */
+  onLeaderGone(turn: number, nowMs: number): void {
+    if (this.advance(nowMs)) onLeaderGone(this.state, turn);
   }
 
   /** See elect.ts. */

@@ -95,6 +95,8 @@ export class RaftState {
   trustsEmptyUntilMs = 0;
   /** The leader handed over to this member, which does not wait for another one now. */
   isSuccessor = false;
+  /** The leader is known to be gone: until then, or until another is heard, nobody waits for it. */
+  hurriesUntilMs = 0;
   /** Too much is not applied; see `raftLimits`. */
   isResting = false;
   isRemoved = false;
@@ -205,6 +207,10 @@ export class RaftState {
 
   awaitLeader(): void {
     this.electionMs = this.nowMs + this.between(raftTimes.electionMin, raftTimes.electionMax);
+  }
+
+  get hurries(): boolean {
+    return this.nowMs < this.hurriesUntilMs;
   }
 
   campaignSoon(): void {

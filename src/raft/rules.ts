@@ -8,6 +8,9 @@ export const raftTimes = {
   campaignMax: 800,
   /** For whom the leader chose as its successor. */
   transfer: 10,
+  /** When the leader is known to be gone: between the turns of the members to campaign; before a split vote is repeated. */
+  turn: 300,
+  split: 100,
   /** For the preferred first leader of a new group. */
   preferred: 50,
   observer: 48 * 3_600_000,

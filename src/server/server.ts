@@ -545,6 +545,10 @@ export class Server implements ClusterHost, ClientListenerHost {
     return this.jetstream?.current?.account(account.name) !== undefined;
   }
 
+  onRoutesLost(serverName: string, isGone: () => Promise<boolean>): void {
+    void this.jetstream?.current?.cluster?.crashes.onRoutesLost(serverName, isGone);
+  }
+
   onLeafNode(connection: Connection): void {
     // Where streams copy from may be behind it.
     const streams = this.jetstream?.current?.account(connection.account.name)?.streams;

@@ -13,6 +13,7 @@ import type { PeerInfo } from '../../wire/peer-info.ts';
 import type { ClusterHost } from '../cluster-host.ts';
 import type { ClientUrls } from './client-urls.ts';
 import { tellOthers } from './gossip.ts';
+import { isGone } from './is-gone.ts';
 import { leafNodeUrl, type Neighbours } from './neighbours.ts';
 import { adoptReason, giveWay, inherit, shareReason } from './reasons-to-connect.ts';
 import type { Route } from './route.ts';
@@ -59,9 +60,7 @@ export class RoutePlaces {
   /** Others need an address that they can connect to. */
   private completeAddress(route: Route, info: PeerInfo): void {
     route.url ??= readRouteUrl(`nats-route://${joinHostPort(info.host, info.port)}/`);
-    const { remoteAddress } = route.connection.stream;
-    const address = isAddress(remoteAddress) ? remoteAddress : info.host;
-    info.ip ||= `nats-route://${joinHostPort(address, info.port)}/`;
+    info.ip = urlOfPort(route, info);
   }
 
   private lacksAccount({ accountName }: Route): string {
@@ -218,6 +217,7 @@ export class RoutePlaces {
     this.neighbours.gateways?.onMemberGone(info.gateway_url ?? '');
     this.neighbours.leafNodes?.onMemberGone(leafNodeUrl(info));
     if (route.noPool) this.askForPool(route);
+    this.host.onRoutesLost(link.remoteName, () => isGone(this.host, urlOfPort(route, info)));
   }
 
   /** The server that knew no pool may be replaced by one that does. */
@@ -229,4 +229,10 @@ export class RoutePlaces {
       this.dialer.dial({ url, explicit, accountName, gossipMode: 0 });
     }
   }
+}
+
+/** Where the server at the other end takes routes. */
+function urlOfPort({ connection }: Route, { ip, host = '', port = 0 }: Partial<PeerInfo>): string {
+  const { remoteAddress } = connection.stream;
+  return ip || `nats-route://${joinHostPort(isAddress(remoteAddress) ? remoteAddress : host, port)}/`;
 }

@@ -22,6 +22,7 @@ import { ClusterAnswers } from './cluster-answers.ts';
 import { ClusterApi } from './cluster-api.ts';
 import type { JetStreamClusterHost } from './cluster-host.ts';
 import type { ClusterPart } from './cluster-part.ts';
+import { CrashWatch } from './crash-watch.ts';
 import { Delays } from './delays.ts';
 import { LeaderLog } from './leader-log.ts';
 import { expectedServers, listedServers } from './meta/census.ts';
@@ -48,6 +49,7 @@ export class JetStreamCluster {
   readonly delays: Delays;
   readonly checks: CheckExchange;
   readonly usage: SharedUsage;
+  readonly crashes: CrashWatch;
   /** These two are set by `open`. */
   peers!: ClusterPeers;
   api!: ClusterApi;
@@ -77,6 +79,15 @@ export class JetStreamCluster {
     this.assets = new LocalAssets(this);
     this.infos = new AssetInfos(this);
     this.usage = this.add(new SharedUsage(this));
+    this.crashes = new CrashWatch({
+      self: this.self,
+      system: this.system,
+      clock,
+      logger,
+      delays: this.delays,
+      groups: () => this.groups.all.values(),
+      isRouted: (name) => host.routedServers().some((one) => one.name === name),
+    });
     this.add(new MemberRequests(this));
     this.add(new LeaderLog(this));
   }

@@ -292,6 +292,15 @@ class World implements Surroundings {
     this.someLeader()?.act((core, nowMs) => core.stepDown(id, nowMs));
   }
 
+  /** Whether or not it is true. */
+  private sayLeaderIsGone(): void {
+    this.faults++;
+    for (const member of this.members) {
+      const turn = this.random.below(3);
+      if (turn < 2) member.act((core, nowMs) => core.onLeaderGone(turn, nowMs));
+    }
+  }
+
   private run(untilMs: number, isDone = (): boolean => false): void {
     while (!isDone() && this.queue.step(untilMs)) this.steps++;
   }
@@ -304,6 +313,7 @@ class World implements Surroundings {
     this.keepDoing(random.pick([1000, 10_000]), () => this.changeMembers());
     this.keepDoing(20_000, () => this.stepDown());
     if (weather.crashes > 0) {
+      this.keepDoing(20_000 / weather.crashes, () => this.sayLeaderIsGone());
       this.keepDoing(5000 / weather.crashes, () => this.crash(random.pick(members)));
       this.keepDoing(10_000 / weather.crashes, () => this.pause());
       this.keepDoing(5000 / weather.crashes, () => this.cut());

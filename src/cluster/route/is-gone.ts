@@ -1,0 +1,41 @@
+/**
+ * Tells a server that has ended from one whose routes have only closed, by a connection to its route port on which
+ * nothing is said. Dialling the routes again would tell, too, but only after a second.
+ */
+import type { Stream } from '../../platform/network.ts';
+import type { ClusterHost } from '../cluster-host.ts';
+import { readRouteUrl } from './route-url.ts';
+
+const dialTimeoutMs = 300;
+/** A proxy takes the connection first, and so does the system for a process that is about to end. */
+const watchMs = 150;
+
+/** `url`: of its route port. Never rejects. */
+export async function isGone(
+  { network, timers }: Pick<ClusterHost, 'network' | 'timers'>,
+  url: string,
+): Promise<boolean> {
+  const { hostname: host = '', port } = readRouteUrl(url) ?? {};
+  if (network.dial === undefined || host === '') return false;
+  let stream: Stream;
+  try {
+    ({ stream } = await network.dial({
+      host,
+      port: Number(port),
+      timeoutMs: dialTimeoutMs,
+      mayUpgrade: false,
+    }));
+  } catch {
+    return true;
+  }
+  return new Promise((resolve) => {
+    const end = (isClosed: boolean): void => {
+      timer.clear();
+      stream.destroy();
+      resolve(isClosed);
+    };
+    const timer = timers.after(watchMs, () => end(false));
+    stream.handler = { onBytes() {}, onDrain() {}, onClose: () => end(true) };
+    stream.resume();
+  });
+}

@@ -22,7 +22,7 @@ async function startNodes(arm, store) {
     const config =
       `server_name: ${node.name}\nhttp: "127.0.0.1:${node.http}"\n${arm.config(node)}` +
       `cluster { name: bench, listen: "127.0.0.1:${node.route}", routes: [${routes}] }`;
-    node.start = async () => (node.server = await startServer(arm, { config }));
+    node.start = async (startMs) => (node.server = await startServer(arm, { config, startMs }));
   }
   return nodes;
 }
@@ -37,12 +37,25 @@ async function stateOf(node) {
   return account_details?.[0]?.stream_detail?.[0]?.state;
 }
 
-async function untilHealed(node, messages) {
-  for (const endMs = performance.now() + patienceMs; performance.now() < endMs; await sleep(25)) {
-    const isFilled = (await stateOf(node))?.messages >= messages;
-    if (isFilled && (await ask(node, '/healthz'))?.status === 'ok') return;
+const isHealthy = async (node) => (await ask(node, '/healthz'))?.status === 'ok';
+
+async function until(node, isWell, everyMs) {
+  for (
+    const endMs = performance.now() + patienceMs;
+    performance.now() < endMs;
+    await sleep(everyMs)
+  ) {
+    if (await isWell()) return;
   }
   throw new Error(`${node.name} has not caught up\n${node.server.log()}`);
+}
+
+function untilHealed(node, messages) {
+  return until(
+    node,
+    async () => (await stateOf(node))?.messages >= messages && isHealthy(node),
+    25,
+  );
 }
 
 /** Linux only. */
@@ -70,6 +83,27 @@ export async function measureHealing({ storeParent }, { losesDisk }, arm, work, 
     );
   } finally {
     for (const node of nodes) await node.server?.stop();
+    store.remove();
+  }
+}
+
+/** From the start of all three servers, after an orderly stop, until all are healthy; and what they take at rest before. */
+export async function measureRestart({ storeParent }, _row, arm, work, generate) {
+  const store = freshStore(storeParent);
+  const nodes = await startNodes(arm, store.path);
+  const onAll = (step) => Promise.all(nodes.map(step));
+  try {
+    await onAll((node) => node.start());
+    const first = { ...nodes[0].server, peers: nodes.slice(1).map(({ server }) => server.pid) };
+    await generate(first, 'js-make-both', work);
+    const { cores, rss } = await generate(first, 'js-idle', { streams: 0 });
+    await onAll((node) => node.server.stop(patienceMs));
+    const beganMs = performance.now();
+    await onAll((node) => node.start(patienceMs));
+    await onAll((node) => until(node, () => isHealthy(node), 500));
+    return { healed_ms: performance.now() - beganMs, cores, rss };
+  } finally {
+    await onAll((node) => node.server?.stop(0));
     store.remove();
   }
 }

@@ -3,7 +3,7 @@
 // one run of the generator with its own warm-up.
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
-import { measureHealing } from './healing.mjs';
+import { measureHealing, measureRestart } from './healing.mjs';
 import { jetStreamArms } from './jetstream-rows.mjs';
 import { answersJetStream, freshStore, own, startCluster, startServer } from './servers.mjs';
 import { measureStart } from './start-time.mjs';
@@ -145,8 +145,9 @@ async function measureOnce(context, row, pool, arm, work) {
   if (row.load === 'start') return measureStart(arm);
   if (arm.bare) return undefined;
   if (arm.floor) return measureFloor(context, row, work);
-  if (row.load === 'healing') {
-    return measureHealing(context, row, arm, work, (server, load, flags, stop) =>
+  const measure = { healing: measureHealing, restart: measureRestart }[row.load];
+  if (measure !== undefined) {
+    return measure(context, row, arm, work, (server, load, flags, stop) =>
       runGenerator(context, server, { ...row, load }, flags, stop),
     );
   }

@@ -141,7 +141,7 @@ const startTries = 3;
 /**
  * Starts one server.
  * @param arm what to run: { label, command: [program, ...arguments] }
- * @param setup what the row wants: { flags: string[], config: text, websocket: boolean, mqtt: boolean }
+ * @param setup what the row wants: { flags: string[], config: text, websocket: boolean, mqtt: boolean, startMs }
  * @returns { pid, port, stop() }; `stop` resolves when the process is gone
  */
 export async function startServer(arm, setup = {}) {
@@ -182,9 +182,9 @@ async function startOnce(arm, setup) {
     mqtt,
     url: setup.websocket ? `ws://127.0.0.1:${websocketPort}` : `nats://127.0.0.1:${port}`,
     log: () => logTail(log),
-    stop: () => stopChild(child),
+    stop: (patienceMs) => stopChild(child, patienceMs),
   };
-  if (!(await firstByte(port, child, 15_000))) {
+  if (!(await firstByte(port, child, setup.startMs ?? 15_000))) {
     await server.stop();
     throw new Error(
       `${arm.label} did not start: ${[program, ...first, ...flags].join(' ')}\n${server.log()}`,

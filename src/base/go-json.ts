@@ -81,10 +81,13 @@ function sortedEntries(map: Map<unknown, unknown>): [string, unknown][] {
 }
 
 export function encodeString(text: string): string {
+  if (!notPlain.test(text)) return `"${text}"`;
   const json = JSON.stringify(text);
   return needsEscape.test(json) ? json.replace(escapes, escapeMatch) : json;
 }
 
+/** All but the characters of ASCII that are printed as they are. */
+const notPlain = /[^ !#-%'-;=?-[\]-~]/;
 const needsEscape = /[<>&\u2028\u2029]|\\u[dD]/;
 /** Existing escape pairs are matched whole, so that an escaped backslash is never split. */
 const escapes = /\\u[dD][89a-fA-F][0-9a-fA-F]{2}|\\.|[<>&\u2028\u2029]/g;

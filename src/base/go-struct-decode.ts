@@ -10,6 +10,7 @@
  * Integers are bigint where the table says 64 bits, `number` for `int32`, GoInt for `int`; durations bigint. Times are
  * texts as Go would print them again.
  */
+import { JsonText } from './go-json.ts';
 import { GoDecodeError } from './go-json-decode.ts';
 import { goJsonProblem, scanGoJsonValue } from './go-json-problem.ts';
 import { goInteger, jsonKind } from './go-json-value.ts';
@@ -112,16 +113,26 @@ export function decodeStrictly(payload: Buffer, shape: GoShape): GoStructValue {
 
 /** As json.Unmarshal: unknown fields are nothing, and there is one value. */
 export function decodeLeniently(payload: Buffer, shape: GoShape): GoStructValue {
-  const problem = goJsonProblem(payload.latin1Slice());
-  if (problem !== undefined) throw new GoDecodeError(problem);
   const value: GoStructValue = {};
-  decodeInto(value, trimJson(payload.latin1Slice()), shape, false);
+  decodeInto(value, checkedJson(payload), shape, false);
   return value;
 }
 
-/** Without the white space of JSON; other spaces would be an error before. */
-function trimJson(text: string): string {
-  return text.replace(/^[ \t\r\n]+|[ \t\r\n]+$/g, '');
+/** Its bytes as latin1, without white space around them: other spaces than those of JSON are an error before. */
+function checkedJson(payload: Buffer): string {
+  const raw = payload.latin1Slice();
+  const problem = goJsonProblem(raw);
+  if (problem !== undefined) throw new GoDecodeError(problem);
+  return raw.trim();
+}
+
+/** The members of an object, each as it was written; none of what is no object. Throws GoDecodeError for what is no JSON. */
+export function rawMembers(payload: Buffer): Record<string, JsonText> {
+  const raw = checkedJson(payload);
+  const textOf = (value: string) => new JsonText(Buffer.from(value, 'latin1').utf8Slice());
+  return Object.fromEntries(
+    raw.startsWith('{') ? members(raw).map(([key, value]) => [key, textOf(value)]) : [],
+  );
 }
 
 /** `raw`: bytes as latin1, as everywhere below. */
@@ -269,10 +280,22 @@ function typeName(type: GoType, inList = false): string {
 }
 
 function fieldOf(shape: GoShape, key: string): GoShapeField | undefined {
-  const exact = shape.fields.find((one) => one.key === key);
-  if (exact !== undefined) return exact;
-  const folded = fold(key);
-  return shape.fields.find((one) => fold(one.key) === folded);
+  let index = indexes.get(shape);
+  if (index === undefined) indexes.set(shape, (index = indexOf(shape)));
+  return index.exact.get(key) ?? index.folded.get(fold(key));
+}
+
+type FieldIndex = Record<'exact' | 'folded', ReadonlyMap<string, GoShapeField>>;
+
+const indexes = new WeakMap<GoShape, FieldIndex>();
+
+/** Of two fields with one key the first counts. */
+function indexOf({ fields }: GoShape): FieldIndex {
+  const lastFirst = fields.toReversed();
+  return {
+    exact: new Map(lastFirst.map((one) => [one.key, one])),
+    folded: new Map(lastFirst.map((one) => [fold(one.key), one])),
+  };
 }
 
 /** Also the two letters outside ASCII that fold to ones inside: the long s and the Kelvin sign. */
@@ -282,14 +305,17 @@ function fold(key: string): string {
 
 /** Escaped halves of surrogate pairs that stand alone become U+FFFD, as in Go. */
 function unquoteJson(raw: string): string {
+  if (!/[\\\x80-\xff]/.test(raw)) return raw.slice(1, -1);
   const text = JSON.parse(Buffer.from(raw, 'latin1').utf8Slice()) as string;
   return raw.includes('\\u') ? Buffer.from(text, 'utf8').toString('utf8') : text;
 }
 
 /** Keys and raw values of an object that is known to be valid JSON. */
-function* members(object: string): Generator<[string, string]> {
+function members(object: string): [string, string][] {
   const parts = elements(object);
-  for (let i = 0; i + 1 < parts.length; i += 2) yield [unquoteJson(parts[i]!), parts[i + 1]!];
+  const pairs: [string, string][] = [];
+  for (let i = 0; i + 1 < parts.length; i += 2) pairs.push([unquoteJson(parts[i]!), parts[i + 1]!]);
+  return pairs;
 }
 
 /** The raw values inside brackets of valid JSON; of an object key, value, key, value… */
@@ -299,7 +325,7 @@ function elements(container: string): string[] {
   let start = -1;
   for (let at = 1; at < container.length; at++) {
     const char = container[at]!;
-    if (depth === 0 && ',:]} \t\r\n'.includes(char)) {
+    if (depth === 0 && endsValue(char)) {
       if (start >= 0) parts.push(container.slice(start, at));
       start = -1;
       continue;
@@ -312,9 +338,15 @@ function elements(container: string): string[] {
   return parts;
 }
 
+function endsValue(char: string): boolean {
+  return char === ',' || char === ':' || char === '}' || char === ']' || char <= ' ';
+}
+
 /** Where the string that opens at `at` closes. */
 function stringEnd(text: string, at: number): number {
-  let end = at + 1;
-  while (text[end] !== '"') end += text[end] === '\\' ? 2 : 1;
-  return end;
+  for (let end = text.indexOf('"', at + 1); ; end = text.indexOf('"', end + 1)) {
+    let escapes = 0;
+    while (text[end - escapes - 1] === '\\') escapes++;
+    if (escapes % 2 === 0) return end;
+  }
 }

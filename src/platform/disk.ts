@@ -40,6 +40,16 @@ export interface Disk {
   openDurable?(path: string): Promise<FileHandle>;
   readFile(path: string): Promise<Buffer>;
   writeFile(path: string, data: Uint8Array | string, permissions?: number): Promise<void>;
+  /**
+   * `writeFile` and `rename` as one task, where that is quicker now. Undefined: it is not, and nothing was done. After an
+   * error `from` may be there.
+   */
+  writeAndRename?(
+    from: string,
+    to: string,
+    data: Uint8Array,
+    permissions: number,
+  ): Promise<void> | undefined;
   /** On Windows this waits for a moment while somebody has one of the files open; so does `unlink`. */
   rename(from: string, to: string): Promise<void>;
   unlink(path: string): Promise<void>;

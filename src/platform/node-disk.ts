@@ -3,8 +3,11 @@ import { promisify } from 'node:util';
 import { activity } from './activity.ts';
 import type { Disk, FileHandle } from './disk.ts';
 import { hasDurableWrites, onceClosed, syncIfPossible } from './disk-differences.ts';
+import { taskBytesMax } from './file-tasks.ts';
+import { FileThread } from './file-thread.ts';
 import { hold, isGone, isHeld, openAlone, scopeOf } from './node-held-file.ts';
-import { nodeTimers } from './node-timers.ts';
+import { afterIfAlive, nodeScheduler, nodeTimers } from './node-timers.ts';
+import { nodeWorkers } from './node-worker.ts';
 
 /**
  * A write into the system's memory takes 5 µs, the way to another thread and back 30 and two wake-ups. Where there
@@ -123,8 +126,24 @@ async function syncDirectory(path: string): Promise<boolean> {
 const whenClosed = <T>(work: () => Promise<T>, isEmptied = false): Promise<T> =>
   onceClosed(process.platform, nodeTimers, work, isEmptied);
 
+const thread = new FileThread({
+  workers: nodeWorkers,
+  clock: { monotonicMs: () => performance.now() },
+  timers: { after: afterIfAlive },
+  scheduler: nodeScheduler,
+});
+
+async function readFile(path: string): Promise<Buffer> {
+  const bytes = await thread.run('readFile', path);
+  return bytes
+    ? Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+    : fs.promises.readFile(path);
+}
+
 async function statOrUndefined(path: string) {
   try {
+    const task = thread.run('stat', path);
+    if (task !== undefined) return await task;
     const stat = await fs.promises.stat(path);
     return { size: stat.size, isDirectory: stat.isDirectory(), mtimeMs: stat.mtimeMs };
   } catch (error) {
@@ -147,16 +166,22 @@ export const nodeDisk: Disk = {
   async open(path, mode, permissions = DEFAULT_PERMISSIONS) {
     return new NodeFileHandle(await fs.promises.open(path, mode, permissions));
   },
-  readFile: (path) => fs.promises.readFile(path),
+  readFile,
   writeFile: (path, data, permissions = DEFAULT_PERMISSIONS) =>
     fs.promises.writeFile(path, data, { mode: permissions }),
+  writeAndRename(from, to, data, permissions) {
+    // Windows may refuse a rename for a moment.
+    if (data.length > taskBytesMax || process.platform === 'win32') return undefined;
+    return thread.run('writeAndRename', from, to, new Uint8Array(data), permissions);
+  },
   rename: (from, to) => whenClosed(() => fs.promises.rename(from, to)),
   unlink: (path) => whenClosed(() => fs.promises.unlink(path)),
   async mkdir(path, { recursive = false, permissions = DIRECTORY_PERMISSIONS } = {}) {
-    await fs.promises.mkdir(path, { recursive, mode: permissions });
+    const task = recursive ? undefined : thread.run('mkdir', path, permissions);
+    await (task ?? fs.promises.mkdir(path, { recursive, mode: permissions }));
   },
   rmdir: (path, isEmptied) => whenClosed(() => fs.promises.rmdir(path), isEmptied),
-  readdir: (path) => fs.promises.readdir(path),
+  readdir: (path) => thread.run('readdir', path) ?? fs.promises.readdir(path),
   stat: statOrUndefined,
   hold,
   isHeld,

@@ -28,6 +28,7 @@ export const nodeWorkers: Workers = {
     worker.on('online', () => worker.unref());
     return {
       post: (message) => worker.postMessage(message),
+      keepAlive: (keeps) => (keeps ? worker.ref() : worker.unref()),
       terminate() {
         ended = true;
         void worker.terminate();

@@ -11,6 +11,8 @@ export interface WorkerHandler {
 export interface WorkerLink {
   /** Messages are copied. */
   post(message: unknown): void;
+  /** While an answer is due that nothing else waits for. */
+  keepAlive?(keeps: boolean): void;
   /** Ends the thread; `onExit` is not called any more. Idempotent. */
   terminate(): void;
 }

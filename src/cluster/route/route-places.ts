@@ -234,5 +234,7 @@ export class RoutePlaces {
 /** Where the server at the other end takes routes. */
 function urlOfPort({ connection }: Route, { ip, host = '', port = 0 }: Partial<PeerInfo>): string {
   const { remoteAddress } = connection.stream;
-  return ip || `nats-route://${joinHostPort(isAddress(remoteAddress) ? remoteAddress : host, port)}/`;
+  return (
+    ip || `nats-route://${joinHostPort(isAddress(remoteAddress) ? remoteAddress : host, port)}/`
+  );
 }

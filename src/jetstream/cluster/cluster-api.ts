@@ -94,6 +94,8 @@ export class ClusterApi {
   /** A consumer of a mirror or source that keeps nothing has no assignment: the leader of its stream makes it. */
   private streamOfDirect(request: ApiRequest, account: string): string | undefined {
     const { js, meta } = this.cluster;
+    // Every server hears every request: most need not read it. A key may be written with escapes.
+    if (!/direct|\\u/i.test(request.payload.latin1Slice())) return undefined;
     try {
       const { config, place } = askedCreate(new ApiCall(js, undefined, request));
       const retention = meta.proposed.stream(account, place.stream)?.config.retention;

@@ -3,7 +3,7 @@ import type { Disk } from '../../platform/disk.ts';
 import { unfinishedSuffix } from '../../platform/replace-file.ts';
 import type { JournalEntry } from './journal-format.ts';
 import type { JournaledFile } from './journaled-file.ts';
-import { type OpenFiles, openWithRoom } from './open-files.ts';
+import { filePermissions, isOutOfDescriptors, type OpenFiles, openWithRoom } from './open-files.ts';
 import { SyncGate } from './sync-gate.ts';
 import { writeAll } from './write-all.ts';
 
@@ -36,20 +36,30 @@ export class FileAccess {
   async replace(path: string, bytes: Buffer): Promise<void> {
     const unfinished = path + unfinishedSuffix;
     try {
-      const handle = await openWithRoom(this.disk, unfinished, 'w+', () => this.open.makeRoom());
-      try {
-        await writeAll(handle, bytes, 0);
-      } finally {
-        await handle.close();
-      }
-      // Windows replaces no file that is open.
-      this.open.forget(path);
-      await this.disk.rename(unfinished, path);
+      const task = this.disk.writeAndRename?.(unfinished, path, bytes, filePermissions);
+      await (task === undefined
+        ? this.writeAndRename(unfinished, path, bytes)
+        : task.catch((error: unknown) => {
+            if (!isOutOfDescriptors(error)) throw error;
+            return this.writeAndRename(unfinished, path, bytes);
+          }));
     } catch (error) {
       await this.disk.unlink(unfinished).catch(() => {});
       throw error;
     }
     this.open.forget(path);
+  }
+
+  private async writeAndRename(unfinished: string, path: string, bytes: Buffer): Promise<void> {
+    const handle = await openWithRoom(this.disk, unfinished, 'w+', () => this.open.makeRoom());
+    try {
+      await writeAll(handle, bytes, 0);
+    } finally {
+      await handle.close();
+    }
+    // Windows replaces no file that is open.
+    this.open.forget(path);
+    await this.disk.rename(unfinished, path);
   }
 
   async syncDirectory(path: string): Promise<void> {

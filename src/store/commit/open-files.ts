@@ -6,7 +6,7 @@ import type { Disk, FileHandle } from '../../platform/disk.ts';
 
 /** As many streams can be written to in turn without opening files anew. */
 export const openFilesMax = 2048;
-const filePermissions = 0o600;
+export const filePermissions = 0o600;
 
 interface OpenFile {
   readonly path: string;

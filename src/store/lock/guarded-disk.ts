@@ -85,6 +85,10 @@ export function guardDisk(disk: Disk, guard: Guard): Disk {
         : opened(() => disk.open(path, mode, permissions)),
     readFile: (path) => disk.readFile(path),
     writeFile: (path, data, permissions) => run(() => disk.writeFile(path, data, permissions)),
+    writeAndRename(from, to, data, permissions) {
+      const task = guard.isSure ? disk.writeAndRename?.(from, to, data, permissions) : undefined;
+      return task && run(() => task);
+    },
     rename: (from, to) => run(() => disk.rename(from, to)),
     unlink: (path) => run(() => disk.unlink(path)),
     mkdir: (path, options) => run(() => disk.mkdir(path, options)),

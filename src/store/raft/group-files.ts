@@ -97,8 +97,8 @@ export class GroupFiles {
   static async open(parts: RaftGroupParts): Promise<{ files: GroupFiles; found: FoundGroup }> {
     const { committer } = parts.writes;
     const isNew = await committer.makeDirectory(parts.path);
-    await committer.makeDirectory(`${parts.path}/${storeNames.messages}`);
-    await committer.makeDirectory(`${parts.path}/${names.snapshots}`);
+    const folders = [storeNames.messages, names.snapshots];
+    await Promise.all(folders.map((name) => committer.makeDirectory(`${parts.path}/${name}`)));
     const encryption = parts.encryption && { ...parts.encryption, cipher: raftGroupCipher };
     const keys = new StoreKeys({ ...parts, encryption });
     if (!isNew || keys.encrypted) await keys.open(true);
@@ -126,9 +126,12 @@ export class GroupFiles {
     const fileOf = (name: string): Promise<Buffer | undefined> =>
       readIfThere(disk, `${directory}/${name}`);
     const snapshot = this.parts.inMemory ? undefined : await this.readSnapshot();
-    const marks = decodeMarks(await fileOf(names.marks));
+    const [marksFile, voteFile, peersFile, commitFile] = await Promise.all(
+      [names.marks, names.vote, names.peers, names.commit].map(fileOf),
+    );
+    const marks = decodeMarks(marksFile);
     const { log, isDamaged } = await this.readLog(snapshot);
-    const hardState = decodeVote(await fileOf(names.vote));
+    const hardState = decodeVote(voteFile);
     this.marks = marks;
     const known = snapshot === 'damaged' ? undefined : snapshot;
     return {
@@ -138,9 +141,9 @@ export class GroupFiles {
       vote: hardState.vote,
       term: Math.max(hardState.term, known?.term ?? 0, log.at(-1)?.term ?? 0),
       snapshot: known,
-      peers: decodeOr(await fileOf(names.peers), decodePeerState, undefined),
+      peers: decodeOr(peersFile, decodePeerState, undefined),
       log,
-      commit: this.decodeCommit(await fileOf(names.commit)),
+      commit: this.decodeCommit(commitFile),
     };
   }
 

@@ -88,7 +88,7 @@ export class AssetInfos {
     };
     for (let leftMs = timeoutMs; leftMs > 0 && json === ''; leftMs -= askAgainMs) {
       if (meta.applied.current(assignment) === undefined) break;
-      await questions.ask(subjectOf(assignment), noPayload, askAgainMs, take);
+      await questions.ask(subjectOf(assignment), noPayload, Math.min(leftMs, askAgainMs), take);
     }
     return json;
   }

@@ -12,6 +12,7 @@ import {
 import { consumerDelete } from '../../api/consumer-delete.ts';
 import { consumerPause, pauseAnswer, pausedConfig } from '../../api/consumer-pause.ts';
 import { setConsumerLevel } from '../../config/asset-metadata.ts';
+import { sameConsumerConfig } from '../../config/check-consumer-update.ts';
 import { consumerRules } from '../../config/consumer-rules.ts';
 import { type ConsumerWish, checkConsumerWish } from '../../consumer/add-consumer.ts';
 import type { ConsumerConfig } from '../../consumer/consumer-config.ts';
@@ -21,6 +22,7 @@ import type { JetStreamCluster } from '../jetstream-cluster.ts';
 import type { ConsumerAssignment, StreamAssignment } from '../meta/assignment.ts';
 import { isOffline, offlineError } from '../who-answers.ts';
 import { assignedStream } from './assign-streams.ts';
+import { answerUnchanged, isSettled } from './unchanged.ts';
 
 /** How long the answer to a pause waits for the quorum, and then for the consumer's leader. */
 const pauseWaitMs = { applied: 10_000, followed: 1000 } as const;
@@ -33,7 +35,11 @@ export function consumerChanges(cluster: JetStreamCluster): ApiHandler[] {
   ];
 }
 
-function proposeCreate(cluster: JetStreamCluster, call: ApiCall): undefined {
+function proposeCreate(
+  cluster: JetStreamCluster,
+  call: ApiCall,
+  maySkip = true,
+): Promise<ApiAnswer | undefined> | undefined {
   const { meta, peers, js } = cluster;
   const { account, requester } = call;
   const { place, ...wish } = askedCreate(call);
@@ -48,6 +54,17 @@ function proposeCreate(cluster: JetStreamCluster, call: ApiCall): undefined {
   setConsumerLevel(wish.config);
   const config = checkWish(cluster, account, stream, wish);
   if (known !== undefined && isOffline(cluster, known)) throw offlineError(known);
+  if (
+    maySkip &&
+    known !== undefined &&
+    !config.sourcing &&
+    isSettled(cluster, known) &&
+    sameConsumerConfig(config, known.config)
+  ) {
+    return answerUnchanged(cluster, known).then(
+      (answer) => answer ?? (meta.leads ? proposeCreate(cluster, call, false) : undefined),
+    );
+  }
   const group = known
     ? peers.regroupConsumer(stream, known, config)
     : peers.placeConsumer(stream, config);
@@ -64,6 +81,7 @@ function proposeCreate(cluster: JetStreamCluster, call: ApiCall): undefined {
       group,
     },
   });
+  return undefined;
 }
 
 function checkWish(

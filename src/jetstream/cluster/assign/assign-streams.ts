@@ -3,7 +3,7 @@ import { goJson, JsonText } from '../../../base/go-json.ts';
 import { nameHash } from '../../../base/name-hash.ts';
 import { rfc3339 } from '../../../base/rfc3339.ts';
 import { checkNewStreamLimits, limitsFor, noRoomFor } from '../../account-limits.ts';
-import type { ApiCall, ApiHandler } from '../../api/api-call.ts';
+import type { ApiAnswer, ApiCall, ApiHandler } from '../../api/api-call.ts';
 import { askedStream, streamCreate } from '../../api/stream-create.ts';
 import { streamDelete } from '../../api/stream-delete.ts';
 import { askedRestore, streamRestore } from '../../api/stream-restore.ts';
@@ -15,6 +15,7 @@ import type { StreamConfig } from '../../stream/stream-config.ts';
 import type { JetStreamCluster } from '../jetstream-cluster.ts';
 import type { StreamAssignment } from '../meta/assignment.ts';
 import { isOffline, offlineError } from '../who-answers.ts';
+import { answerUnchanged, isSettled } from './unchanged.ts';
 
 export function streamChanges(cluster: JetStreamCluster): ApiHandler[] {
   return [
@@ -36,7 +37,11 @@ export function assignedStream(
   return assignment;
 }
 
-function proposeCreate(cluster: JetStreamCluster, call: ApiCall): undefined {
+function proposeCreate(
+  cluster: JetStreamCluster,
+  call: ApiCall,
+  maySkip = true,
+): Promise<ApiAnswer | undefined> | undefined {
   const { account, requester } = call;
   const { config: given, pedantic } = askedStream(call);
   const config = checkStreamConfig(given, account.checkContext(), pedantic);
@@ -44,9 +49,16 @@ function proposeCreate(cluster: JetStreamCluster, call: ApiCall): undefined {
   if (known !== undefined) {
     if (!isSameConfig(config, known.config)) throw apiError('JSStreamNameExist');
     checkChangeable(cluster, known);
+    if (maySkip && isSettled(cluster, known)) {
+      return answerUnchanged(cluster, known).then(
+        (answer) =>
+          answer ?? (cluster.meta.leads ? proposeCreate(cluster, call, false) : undefined),
+      );
+    }
   }
   const assignment = known ? { ...known, ...requester } : newAssignment(cluster, call, config);
   cluster.meta.propose({ op: 'assign', assignment });
+  return undefined;
 }
 
 function newAssignment(

@@ -47,6 +47,8 @@ export class MetaGroup implements StateMachine {
   private withProposals: Assignments | undefined;
   /** Ops of the time for which this server leads. */
   private own = { proposed: 0, applied: 0 };
+  /** The number of the op, among those, that has proposed an assignment. */
+  private readonly proposedAs = new WeakMap<Assignment, number>();
   private replayedThrough = 0;
   private missedThrough = 0;
   private sureFrom: number | undefined;
@@ -116,9 +118,14 @@ export class MetaGroup implements StateMachine {
     const before = this.proposed.current(asked.assignment);
     const op = before === undefined ? asked : withoutBackup(asked);
     if (!this.leads || !this.group.propose(encodeMetaOp(op))) return false;
-    this.own.proposed++;
+    this.proposedAs.set(op.assignment, ++this.own.proposed);
     if (this.proposed.apply(op)) this.cluster.tell((part) => part.onProposed?.(op, before));
     return true;
+  }
+
+  /** Of one of `proposed`: no op about it is on its way. */
+  isApplied(assignment: Assignment): boolean {
+    return this.own.applied >= (this.proposedAs.get(assignment) ?? 0);
   }
 
   /** Ops of this leader that are not applied yet. */

@@ -117,8 +117,7 @@ export class StreamReplica implements Replica, StateMachine {
     stream.add(this.part);
     stream.account.streams.set(stream.name, stream);
     await this.config.open();
-    await this.repair.open();
-    await this.applier.correction.open();
+    await Promise.all([this.repair.open(), this.applier.correction.open()]);
     group.drain = () => this.drain();
     stream.ingest.onCommitted();
     stream.consumers.start();

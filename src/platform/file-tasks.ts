@@ -1,0 +1,45 @@
+/** What file-thread.ts has done in its thread, and how. Each task is a few calls of the system that wait for no sync. */
+import * as fs from 'node:fs';
+
+/** Larger files are read and written by Node's own threads, so that the small tasks do not wait behind them. */
+export const taskBytesMax = 64 << 10;
+
+export const fileTasks = {
+  /** Undefined: it is too large. */
+  readFile(path: string): Uint8Array | undefined {
+    const fd = fs.openSync(path, 'r');
+    try {
+      // A copy: all the memory around a view would be sent along.
+      return fs.fstatSync(fd).size > taskBytesMax ? undefined : new Uint8Array(fs.readFileSync(fd));
+    } finally {
+      fs.closeSync(fd);
+    }
+  },
+  stat(path: string): { size: number; isDirectory: boolean; mtimeMs: number } | undefined {
+    const stat = fs.statSync(path, { throwIfNoEntry: false });
+    return stat && { size: stat.size, isDirectory: stat.isDirectory(), mtimeMs: stat.mtimeMs };
+  },
+  readdir: (path: string): string[] => fs.readdirSync(path),
+  mkdir(path: string, mode: number): void {
+    fs.mkdirSync(path, { mode });
+  },
+  writeAndRename(from: string, to: string, bytes: Uint8Array, mode: number): void {
+    fs.writeFileSync(from, bytes, { mode });
+    fs.renameSync(from, to);
+  },
+};
+
+export type FileTasks = typeof fileTasks;
+export type FileTask = readonly [name: keyof FileTasks, ...args: unknown[]];
+/** Of an error the fields that Node gives it; a message to another thread would lose them. */
+export type TaskOutcome =
+  | { readonly value: unknown }
+  | { readonly error: { readonly message: string } };
+
+export function runFileTask([name, ...args]: FileTask): TaskOutcome {
+  try {
+    return { value: (fileTasks[name] as (...args: unknown[]) => unknown)(...args) };
+  } catch (error) {
+    return { error: { ...(error as Error), message: (error as Error).message } };
+  }
+}

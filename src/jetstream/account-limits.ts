@@ -79,7 +79,15 @@ export function checkNewStreamLimits(
   }
   checkMaxConsumers(selected, config);
   if (!stored) return;
-  checkLimits(account, selected, config, reservedByOthers(account, selected.tier, config));
+  const { maxMemory, maxStore } = selected.limits;
+  // To add up takes as long as the account has streams.
+  const isLimited = maxMemory >= 0n || maxStore >= 0n;
+  checkLimits(
+    account,
+    selected,
+    config,
+    isLimited ? reservedByOthers(account, selected.tier, config) : 0n,
+  );
 }
 
 function countStreams(account: JsAccount, tier: string, config: StreamConfig): number {

@@ -5,10 +5,11 @@ import type { StorageType, StreamConfig } from './stream/stream-config.ts';
 export function reservedOfServer(js: JetStream, storage: StorageType): bigint {
   let reserved = 0n;
   const count = (config: StreamConfig): void => {
-    if (config.storage === storage && config.max_bytes > 0n) reserved += config.max_bytes;
+    if (config.max_bytes > 0n && config.storage === storage) reserved += config.max_bytes;
   };
   for (const account of js.accounts.values()) {
-    for (const config of account.configsHere()) count(config);
+    for (const { config } of account.streams.values()) count(config);
+    account.making.forEach(count);
     account.expected.forEach(count);
   }
   return reserved;

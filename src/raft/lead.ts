@@ -36,6 +36,7 @@ export function appendOwn(state: RaftState, entries: EntryList): void {
   }
   state.send(targets.everyone, entry);
   state.leadership!.heartbeatMs = state.nowMs + raftTimes.heartbeat;
+  state.leadership!.toldCommit = entry.commit;
 }
 
 /** The first entry of a term repeats who is a member: with it older entries can commit. */

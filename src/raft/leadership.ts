@@ -43,6 +43,8 @@ export class Leadership {
   /** Who confirmed exactly this index. nats-server's leaders count so, and what they count must be sent to them. */
   readonly confirmed = new Map<number, PeerId[]>();
   confirmedMax = 0;
+  /** The commit of the last append entry that has left. */
+  toldCommit = 0;
   readonly progress = new Map<PeerId, Progress>();
   readonly catchUps = new Map<PeerId, PeerCatchUp>();
   heartbeatMs: number;

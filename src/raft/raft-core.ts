@@ -34,6 +34,7 @@ import type { Progress } from './leadership.ts';
 import type { PeerState } from './peer-state.ts';
 import { RaftState, type Randomness, type RestoredGroup, type Role } from './raft-state.ts';
 import { endRescue, evictPeers, rescueQuorum } from './rescue.ts';
+import { followAtRest, hearAtRest, isDueAtRest, type Rest, skipHeartbeat } from './rest.ts';
 import { type RaftRules, raftTimes } from './rules.ts';
 import type { PeerId } from './words.ts';
 
@@ -290,6 +291,24 @@ export class RaftCore {
   heartbeat(nowMs: number): void {
     if (this.advance(nowMs) && this.state.leadership !== undefined)
       appendOwn(this.state, EntryList.none);
+  }
+
+  // These four have no effects. See rest.ts.
+
+  isDueAtRest(nowMs: number): boolean {
+    return this.advance(nowMs) && isDueAtRest(this.state);
+  }
+
+  skipHeartbeat(): void {
+    skipHeartbeat(this.state);
+  }
+
+  followAtRest(rest: Rest, nowMs: number): boolean {
+    return this.advance(nowMs) && followAtRest(this.state, rest);
+  }
+
+  hearAtRest(peer: PeerId, term: number, nowMs: number): void {
+    if (this.advance(nowMs)) hearAtRest(this.state, peer, term);
   }
 
   /** A peer has applied this entry. Without a leader nobody else says that it is committed. */

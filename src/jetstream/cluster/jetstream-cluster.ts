@@ -68,7 +68,7 @@ export class JetStreamCluster {
     const transport = new SubjectTransport(this.system, random);
     this.groups = new RaftGroups({
       ...{ clock, timers, scheduler, random, logger, disk, committer, storeDir, encryption },
-      ...{ transport, self: this.self, accountName: systemAccount.name },
+      ...{ transport, system: this.system, self: this.self, accountName: systemAccount.name },
     });
     this.transports = new AccountTransports(js.host, transport);
     this.delays = this.add(new Delays(timers));

@@ -4,6 +4,7 @@ import { encodePeerState } from '../../raft/peer-state.ts';
 import type { RaftCore } from '../../raft/raft-core.ts';
 import type { GroupFiles } from '../../store/raft/group-files.ts';
 import type { ApplyQueue } from './apply-queue.ts';
+import type { SnapshotTurns } from './snapshot-turns.ts';
 import type { StateMachine } from './state-machine.ts';
 
 /** A snapshot is due after so much was applied, or so long after anything was. Tests lower them. */
@@ -17,6 +18,7 @@ interface SnapshotParts {
   readonly queue: ApplyQueue;
   readonly machine: StateMachine;
   readonly timers: Timers;
+  readonly turns: SnapshotTurns;
 }
 
 export class GroupSnapshots {
@@ -37,12 +39,9 @@ export class GroupSnapshots {
   }
 
   onApplied(): void {
-    const { queue, core, timers } = this.parts;
+    const { queue, core, timers, turns } = this.parts;
     if (this.isClosed || queue.applied <= Math.max(this.index, this.askedIndex)) return;
-    this.timer ??= timers.after(snapshotLimits.delayMs, () => {
-      this.timer = undefined;
-      void this.take();
-    });
+    this.timer ??= timers.after(snapshotLimits.delayMs, () => turns.ask(this.onTurn));
     const grace = core.isServingCatchUp ? catchUpGrace : 1;
     const entries = queue.applied - Math.max(this.index, this.tried.index);
     const bytes = queue.appliedBytes - this.tried.bytes;
@@ -51,6 +50,11 @@ export class GroupSnapshots {
     // A state that is larger than the log which it frees is not worth it yet.
     if (isLong && bytes >= this.stateBytes && this.underWay === 0) void this.take();
   }
+
+  private readonly onTurn = (): void => {
+    this.timer = undefined;
+    void this.take();
+  };
 
   /** Resolves with whether one is staged, or was there, that covers what was applied. */
   async take(): Promise<boolean> {
@@ -100,5 +104,6 @@ export class GroupSnapshots {
   close(): void {
     this.isClosed = true;
     this.timer?.clear();
+    this.parts.turns.withdraw(this.onTurn);
   }
 }

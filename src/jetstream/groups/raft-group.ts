@@ -16,6 +16,7 @@ import { type Incoming, type Outgoing, targets } from '../../raft/effects.ts';
 import { EntryList, entryTypes } from '../../raft/entry-list.ts';
 import type { PeerState } from '../../raft/peer-state.ts';
 import { RaftCore } from '../../raft/raft-core.ts';
+import type { Rest } from '../../raft/rest.ts';
 import type { PeerId } from '../../raft/words.ts';
 import type { FoundGroup, GroupFiles } from '../../store/raft/group-files.ts';
 import type { StagedWrites } from '../../store/raft/staged-writes.ts';
@@ -28,6 +29,8 @@ import { ProposedEntries } from './proposed-entries.ts';
 import type { RaftAlarms, Sleeper } from './raft-alarms.ts';
 import type { GroupLink, RaftTransport } from './raft-transport.ts';
 import { restoredGroup } from './restored-group.ts';
+import type { SharedHeartbeats } from './shared-heartbeats.ts';
+import type { SnapshotTurns } from './snapshot-turns.ts';
 import type { StallLog } from './stall-log.ts';
 import type { StateMachine } from './state-machine.ts';
 
@@ -43,6 +46,8 @@ export interface RaftGroupHost {
   readonly writes: StagedWrites;
   readonly budgets: GroupBudgets;
   readonly stalls: StallLog;
+  readonly snapshotTurns: SnapshotTurns;
+  readonly heartbeats: SharedHeartbeats | undefined;
   onClosed(group: RaftGroup): void;
 }
 
@@ -57,12 +62,16 @@ export interface RaftGroupRules {
   readonly isPreferred?: boolean;
   /** Log and snapshot end with the process. */
   readonly inMemory?: boolean;
+  /** Whether these are all who are to hear the leader: a learner knows of it only by real heartbeats. */
+  readonly areAll?: (members: readonly PeerId[]) => boolean;
   /** Instead of that of the system account. */
   readonly transport?: RaftTransport;
 }
 
 /** A follower is current when it has heard its leader within. */
 const currentMs = 2500;
+/** After so many shared heartbeats comes a real one, for whoever listens unknown. */
+const sharedInRowMax = 60;
 
 export class RaftGroup implements Sleeper {
   readonly name: string;
@@ -93,6 +102,7 @@ export class RaftGroup implements Sleeper {
   /** It has broken an assertion. */
   private isHalted = false;
   private readonly proposed = new ProposedEntries();
+  private sharedInRow: number;
   private isFlushAsked = false;
   /** Calls of `whenStored` that were not answered yet. */
   private unstored = 0;
@@ -121,10 +131,12 @@ export class RaftGroup implements Sleeper {
     this.core = new RaftCore(self, restoredGroup(found, rules, self), parts);
     this.pace = new CommitPace(host, {
       proposed: this.proposed,
-      tell: () => this.tick(),
+      tell: () => this.act((core, nowMs) => core.tick(nowMs)),
       flush: () => this.flush(),
     });
     this.recoverThrough = this.core.commit;
+    // Out of step with the other groups.
+    this.sharedInRow = random.below(sharedInRowMax);
     this.queue = new ApplyQueue(
       {
         scheduler,
@@ -141,6 +153,7 @@ export class RaftGroup implements Sleeper {
       queue: this.queue,
       machine,
       timers,
+      turns: host.snapshotTurns,
     });
     this.catchUps = new CatchUps({
       name: rules.name,
@@ -192,7 +205,34 @@ export class RaftGroup implements Sleeper {
   }
 
   tick(): void {
-    this.act((core, nowMs) => core.tick(nowMs));
+    const nowMs = this.host.clock.monotonicMs();
+    if (this.sharesHeartbeat(nowMs)) {
+      this.core.skipHeartbeat();
+      if (this.core.dueMs > nowMs) return;
+    }
+    this.act((core) => core.tick(nowMs));
+  }
+
+  private sharesHeartbeat(nowMs: number): boolean {
+    const { core, rules, host } = this;
+    if (!this.leads || !core.isDueAtRest(nowMs) || ++this.sharedInRow % sharedInRowMax === 0)
+      return false;
+    return (
+      rules.areAll?.(core.members.peers) === true && host.heartbeats?.take(this, nowMs) === true
+    );
+  }
+
+  heartbeat(): void {
+    this.act((core, nowMs) => core.heartbeat(nowMs));
+  }
+
+  followAtRest(rest: Rest, nowMs: number): boolean {
+    const isCurrent = this.currentSinceMs <= nowMs && nowMs - this.heardMs <= currentMs;
+    if (!isCurrent || this.problem !== undefined || !this.core.followAtRest(rest, nowMs))
+      return false;
+    this.heardMs = nowMs;
+    this.host.alarms.set(this);
+    return true;
   }
 
   private receive(heard: Incoming): void {

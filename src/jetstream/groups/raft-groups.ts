@@ -1,4 +1,5 @@
 /** All Raft groups of this server: what they share, and where their files are. */
+import type { InternalClient } from '../../deliver/internal-client.ts';
 import type { Clock, Random, Scheduler, Timers } from '../../platform/clock.ts';
 import type { Disk } from '../../platform/disk.ts';
 import type { Logger } from '../../platform/logger.ts';
@@ -12,6 +13,8 @@ import { GroupBudgets } from './group-budgets.ts';
 import { RaftAlarms } from './raft-alarms.ts';
 import { RaftGroup, type RaftGroupHost, type RaftGroupRules } from './raft-group.ts';
 import type { RaftTransport } from './raft-transport.ts';
+import { SharedHeartbeats } from './shared-heartbeats.ts';
+import { SnapshotTurns } from './snapshot-turns.ts';
 import { StallLog } from './stall-log.ts';
 import type { StateMachine } from './state-machine.ts';
 
@@ -25,6 +28,8 @@ export interface RaftGroupsParts {
   readonly disk: Disk;
   readonly committer: Committer;
   readonly transport: RaftTransport;
+  /** In the system account. Without it every group sends its own heartbeats. */
+  readonly system?: InternalClient;
   /** Absolute. */
   readonly storeDir: string;
   /** Of the system account: groups are below its folder. */
@@ -49,13 +54,16 @@ export class RaftGroups {
 
   constructor(parts: RaftGroupsParts) {
     this.parts = parts;
-    const { clock, timers, committer } = parts;
+    const { self, clock, timers, scheduler, committer, system } = parts;
     this.stalls = new StallLog(clock, parts.logger);
     this.host = {
       ...parts,
       stalls: this.stalls,
       budgets: new GroupBudgets(),
       alarms: new RaftAlarms(clock, timers),
+      heartbeats:
+        system && new SharedHeartbeats({ self, system, clock, scheduler, groups: this.all }),
+      snapshotTurns: new SnapshotTurns(timers),
       writes: new StagedWrites(committer, timers),
       onClosed: (group) => this.all.get(group.name) === group && this.all.delete(group.name),
     };
@@ -110,6 +118,7 @@ export class RaftGroups {
   async close(): Promise<void> {
     await Promise.all([...this.all.values()].map((group) => group.close()));
     this.host.alarms.close();
+    this.host.snapshotTurns.close();
     await this.parts.committer.settled().catch(() => {});
     this.host.writes.close();
     this.metaHost.writes.close();

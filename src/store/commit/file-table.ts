@@ -17,7 +17,7 @@
 import type { FileAccess } from './file-access.ts';
 import { forEach } from './file-syncs.ts';
 import { JournaledFile } from './journaled-file.ts';
-import { isInside } from './replay.ts';
+import { PathMap } from './path-map.ts';
 
 const sweepMin = 1024;
 /** With more, files are written although they may go soon. */
@@ -25,14 +25,13 @@ const lazyBytesMax = 48 << 20;
 
 /** Files that may be about to go. */
 interface Parting {
-  readonly paths: readonly string[];
   readonly files: JournaledFile[];
   readonly over: Promise<void>;
 }
 
 export class FileTable {
   private readonly access: FileAccess;
-  private readonly known = new Map<string, WeakRef<JournaledFile>>();
+  private readonly known = new PathMap<WeakRef<JournaledFile>>();
   private sweepAt = sweepMin;
   /** Written since the last checkpoint took them. */
   private touched = new Set<JournaledFile>();
@@ -40,7 +39,8 @@ export class FileTable {
   private readonly waiting = new Set<JournaledFile>();
   /** Those that may have something pending, lazy ones too, by their absolute directory. */
   private readonly byDirectory = new Map<string, Set<JournaledFile>>();
-  private readonly partings = new Set<Parting>();
+  /** By each of their paths. No two meet. */
+  private readonly partings = new PathMap<Parting>();
 
   constructor(access: FileAccess) {
     this.access = access;
@@ -51,13 +51,15 @@ export class FileTable {
     if (known !== undefined) return known;
     const file = new JournaledFile(this.access, path);
     this.known.set(path, new WeakRef(file));
-    for (const parting of this.partings) if (isBelow(path, parting.paths)) join(parting, file);
+    const parting = this.partings.around(path);
+    if (parting !== undefined) join(parting, file);
     if (this.known.size > this.sweepAt) this.sweep();
     return file;
   }
 
   private sweep(): void {
-    for (const [path, ref] of this.known) if (ref.deref() === undefined) this.known.delete(path);
+    for (const [path, ref] of this.known.entries())
+      if (ref.deref() === undefined) this.known.delete(path);
     this.sweepAt = Math.max(sweepMin, this.known.size * 2);
   }
 
@@ -134,8 +136,8 @@ export class FileTable {
     }
     let end = (): void => {};
     const over = new Promise<void>((resolve) => (end = resolve));
-    const parting: Parting = { paths, files: [], over };
-    this.partings.add(parting);
+    const parting: Parting = { files: [], over };
+    for (const path of paths) this.partings.set(path, parting);
     for (const file of this.below(paths)) join(parting, file);
     try {
       await Promise.all(parting.files.map((file) => file.still()));
@@ -144,7 +146,7 @@ export class FileTable {
       for (const file of parting.files) this.drop(file);
       this.close(paths);
     } finally {
-      this.partings.delete(parting);
+      for (const path of paths) this.partings.delete(path);
       for (const file of parting.files) file.leaving = undefined;
       end();
     }
@@ -152,34 +154,27 @@ export class FileTable {
 
   /** Files, and those in directories. Somebody may still read: then the file is opened for that alone. */
   private close(paths: readonly string[]): void {
-    for (const path of paths) {
-      const absolute = `${this.access.directory}/${path}`;
-      this.access.open.forget(absolute);
-      this.access.open.forgetTree(absolute);
-    }
+    for (const path of paths) this.access.open.forgetTree(`${this.access.directory}/${path}`);
   }
 
   /** Resolves when those that have begun are over. */
   async parted(): Promise<void> {
-    for (const { over } of [...this.partings]) await over;
+    for (const [, { over }] of [...this.partings.entries()]) await over;
   }
 
   private earlier(paths: readonly string[]): Parting | undefined {
-    for (const parting of this.partings) {
-      const meets = (path: string) =>
-        isBelow(path, parting.paths) || parting.paths.some((other) => isInside(other, path));
-      if (paths.some(meets)) return parting;
+    for (const path of paths) {
+      const parting = this.partings.around(this.partings.inside(path)[0] ?? path);
+      if (parting !== undefined) return parting;
     }
     return undefined;
   }
 
   private below(paths: readonly string[]): JournaledFile[] {
-    const found: JournaledFile[] = [];
-    for (const [known, ref] of this.known) {
-      const file = isBelow(known, paths) ? ref.deref() : undefined;
-      if (file !== undefined) found.push(file);
-    }
-    return found;
+    const { known } = this;
+    return paths
+      .flatMap((path) => known.inside(path))
+      .flatMap((one) => known.get(one)?.deref() ?? []);
   }
 
   private drop(file: JournaledFile): void {
@@ -193,8 +188,4 @@ export class FileTable {
 function join(parting: Parting, file: JournaledFile): void {
   file.leaving = parting.over;
   parting.files.push(file);
-}
-
-function isBelow(path: string, trees: readonly string[]): boolean {
-  return trees.some((tree) => isInside(path, tree));
 }

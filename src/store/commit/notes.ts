@@ -4,10 +4,10 @@
  */
 import type { GatheredGroup } from './commit-group.ts';
 import { entryKinds } from './journal-format.ts';
-import { isInside } from './replay.ts';
+import { PathMap } from './path-map.ts';
 
 export class Notes {
-  private readonly alive = new Map<string, Buffer[]>();
+  private readonly alive = new PathMap<Buffer[]>();
   /** Keys whose notes were dropped since the last group. */
   private dropped = new Set<string>();
   /** Drops of the group that is under way. */
@@ -30,7 +30,7 @@ export class Notes {
   }
 
   dropTree(path: string): void {
-    for (const key of this.alive.keys()) if (isInside(key, path)) this.alive.delete(key);
+    for (const key of this.alive.inside(path)) this.alive.delete(key);
   }
 
   collectDrops(group: GatheredGroup): void {
@@ -48,7 +48,7 @@ export class Notes {
 
   /** Adds all of them again, in place of what earlier groups have. */
   carry(group: GatheredGroup): void {
-    for (const key of this.alive.keys()) this.renew(key, group);
+    for (const [key] of this.alive.entries()) this.renew(key, group);
     this.carried = group.entries.length;
   }
 

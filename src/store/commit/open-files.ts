@@ -3,6 +3,7 @@
  * system has none left (EMFILE, ENFILE) others are closed and it is tried again.
  */
 import type { Disk, FileHandle } from '../../platform/disk.ts';
+import { PathMap } from './path-map.ts';
 
 /** As many streams can be written to in turn without opening files anew. */
 export const openFilesMax = 2048;
@@ -26,8 +27,8 @@ export class OpenFiles {
   private readonly disk: Disk;
   private readonly limit: number;
   /** Least recently used first. */
-  private readonly files = new Map<string, OpenFile>();
-  private readonly opening = new Map<string, Opening>();
+  private readonly files = new PathMap<OpenFile>();
+  private readonly opening = new PathMap<Opening>();
 
   constructor(disk: Disk, limit = openFilesMax) {
     this.disk = disk;
@@ -74,20 +75,18 @@ export class OpenFiles {
     this.closeIdle(file);
   }
 
-  /** The same for all files below a directory. */
+  /** The same for a file, or for all that are below a directory. */
   forgetTree(path: string): void {
-    for (const known of [...this.files.keys(), ...this.opening.keys()]) {
-      if (known.startsWith(`${path}/`)) this.forget(known);
-    }
+    for (const known of [...this.files.inside(path), ...this.opening.inside(path)])
+      this.forget(known);
   }
 
   async closeAll(): Promise<void> {
-    await Promise.all([...this.files.values()].map((file) => this.close(file)));
+    await Promise.all([...this.files.entries()].map(([, file]) => this.close(file)));
   }
 
   private touch(file: OpenFile): void {
     if (file.gone) return;
-    this.files.delete(file.path);
     this.files.set(file.path, file);
   }
 
@@ -132,7 +131,7 @@ export class OpenFiles {
 
   /** Closes half of those that nobody uses; false when there are none. */
   makeRoom(): Promise<boolean> {
-    const idle = [...this.files.values()].filter(({ users }) => users === 0);
+    const idle = [...this.files.entries()].flatMap(([, file]) => (file.users === 0 ? file : []));
     if (idle.length === 0) return Promise.resolve(false);
     const some = idle.slice(0, Math.ceil(idle.length / 2));
     return Promise.all(some.map((file) => this.close(file))).then(() => true);
@@ -140,7 +139,7 @@ export class OpenFiles {
 
   private shrink(limit: number): void {
     if (this.files.size <= limit) return;
-    for (const file of this.files.values()) {
+    for (const [, file] of this.files.entries()) {
       if (file.users > 0) continue;
       void this.close(file);
       if (this.files.size <= limit) return;

@@ -85,7 +85,7 @@ export class StagedWrites implements CommitParticipant {
     this.problem = undefined;
     this.bytes -= this.bytesNow;
     this.writesNow = [];
-    this.stored.push(...this.waitingNow);
+    for (const done of this.waitingNow) this.stored.push(done);
     this.waitingNow = [];
   }
 

@@ -3,6 +3,7 @@
  * and what goes wrong; `settle` ends all faults, waits for the cluster to heal, and judges.
  */
 import { snapshotLimits } from '../../../src/jetstream/groups/group-snapshots.ts';
+import { sharedHeartbeatLimits } from '../../../src/jetstream/groups/shared-heartbeats.ts';
 import {
   SimJsCluster,
   type SimJsClusterOptions,
@@ -22,6 +23,8 @@ export interface TrialSetup extends SimJsClusterOptions {
   readonly stream?: object;
   /** A snapshot is due after so many. */
   readonly snapshotEntries?: number;
+  /** As with hundreds of groups. */
+  readonly sharesHeartbeats?: boolean;
   /** Of the servers' clocks, in their order. */
   readonly drifts?: readonly number[];
   /** Of every machine. */
@@ -77,6 +80,9 @@ export class Trial {
     const watch = new RaftWatch(patches, findings);
     const crash = (error: Error): void => cluster.time.fail(error);
     patches.assign(snapshotLimits, { entries: setup.snapshotEntries ?? snapshotLimits.entries });
+    patches.assign(sharedHeartbeatLimits, {
+      groupsMin: setup.sharesHeartbeats ? 0 : sharedHeartbeatLimits.groupsMin,
+    });
     process.on('unhandledRejection', crash);
     try {
       await trial.begin(setup);

@@ -123,8 +123,14 @@ export class RunningAsset implements LocalAsset {
       peers: { size: peers.length, peers, extension: 0 },
       isPreferred: isOnly || (isMember && (desired?.preferred ?? preferred) === self),
       inMemory: store === 'memory',
+      areAll: (members) => this.areAll(members),
       transport: isOnly ? this.quietUntilSnapshot(transport) : transport,
     };
+  }
+
+  private areAll(members: readonly string[]): boolean {
+    const { peers, desired } = this.assignment.group;
+    return desired === undefined && peers.every((peer) => members.includes(peer));
   }
 
   /**

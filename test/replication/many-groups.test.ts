@@ -134,7 +134,7 @@ test('the restore of one message is answered as soon as it is copied', async (t)
   const backup = await backUp(cluster, client, 'S0');
   await client.api('STREAM.DELETE.S0');
   await cluster.sleep(1000);
-  for (const node of cluster.nodes) node.costs = { ...node.costs, readMs: 2, syncMs: 10 };
+  for (const node of cluster.nodes) node.disk.costMs = { read: 2, sync: 5 };
   const beganMs = cluster.time.nowMs();
   await restore(cluster, client, backup);
   const tookMs = cluster.time.nowMs() - beganMs;

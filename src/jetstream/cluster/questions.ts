@@ -22,12 +22,16 @@ export class Questions {
     );
   }
 
-  /** Resolves when `onAnswer` says that it has enough, or the time is over. `subject` is a wire subject. */
+  /**
+   * Resolves when `onAnswer` says that it has enough, or the time is over. `subject` is a wire subject.
+   * `againAfterMs`: for who may not listen yet it is repeated, less and less often.
+   */
   async ask(
     subject: string,
     payload: Buffer,
     timeoutMs: number,
     onAnswer: (payload: Buffer) => boolean,
+    againAfterMs = timeoutMs,
   ): Promise<void> {
     if (this.open.size >= openMax) return;
     const reply = this.prefix + String(++this.asked);
@@ -38,8 +42,15 @@ export class Questions {
         resolve();
       });
     });
-    this.system.publish(subject, payload, { reply });
-    await this.delays.wait(timeoutMs, enough);
+    for (
+      let leftMs = timeoutMs, waitMs = againAfterMs;
+      leftMs > 0 && this.open.has(reply);
+      waitMs *= 2
+    ) {
+      this.system.publish(subject, payload, { reply });
+      if (!(await this.delays.wait(Math.min(waitMs, leftMs), enough))) break;
+      leftMs -= waitMs;
+    }
     this.open.delete(reply);
   }
 

@@ -23,6 +23,8 @@ import { dutyFor, suspicionMs } from '../who-answers.ts';
 const noPayload = Buffer.alloc(0);
 /** Its leader may not have listened yet. */
 const askAgainMs = 1000;
+/** For what was assigned a moment ago. */
+const openingMs = 20;
 /** Questions that wait for a leader. */
 const waitingMax = 10_000;
 const forBackup = { together: 64, timeoutMs: 4000 } as const;
@@ -79,7 +81,7 @@ export class AssetInfos {
   }
 
   /** The JSON that its leader answers; empty when none does, or it is deleted meanwhile. */
-  async ask(assignment: Assignment, timeoutMs: number): Promise<string> {
+  async ask(assignment: Assignment, timeoutMs: number, isNew = false): Promise<string> {
     const { questions, meta } = this.cluster;
     let json = '';
     const take = (answer: Buffer): boolean => {
@@ -88,7 +90,13 @@ export class AssetInfos {
     };
     for (let leftMs = timeoutMs; leftMs > 0 && json === ''; leftMs -= askAgainMs) {
       if (meta.applied.current(assignment) === undefined) break;
-      await questions.ask(subjectOf(assignment), noPayload, Math.min(leftMs, askAgainMs), take);
+      await questions.ask(
+        subjectOf(assignment),
+        noPayload,
+        Math.min(leftMs, askAgainMs),
+        take,
+        isNew ? openingMs : undefined,
+      );
     }
     return json;
   }
@@ -100,12 +108,18 @@ export class AssetInfos {
     sequence: number,
   ): Promise<boolean> {
     const open = new Set(peers);
-    await this.cluster.questions.ask(subjectOf(stream), storeEndQuestion, askAgainMs, (answer) => {
-      const { peer, lastSequence } = decodeStoreEnd(answer);
-      if (lastSequence < sequence) return true;
-      open.delete(peer);
-      return open.size === 0;
-    });
+    await this.cluster.questions.ask(
+      subjectOf(stream),
+      storeEndQuestion,
+      askAgainMs,
+      (answer) => {
+        const { peer, lastSequence } = decodeStoreEnd(answer);
+        if (lastSequence < sequence) return true;
+        open.delete(peer);
+        return open.size === 0;
+      },
+      openingMs,
+    );
     return open.size === 0;
   }
 

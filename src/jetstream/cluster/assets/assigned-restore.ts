@@ -99,7 +99,7 @@ export class AssignedRestore {
     }
     if (isOver()) throw new Error('the stream was stopped');
     const assigned = consumers.flatMap((one) => assignmentOf(one) ?? []);
-    await Promise.all(assigned.map((one) => cluster.infos.ask(one, askAgainMs)));
+    await Promise.all(assigned.map((one) => cluster.infos.ask(one, askAgainMs, true)));
     await cluster.answers.whenAnnounced(assignment);
   }
 

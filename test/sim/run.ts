@@ -121,6 +121,8 @@ async function main(): Promise<void> {
       if (!given.goOn) return;
     }
     runs++;
+    // Runs of the Raft core wait for nothing: together they would be taken for one that spins.
+    await new Promise(setImmediate);
   }
   const outcome = failures === 0 ? 'ok' : `${failures} failed`;
   console.log(`${runs} simulations, seeds ${given.seed} to ${given.seed + runs - 1}: ${outcome}`);

@@ -112,12 +112,15 @@ export class OwedAnswers {
   private async answerOfStream(stream: Stream, { op, assignment, isFirst }: Owed): Promise<void> {
     const { js, answers } = this.cluster;
     const advisories = new Advisories(js, stream.account.account);
+    // The stream may store its own advisory.
+    const { state } = streamInfo(stream, stream.config);
     if (isFirst || op === 'update') advisories.stream(isFirst ? 'CREATED' : 'UPDATED', stream.name);
     await answers.whenAnnounced(assignment);
     if (stream.closed) throw apiError('JSStreamNotFound');
     const update = assignment.group.desired?.cancel_move ? 'cancel_move' : 'update';
     const info = {
       ...streamInfo(stream, told(stream.config)),
+      state,
       domain: undefined,
       did_create: isFirst || undefined,
     };

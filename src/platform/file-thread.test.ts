@@ -33,8 +33,9 @@ function rig() {
       },
     },
   });
-  const pass = (what: keyof typeof due): void =>
-    due[what].splice(0).forEach((callback) => void callback());
+  const pass = (what: keyof typeof due): void => {
+    for (const callback of due[what].splice(0)) callback();
+  };
   const wake = (): void => {
     for (let i = 0; i < fileThreadPace.tasks; i++) assert.equal(thread.run('stat', 'x'), undefined);
     world.handler!.onMessage([]);

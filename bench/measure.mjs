@@ -82,7 +82,7 @@ async function startWithStore(arm, { flags: { replicas: nodes }, mqtt, coreShare
 async function measureFloor(context, row, work) {
   const store = freshStore(context.storeParent);
   try {
-    const none = { url: '', pid: 0 };
+    const none = { url: '', pid: 0, peers: [] };
     const flags = { size: row.flags.size, replicas: row.flags.replicas ?? 1, dir: store.path };
     return await runGenerator(context, none, { load: 'sync-floor', flags }, work);
   } finally {

@@ -4,7 +4,8 @@ import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { buildSync } from 'esbuild';
+import { pathToFileURL } from 'node:url';
+import { build } from 'esbuild';
 
 /*
  * The program around a server that does nothing: what the process does on signals, on faults and at its
@@ -55,11 +56,15 @@ const source = (root: string) => `
     },
   });`;
 
-before(() => {
+before(async () => {
   dir = fs.mkdtempSync(join(tmpdir(), 'tnatsd-serve-'));
   program = join(dir, 'program.cjs');
   fs.writeFileSync(join(dir, 'program.ts'), source(__PROJECT_ROOT__));
-  buildSync({
+  const { workerPlugin } = await import(
+    pathToFileURL(join(__PROJECT_ROOT__, 'scripts/bundle.mjs')).href
+  );
+  await build({
+    plugins: [workerPlugin],
     entryPoints: [join(dir, 'program.ts')],
     outfile: program,
     bundle: true,

@@ -15,6 +15,8 @@ import { noteRead } from './read-turn.ts';
 
 const idle: StreamHandler = { onBytes() {}, onDrain() {}, onClose() {} };
 const nothing = Buffer.alloc(0);
+/** Larger writes gain nothing by going past Node's stream, and often meet a full socket, which throws. */
+const directBytesMax = 16 << 10;
 
 interface RawWriter {
   _writableState?: { writelen?: unknown };
@@ -152,7 +154,7 @@ export class SocketStream implements Stream {
 }
 
 /**
- * Over plain TCP. While nothing is queued it writes to the descriptor itself: Node's stream takes a request object, a
+ * Over plain TCP. While nothing is queued it writes a little to the descriptor itself: Node's stream takes a request object, a
  * view and a tick for each write, a third of what a small one costs. What the kernel leaves, or refuses, goes that way.
  */
 export class PlainStream extends SocketStream {
@@ -166,6 +168,7 @@ export class PlainStream extends SocketStream {
   }
 
   override write(buffer: Buffer, start: number, end: number): boolean {
+    if (end - start > directBytesMax) return super.write(buffer, start, end);
     const rest = start + this.writeNow(buffer, start, end);
     return (rest === end && end > start) || super.write(buffer, rest, end);
   }

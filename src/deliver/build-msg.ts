@@ -1,9 +1,8 @@
 /** Messages that the server makes, in the shape of those that arrive. */
 import { type OutBuffer, takeBuffer } from '../connection/out-buffer.ts';
+import { copySlack } from '../subject/route.ts';
 import { InboundMsg } from '../wire/inbound-msg.ts';
 
-/** Behind a message, for short copies. */
-const slack = 8;
 /** Two sizes with their blanks, and two line ends. */
 const frameBytesMax = 28;
 
@@ -34,7 +33,7 @@ function bytesOf(
   header: Buffer | undefined,
 ): number {
   const content = payload.length + (header?.length ?? 0);
-  return subject.length + reply.length + content + frameBytesMax + slack;
+  return subject.length + reply.length + content + frameBytesMax + copySlack;
 }
 
 /** Memory for `buildMsgIn`, to be given to `returnBuffer` when the message is delivered. */

@@ -10,6 +10,7 @@ import { giveBackMemory, takeMemory } from '../../../base/reused-memory.ts';
 import { CopySource, copyShort } from '../../../deliver/copy.ts';
 import type { NumberedReply } from '../../../deliver/numbered-reply.ts';
 import type { Shown } from '../../../deliver/stored-delivery.ts';
+import { viewOf } from '../../../store/file/record.ts';
 import { StoredMsg } from '../../../store/stored-msg.ts';
 import { copySlack } from '../../../subject/route.ts';
 import type { Consumer } from '../../consumer/consumer.ts';
@@ -115,8 +116,7 @@ export class HeldDeliveries implements Outlet {
     const { chunk } = this;
     if (chunk !== undefined && chunk.used + size <= chunk.buffer.length) return chunk;
     const buffer = takeMemory(Math.max(size, Math.min(2 * this.bytes, chunkBytesMax)));
-    const view = new DataView(buffer.buffer, buffer.byteOffset, buffer.length);
-    this.chunk = { buffer, view, used: 0 };
+    this.chunk = { buffer, view: viewOf(buffer), used: 0 };
     return this.chunk;
   }
 

@@ -4,7 +4,7 @@
  * all: without one it counts anew what a stream may keep, and can remove too much.
  */
 import { systemAccountName } from '../account/account.ts';
-import { configuredKeys } from '../jetstream/configured-keys.ts';
+import { configuredKeys } from '../jetstream/local/configured-keys.ts';
 import { unlimitedAccountJetStream } from '../options/account-jetstream-block.ts';
 import { emptyAccount } from '../options/account-rows.ts';
 import { defaultOptions } from '../options/default-options.ts';

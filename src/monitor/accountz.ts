@@ -4,7 +4,7 @@ import { claimText, natsClaims, revocationTimes, shownClaims } from '../auth/sho
 import { omitEmpty } from '../base/omit-empty.ts';
 import { countMembers } from '../connection/account-members.ts';
 import { accountNameTag } from '../events/account-stat.ts';
-import { importsApi } from '../jetstream/api-listener.ts';
+import { importsApi } from '../jetstream/local/api-listener.ts';
 import type { MappingDestination, SubjectMappingOptions } from '../options/types.ts';
 import {
   apiExport,

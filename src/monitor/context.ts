@@ -8,7 +8,7 @@ import type { Gateways } from '../cluster/gateway/gateways.ts';
 import type { ClosedConnections } from '../connection/closed-connections.ts';
 import type { Connection } from '../connection/connection.ts';
 import type { ServerCounters } from '../connection/connection-host.ts';
-import type { JetStream } from '../jetstream/jetstream.ts';
+import type { JetStream } from '../jetstream/local/jetstream.ts';
 import type { Options, TlsOptions } from '../options/types.ts';
 import type { Clock, Timers } from '../platform/clock.ts';
 import type { Logger } from '../platform/logger.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { JetStream } from '../jetstream/jetstream.ts';
+import type { JetStream } from '../jetstream/local/jetstream.ts';
 import { jetStreamFindings } from './healthz-jetstream.ts';
 
 test('a disk that takes no writes makes JetStream unhealthy until it does', () => {

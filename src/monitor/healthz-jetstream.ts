@@ -2,8 +2,8 @@
  * The part of /healthz that is about JetStream of a single server: streams that could not be recovered, that lost
  * data, and a disk that takes no writes; or whether one account, stream or consumer is there.
  */
-import type { JetStream } from '../jetstream/jetstream.ts';
-import type { JsAccount } from '../jetstream/js-account.ts';
+import type { JetStream } from '../jetstream/local/jetstream.ts';
+import type { JsAccount } from '../jetstream/local/js-account.ts';
 import type { HealthzError, HealthzOptions } from './healthz.ts';
 
 export interface Finding {

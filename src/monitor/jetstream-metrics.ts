@@ -6,10 +6,10 @@
  */
 
 import { consumerInfo } from '../jetstream/consumer/consumer-info.ts';
-import type { Replica } from '../jetstream/groups/replica.ts';
-import type { JetStream } from '../jetstream/jetstream.ts';
-import type { JsAccount } from '../jetstream/js-account.ts';
-import type { Stream } from '../jetstream/stream/stream.ts';
+import type { Replica } from '../jetstream/replication/replica.ts';
+import type { JetStream } from '../jetstream/local/jetstream.ts';
+import type { JsAccount } from '../jetstream/local/js-account.ts';
+import type { Stream } from '../jetstream/local/stream.ts';
 import type { MonitorContext } from './context.ts';
 import { accountStats, jetStreamTotals } from './jetstream-numbers.ts';
 import type { Labels, MetricsText } from './metrics-text.ts';

@@ -1,9 +1,9 @@
 /** What several documents say of JetStream: its configuration, its use, its limits. Keys and order of nats-server. */
 import { omitEmpty } from '../base/omit-empty.ts';
 import { apiLevel } from '../base/version.ts';
-import type { JetStream } from '../jetstream/jetstream.ts';
-import type { JsAccount } from '../jetstream/js-account.ts';
-import { reservedOfServer } from '../jetstream/reserved-of-server.ts';
+import type { JetStream } from '../jetstream/local/jetstream.ts';
+import type { JsAccount } from '../jetstream/local/js-account.ts';
+import { reservedOfServer } from '../jetstream/local/reserved-of-server.ts';
 
 export interface JetStreamConfigDocument {
   max_memory: number;

@@ -6,12 +6,12 @@ import { omitEmpty } from '../base/omit-empty.ts';
 import { rfc3339 } from '../base/rfc3339.ts';
 import type { Consumer } from '../jetstream/consumer/consumer.ts';
 import { type ConsumerInfo, consumerInfo } from '../jetstream/consumer/consumer-info.ts';
-import type { JetStream } from '../jetstream/jetstream.ts';
-import type { JsAccount } from '../jetstream/js-account.ts';
+import type { JetStream } from '../jetstream/local/jetstream.ts';
+import type { JsAccount } from '../jetstream/local/js-account.ts';
 import type { StreamSourceInfo } from '../jetstream/sourcing/source-info.ts';
-import type { Stream } from '../jetstream/stream/stream.ts';
-import type { StreamConfig } from '../jetstream/stream/stream-config.ts';
-import { type StreamStateInfo, streamState } from '../jetstream/stream/stream-info.ts';
+import type { Stream } from '../jetstream/local/stream.ts';
+import type { StreamConfig } from '../jetstream/config/stream-config.ts';
+import { type StreamStateInfo, streamState } from '../jetstream/local/stream-info.ts';
 import type { MonitorContext } from './context.ts';
 import {
   accountStats,

@@ -396,7 +396,7 @@ export const jetstreamRows: Row[] = [
   text(
     ['unique_tag'],
     'Tag prefix that replicas must not share.',
-    'src/jetstream/cluster/place/choose-peers.test.ts: unique_tag',
+    'src/jetstream/meta/place/choose-peers.test.ts: unique_tag',
     (jetstream, value) => {
       jetstream.uniqueTag = value.trim().toLowerCase();
     },

@@ -209,7 +209,7 @@ export const serverRows: OptionRow<Options>[] = [
       doc: 'Features of nats-server to turn on or off, by name.',
       reload: 'refused',
       fields: ['featureFlags'],
-      shownBy: 'src/jetstream/consumer/push-target.test.ts: with the flag js_ack_fc_v2',
+      shownBy: 'src/jetstream/consumer/leader/push-target.test.ts: with the flag js_ack_fc_v2',
     }),
     read: readFeatureFlags,
   },

@@ -1,7 +1,7 @@
 /** What the options as a whole say about accounts. */
 
 import { type Account, globalAccountName, systemAccountName } from '../account/account.ts';
-import { importsApi } from '../jetstream/api-listener.ts';
+import { importsApi } from '../jetstream/local/api-listener.ts';
 import type { Options } from '../options/types.ts';
 
 /** JetStream needs one, whatever `no_system_account` says. */

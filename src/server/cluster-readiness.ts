@@ -1,5 +1,5 @@
 /** What the servers of a cluster in one process still wait for. Imports only types: `tnatsd/testing` has a copy of it. */
-import type { JetStreamCluster } from '../jetstream/cluster/jetstream-cluster.ts';
+import type { JetStreamCluster } from '../jetstream/meta/jetstream-cluster.ts';
 import type { Server } from './server.ts';
 
 /** Undefined: nothing. */

@@ -2,7 +2,7 @@
 
 import { friendlyBytes } from '../base/friendly-bytes.ts';
 import { apiLevel } from '../base/version.ts';
-import { configuredKeys } from '../jetstream/configured-keys.ts';
+import { configuredKeys } from '../jetstream/local/configured-keys.ts';
 import type { Options } from '../options/types.ts';
 import { goFileError } from '../platform/go-file-error.ts';
 import type { Logger } from '../platform/logger.ts';

@@ -2,7 +2,7 @@
  * Tells the system account once when the disk has no room for JetStream, under nats-server's advisory, and the log
  * when writing works again. nats-server disables JetStream then; here publishes are refused as long as it lasts.
  */
-import type { JetStream } from '../jetstream/jetstream.ts';
+import type { JetStream } from '../jetstream/local/jetstream.ts';
 import type { Timer } from '../platform/clock.ts';
 
 const everyMs = 250;

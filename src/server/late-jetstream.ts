@@ -4,7 +4,7 @@
  */
 import type { Account } from '../account/account.ts';
 import { friendlyBytes } from '../base/friendly-bytes.ts';
-import type { JetStream } from '../jetstream/jetstream.ts';
+import type { JetStream } from '../jetstream/local/jetstream.ts';
 import type { Options } from '../options/types.ts';
 import type { Platform } from '../platform/platform.ts';
 import { defaultDomainMappings, domainMappings } from './jetstream-domains.ts';

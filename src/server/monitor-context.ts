@@ -8,7 +8,7 @@ import type { Gateways } from '../cluster/gateway/gateways.ts';
 import type { ClosedConnections } from '../connection/closed-connections.ts';
 import type { Connection } from '../connection/connection.ts';
 import type { ServerCounters } from '../connection/connection-host.ts';
-import type { JetStream } from '../jetstream/jetstream.ts';
+import type { JetStream } from '../jetstream/local/jetstream.ts';
 import type { MonitorContext } from '../monitor/context.ts';
 import type { LeafNodeFacts } from '../monitor/leafz.ts';
 import type { MqttNumbers } from '../monitor/mqtt-metrics.ts';

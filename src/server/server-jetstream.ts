@@ -15,9 +15,9 @@ import { clientInfoOf } from '../connection/client-info.ts';
 import type { Connection } from '../connection/connection.ts';
 import { ApiDispatch } from '../jetstream/api/dispatch.ts';
 import { SystemApi } from '../jetstream/api/system-api.ts';
-import type { JetStreamClusterHost } from '../jetstream/cluster/cluster-host.ts';
-import { JetStream } from '../jetstream/jetstream.ts';
-import type { JetStreamHost } from '../jetstream/jetstream-host.ts';
+import type { JetStreamClusterHost } from '../jetstream/meta/cluster-host.ts';
+import { JetStream } from '../jetstream/local/jetstream.ts';
+import type { JetStreamHost } from '../jetstream/context/jetstream-host.ts';
 import { formatDuration } from '../options/duration.ts';
 import { joinHostPort } from '../options/go-url.ts';
 import type { Disk } from '../platform/disk.ts';
@@ -164,7 +164,7 @@ export class ServerJetStream {
 
   private async openCluster(jetstream: JetStream): Promise<void> {
     try {
-      const { JetStreamCluster } = await import('../jetstream/cluster/jetstream-cluster.ts');
+      const { JetStreamCluster } = await import('../jetstream/meta/jetstream-cluster.ts');
       await JetStreamCluster.open(jetstream, this.clusterHost());
     } catch (error) {
       await jetstream.close();

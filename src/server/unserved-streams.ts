@@ -1,6 +1,6 @@
 /** What a store directory holds of accounts that have no JetStream here: it is left alone, and health tells of it. */
 import type { Account } from '../account/account.ts';
-import type { UnservedStream } from '../jetstream/jetstream.ts';
+import type { UnservedStream } from '../jetstream/local/jetstream.ts';
 import type { Disk } from '../platform/disk.ts';
 
 /** So many are told at most. */

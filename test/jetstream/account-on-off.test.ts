@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { waitingMax } from '../../src/jetstream/account-life.ts';
+import { waitingMax } from '../../src/jetstream/context/account-life.ts';
 import { AccountsWorld, type Told } from './accounts-world.ts';
 
 /* Accounts get JetStream and lose it by reloads while clients ask for streams, on a simulated disk. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { heldMax } from '../../src/jetstream/cluster/consumer/held-deliveries.ts';
+import { heldMax } from '../../src/jetstream/replication/consumer/held-deliveries.ts';
 import { ConsumedStream, seconds, shown } from './consumed-stream.ts';
 import { consumerStories } from './consumer-stories.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';

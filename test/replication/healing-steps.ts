@@ -1,6 +1,6 @@
 /** For tests in which replicas lag, differ and are repaired. */
 import type { TestContext } from 'node:test';
-import type { Stream } from '../../src/jetstream/stream/stream.ts';
+import type { Stream } from '../../src/jetstream/local/stream.ts';
 import { Patches } from '../sim/replication/patches.ts';
 import { SimJsCluster, type SimJsClusterOptions } from './harness/sim-js-cluster.ts';
 import type { SimJsNode } from './harness/sim-js-node.ts';

@@ -1,11 +1,11 @@
 /** Servers that were away, slow or emptied get everything again, in bounded time and memory, and say when they do not. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MessageRun } from '../../src/jetstream/cluster/stream/message-run.ts';
-import { MessageServer } from '../../src/jetstream/cluster/stream/serve-messages.ts';
-import { ByteBudget } from '../../src/jetstream/groups/byte-budget.ts';
-import { CatchUpSender } from '../../src/jetstream/groups/catch-up-sender.ts';
-import { groupBudgetBytes } from '../../src/jetstream/groups/group-budgets.ts';
+import { MessageRun } from '../../src/jetstream/replication/stream/message-run.ts';
+import { MessageServer } from '../../src/jetstream/replication/stream/serve-messages.ts';
+import { ByteBudget } from '../../src/jetstream/replication/driver/byte-budget.ts';
+import { CatchUpSender } from '../../src/jetstream/replication/driver/catch-up-sender.ts';
+import { groupBudgetBytes } from '../../src/jetstream/replication/driver/group-budgets.ts';
 import { RaftLog } from '../../src/store/raft/raft-log.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
 import { ailmentOf, logged, patchesOf, untilHealthy, withStream } from './healing-steps.ts';

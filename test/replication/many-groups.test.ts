@@ -1,7 +1,7 @@
 /** What a server does differently when it has many groups. In simulated time. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { sharedHeartbeatLimits } from '../../src/jetstream/groups/shared-heartbeats.ts';
+import { sharedHeartbeatLimits } from '../../src/jetstream/replication/driver/shared-heartbeats.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
 import type { SimJsNode } from './harness/sim-js-node.ts';
 import { addConsumer, addStream, backUp, restore } from './meta-steps.ts';

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { firstSeed, times } from '../../src/base/seeds.ts';
-import { isReplicated, labelOf } from '../../src/jetstream/cluster/meta/assignment.ts';
+import { isReplicated, labelOf } from '../../src/jetstream/meta/group/assignment.ts';
 import { consumerConfigOf } from '../../src/jetstream/config/decode-config.ts';
 import { namesIn } from '../../src/platform/read-if-there.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';

@@ -1,7 +1,7 @@
 /** Servers that stop, miss changes and come back: what they have follows the assignments, and nothing is deleted on doubt. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { decodeMetaOp, encodeMetaOp } from '../../src/jetstream/cluster/meta/meta-codec.ts';
+import { decodeMetaOp, encodeMetaOp } from '../../src/jetstream/meta/group/meta-codec.ts';
 import { namesIn, removeTree } from '../../src/platform/read-if-there.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
 import type { SimJsNode } from './harness/sim-js-node.ts';

@@ -2,14 +2,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decodeS2Stream } from '../../src/codec/s2-stream.ts';
-import { Assignments } from '../../src/jetstream/cluster/meta/assignments.ts';
+import { Assignments } from '../../src/jetstream/meta/group/assignments.ts';
 import {
   decodeMetaOp,
   decodeMetaSnapshot,
   encodeMetaOp,
   encodeMetaSnapshot,
-} from '../../src/jetstream/cluster/meta/meta-codec.ts';
-import { decodeUsageReport, encodeUsageReport } from '../../src/jetstream/cluster/usage-report.ts';
+} from '../../src/jetstream/meta/group/meta-codec.ts';
+import { decodeUsageReport, encodeUsageReport } from '../../src/jetstream/meta/usage-report.ts';
 import recorded from './meta-entries.json' with { type: 'json' };
 
 const entries = recorded.map((text) => Buffer.from(text, 'base64'));

@@ -1,10 +1,10 @@
 /** Each operation is applied under the configuration under which its leader accepted it. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MetaGroup } from '../../src/jetstream/cluster/meta/meta-group.ts';
-import { LoggedExpiry } from '../../src/jetstream/cluster/stream/logged-expiry.ts';
-import { OrderedConfig } from '../../src/jetstream/cluster/stream/ordered-config.ts';
-import { RaftGroup } from '../../src/jetstream/groups/raft-group.ts';
+import { MetaGroup } from '../../src/jetstream/meta/group/meta-group.ts';
+import { LoggedExpiry } from '../../src/jetstream/replication/stream/logged-expiry.ts';
+import { OrderedConfig } from '../../src/jetstream/replication/stream/ordered-config.ts';
+import { RaftGroup } from '../../src/jetstream/replication/driver/raft-group.ts';
 import { StreamIngest } from '../../src/jetstream/stream/ingest.ts';
 import type { Patches } from '../sim/replication/patches.ts';
 import { copiesOf, differenceOf } from '../sim/replication/replicas.ts';

@@ -1,7 +1,7 @@
 /** How many append entries a load costs, and that their memory can be used again. In simulated time. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { snapshotLimits } from '../../src/jetstream/groups/group-snapshots.ts';
+import { snapshotLimits } from '../../src/jetstream/replication/driver/group-snapshots.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
 import { addConsumer } from './meta-steps.ts';
 import { create, lead, messagesOf } from './stream-works.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { nameHash } from '../../src/base/name-hash.ts';
 import { firstSeed as seed } from '../../src/base/seeds.ts';
-import { peersMax } from '../../src/jetstream/cluster/place/peer-table.ts';
+import { peersMax } from '../../src/jetstream/meta/place/peer-table.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
 import { errorOf, filled, monitor, tagged } from './peers-world.ts';
 

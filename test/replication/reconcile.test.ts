@@ -1,7 +1,7 @@
 /** Files of a server that was away: what the cluster has deleted leaves the disk, and nothing else does. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { encodeOwner, ownerFileName } from '../../src/jetstream/owner-file.ts';
+import { encodeOwner, ownerFileName } from '../../src/jetstream/context/owner-file.ts';
 import { replaceFile } from '../../src/platform/replace-file.ts';
 import type { SimJsCluster } from './harness/sim-js-cluster.ts';
 import type { SimJsNode } from './harness/sim-js-node.ts';

@@ -1,13 +1,13 @@
 /** Replicas compare their data. One that differs says so, does not lead, and is repaired from the majority. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { encodeCheck } from '../../src/jetstream/cluster/check/check-entry.ts';
-import { CheckPace } from '../../src/jetstream/cluster/check/check-pace.ts';
-import { judge } from '../../src/jetstream/cluster/check/verdict.ts';
-import { MessageRun } from '../../src/jetstream/cluster/stream/message-run.ts';
-import { unpack } from '../../src/jetstream/cluster/stream/op-pack.ts';
-import { StoreRepair } from '../../src/jetstream/cluster/stream/store-repair.ts';
-import { StreamApplier } from '../../src/jetstream/cluster/stream/stream-applier.ts';
+import { encodeCheck } from '../../src/jetstream/replication/check/check-entry.ts';
+import { CheckPace } from '../../src/jetstream/replication/check/check-pace.ts';
+import { judge } from '../../src/jetstream/replication/check/verdict.ts';
+import { MessageRun } from '../../src/jetstream/replication/stream/message-run.ts';
+import { unpack } from '../../src/jetstream/replication/stream/op-pack.ts';
+import { StoreRepair } from '../../src/jetstream/replication/stream/store-repair.ts';
+import { StreamApplier } from '../../src/jetstream/replication/stream/stream-applier.ts';
 import { entryTypes } from '../../src/raft/entry-list.ts';
 import { copiesOf, differenceOf } from '../sim/replication/replicas.ts';
 import type { JsClient } from './harness/js-client.ts';

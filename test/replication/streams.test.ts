@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { encodeCorrection } from '../../src/jetstream/cluster/stream/correction.ts';
+import { encodeCorrection } from '../../src/jetstream/replication/stream/correction.ts';
 import type { SimJsCluster } from './harness/sim-js-cluster.ts';
 import { withStream } from './healing-steps.ts';
 import { create, everyOp, everyOption, lead, messagesOf, sameEverywhere } from './stream-works.ts';

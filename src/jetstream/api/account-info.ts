@@ -1,5 +1,5 @@
 /** INFO: nothing → usage and limits of the account. */
-import { accountInfo } from '../account-info.ts';
+import { accountInfo } from '../local/account-info.ts';
 import type { ApiHandler } from './api-call.ts';
 
 export const accountInfoApi: ApiHandler = {

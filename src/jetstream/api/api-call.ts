@@ -7,12 +7,12 @@ import { utf8FromLatin1 } from '../../base/go-json.ts';
 import { GoDecodeError } from '../../base/go-json-decode.ts';
 import { decodeRequest, type GoShape, type GoStructValue } from '../../base/go-struct-decode.ts';
 import { headerValue } from '../../deliver/message-header.ts';
-import type { ApiRequest } from '../api-listener.ts';
-import type { Requester } from '../cluster/meta/assignment.ts';
-import { apiError } from '../error-table.ts';
-import type { JetStream } from '../jetstream.ts';
-import type { JsAccount } from '../js-account.ts';
-import type { Stream } from '../stream/stream.ts';
+import type { ApiRequest } from '../local/api-listener.ts';
+import type { Requester } from '../meta/group/assignment.ts';
+import { apiError } from '../errors/error-table.ts';
+import type { JetStream } from '../local/jetstream.ts';
+import type { JsAccount } from '../local/js-account.ts';
+import type { Stream } from '../local/stream.ts';
 
 export type ApiAnswer = Record<string, unknown>;
 

@@ -1,5 +1,5 @@
 /** What only a cluster can do: leaders that step down, and peers that go. A single server refuses. */
-import { apiError } from '../error-table.ts';
+import { apiError } from '../errors/error-table.ts';
 import type { ApiHandler } from './api-call.ts';
 
 function clusteredOnly(subject: string, type: string): ApiHandler {

@@ -1,5 +1,5 @@
 /** CONSUMER.DELETE.<stream>.<consumer>: nothing → `{"success":true}`, once its files are gone for good. */
-import { apiError } from '../error-table.ts';
+import { apiError } from '../errors/error-table.ts';
 import type { ApiHandler } from './api-call.ts';
 import { askedConsumer, besideOthers } from './consumer-info.ts';
 

@@ -1,7 +1,7 @@
 /** CONSUMER.INFO.<stream>.<consumer>: nothing → what the consumer is and where it stands. */
 import type { Consumer } from '../consumer/consumer.ts';
 import { toldInfo } from '../consumer/told-info.ts';
-import { apiError } from '../error-table.ts';
+import { apiError } from '../errors/error-table.ts';
 import type { ApiCall, ApiHandler } from './api-call.ts';
 import { caughtUpStream } from './caught-up.ts';
 

@@ -1,6 +1,6 @@
 /** CONSUMER.NAMES.<stream>: `{"offset":n}` or nothing → names of consumers, sorted, 1024 at a time. */
 import type { Consumer } from '../consumer/consumer.ts';
-import type { Stream } from '../stream/stream.ts';
+import type { Stream } from '../local/stream.ts';
 import type { ApiCall, ApiHandler } from './api-call.ts';
 import { byName, namesLimit, namesRequest, type Page, pageOf } from './paged.ts';
 import { shapes } from './request-shapes.ts';

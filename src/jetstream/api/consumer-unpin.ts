@@ -5,7 +5,7 @@
 import { GoDecodeError } from '../../base/go-json-decode.ts';
 import { decodeLeniently } from '../../base/go-struct-decode.ts';
 import { isGroupName } from '../config/check-consumer-config.ts';
-import { apiError } from '../error-table.ts';
+import { apiError } from '../errors/error-table.ts';
 import type { ApiHandler } from './api-call.ts';
 import { askedConsumer, besideOthers } from './consumer-info.ts';
 import { shapes } from './request-shapes.ts';

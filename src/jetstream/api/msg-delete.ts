@@ -3,8 +3,8 @@
  * the message are overwritten.
  */
 import type { StreamStore } from '../../store/stream-store.ts';
-import type { ApiError } from '../api-error.ts';
-import { apiError } from '../error-table.ts';
+import type { ApiError } from '../errors/api-error.ts';
+import { apiError } from '../errors/error-table.ts';
 import type { ApiHandler } from './api-call.ts';
 import { type MsgDeleteBody, shapes } from './request-shapes.ts';
 

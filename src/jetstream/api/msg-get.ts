@@ -8,7 +8,7 @@ import { parseRfc3339, rfc3339Of } from '../../base/rfc3339.ts';
 import { StoredMsg } from '../../store/stored-msg.ts';
 import type { ReadResult, StreamStore } from '../../store/stream-store.ts';
 import { wireSubject } from '../../subject/tokens.ts';
-import { apiError } from '../error-table.ts';
+import { apiError } from '../errors/error-table.ts';
 import type { ApiHandler } from './api-call.ts';
 import { caughtUpStream } from './caught-up.ts';
 import { type MsgGetBody, shapes } from './request-shapes.ts';

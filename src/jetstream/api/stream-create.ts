@@ -3,19 +3,19 @@
  * the stream and `"did_create":true`, also when a stream of this configuration is there already.
  */
 import type { GoStructValue } from '../../base/go-struct-decode.ts';
-import { checkNewStreamLimits } from '../account-limits.ts';
-import { Advisories } from '../advisories.ts';
+import { checkNewStreamLimits } from '../local/account-limits.ts';
+import { Advisories } from '../context/advisories.ts';
 import { setStreamLevel, told } from '../config/asset-metadata.ts';
 import { invalidConfig } from '../config/check-stream-config.ts';
 import { streamConfigRequestShape } from '../config/config-shapes.ts';
 import { streamConfigOf } from '../config/decode-config.ts';
-import { apiError } from '../error-table.ts';
-import type { JsAccount } from '../js-account.ts';
-import { Stream } from '../stream/stream.ts';
-import { checkStreamCreate } from '../stream/stream-changes.ts';
-import type { Placement, StreamConfig } from '../stream/stream-config.ts';
-import { streamInfo } from '../stream/stream-info.ts';
-import { createStream } from '../stream/stream-life.ts';
+import { apiError } from '../errors/error-table.ts';
+import type { JsAccount } from '../local/js-account.ts';
+import { Stream } from '../local/stream.ts';
+import { checkStreamCreate } from '../local/stream-changes.ts';
+import type { Placement, StreamConfig } from '../config/stream-config.ts';
+import { streamInfo } from '../local/stream-info.ts';
+import { createStream } from '../local/stream-life.ts';
 import type { ApiAnswer, ApiCall, ApiHandler } from './api-call.ts';
 
 export const streamCreate: ApiHandler = {

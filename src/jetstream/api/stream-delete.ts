@@ -1,7 +1,7 @@
 /** STREAM.DELETE.<stream>: nothing → `{"success":true}`. */
-import { Advisories } from '../advisories.ts';
-import { apiError } from '../error-table.ts';
-import { deleteStream } from '../stream/delete-stream.ts';
+import { Advisories } from '../context/advisories.ts';
+import { apiError } from '../errors/error-table.ts';
+import { deleteStream } from '../local/delete-stream.ts';
 import type { ApiHandler } from './api-call.ts';
 
 export const streamDelete: ApiHandler = {

@@ -5,8 +5,8 @@
 import type { GoInt } from '../../base/go-struct-decode.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import { told } from '../config/asset-metadata.ts';
-import { addDeleted, addSubjects } from '../stream/stream-details.ts';
-import { streamInfo } from '../stream/stream-info.ts';
+import { addDeleted, addSubjects } from '../local/stream-details.ts';
+import { streamInfo } from '../local/stream-info.ts';
 import type { ApiHandler } from './api-call.ts';
 import { caughtUpStream } from './caught-up.ts';
 import { type InfoRequest, shapes } from './request-shapes.ts';

@@ -1,5 +1,5 @@
 /** STREAM.LIST: as STREAM.NAMES, with the info of each stream, 256 at a time. */
-import { streamInfo } from '../stream/stream-info.ts';
+import { streamInfo } from '../local/stream-info.ts';
 import type { ApiHandler } from './api-call.ts';
 import { listLimit, namesRequest, pageOf } from './paged.ts';
 import { shapes } from './request-shapes.ts';

@@ -3,7 +3,7 @@
  * removes what is below it and excludes `keep`.
  */
 import { wireSubject } from '../../subject/tokens.ts';
-import { apiError } from '../error-table.ts';
+import { apiError } from '../errors/error-table.ts';
 import type { ApiHandler } from './api-call.ts';
 import { type PurgeBody, shapes } from './request-shapes.ts';
 

@@ -8,11 +8,11 @@ import { field } from '../../base/go-struct-decode.ts';
 import { rfc3339 } from '../../base/rfc3339.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import { isValidPublishSubject } from '../../subject/validate.ts';
-import { Advisories, advisoryTypes } from '../advisories.ts';
+import { Advisories, advisoryTypes } from '../context/advisories.ts';
 import { type SnapshotRequest, sendSnapshot } from '../backup/send-snapshot.ts';
-import { apiError } from '../error-table.ts';
-import type { Stream } from '../stream/stream.ts';
-import { type StreamStateInfo, streamState } from '../stream/stream-info.ts';
+import { apiError } from '../errors/error-table.ts';
+import type { Stream } from '../local/stream.ts';
+import { type StreamStateInfo, streamState } from '../local/stream-info.ts';
 import { type ApiCall, type ApiHandler, advisedClient } from './api-call.ts';
 
 const snapshotsMax = 64;

@@ -6,7 +6,7 @@
 import { Buffer } from 'node:buffer';
 import type { Subscription } from '../../subject/subscription.ts';
 import { wireSubject } from '../../subject/tokens.ts';
-import type { JsAccount } from '../js-account.ts';
+import type { JsAccount } from '../local/js-account.ts';
 
 const interestWaitMs = 2000;
 const answerWaitMs = 5000;

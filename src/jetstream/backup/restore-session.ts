@@ -13,9 +13,9 @@ import type { Timer } from '../../platform/clock.ts';
 import { SnapshotReader } from '../../store/format/snapshot-archive.ts';
 import type { Subscription } from '../../subject/subscription.ts';
 import { wireSubject } from '../../subject/tokens.ts';
-import { ApiError } from '../api-error.ts';
-import { apiError } from '../error-table.ts';
-import type { JsAccount } from '../js-account.ts';
+import { ApiError } from '../errors/api-error.ts';
+import { apiError } from '../errors/error-table.ts';
+import type { JsAccount } from '../local/js-account.ts';
 import type { RestoreTarget } from './restore-target.ts';
 
 /** Without a chunk for so long the restore ends. */

@@ -4,7 +4,7 @@ import { decodeLeniently, type GoStructValue } from '../../base/go-struct-decode
 import type { ConsumerState } from '../../store/format/consumer-state.ts';
 import { consumerConfigShape } from '../config/config-shapes.ts';
 import { consumerConfigOf } from '../config/decode-config.ts';
-import type { ConsumerConfig } from '../consumer/consumer-config.ts';
+import type { ConsumerConfig } from '../config/consumer-config.ts';
 
 const shape = {
   name: 'SnapshotConsumerState',

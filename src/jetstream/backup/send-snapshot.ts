@@ -10,8 +10,8 @@ import { archiveNames, SnapshotWriter } from '../../store/format/snapshot-archiv
 import { StoredMsg } from '../../store/stored-msg.ts';
 import { everything } from '../../store/stream-store.ts';
 import type { Consumer } from '../consumer/consumer.ts';
-import type { Stream } from '../stream/stream.ts';
-import type { StreamStateInfo } from '../stream/stream-info.ts';
+import type { Stream } from '../local/stream.ts';
+import type { StreamStateInfo } from '../local/stream-info.ts';
 import { ChunkError, type ChunkRules, ChunkSender } from './chunk-sender.ts';
 
 export interface SnapshotRequest extends Omit<ChunkRules, 'stream'> {

@@ -19,25 +19,25 @@ import { directoryPermissions, filePermissions } from '../../store/file/store-pa
 import { storeNames } from '../../store/format/meta-files.ts';
 import { convertFolder } from '../../store/keys/folder-conversion.ts';
 import { streamFolder } from '../../store/keys/keyed-folder.ts';
-import { noRoomFor } from '../account-limits.ts';
-import { Advisories } from '../advisories.ts';
+import { noRoomFor } from '../local/account-limits.ts';
+import { Advisories } from '../context/advisories.ts';
 import { told } from '../config/asset-metadata.ts';
 import { streamConfigShape } from '../config/config-shapes.ts';
 import { addConsumer } from '../consumer/add-consumer.ts';
 import { recoverConsumers } from '../consumer/recover-consumers.ts';
-import { apiError } from '../error-table.ts';
-import type { JsAccount } from '../js-account.ts';
-import type { Stream } from '../stream/stream.ts';
-import { checkStreamCreate } from '../stream/stream-changes.ts';
-import type { StreamConfig } from '../stream/stream-config.ts';
-import { streamInfo } from '../stream/stream-info.ts';
+import { apiError } from '../errors/error-table.ts';
+import type { JsAccount } from '../local/js-account.ts';
+import type { Stream } from '../local/stream.ts';
+import { checkStreamCreate } from '../local/stream-changes.ts';
+import type { StreamConfig } from '../config/stream-config.ts';
+import { streamInfo } from '../local/stream-info.ts';
 import {
   begin,
   clearPlace,
   definitionOf,
   openStream,
   prepareStream,
-} from '../stream/stream-life.ts';
+} from '../local/stream-life.ts';
 import { ArchiveFiles } from './archive-files.ts';
 import { createdType, type RestorePlan } from './restore-session.ts';
 import { RestoreError, RestoreTarget } from './restore-target.ts';

@@ -3,8 +3,8 @@
  * is stored (`_nats.req.level`); its own version and level are only told.
  */
 import { apiLevel, natsVersion } from '../../base/version.ts';
-import type { ConsumerConfig } from '../consumer/consumer-config.ts';
-import type { StreamConfig } from '../stream/stream-config.ts';
+import type { ConsumerConfig } from './consumer-config.ts';
+import type { StreamConfig } from './stream-config.ts';
 
 const requiredKey = '_nats.req.level';
 const versionKey = '_nats.ver';

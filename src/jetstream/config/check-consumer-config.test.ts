@@ -3,9 +3,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { GoInt } from '../../base/go-struct-decode.ts';
-import { ApiError } from '../api-error.ts';
-import type { ConsumerConfig } from '../consumer/consumer-config.ts';
-import type { StreamConfig } from '../stream/stream-config.ts';
+import { ApiError } from '../errors/api-error.ts';
+import type { ConsumerConfig } from './consumer-config.ts';
+import type { StreamConfig } from './stream-config.ts';
 import { checkConsumerConfig } from './check-consumer-config.ts';
 import { checkConsumerRoom, type Neighbour } from './check-consumer-room.ts';
 import { checkConsumerUpdate, sameConsumerConfig } from './check-consumer-update.ts';

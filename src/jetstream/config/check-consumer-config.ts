@@ -7,9 +7,9 @@ import { goQuote } from '../../base/go-quote.ts';
 import { isSubsetMatch } from '../../subject/match.ts';
 import { isLiteral } from '../../subject/tokens.ts';
 import { isValidSubject } from '../../subject/validate.ts';
-import type { ApiError } from '../api-error.ts';
-import type { ConsumerConfig } from '../consumer/consumer-config.ts';
-import { apiError } from '../error-table.ts';
+import type { ApiError } from '../errors/api-error.ts';
+import type { ConsumerConfig } from './consumer-config.ts';
+import { apiError } from '../errors/error-table.ts';
 import {
   byteLength,
   descriptionMax,

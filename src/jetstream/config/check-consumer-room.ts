@@ -1,7 +1,7 @@
 /** Whether a stream has room for one more consumer: limits of their number, and the rules of work queues. */
 import { subjectsCollide } from '../../subject/match.ts';
-import type { ConsumerConfig } from '../consumer/consumer-config.ts';
-import { apiError } from '../error-table.ts';
+import type { ConsumerConfig } from './consumer-config.ts';
+import { apiError } from '../errors/error-table.ts';
 import { filtersOfConfig } from './check-consumer-config.ts';
 import type { ConsumerRules } from './consumer-rules.ts';
 

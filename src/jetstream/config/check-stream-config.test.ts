@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decodeStrictly } from '../../base/go-struct-decode.ts';
-import { ApiError } from '../api-error.ts';
-import type { StreamConfig } from '../stream/stream-config.ts';
+import { ApiError } from '../errors/api-error.ts';
+import type { StreamConfig } from './stream-config.ts';
 import {
   checkFirstSequence,
   checkStreamConfig,

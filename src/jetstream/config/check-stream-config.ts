@@ -9,9 +9,9 @@ import { isSubsetMatch, subjectsCollide } from '../../subject/match.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import { SubjectTransform, TransformError, validateMapping } from '../../subject/transform.ts';
 import { isValidSubject } from '../../subject/validate.ts';
-import type { ApiError } from '../api-error.ts';
-import { type ApiErrorName, apiError } from '../error-table.ts';
-import type { StreamConfig } from '../stream/stream-config.ts';
+import type { ApiError } from '../errors/api-error.ts';
+import { type ApiErrorName, apiError } from '../errors/error-table.ts';
+import type { StreamConfig } from './stream-config.ts';
 import {
   byteLength,
   descriptionMax,

@@ -5,9 +5,9 @@ import { nameHash } from '../../base/name-hash.ts';
 import { isSubsetMatch, subjectsCollide } from '../../subject/match.ts';
 import { isLiteral, wireSubject } from '../../subject/tokens.ts';
 import { isValidPublishSubject, isValidSubject } from '../../subject/validate.ts';
-import { type ApiErrorName, apiError } from '../error-table.ts';
-import { sourceName } from '../sourcing/source-name.ts';
-import type { ExternalStream, StreamConfig, StreamSource } from '../stream/stream-config.ts';
+import { type ApiErrorName, apiError } from '../errors/error-table.ts';
+import { sourceName } from './source-name.ts';
+import type { ExternalStream, StreamConfig, StreamSource } from './stream-config.ts';
 import { isAssetName } from './asset-names.ts';
 import { checkMapping, invalidConfig, type StreamCheckContext } from './check-stream-config.ts';
 

@@ -3,9 +3,9 @@
  * Pedantic requests are refused instead of corrected. Order and texts of nats-server.
  */
 import { minute, second } from '../../base/duration.ts';
-import type { ApiError } from '../api-error.ts';
-import type { ConsumerConfig } from '../consumer/consumer-config.ts';
-import { apiError } from '../error-table.ts';
+import type { ApiError } from '../errors/api-error.ts';
+import type { ConsumerConfig } from './consumer-config.ts';
+import { apiError } from '../errors/error-table.ts';
 import type { ConsumerRules } from './consumer-rules.ts';
 
 const maxWaitingDefault = 512;

@@ -1,8 +1,8 @@
 /** What the rules about consumers look at besides the configuration itself. */
-import { limitsFor } from '../account-limits.ts';
-import type { ConsumerConfig } from '../consumer/consumer-config.ts';
-import type { Stream } from '../stream/stream.ts';
-import type { StreamConfig } from '../stream/stream-config.ts';
+import { limitsFor } from '../local/account-limits.ts';
+import type { ConsumerConfig } from './consumer-config.ts';
+import type { Stream } from '../local/stream.ts';
+import type { StreamConfig } from './stream-config.ts';
 
 /** 0 and less: no limit. */
 export interface ConsumerRules {

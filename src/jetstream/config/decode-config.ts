@@ -4,14 +4,14 @@
  */
 import type { GoStructValue } from '../../base/go-struct-decode.ts';
 import { omitEmpty } from '../../base/omit-empty.ts';
-import type { ConsumerConfig } from '../consumer/consumer-config.ts';
+import type { ConsumerConfig } from './consumer-config.ts';
 import type {
   Placement,
   RePublish,
   StreamConfig,
   StreamSource,
   SubjectTransformConfig,
-} from '../stream/stream-config.ts';
+} from './stream-config.ts';
 
 /** Of a decoded StreamConfig (config-shapes.ts), or any part of one. */
 export function streamConfigOf(value: GoStructValue | Partial<StreamConfig>): StreamConfig {

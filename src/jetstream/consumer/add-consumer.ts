@@ -5,7 +5,7 @@
 import { parseRfc3339, rfc3339 } from '../../base/rfc3339.ts';
 import type { ConsumerState } from '../../store/format/consumer-state.ts';
 import { wireSubject } from '../../subject/tokens.ts';
-import { ApiError } from '../api-error.ts';
+import { ApiError } from '../errors/api-error.ts';
 import { byteLength, nameMax } from '../config/asset-names.ts';
 import { checkConsumerConfig } from '../config/check-consumer-config.ts';
 import {
@@ -17,10 +17,10 @@ import { checkConsumerUpdate, sameConsumerConfig } from '../config/check-consume
 import { setConsumerDefaults } from '../config/consumer-defaults.ts';
 import { type ConsumerRules, consumerRules } from '../config/consumer-rules.ts';
 import { consumerConfigOf } from '../config/decode-config.ts';
-import { apiError } from '../error-table.ts';
-import type { Stream } from '../stream/stream.ts';
+import { apiError } from '../errors/error-table.ts';
+import type { Stream } from '../local/stream.ts';
 import type { Consumer } from './consumer.ts';
-import type { ConsumerConfig } from './consumer-config.ts';
+import type { ConsumerConfig } from '../config/consumer-config.ts';
 
 /** '' makes what is not there and changes what is. */
 export type ConsumerAction = 'create' | 'update' | '';

@@ -2,7 +2,7 @@
 import type { NumberedReply } from '../../deliver/numbered-reply.ts';
 import type { Shown } from '../../deliver/stored-delivery.ts';
 import type { StoredMsg } from '../../store/stored-msg.ts';
-import type { Stream } from '../stream/stream.ts';
+import type { Stream } from '../local/stream.ts';
 import type { Consumer } from './consumer.ts';
 
 export interface ConsumerCluster {

@@ -3,7 +3,7 @@ import { omitEmpty } from '../../base/omit-empty.ts';
 import { rfc3339 } from '../../base/rfc3339.ts';
 import { MemoryConsumerStore } from '../../store/consumer/memory-consumer-store.ts';
 import type { Consumer } from './consumer.ts';
-import type { ConsumerConfig } from './consumer-config.ts';
+import type { ConsumerConfig } from '../config/consumer-config.ts';
 
 export interface SequenceInfo {
   consumer_seq: number;

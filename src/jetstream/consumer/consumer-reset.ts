@@ -1,8 +1,8 @@
 /** A consumer begins anew (CONSUMER.RESET): from its ack floor, or where its deliver policy allows. */
-import { LeadershipLost } from '../groups/leadership-lost.ts';
+import { LeadershipLost } from '../errors/leadership-lost.ts';
 import type { Consumer } from './consumer.ts';
-import { DeliveryState } from './delivery-state.ts';
-import { sequenceFromTime } from './start-position.ts';
+import { DeliveryState } from './state/delivery-state.ts';
+import { sequenceFromTime } from './state/start-position.ts';
 
 /**
  * Delivers anew from a sequence; 0: from the ack floor. Returns where it begins. Throws an Error whose

@@ -5,8 +5,8 @@
  */
 import { errorText } from '../../base/error-text.ts';
 import type { Timer } from '../../platform/clock.ts';
-import { LeadershipLost } from '../groups/leadership-lost.ts';
-import type { Stream } from '../stream/stream.ts';
+import { LeadershipLost } from '../errors/leadership-lost.ts';
+import type { Stream } from '../local/stream.ts';
 import type { Consumer } from './consumer.ts';
 import type { ConsumerCluster } from './consumer-cluster.ts';
 

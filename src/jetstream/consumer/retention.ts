@@ -5,7 +5,7 @@
  */
 
 import { StoredMsg } from '../../store/stored-msg.ts';
-import type { Stream } from '../stream/stream.ts';
+import type { Stream } from '../local/stream.ts';
 import type { Consumer } from './consumer.ts';
 import { OwedSweeps, type SweepKind } from './owed-sweeps.ts';
 import type { StreamConsumers } from './stream-consumers.ts';

@@ -18,15 +18,15 @@ import type { PurgeRequest, RemovalReason } from '../../store/stream-store.ts';
 import { isSubsetMatch } from '../../subject/match.ts';
 import { Sublist } from '../../subject/sublist.ts';
 import { Subscription } from '../../subject/subscription.ts';
-import type { Stream, StreamPart } from '../stream/stream.ts';
+import type { Stream, StreamPart } from '../local/stream.ts';
 import { Consumer } from './consumer.ts';
 import { abstainWhileLacking, streamCaughtUp } from './consumer-cluster.ts';
-import type { ConsumerConfig } from './consumer-config.ts';
-import { definitionJson } from './consumer-definition.ts';
-import { deliveryTurns } from './delivery-turns.ts';
-import { recoveredStart, useState } from './recovered-state.ts';
+import type { ConsumerConfig } from '../config/consumer-config.ts';
+import { definitionJson } from '../config/consumer-definition.ts';
+import { deliveryTurns } from './leader/delivery-turns.ts';
+import { recoveredStart, useState } from './state/recovered-state.ts';
 import { Retention } from './retention.ts';
-import { firstMatch, startPosition } from './start-position.ts';
+import { firstMatch, startPosition } from './state/start-position.ts';
 
 export interface ConsumerOptions {
   /** Default: durable_name, else name, else one is made. */

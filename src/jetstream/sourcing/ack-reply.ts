@@ -1,4 +1,4 @@
-/** The reply subject of a delivery, read whole: who delivered what. See consumer/ack-subject.ts for the forms. */
+/** The reply subject of a delivery, read whole: who delivered what. See leader/ack-subject.ts for the forms. */
 
 export interface AckReply {
   readonly stream: string;

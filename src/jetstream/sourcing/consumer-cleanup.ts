@@ -8,10 +8,10 @@ import { parseObject } from '../../base/foreign-json.ts';
 import { utf8FromLatin1 } from '../../base/go-json.ts';
 import type { Timer } from '../../platform/clock.ts';
 import type { Subscription } from '../../subject/subscription.ts';
-import { decodeApiError } from '../api-error.ts';
+import { decodeApiError } from '../errors/api-error.ts';
 import { emptyPayload } from '../stream/candidate.ts';
-import type { Stream } from '../stream/stream.ts';
-import type { StreamConfig, StreamSource } from '../stream/stream-config.ts';
+import type { Stream } from '../local/stream.ts';
+import type { StreamConfig, StreamSource } from '../config/stream-config.ts';
 import { mirrorConsumerName, type Reader, sourceConsumerName } from './consumer-names.ts';
 import { apiSubject, randomLetters } from './consumer-request.ts';
 

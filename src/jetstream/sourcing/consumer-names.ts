@@ -1,8 +1,8 @@
 /** The names of the consumers that a stream's mirror and sources make on their origins, as nats-server has them. */
 import { nameHash } from '../../base/name-hash.ts';
-import type { Stream } from '../stream/stream.ts';
-import type { StreamSource } from '../stream/stream-config.ts';
-import { sourceName } from './source-name.ts';
+import type { Stream } from '../local/stream.ts';
+import type { StreamSource } from '../config/stream-config.ts';
+import { sourceName } from '../config/source-name.ts';
 
 /** The stream that has the mirror or the sources. */
 export type Reader = Pick<Stream, 'name' | 'account'>;

@@ -10,9 +10,9 @@ import { base62Digits } from '../../base/base62.ts';
 import { goJson } from '../../base/go-json.ts';
 import type { Random } from '../../platform/clock.ts';
 import { wireSubject } from '../../subject/tokens.ts';
-import type { ConsumerConfig } from '../consumer/consumer-config.ts';
-import type { Stream } from '../stream/stream.ts';
-import type { StreamSource } from '../stream/stream-config.ts';
+import type { ConsumerConfig } from '../config/consumer-config.ts';
+import type { Stream } from '../local/stream.ts';
+import type { StreamSource } from '../config/stream-config.ts';
 import type { UpstreamRules } from './upstream.ts';
 
 const heartbeatNs = 1_000_000_000n;

@@ -5,7 +5,7 @@
  * created, which may send as much again.
  */
 import { Buffer } from 'node:buffer';
-import { apiError } from '../error-table.ts';
+import { apiError } from '../errors/error-table.ts';
 import type { SourceInflow } from './source-inflow.ts';
 import type { Upstream } from './upstream.ts';
 

@@ -3,9 +3,9 @@
  * is skipped here. Its position is the end of its store: what a failed commit lost is asked for again.
  */
 import { setNanosFromBigInt } from '../../base/nanos.ts';
-import type { ConsumerConfig } from '../consumer/consumer-config.ts';
-import type { Stream, StreamPart } from '../stream/stream.ts';
-import type { StreamSource } from '../stream/stream-config.ts';
+import type { ConsumerConfig } from '../config/consumer-config.ts';
+import type { Stream, StreamPart } from '../local/stream.ts';
+import type { StreamSource } from '../config/stream-config.ts';
 import { mirrorConsumerName } from './consumer-names.ts';
 import { withoutForeignHeaders } from './foreign-headers.ts';
 import type { SourcedMsg, SourceInflow } from './source-inflow.ts';

@@ -3,7 +3,7 @@
  * or the consumer is given up, those behind it are discarded and requested again.
  */
 import type { Inflow, InternalMsg } from '../stream/ingest.ts';
-import type { Stream } from '../stream/stream.ts';
+import type { Stream } from '../local/stream.ts';
 
 /** A message as the stream is to store it. */
 export type SourcedMsg = InternalMsg & { readonly inflow: SourceInflow; readonly origin: number };

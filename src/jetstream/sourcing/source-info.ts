@@ -1,10 +1,10 @@
 /** How mirrors and sources show in stream info. */
-import type { ApiErrorBody } from '../api-error.ts';
+import type { ApiErrorBody } from '../errors/api-error.ts';
 import type {
   ExternalStream,
   StreamSource,
   SubjectTransformConfig,
-} from '../stream/stream-config.ts';
+} from '../config/stream-config.ts';
 import type { Upstream } from './upstream.ts';
 
 export interface StreamSourceInfo {

@@ -11,8 +11,8 @@ import type { CommitGroup, CommitParticipant, Committer } from '../../store/comm
 import { decodeSourcesDb, encodeSourcesDb } from '../../store/format/sources-db.ts';
 import { StoredMsg } from '../../store/stored-msg.ts';
 import { everything } from '../../store/stream-store.ts';
-import type { Stream } from '../stream/stream.ts';
-import { parseSourceHeader, sourceHeaderName } from './source-name.ts';
+import type { Stream } from '../local/stream.ts';
+import { parseSourceHeader, sourceHeaderName } from '../config/source-name.ts';
 
 export interface Position {
   readonly sequence: number;

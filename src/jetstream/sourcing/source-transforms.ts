@@ -3,8 +3,8 @@ import type { Random } from '../../platform/clock.ts';
 import { matchesSubject } from '../../subject/match.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import { SubjectTransform } from '../../subject/transform.ts';
-import type { ConsumerConfig } from '../consumer/consumer-config.ts';
-import type { StreamSource } from '../stream/stream-config.ts';
+import type { ConsumerConfig } from '../config/consumer-config.ts';
+import type { StreamSource } from '../config/stream-config.ts';
 
 interface Step {
   readonly from: string;

@@ -2,7 +2,7 @@
  * All mirrors and sources of this server. When a stream is created, those that wait for one of its name, or read from
  * a deleted one of that name, are woken and need not ask again and again.
  */
-import type { Stream } from '../stream/stream.ts';
+import type { Stream } from '../local/stream.ts';
 import type { Upstream } from './upstream.ts';
 
 export class Upstreams {

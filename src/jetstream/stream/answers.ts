@@ -5,12 +5,12 @@
  */
 import { goJson } from '../../base/go-json.ts';
 import { goQuote } from '../../base/go-quote.ts';
-import type { ApiError } from '../api-error.ts';
-import { Piece, ReplyWriter } from '../reply-writer.ts';
+import type { ApiError } from '../errors/api-error.ts';
+import { Piece, ReplyWriter } from '../context/reply-writer.ts';
 import { type Candidate, emptyPayload } from './candidate.ts';
 import { commitFailed, publishErrors } from './publish-errors.ts';
 import { type ReplyKind, ReplyQueue, replyKinds } from './reply-queue.ts';
-import type { Stream } from './stream.ts';
+import type { Stream } from '../local/stream.ts';
 
 const tooManyHeader = Buffer.from('NATS/1.0 429 Too Many Requests\r\n\r\n', 'latin1');
 

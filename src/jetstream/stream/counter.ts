@@ -5,7 +5,7 @@
  */
 import { parseObject } from '../../base/foreign-json.ts';
 import { goJson, utf8FromLatin1 } from '../../base/go-json.ts';
-import type { ApiError } from '../api-error.ts';
+import type { ApiError } from '../errors/api-error.ts';
 import type { Candidate } from './candidate.ts';
 import { withHeaderSet } from './header-edit.ts';
 import { HeaderScan, headerNames, headers } from './header-scan.ts';

@@ -3,7 +3,7 @@
  * the stream's definition says that it is to be repaired from its peers, however often the server starts before that.
  */
 import { storeNames } from '../../store/format/meta-files.ts';
-import type { Stream } from './stream.ts';
+import type { Stream } from '../local/stream.ts';
 
 export const damageMarkName = 'damaged.tnatsd';
 /** The same of a replica that can be read, and has other messages than its peers. */

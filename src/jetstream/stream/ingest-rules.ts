@@ -2,7 +2,7 @@
 import type { Random } from '../../platform/clock.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import { SubjectTransform, TransformError } from '../../subject/transform.ts';
-import type { StreamConfig } from './stream-config.ts';
+import type { StreamConfig } from '../config/stream-config.ts';
 
 /** A record above this is refused by the file store, as by nats-server. */
 export const recordMax = 32 * 1024 * 1024;

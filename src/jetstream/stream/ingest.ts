@@ -23,10 +23,10 @@ import type { StreamStore } from '../../store/stream-store.ts';
 import { type Subscription, type SubscriptionScope, scopes } from '../../subject/subscription.ts';
 import { isLiteral } from '../../subject/tokens.ts';
 import type { InboundMsg } from '../../wire/inbound-msg.ts';
-import type { ApiError } from '../api-error.ts';
+import type { ApiError } from '../errors/api-error.ts';
 import { Answers } from './answers.ts';
 import { BackPressure } from './back-pressure.ts';
-import type { BatchRoom } from './batch-checks.ts';
+import type { BatchRoom } from './batches/batch-checks.ts';
 import { type Candidate, emptyPayload } from './candidate.ts';
 import { DedupeWindow } from './dedupe-window.ts';
 import { withHeaderSet } from './header-edit.ts';
@@ -41,9 +41,9 @@ import { commitFailed, publishErrors, refusalTexts, storeFailed } from './publis
 import { recoverMsgIds, saveMsgIds } from './recover-msg-ids.ts';
 import { replyKinds } from './reply-queue.ts';
 import { Stager } from './stager.ts';
-import type { Stream, StreamPart } from './stream.ts';
+import type { Stream, StreamPart } from '../local/stream.ts';
 import { StreamClockwork } from './stream-clockwork.ts';
-import type { StreamConfig } from './stream-config.ts';
+import type { StreamConfig } from '../config/stream-config.ts';
 
 /** Where messages of another stream come from, in an order in which none may be missing. */
 export interface Inflow {

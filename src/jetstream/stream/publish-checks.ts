@@ -12,7 +12,7 @@ import { nextSchedule } from '../../store/schedule-time.ts';
 import { findZone, type Zone } from '../../store/time-zone.ts';
 import { subjectsCollide } from '../../subject/match.ts';
 import { isValidPublishSubject } from '../../subject/validate.ts';
-import type { ApiError } from '../api-error.ts';
+import type { ApiError } from '../errors/api-error.ts';
 import type { Candidate } from './candidate.ts';
 import { applyCounter } from './counter.ts';
 import { withHeaderAdded, withoutHeader } from './header-edit.ts';

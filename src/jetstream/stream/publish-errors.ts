@@ -1,6 +1,6 @@
 /** Errors that a publisher gets in place of an acknowledgement, with nats-server's codes and texts. */
 import { utf8FromLatin1 } from '../../base/go-json.ts';
-import { ApiError } from '../api-error.ts';
+import { ApiError } from '../errors/api-error.ts';
 
 const bad = (errCode: number, text: string) => new ApiError(400, errCode, text);
 

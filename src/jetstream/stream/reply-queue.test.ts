@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import type { Piece, ReplyWriter } from '../reply-writer.ts';
+import type { Piece, ReplyWriter } from '../context/reply-writer.ts';
 import { ReplyQueue, replyKinds } from './reply-queue.ts';
 
 /** Writes down what would be sent. */

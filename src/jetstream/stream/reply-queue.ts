@@ -9,7 +9,7 @@
  * The queue is limited by what is staged in the store, plus errors; ingest.ts refuses messages above its limits.
  */
 import { copyShort } from '../../deliver/copy.ts';
-import { Piece, type ReplyWriter } from '../reply-writer.ts';
+import { Piece, type ReplyWriter } from '../context/reply-writer.ts';
 
 export const replyKinds = {
   /** PubAck: the cached beginning, the sequence, `}`. */

@@ -4,7 +4,7 @@
  * for the state wait for everything that was staged before them. If the disk hangs, they answer after a short time
  * with what is there.
  */
-import type { Stream } from './stream.ts';
+import type { Stream } from '../local/stream.ts';
 
 /** Longer than a healthy disk needs for two groups, shorter than clients wait for an answer. */
 const waitMaxMs = 500;

@@ -9,7 +9,7 @@ import type { Timer } from '../../platform/clock.ts';
 import { StoredMsg } from '../../store/stored-msg.ts';
 import type { DueSchedule } from '../../store/stream-store.ts';
 import { produce, readSchedule } from './scheduled-msg.ts';
-import type { Stream, StreamPart } from './stream.ts';
+import type { Stream, StreamPart } from '../local/stream.ts';
 
 /** Timers fire no more often, so that a stream whose messages end one by one commits in groups. */
 const expiryGapMs = 100;

@@ -2,7 +2,7 @@
 import { Buffer } from 'node:buffer';
 import { nameHash } from '../../base/name-hash.ts';
 import { rfc3339 } from '../../base/rfc3339.ts';
-import type { Stream } from './stream.ts';
+import type { Stream } from '../local/stream.ts';
 
 export const identityHeader = 'Nats-Stream-Identity';
 

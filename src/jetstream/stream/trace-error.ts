@@ -1,6 +1,6 @@
 /** Why a stream did not take a message, as nats-server writes it into the message's trace. */
 import { goQuote } from '../../base/go-quote.ts';
-import type { ApiError } from '../api-error.ts';
+import type { ApiError } from '../errors/api-error.ts';
 import type { Candidate } from './candidate.ts';
 import { headers } from './header-scan.ts';
 import { publishErrors } from './publish-errors.ts';

@@ -1,5 +1,5 @@
 /** /ui/status: who the server is, how it is, and its history. */
-import type { JetStream } from '../../jetstream/jetstream.ts';
+import type { JetStream } from '../../jetstream/local/jetstream.ts';
 import type { MonitorContext } from '../context.ts';
 import { buildHealthz, healthzOptions } from '../healthz.ts';
 import { jetStreamTotals } from '../jetstream-numbers.ts';

@@ -2,7 +2,7 @@
 import { millisOf } from '../../base/nanos.ts';
 import type { Consumer } from '../../jetstream/consumer/consumer.ts';
 import { consumerInfo } from '../../jetstream/consumer/consumer-info.ts';
-import type { Stream } from '../../jetstream/stream/stream.ts';
+import type { Stream } from '../../jetstream/local/stream.ts';
 import type { Query } from '../query.ts';
 import type { Dashboard } from './dashboard.ts';
 import type { ConsumerRow, Rate, StreamRow } from './documents.ts';

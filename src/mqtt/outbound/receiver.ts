@@ -5,7 +5,7 @@
  */
 
 import type { Connection } from '../../connection/connection.ts';
-import { AckSubject } from '../../jetstream/consumer/ack-subject.ts';
+import { AckSubject } from '../../jetstream/consumer/leader/ack-subject.ts';
 import type { Subscription } from '../../subject/subscription.ts';
 import type { InboundMsg } from '../../wire/inbound-msg.ts';
 import type { Router } from '../inbound/router.ts';

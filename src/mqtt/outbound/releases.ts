@@ -4,7 +4,7 @@
  * one if it comes again. So the mark also names the message's acknowledgement, and that is stored before PUBREL.
  */
 
-import { AckSubject } from '../../jetstream/consumer/ack-subject.ts';
+import { AckSubject } from '../../jetstream/consumer/leader/ack-subject.ts';
 import type { InboundMsg } from '../../wire/inbound-msg.ts';
 import { sendAck } from '../channel.ts';
 import { isSendable, line, lineValue } from '../message/headers.ts';

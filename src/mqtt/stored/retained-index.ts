@@ -4,7 +4,7 @@
  */
 
 import { countOf, objectOf, parseObject, textOf } from '../../base/foreign-json.ts';
-import { AckSubject } from '../../jetstream/consumer/ack-subject.ts';
+import { AckSubject } from '../../jetstream/consumer/leader/ack-subject.ts';
 import type { Subscription } from '../../subject/subscription.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import type { InboundMsg } from '../../wire/inbound-msg.ts';

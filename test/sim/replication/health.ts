@@ -1,6 +1,6 @@
 /** Whether a cluster has healed: every assignment runs where it should and nowhere else, with a leader and current members. */
-import { type Assignment, labelOf } from '../../../src/jetstream/cluster/meta/assignment.ts';
-import type { RaftGroup } from '../../../src/jetstream/groups/raft-group.ts';
+import { type Assignment, labelOf } from '../../../src/jetstream/meta/group/assignment.ts';
+import type { RaftGroup } from '../../../src/jetstream/replication/driver/raft-group.ts';
 import type { SimJsCluster } from '../../replication/harness/sim-js-cluster.ts';
 import type { SimJsNode } from '../../replication/harness/sim-js-node.ts';
 

@@ -1,6 +1,6 @@
 /** A look into the stores of all members: they are equal. */
 import type { Consumer } from '../../../src/jetstream/consumer/consumer.ts';
-import type { Stream } from '../../../src/jetstream/stream/stream.ts';
+import type { Stream } from '../../../src/jetstream/local/stream.ts';
 import { StoredMsg } from '../../../src/store/stored-msg.ts';
 import { everything } from '../../../src/store/stream-store.ts';
 import type { SimJsCluster } from '../../replication/harness/sim-js-cluster.ts';

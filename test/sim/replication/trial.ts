@@ -2,8 +2,8 @@
  * A simulated cluster with workloads and all checkers. A script, written or drawn from the seed, says when clients work
  * and what goes wrong; `settle` ends all faults, waits for the cluster to heal, and judges.
  */
-import { snapshotLimits } from '../../../src/jetstream/groups/group-snapshots.ts';
-import { sharedHeartbeatLimits } from '../../../src/jetstream/groups/shared-heartbeats.ts';
+import { snapshotLimits } from '../../../src/jetstream/replication/driver/group-snapshots.ts';
+import { sharedHeartbeatLimits } from '../../../src/jetstream/replication/driver/shared-heartbeats.ts';
 import {
   SimJsCluster,
   type SimJsClusterOptions,

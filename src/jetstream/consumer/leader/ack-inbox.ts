@@ -1,0 +1,161 @@
+/**
+ * Hot: takes acknowledgements while they are being delivered, without a copy. Budget: 2 µs and no
+ * allocation for a plain one. Guarded by the bench rows of consumers with acks.
+ *
+ * What an acknowledgement changes happens on the spot; what it causes to be published (a reply, an
+ * advisory, another pull) waits until the delivery in progress is over. A reply says that the
+ * acknowledgement is durable. Out-of-range ones are ignored as nats-server ignores them.
+ */
+import type { Connection } from '../../../connection/connection.ts';
+import type { Subscription } from '../../../subject/subscription.ts';
+import type { InboundMsg } from '../../../wire/inbound-msg.ts';
+import { AckSubject } from './ack-subject.ts';
+import { ackVerbOf, ackVerbs, nakDelay } from './ack-verb.ts';
+import type { Consumer } from '../consumer.ts';
+import { newNames, oldNames } from './subject-names.ts';
+
+const noPayload = Buffer.alloc(0);
+/** A delayed nak lets the timer of pending messages look again this soon. */
+const lookAgainMs = 10;
+
+export class AckInbox {
+  private readonly consumer: Consumer;
+  private readonly subs: Subscription[] = [];
+  private readonly subject = new AckSubject();
+
+  constructor(consumer: Consumer) {
+    this.consumer = consumer;
+  }
+
+  open(): void {
+    const { consumer } = this;
+    const { policy } = consumer.state;
+    if (policy === 'none' || policy === 'flow_control') return;
+    const { account } = consumer;
+    const take = (_from: Connection | null, msg: InboundMsg): boolean => this.take(msg);
+    this.subs.push(
+      account.client.subscribeSink(`$JS.ACK.${oldNames(consumer)}.*.*.*.*.*`, take),
+      account.client.subscribeSink(`$JS.ACK.${newNames(consumer)}.*.*.*.*.>`, take),
+    );
+  }
+
+  close(): void {
+    for (const sub of this.subs.splice(0)) this.consumer.account.client.unsubscribe(sub);
+  }
+
+  private take(msg: InboundMsg): boolean {
+    const { consumer, subject } = this;
+    if (consumer.closed || consumer.stream.closed) return true;
+    consumer.life.onActivity();
+    const known = subject.parse(msg.buffer, msg.subjectStart, msg.subjectEnd);
+    const start = msg.payloadStart + Math.max(0, msg.headerSize);
+    switch (ackVerbOf(msg.buffer, start, msg.end - 2)) {
+      case ackVerbs.ack:
+        this.acknowledge(msg.hasReply ? msg.reply() : '', '');
+        break;
+      case ackVerbs.next: {
+        this.acknowledge('', '');
+        const body = Buffer.from(msg.payload().subarray(4));
+        const reply = msg.reply();
+        if (reply !== '') this.afterwards(() => consumer.onPull(reply, body));
+        break;
+      }
+      case ackVerbs.nak:
+        this.nak(msg.buffer.latin1Slice(start + 4, msg.end - 2));
+        this.answer(known, msg);
+        break;
+      case ackVerbs.progress:
+        this.progress();
+        this.answer(known, msg);
+        break;
+      case ackVerbs.term:
+        this.terminate(msg, msg.payload().utf8Slice(5).trim());
+        break;
+      case ackVerbs.unknown:
+        this.answer(known, msg);
+    }
+    return true;
+  }
+
+  /** The answer to what needs no durability. */
+  private answer(known: boolean, msg: InboundMsg): void {
+    if (!known || !msg.hasReply) return;
+    const reply = msg.reply();
+    this.afterwards(() => this.consumer.account.publish(reply, noPayload));
+  }
+
+  private afterwards(action: () => void): void {
+    this.consumer.account.js.host.deliverer.afterwards(() => {
+      if (this.consumer.leads) action();
+    });
+  }
+
+  /** `reply` is answered once the acknowledgement is durable. False: it is out of range. */
+  private acknowledge(reply: string, mode: '' | 'term'): boolean {
+    const { consumer, subject } = this;
+    const { state } = consumer;
+    const { sequence } = subject;
+    if (sequence === 0) return false;
+    if (sequence >= state.nextSequence && !consumer.settings.flowControl) return false;
+    if (mode === '' && consumer.settings.sampling > 0) this.sample();
+    const { maxAckPending } = consumer.settings;
+    const wasFull = maxAckPending > 0 && state.pending.count >= maxAckPending;
+    if (state.policy === 'explicit') consumer.acks.one(sequence, reply);
+    else consumer.acks.all(sequence, subject.delivery, reply);
+    consumer.lastAckedMs = consumer.nowMs;
+    if (wasFull) consumer.signal();
+    return true;
+  }
+
+  private sample(): void {
+    const { consumer, subject } = this;
+    const { sampling } = consumer.settings;
+    const { sequence, delivery, deliveries } = subject;
+    const slot = consumer.state.pending.find(sequence);
+    if (slot < 0 || consumer.state.policy !== 'explicit') return;
+    if (sampling < 100 && consumer.account.js.host.random.below(100) > sampling) return;
+    const ackMs = consumer.nowMs - consumer.state.pending.stamp(slot);
+    consumer.events.acknowledged({ sequence, delivery, deliveries }, ackMs);
+  }
+
+  private nak(argument: string): void {
+    const { consumer, subject } = this;
+    const { state } = consumer;
+    const { sequence, delivery, deliveries } = subject;
+    if (delivery <= state.floorConsumer || delivery > state.nextDelivery) return;
+    if (state.pending.find(sequence) < 0) return;
+    consumer.events.naked({ sequence, delivery, deliveries });
+    const delayNs = nakDelay(argument, (text) => this.complain(text));
+    if (delayNs === undefined) state.nak(sequence);
+    else {
+      state.queue.delete(sequence);
+      const { nowMs } = consumer;
+      state.touch(sequence, nowMs - consumer.settings.ackWaitMs + Number(delayNs) / 1e6);
+      consumer.lastDeliveredMs = nowMs;
+      consumer.ackWait.arm(lookAgainMs);
+    }
+    consumer.changed();
+    consumer.signal();
+  }
+
+  private progress(): void {
+    const { consumer, subject } = this;
+    const { nowMs } = consumer;
+    if (!consumer.state.touch(subject.sequence, nowMs)) return;
+    consumer.lastDeliveredMs = nowMs;
+    consumer.changed();
+  }
+
+  private complain(text: string): void {
+    const { account, stream, name } = this.consumer;
+    account.js.host.logger.warn(
+      `JetStream consumer '${account.name} > ${stream.name} > ${name}' bad NAK delay value: ${JSON.stringify(text)}`,
+    );
+  }
+
+  private terminate(msg: InboundMsg, reason: string): void {
+    const { sequence, delivery, deliveries } = this.subject;
+    this.acknowledge(msg.hasReply ? msg.reply() : '', 'term');
+    this.consumer.events.terminated({ sequence, delivery, deliveries }, reason);
+  }
+}

@@ -1,0 +1,97 @@
+/** The one timer of a consumer for acknowledgements that are due: their messages are delivered again, or given up. */
+import type { Timer } from '../../../platform/clock.ts';
+import type { Consumer } from '../consumer.ts';
+import { ackWaitDelayMs, type ExpiryRules } from '../state/delivery-state.ts';
+
+export class AckWait implements ExpiryRules {
+  private readonly consumer: Consumer;
+  private timer: Timer | null = null;
+  private timerAtMs = 0;
+
+  constructor(consumer: Consumer) {
+    this.consumer = consumer;
+  }
+
+  open(): void {
+    if (this.consumer.state.pending.count > 0) this.arm(this.firstLookMs());
+  }
+
+  /** After a restart pending messages are looked at soon. */
+  private firstLookMs(): number {
+    const spread = 500 + this.consumer.account.js.host.random.below(1000);
+    return Math.min(spread, this.consumer.settings.ackWaitMs + ackWaitDelayMs);
+  }
+
+  close(): void {
+    this.timer?.clear();
+    this.timer = null;
+  }
+
+  /** The consumer has another ack_wait. */
+  onChanged(): void {
+    if (this.timer !== null) this.arm(100);
+  }
+
+  onDelivered(sequence: number): void {
+    this.arm(this.waitFor(sequence));
+  }
+
+  get ackWaitMs(): number {
+    return this.consumer.settings.ackWaitMs;
+  }
+
+  get backoffMs(): readonly number[] {
+    return this.consumer.settings.backoffMs;
+  }
+
+  get maxDeliver(): number {
+    return this.consumer.settings.maxDeliver;
+  }
+
+  get firstSequence(): number {
+    return this.consumer.stream.store.state().firstSequence;
+  }
+
+  onExceeded(sequence: number, deliveries: number): void {
+    this.consumer.events.exceeded(sequence, deliveries);
+    this.consumer.signalIfRoom();
+  }
+
+  private waitFor(sequence: number): number {
+    const { backoffMs, ackWaitMs } = this.consumer.settings;
+    if (backoffMs.length === 0) return ackWaitMs + ackWaitDelayMs;
+    const done = this.consumer.state.redeliveries.get(sequence) ?? 0;
+    return backoffMs[Math.min(done, backoffMs.length - 1)]! + ackWaitDelayMs;
+  }
+
+  /** Looks at what is pending at the latest after `ms`. */
+  arm(ms: number): void {
+    if (this.consumer.settings.ackWaitMs === 0 || !this.consumer.leads) return;
+    const { clock, timers } = this.consumer.account.js.host;
+    const atMs = clock.monotonicMs() + ms;
+    if (this.timer !== null) {
+      if (this.timerAtMs <= atMs) return;
+      this.timer.clear();
+    }
+    this.timerAtMs = atMs;
+    this.timer = timers.after(ms, this.onTimer);
+  }
+
+  private readonly onTimer = (): void => {
+    this.timer = null;
+    if (this.consumer.closed || this.consumer.stream.closed) return;
+    const queued = this.consumer.state.queue.size;
+    const nextMs = this.consumer.state.expire(this.consumer.nowMs, this);
+    this.consumer.changed();
+    if (this.consumer.state.queue.size > queued) this.consumer.signal();
+    if (nextMs > 0) this.arm(nextMs);
+  };
+
+  /** Deliveries of what is pending begin anew: the receiver is another one. */
+  redeliverAll(): void {
+    if (this.consumer.state.pending.count === 0) return;
+    this.consumer.state.expireAll(this.consumer.nowMs, this);
+    this.arm(this.consumer.settings.ackWaitMs + ackWaitDelayMs);
+    this.consumer.signal();
+  }
+}

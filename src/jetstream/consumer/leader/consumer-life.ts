@@ -1,0 +1,156 @@
+/**
+ * Ends consumers that nobody uses, and resumes those that were paused. A push consumer is in use while
+ * somebody listens; a pull consumer while requests wait, and for its threshold after the last request,
+ * delivery or acknowledgement, and after what is pending came due. Behaviour of nats-server's
+ * deleteNotActive.
+ */
+import type { Timer } from '../../../platform/clock.ts';
+import type { Consumer } from '../consumer.ts';
+import type { ConsumerConfig } from '../../config/consumer-config.ts';
+
+const ephemeralMs = 5000;
+/** Pull consumers and those with the default live this much longer, by lot. */
+const spreadFromMs = 100;
+const spreadMs = 900;
+const askAgainMs = { first: 30_000, most: 300_000 };
+
+export class ConsumerLife {
+  private readonly consumer: Consumer;
+  private readonly onUnused: () => void;
+  /** 0: for ever. */
+  private thresholdMs = 0;
+  private askAgainMs = askAgainMs.first;
+  private timer: Timer | null = null;
+  private pauseTimer: Timer | null = null;
+
+  constructor(consumer: Consumer, onUnused: () => void) {
+    this.consumer = consumer;
+    this.onUnused = onUnused;
+  }
+
+  open(): void {
+    this.useThreshold();
+    const { pull, push } = this.consumer;
+    if (pull !== null || push?.active === false) this.arm(this.thresholdMs);
+    this.armPause();
+  }
+
+  close(): void {
+    this.timer?.clear();
+    this.timer = null;
+    this.pauseTimer?.clear();
+  }
+
+  useConfig(old: ConsumerConfig): void {
+    const { config, events, isPaused } = this.consumer;
+    if (old.inactive_threshold !== config.inactive_threshold) {
+      this.useThreshold();
+      this.arm(this.thresholdMs);
+    }
+    if (old.pause_until === config.pause_until) return;
+    this.armPause();
+    events.paused(isPaused, config.pause_until);
+  }
+
+  private useThreshold(): void {
+    const { consumer } = this;
+    const { random } = consumer.account.js.host;
+    const spread = spreadFromMs + random.below(spreadMs);
+    const threshold = Number(consumer.config.inactive_threshold ?? 0n) / 1e6;
+    // nats-server spreads those of its own default as well; they are told as five seconds all the same.
+    const spreads = consumer.pull !== null || (threshold === ephemeralMs && !consumer.isDurable);
+    this.thresholdMs = threshold > 0 ? threshold + (spreads ? spread : 0) : 0;
+  }
+
+  // ---- pause ----
+
+  private armPause(): void {
+    this.pauseTimer?.clear();
+    this.pauseTimer = null;
+    const { consumer } = this;
+    if (!consumer.isPaused) return;
+    const ms = Math.max(1, consumer.settings.pauseUntilMs - consumer.nowMs);
+    this.pauseTimer = consumer.account.js.host.timers.after(ms, () => {
+      this.pauseTimer = null;
+      if (consumer.closed) return;
+      if (consumer.isPaused) {
+        this.armPause();
+        return;
+      }
+      consumer.events.paused(false, consumer.config.pause_until);
+      consumer.signal();
+    });
+  }
+
+  // ---- inactivity ----
+
+  /** Somebody began to listen on the deliver subject, or nobody does any more. */
+  onInterest(interest: boolean): void {
+    if (!interest && this.timer !== null) return;
+    this.timer?.clear();
+    this.timer = null;
+    if (!interest) this.arm(this.thresholdMs);
+  }
+
+  /** An acknowledgement of any kind came. */
+  onActivity(): void {
+    if (this.thresholdMs === 0) return;
+    const { pull, steadyMs } = this.consumer;
+    if (pull !== null) pull.lastActivityMs = steadyMs;
+    else if (this.timer !== null) this.arm(this.thresholdMs);
+  }
+
+  private arm(ms: number): void {
+    this.timer?.clear();
+    this.timer = null;
+    if (ms <= 0 || this.consumer.closed) return;
+    this.timer = this.consumer.account.js.host.timers.after(ms, () => {
+      this.timer = null;
+      this.check();
+    });
+  }
+
+  private check(): void {
+    const { consumer } = this;
+    if (consumer.closed || this.thresholdMs === 0) return;
+    if (consumer.push?.active === true) return;
+    const moreMs = consumer.pull === null ? 0 : this.pullMoreMs();
+    if (moreMs > 0) this.arm(moreMs);
+    else this.end();
+  }
+
+  /** In a cluster that is a request, which may get lost. */
+  private end(): void {
+    if (this.consumer.isAssigned) {
+      this.arm(this.askAgainMs);
+      this.askAgainMs = Math.min(2 * this.askAgainMs, askAgainMs.most);
+    }
+    this.onUnused();
+  }
+
+  /** How much longer a pull consumer lives; 0: it ends. */
+  private pullMoreMs(): number {
+    const { consumer, thresholdMs } = this;
+    const pull = consumer.pull!;
+    pull.sweep(true);
+    if (pull.waiting.size > 0) return thresholdMs;
+    const idleMs = consumer.steadyMs - pull.lastActivityMs;
+    if (idleMs < thresholdMs) return thresholdMs - idleMs;
+    return this.pendingMoreMs(consumer.nowMs);
+  }
+
+  /** Who works on a message need not be heard of until it is due. */
+  private pendingMoreMs(nowMs: number): number {
+    const { state, settings } = this.consumer;
+    const { pending } = state;
+    const { backoffMs, ackWaitMs } = settings;
+    let moreMs = 0;
+    for (let slot = 0; slot < pending.slots; slot++) {
+      if (!pending.isLive(slot)) continue;
+      const again = state.redeliveries.get(pending.sequence(slot)) ?? 0;
+      const waitMs = backoffMs[Math.min(again, backoffMs.length - 1)] ?? ackWaitMs;
+      moreMs = Math.max(moreMs, pending.stamp(slot) + waitMs + 1 + this.thresholdMs - nowMs);
+    }
+    return moreMs;
+  }
+}

@@ -1,0 +1,85 @@
+/**
+ * Hot: which consumer delivers next. Consumers with something to do are in one queue for the whole server. Each
+ * delivers a limited number of messages, then the next one. After a few milliseconds other work of the event loop gets
+ * its turn. So a thousand consumers share the loop, and none blocks it.
+ */
+import type { JetStreamHost } from '../../context/jetstream-host.ts';
+
+/** Messages that a consumer delivers before the next one has its turn. */
+export const messagesPerTurn = 64;
+/** How long consumers may hold the loop. */
+const holdMs = 3;
+
+export interface TurnTaker {
+  /** Stands in the queue; only the queue changes it. */
+  queued: boolean;
+  /** Delivers at most `messages`; true when there is more to do at once. */
+  takeTurn(messages: number): boolean;
+}
+
+export class DeliveryTurns {
+  private readonly host: JetStreamHost;
+  private ready: TurnTaker[] = [];
+  private scheduled = false;
+  private running = false;
+
+  constructor(host: JetStreamHost) {
+    this.host = host;
+  }
+
+  add(taker: TurnTaker): void {
+    if (taker.queued) return;
+    taker.queued = true;
+    this.ready.push(taker);
+    if (this.scheduled || this.running) return;
+    this.scheduled = true;
+    this.host.scheduler.endOfTurn(this.onTurn);
+  }
+
+  private readonly onTurn = (): void => {
+    this.scheduled = false;
+    this.run();
+  };
+
+  /** Runs those that stand in the queue now: only where publishing is allowed. */
+  run(): void {
+    if (this.running || this.ready.length === 0) return;
+    this.running = true;
+    const { clock, scheduler } = this.host;
+    const until = clock.monotonicMs() + holdMs;
+    try {
+      this.runUntil(until);
+    } finally {
+      this.running = false;
+    }
+    if (this.ready.length === 0 || this.scheduled) return;
+    this.scheduled = true;
+    scheduler.yieldThen(this.onTurn);
+  }
+
+  private runUntil(until: number): void {
+    const { clock } = this.host;
+    do {
+      const round = this.ready;
+      this.ready = [];
+      for (let i = 0; i < round.length; i++) {
+        const taker = round[i]!;
+        taker.queued = false;
+        if (taker.takeTurn(messagesPerTurn)) this.add(taker);
+        if (i % 8 === 7 && clock.monotonicMs() >= until) {
+          this.ready = round.slice(i + 1).concat(this.ready);
+          return;
+        }
+      }
+    } while (this.ready.length > 0 && clock.monotonicMs() < until);
+  }
+}
+
+const turnsOf = new WeakMap<JetStreamHost, DeliveryTurns>();
+
+/** The queue of a server. */
+export function deliveryTurns(host: JetStreamHost): DeliveryTurns {
+  let turns = turnsOf.get(host);
+  if (turns === undefined) turnsOf.set(host, (turns = new DeliveryTurns(host)));
+  return turns;
+}

@@ -1,0 +1,13 @@
+/** Statuses of code 100: what tells a client that a consumer lives, and what asks it to keep up. */
+import type { Consumer } from '../consumer.ts';
+
+/** `stalled`: the flow control request that was not answered; '' without. */
+export function heartbeatHeader({ state }: Consumer, stalled: string): Buffer {
+  const lines =
+    `Nats-Last-Consumer: ${state.deliveredConsumer}\r\n` +
+    `Nats-Last-Stream: ${state.nextSequence - 1}\r\n`;
+  const more = stalled === '' ? '' : `Nats-Consumer-Stalled: ${stalled}\r\n`;
+  return Buffer.from(`NATS/1.0 100 Idle Heartbeat\r\n${lines}${more}\r\n`, 'latin1');
+}
+
+export const flowControlHeader = Buffer.from('NATS/1.0 100 FlowControl Request\r\n\r\n', 'latin1');

@@ -1,0 +1,157 @@
+/**
+ * Hot: finds the next message of a consumer. First messages that must be delivered again. Then, while fewer than
+ * max_ack_pending await an acknowledgement, new ones: the last message of each subject, if the deliver policy wants
+ * those first, and then the stream in order. Budget: no allocation.
+ *
+ * The same message is found again until `passed` is called.
+ */
+import { StoredMsg } from '../../../store/stored-msg.ts';
+import type { Consumer } from '../consumer.ts';
+import type { StartPosition } from '../state/start-position.ts';
+
+/**
+ * `end`: there is none. `full`: too much awaits acknowledgement. `cold`: it is being read, and the consumer is
+ * held until then.
+ */
+export type Found = 'ok' | 'end' | 'full' | 'cold';
+
+/** How long until a read is tried again that failed. */
+const retryReadMs = 250;
+
+export class MessageFinder {
+  private readonly consumer: Consumer;
+  /** What was found. */
+  readonly msg = new StoredMsg();
+  /** It was delivered before. */
+  again = false;
+  /** deliver_policy last_per_subject: what comes first, ascending, from `skipAt`. */
+  private skipList: Float64Array | null = null;
+  private skipAt = 0;
+  private skipResume = 0;
+
+  constructor(consumer: Consumer) {
+    this.consumer = consumer;
+  }
+
+  startAt({ skipList, resume }: StartPosition): void {
+    this.skipList = skipList;
+    this.skipAt = 0;
+    this.skipResume = resume;
+  }
+
+  /** Begins elsewhere: nothing comes first any more. */
+  restart(): void {
+    this.skipList = null;
+  }
+
+  next(): Found {
+    const { state, settings } = this.consumer;
+    if (state.queue.size > 0) {
+      const found = this.nextAgain();
+      if (found !== 'end') return found;
+    }
+    const { maxAckPending } = settings;
+    if (maxAckPending > 0 && state.pending.count >= maxAckPending) return 'full';
+    this.again = false;
+    return this.skipList === null ? this.nextOfStream() : this.nextOfSkipList();
+  }
+
+  private nextAgain(): Found {
+    const { consumer } = this;
+    const { state, settings, events } = consumer;
+    const { store } = consumer.stream;
+    for (let sequence = state.queue.first(); sequence > 0; sequence = state.queue.first()) {
+      const deliveries = state.deliveriesWithNext(sequence, true);
+      if (settings.maxDeliver > 0 && deliveries > settings.maxDeliver) {
+        state.giveUp(sequence, deliveries - 1);
+        consumer.changed();
+        events.exceeded(sequence, deliveries - 1);
+        continue;
+      }
+      const read = store.read(sequence, this.msg);
+      if (read === 'cold') return this.warm(store.warm(sequence));
+      if (read === 'ok') {
+        this.again = true;
+        return 'ok';
+      }
+      // What has not arrived yet stays pending, and comes due again.
+      if (!this.isAhead(sequence)) state.remove(sequence, true);
+      state.queue.delete(sequence);
+      consumer.changed();
+    }
+    return 'end';
+  }
+
+  /** This server's replica of the stream does not reach so far. */
+  private isAhead(sequence: number): boolean {
+    const { replica, store } = this.consumer.stream;
+    return replica !== undefined && sequence > store.state().lastSequence;
+  }
+
+  private nextOfSkipList(): Found {
+    const { state, stream } = this.consumer;
+    while (this.skipList !== null) {
+      const sequence = this.skipList[this.skipAt]!;
+      state.nextSequence = sequence;
+      const read = stream.store.read(sequence, this.msg);
+      if (read === 'cold') return this.warm(stream.store.warm(sequence));
+      if (read === 'ok') return 'ok';
+      if (this.isAhead(sequence)) return 'end';
+      this.passed(sequence);
+    }
+    return this.nextOfStream();
+  }
+
+  private nextOfStream(): Found {
+    const { state, settings, stream, count } = this.consumer;
+    const { store } = stream;
+    const read = store.readNext(state.nextSequence, settings.filters, this.msg);
+    if (read === 'ok') {
+      // What does not match is passed over, whether or not somebody takes the message.
+      state.nextSequence = this.msg.sequence;
+      return 'ok';
+    }
+    if (read === 'cold') return this.warm(store.warmNext(state.nextSequence, settings.filters));
+    const { lastSequence } = store.state();
+    state.passTo(lastSequence);
+    count.nothingUpTo(lastSequence);
+    return 'end';
+  }
+
+  /** The disk brings it: look again then. */
+  private warm(warming: Promise<void>): Found {
+    const { consumer } = this;
+    const release = consumer.hold();
+    warming.then(release, () => {
+      consumer.signalAfter(retryReadMs);
+      release();
+    });
+    return 'cold';
+  }
+
+  /** The new message that was found is done with. */
+  passed(sequence: number): void {
+    const { state } = this.consumer;
+    state.nextSequence = sequence + 1;
+    if (this.skipList === null || ++this.skipAt < this.skipList.length) return;
+    this.skipList = null;
+    state.nextSequence = this.skipResume + 1;
+  }
+
+  /** Will the message be found one day, as far as filters do not matter? */
+  isToCome(sequence: number): boolean {
+    const { skipList } = this;
+    if (skipList === null) return sequence >= this.consumer.state.nextSequence;
+    if (sequence > this.skipResume) return true;
+    let low = this.skipAt;
+    let high = skipList.length - 1;
+    while (low <= high) {
+      const middle = (low + high) >>> 1;
+      const here = skipList[middle]!;
+      if (here === sequence) return true;
+      if (here < sequence) low = middle + 1;
+      else high = middle - 1;
+    }
+    return false;
+  }
+}

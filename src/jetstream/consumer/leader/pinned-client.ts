@@ -1,0 +1,82 @@
+/**
+ * Priority policy `pinned_client`: one client of the group gets everything, known by an id that the server
+ * gave it with its first message (`Nats-Pin-Id`) and that it says in each request. It loses the pin when it
+ * stays away for the priority timeout, or by order of an administrator. ADR-42.
+ */
+import type { Timer } from '../../../platform/clock.ts';
+import type { Consumer } from '../consumer.ts';
+import type { PullBody, Status } from './pull-request.ts';
+import type { WaitingRequest } from './wait-queue.ts';
+
+/** May the request have the next message? `new`: it was pinned just now. */
+export type PinVerdict = 'yes' | 'new' | 'other' | 'wrong';
+
+export class PinnedClient {
+  private readonly consumer: Consumer;
+  /** '' while nobody is pinned. */
+  id = '';
+  /** Nanoseconds since 1970; 0 while nobody is pinned. */
+  sinceNs = 0n;
+  private timer: Timer | null = null;
+
+  constructor(consumer: Consumer) {
+    this.consumer = consumer;
+  }
+
+  /** Refuses a request that names another pin; the pinned one's begins its timeout anew. */
+  refusal(body: PullBody): Status | undefined {
+    if (this.id === '' || !body.formal || body.group === '') return undefined;
+    if (body.id === this.id) this.armTimer(body.group);
+    else if (body.id !== '') return { code: 423, text: 'Nats-Pin-Id mismatch' };
+    return undefined;
+  }
+
+  verdict(request: WaitingRequest): PinVerdict {
+    if (this.consumer.settings.priority !== 'pinned_client') return 'yes';
+    if (this.id === '') {
+      if (request.pinId !== '') return 'wrong';
+      if (request.group === '') return 'yes';
+      this.pin(request);
+      return 'new';
+    }
+    if (request.pinId === this.id) return 'yes';
+    return request.pinId === '' ? 'other' : 'wrong';
+  }
+
+  private pin(request: WaitingRequest): void {
+    const { account, events } = this.consumer;
+    this.id = account.ids.next();
+    this.sinceNs = account.js.host.clock.nowNs();
+    request.pinId = this.id;
+    this.armTimer(request.group);
+    events.pinned(request.group, this.id);
+  }
+
+  private armTimer(group: string): void {
+    this.timer?.clear();
+    const { timers } = this.consumer.account.js.host;
+    this.timer = timers.after(this.consumer.settings.pinnedMs, () => {
+      this.timer = null;
+      if (this.id !== '') this.unpin(group, 'timeout');
+    });
+  }
+
+  /** The next request is pinned instead. */
+  unpin(group: string, reason: 'admin' | 'timeout'): void {
+    this.release();
+    this.consumer.events.unpinned(group, reason);
+    this.consumer.signal();
+  }
+
+  /** Without telling anybody. */
+  release(): void {
+    this.id = '';
+    this.sinceNs = 0n;
+    this.close();
+  }
+
+  close(): void {
+    this.timer?.clear();
+    this.timer = null;
+  }
+}

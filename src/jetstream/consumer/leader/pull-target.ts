@@ -1,0 +1,348 @@
+/**
+ * Hot: who asked a pull consumer for messages. Requests wait in a queue and are served in turn, one
+ * message each; a request ends with its batch, its bytes, its time, or its receiver. Statuses and their
+ * order are those of nats-server (processNextMsgRequest, nextWaiting, processWaiting).
+ *
+ * Priority groups decide whom the next message goes to: `overflow` passes over requests whose thresholds are
+ * not reached, `pinned_client` gives everything to one client until it stays away, `prioritized` keeps the
+ * queue sorted.
+ *
+ * One timer, for the earliest expiry or heartbeat; it is set anew only when something earlier comes. All times here are of the
+ * monotonic clock: when somebody sets the clock of the machine, no request ends early or stays.
+ */
+import type { NumberedReply } from '../../../deliver/numbered-reply.ts';
+import type { Shown } from '../../../deliver/stored-delivery.ts';
+import type { Timer } from '../../../platform/clock.ts';
+import type { StoredMsg } from '../../../store/stored-msg.ts';
+import type { Subscription } from '../../../subject/subscription.ts';
+import { wireSubject } from '../../../subject/tokens.ts';
+import { requiresHigherApiLevel } from '../../context/required-api-level.ts';
+import type { Consumer } from '../consumer.ts';
+import { crowdedMs } from './crowded.ts';
+import { heartbeatHeader } from './heartbeat.ts';
+import { PinnedClient } from './pinned-client.ts';
+import {
+  decodePull,
+  isStatus,
+  type PullBody,
+  pendingStatus,
+  pullRefusal,
+  statusHeader,
+} from './pull-request.ts';
+import { hasReplyInterest } from './reply-interest.ts';
+import { shownSize } from './shown-header.ts';
+import { WaitingRequest, WaitQueue } from './wait-queue.ts';
+
+const defaultMaxWaiting = 512;
+/** A full queue is swept for dead requests at most this often. */
+const sweepMs = 1000;
+
+export class PullTarget {
+  private readonly consumer: Consumer;
+  readonly waiting: WaitQueue;
+  readonly pin: PinnedClient;
+  /** The last sign of somebody who uses the consumer. */
+  lastActivityMs: number;
+  private sub: Subscription | undefined;
+  private timer: Timer | null = null;
+  private timerAtMs = 0;
+  private sweptMs = Number.NEGATIVE_INFINITY;
+
+  constructor(consumer: Consumer) {
+    this.consumer = consumer;
+    this.waiting = new WaitQueue(
+      Number(consumer.config.max_waiting ?? defaultMaxWaiting),
+      (reply, by) => consumer.leadership?.onWaiting(reply, by),
+    );
+    this.pin = new PinnedClient(consumer);
+    this.lastActivityMs = consumer.steadyMs;
+  }
+
+  open(): void {
+    this.lastActivityMs = this.consumer.steadyMs;
+    const { account, stream, name } = this.consumer;
+    const subject = `$JS.API.CONSUMER.MSG.NEXT.${wireSubject(stream.name)}.${wireSubject(name)}`;
+    this.sub = account.client.subscribe(subject, (_subject, reply, header, payload) => {
+      if (reply === '' || !this.consumer.leads) return;
+      if (requiresHigherApiLevel(header)) this.status(reply, 412, 'Required Api Level');
+      else this.request(reply, payload);
+    });
+  }
+
+  /** `deleted`: those who wait are told. */
+  close(deleted: boolean): void {
+    if (this.sub !== undefined) this.consumer.account.client.unsubscribe(this.sub);
+    this.sub = undefined;
+    this.timer?.clear();
+    this.timer = null;
+    this.pin.release();
+    for (let request = this.waiting.head; deleted && request !== null; request = request.next) {
+      this.status(request.reply, 409, 'Consumer Deleted');
+    }
+    this.waiting.clear();
+  }
+
+  /** Those who wait are told that they will get nothing more from this server. */
+  sayShutdown(): void {
+    for (let request = this.waiting.head; request !== null; request = request.next) {
+      this.tellLeft(request, 409, 'Server Shutdown');
+    }
+    this.waiting.clear();
+  }
+
+  private status(reply: string, code: number, text: string): void {
+    this.consumer.tell(reply, statusHeader(code, text));
+  }
+
+  private tellLeft(request: WaitingRequest, code: number, text: string): void {
+    const left = { messages: request.left, bytes: request.bytesLeft };
+    this.consumer.tell(request.reply, pendingStatus(code, text, left));
+  }
+
+  // ---- requests ----
+
+  request(reply: string, payload: Buffer): void {
+    const body = decodePull(payload);
+    if (isStatus(body)) {
+      this.status(reply, body.code, body.text);
+      return;
+    }
+    const refusal = pullRefusal(body, this.consumer.config) ?? this.pin.refusal(body);
+    if (refusal !== undefined) {
+      this.status(reply, refusal.code, refusal.text);
+      return;
+    }
+    const nowMs = this.consumer.steadyMs;
+    if (this.waiting.isFull && nowMs - this.sweptMs > sweepMs) this.sweep(false);
+    if (body.noWait && !this.takesAtOnce(reply, body, nowMs)) return;
+    if (this.waiting.isFull) {
+      if (body.heartbeatNs === 0) this.status(reply, 409, 'Exceeded MaxWaiting');
+      return;
+    }
+    this.enqueue(reply, body, nowMs);
+  }
+
+  /** A request that does not wait: is there something for it? Else it was answered. */
+  private takesAtOnce(reply: string, body: PullBody, nowMs: number): boolean {
+    const { consumer } = this;
+    const there = consumer.count.told + consumer.state.queue.size;
+    if (there === 0) {
+      if (body.expiresNs !== 0) return true;
+      this.status(reply, 404, 'No Messages');
+    } else {
+      if (there >= this.sweep(false)) return true;
+      this.status(reply, 408, 'Requests Pending');
+    }
+    this.lastActivityMs = nowMs;
+    return false;
+  }
+
+  private enqueue(reply: string, body: PullBody, nowMs: number): void {
+    const request = new WaitingRequest({
+      reply,
+      batch: body.batch,
+      maxBytes: body.maxBytes,
+      receivedMs: nowMs,
+      expiresMs: body.expiresNs === 0 ? 0 : nowMs + body.expiresNs / 1e6,
+      noWait: body.noWait,
+      heartbeatMs: body.heartbeatNs / 1e6,
+      group: body.group,
+      minPending: body.minPending,
+      minAckPending: body.minAckPending,
+      pinId: body.id,
+      priority: body.formal ? body.priority : Number.MAX_SAFE_INTEGER,
+    });
+    if (this.consumer.settings.priority === 'prioritized') this.waiting.addByPriority(request);
+    else this.waiting.add(request);
+    this.lastActivityMs = nowMs;
+    this.armTimer(dueMs(request), nowMs);
+    this.consumer.signal();
+  }
+
+  // ---- delivery ----
+
+  /** Gives the message to whose turn it is. False: to nobody. */
+  deliver(msg: StoredMsg, reply: NumberedReply, shown: Shown | undefined, nowMs: number): boolean {
+    const { consumer } = this;
+    const { outlet } = consumer;
+    const pinned = consumer.settings.priority === 'pinned_client';
+    const size = shownSize(msg, shown) + reply.size;
+    for (;;) {
+      const request = this.choose(size, nowMs);
+      if (request === null) return false;
+      const seen = pinned ? consumer.deliveries.shownTo(shown, this.pin.id) : shown;
+      const listened = this.isListened(request);
+      const receivers = listened ? outlet.deliver(request.reply, msg, reply, seen) : 0;
+      if (receivers > 0) {
+        if (outlet.crowded) request.crowdedUntilMs = nowMs + crowdedMs;
+        this.served(request, size, nowMs);
+        return true;
+      }
+      // Nobody listens any more.
+      this.waiting.remove(null, request);
+    }
+  }
+
+  /** A reply that leads to another account has an interest that a delivery does not tell of. */
+  private isListened({ reply }: WaitingRequest): boolean {
+    return !reply.startsWith('_R_.') || hasReplyInterest(this.consumer.account, reply);
+  }
+
+  /** The request at the head that may have a message of this size; it is the head then. */
+  private choose(size: number, nowMs: number): WaitingRequest | null {
+    const { waiting } = this;
+    let passed = 0;
+    for (let request = waiting.head; request !== null; request = waiting.head) {
+      if (request.expiresMs > 0 && nowMs >= request.expiresMs) {
+        this.expire(request);
+        continue;
+      }
+      const pin = this.pin.verdict(request);
+      if (pin === 'wrong') {
+        this.tellLeft(request, 423, 'Nats-Wrong-Pin-Id');
+        waiting.remove(null, request);
+        continue;
+      }
+      if (pin === 'other' || !this.overflows(request) || request.crowdedUntilMs > nowMs) {
+        if (request.crowdedUntilMs > nowMs) this.consumer.signalAfter(crowdedMs);
+        waiting.cycle();
+        if (++passed >= waiting.size) return null;
+        continue;
+      }
+      if (request.bytesLeft > 0 && size > request.bytesLeft) {
+        this.tellLeft(request, 409, 'Message Size Exceeds MaxBytes');
+        if (pin === 'new') this.pin.release();
+        waiting.remove(null, request);
+        continue;
+      }
+      return request;
+    }
+    return null;
+  }
+
+  private expire(request: WaitingRequest): void {
+    this.tellLeft(request, 408, 'Request Timeout');
+    this.lastActivityMs = Math.max(this.lastActivityMs, request.expiresMs);
+    this.waiting.remove(null, request);
+  }
+
+  /** Priority policy overflow: are the thresholds of the request reached? */
+  private overflows(request: WaitingRequest): boolean {
+    const { consumer } = this;
+    if (consumer.settings.priority !== 'overflow') return true;
+    const { minPending, minAckPending } = request;
+    if (minPending <= 0 && minAckPending <= 0) return true;
+    if (minPending > 0 && minPending <= consumer.count.value) return true;
+    return minAckPending > 0 && minAckPending <= consumer.state.pending.count;
+  }
+
+  /** The head got its message: it goes behind the others, or ends. */
+  private served(request: WaitingRequest, size: number, nowMs: number): void {
+    const { waiting, consumer } = this;
+    if (request.bytesLeft > 0) {
+      request.bytesLeft -= size;
+      if (request.bytesLeft <= 0) {
+        request.bytesLeft = 0;
+        request.left = 1;
+      }
+    }
+    request.left--;
+    request.delivered++;
+    this.lastActivityMs = nowMs;
+    if (request.left <= 0) {
+      waiting.remove(null, request);
+      if (request.bytesLeft > 0) this.tellLeft(request, 409, 'Batch Completed');
+      return;
+    }
+    if (request.heartbeatMs > 0) request.nextHeartbeatMs = nowMs + request.heartbeatMs;
+    if (waiting.size === 1) return;
+    if (consumer.settings.priority !== 'prioritized') waiting.cycle();
+    else {
+      waiting.remove(null, request);
+      waiting.addByPriority(request);
+    }
+  }
+
+  // ---- expiry and heartbeats ----
+
+  /** A turn is over; `atEnd`: not because too much awaits acknowledgement. */
+  onIdle(atEnd: boolean, held: boolean): void {
+    const isDue = held && this.waiting.size > 0 && this.consumer.steadyMs - this.sweptMs >= 1;
+    if (isDue || (atEnd && this.waiting.impatient > 0)) this.sweep(atEnd);
+  }
+
+  /**
+   * Ends requests whose time is over, whose receiver is gone and, at the end of the stream (`atEnd`), that do
+   * not wait; sends heartbeats. Returns how many messages those that stay still want.
+   */
+  sweep(atEnd: boolean): number {
+    const { waiting, consumer } = this;
+    const nowMs = consumer.steadyMs;
+    this.sweptMs = nowMs;
+    let wanted = 0;
+    let dueAtMs = Number.POSITIVE_INFINITY;
+    let before: WaitingRequest | null = null;
+    for (let request = waiting.head; request !== null; ) {
+      const { next } = request;
+      if (this.ends(request, atEnd, nowMs)) waiting.remove(before, request);
+      else {
+        wanted += request.left;
+        if (request.nextHeartbeatMs > 0 && nowMs > request.nextHeartbeatMs)
+          this.beat(request, nowMs);
+        dueAtMs = Math.min(dueAtMs, dueMs(request));
+        before = request;
+      }
+      request = next;
+    }
+    if (dueAtMs < Number.POSITIVE_INFINITY) this.armTimer(dueAtMs, nowMs);
+    consumer.leadership?.proposeWaiting();
+    return wanted;
+  }
+
+  private ends(request: WaitingRequest, atEnd: boolean, nowMs: number): boolean {
+    if (request.expiresMs > 0 && nowMs > request.expiresMs) {
+      this.tellLeft(request, 408, 'Request Timeout');
+      this.lastActivityMs = Math.max(this.lastActivityMs, request.expiresMs);
+      return true;
+    }
+    if (atEnd && request.noWait && (request.expiresMs === 0 || request.delivered > 0)) {
+      // So nats-server ends a request whose messages wait for a quorum.
+      const isHeld =
+        request.delivered > 0 && this.consumer.outlet !== this.consumer.account.delivery;
+      if (isHeld) this.tellLeft(request, 408, 'Request Timeout');
+      else this.status(request.reply, 404, 'No Messages');
+      this.lastActivityMs = Math.max(this.lastActivityMs, nowMs);
+      return true;
+    }
+    return !hasReplyInterest(this.consumer.account, request.reply);
+  }
+
+  private beat(request: WaitingRequest, nowMs: number): void {
+    const header = heartbeatHeader(this.consumer, '');
+    this.consumer.tell(request.reply, header);
+    request.nextHeartbeatMs = nowMs + request.heartbeatMs;
+  }
+
+  private armTimer(atMs: number, nowMs: number): void {
+    if (atMs === Number.POSITIVE_INFINITY || this.consumer.closed) return;
+    if (this.timer !== null) {
+      if (this.timerAtMs <= atMs) return;
+      this.timer.clear();
+    }
+    this.timerAtMs = atMs;
+    const { timers } = this.consumer.account.js.host;
+    this.timer = timers.after(Math.max(1, atMs - nowMs), this.onTimer);
+  }
+
+  private readonly onTimer = (): void => {
+    this.timer = null;
+    if (!this.consumer.closed) this.sweep(true);
+  };
+}
+
+/** When the request has to be looked at. */
+function dueMs(request: WaitingRequest): number {
+  const { expiresMs, nextHeartbeatMs } = request;
+  if (expiresMs === 0) return nextHeartbeatMs === 0 ? Number.POSITIVE_INFINITY : nextHeartbeatMs;
+  return nextHeartbeatMs === 0 ? expiresMs : Math.min(expiresMs, nextHeartbeatMs);
+}

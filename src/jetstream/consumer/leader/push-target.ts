@@ -1,0 +1,285 @@
+/**
+ * Hot: where a push consumer delivers to. Delivers while somebody listens on the deliver subject; keeps
+ * the receiver from being flooded (flow control, rate limit, a receiver with much unsent), keeps the
+ * original pace when asked (replay), and tells that it lives when it is idle (heartbeats). Behaviour of
+ * nats-server's loopAndGatherMsgs, sendFlowControl, processFlowControl.
+ *
+ * Flow control: above half of the window a request with a reply subject of its own goes out behind the
+ * messages; the answer says that they were taken. Above the window nothing is sent until it comes. The window
+ * doubles with each answer.
+ */
+
+import { base62Digits } from '../../../base/base62.ts';
+import { countOf } from '../../../base/foreign-json.ts';
+import { millisOf } from '../../../base/nanos.ts';
+import { headerValue } from '../../../deliver/message-header.ts';
+import type { NumberedReply } from '../../../deliver/numbered-reply.ts';
+import type { Shown } from '../../../deliver/stored-delivery.ts';
+import type { Timer } from '../../../platform/clock.ts';
+import type { StoredMsg } from '../../../store/stored-msg.ts';
+import type { Subscription } from '../../../subject/subscription.ts';
+import type { Consumer } from '../consumer.ts';
+import type { ConsumerSettings } from '../../config/consumer-settings.ts';
+import { crowdedMs } from './crowded.ts';
+import { flowControlHeader, heartbeatHeader } from './heartbeat.ts';
+import { RateLimit } from './rate-limit.ts';
+import { shownSize } from './shown-header.ts';
+import { newNames, oldNames, subjectNames } from './subject-names.ts';
+
+const noPayload = Buffer.alloc(0);
+/** Bytes that may be on the way to the receiver. */
+const windowMax = 32 * 1024 * 1024;
+const windowStart = windowMax / 16;
+/** How often it asks whether somebody listens behind a gateway, as in nats-server. */
+const lookBeyondMs = 1000;
+
+export class PushTarget {
+  private readonly consumer: Consumer;
+  /** Somebody listens. */
+  active = false;
+  /** In this cluster, or on its leaf nodes. */
+  private isHeardHere = false;
+  private beyondTimer: Timer | null = null;
+  /** The receiver of the last message has much unsent. */
+  crowded = false;
+  private subject: string;
+  private readonly group: string;
+  private subs: Subscription[] = [];
+  private readonly rate: RateLimit;
+  // Flow control.
+  private window = 0;
+  private unanswered = 0;
+  private asked = '';
+  private askedBytes = 0;
+  // Replay at the original pace.
+  private replayThrough = 0;
+  private lastTimeMs = 0;
+  /** The message whose pace was waited for, and until when. */
+  private pacedSequence = 0;
+  private pacedUntilMs = 0;
+  private beatTimer: Timer | null = null;
+  private lastSentMs = 0;
+
+  constructor(consumer: Consumer) {
+    this.consumer = consumer;
+    this.subject = consumer.settings.deliverSubject;
+    this.group = consumer.settings.deliverGroup;
+    this.rate = new RateLimit();
+  }
+
+  open(): void {
+    const { consumer } = this;
+    const { account, settings, stream } = consumer;
+    this.subject = settings.deliverSubject;
+    this.useRate(settings);
+    if (settings.replayOriginal) this.replayThrough = stream.store.state().lastSequence;
+    if (settings.flowControl) {
+      this.window = windowStart;
+      this.listen(`$JS.FC.${oldNames(consumer)}.*`);
+      this.listen(`$JS.FC.${newNames(consumer)}.*`);
+    }
+    this.listen(`$JS.API.CONSUMER.MSG.NEXT.${oldNames(consumer)}`);
+    this.isHeardHere = account.interest.watch(this.subject, this.onInterest, this.group);
+    this.active = this.isHeard;
+    const { deliverer, timers } = account.js.host;
+    if (deliverer.beyond !== null) {
+      this.beyondTimer = timers.every(lookBeyondMs, () => {
+        if (this.isHeard !== this.active) this.onInterest(this.isHeardHere);
+      });
+    }
+    this.lastSentMs = consumer.steadyMs;
+    this.armBeat(settings.heartbeatMs);
+  }
+
+  close(): void {
+    const { account } = this.consumer;
+    account.interest.unwatch(this.subject, this.onInterest, this.group);
+    for (const sub of this.subs) account.client.unsubscribe(sub);
+    this.subs = [];
+    this.active = false;
+    this.beatTimer?.clear();
+    this.beyondTimer?.clear();
+    this.unanswered = 0;
+    this.asked = '';
+    this.lastTimeMs = 0;
+  }
+
+  private listen(subject: string): void {
+    const { client } = this.consumer.account;
+    this.subs.push(
+      client.subscribe(subject, (to, reply, header) => {
+        if (to.startsWith('$JS.FC.')) this.onFlowControl(to, header);
+        else this.refusePull(reply);
+      }),
+    );
+  }
+
+  refusePull(reply: string): void {
+    if (reply === '') return;
+    const header = Buffer.from('NATS/1.0 409 Consumer is push based\r\n\r\n', 'latin1');
+    this.consumer.account.publish(reply, noPayload, header);
+  }
+
+  private get isHeard(): boolean {
+    const { account, js } = this.consumer.account;
+    return (
+      this.isHeardHere ||
+      js.host.deliverer.beyond?.wants(account, this.subject, this.group) === true
+    );
+  }
+
+  private readonly onInterest = (here: boolean): void => {
+    this.isHeardHere = here;
+    const interest = this.isHeard;
+    this.active = interest;
+    this.consumer.life.onInterest(interest);
+    if (interest) this.consumer.signal();
+  };
+
+  /** After a change of configuration; `old` is what was before. */
+  useSettings(old: ConsumerSettings): void {
+    const { settings, account } = this.consumer;
+    if (old.bytesPerSecond !== settings.bytesPerSecond) this.useRate(settings);
+    if (old.deliverSubject === settings.deliverSubject) return;
+    this.consumer.ackWait.redeliverAll();
+    account.interest.unwatch(this.subject, this.onInterest, this.group);
+    this.subject = settings.deliverSubject;
+    this.onInterest(account.interest.watch(this.subject, this.onInterest, this.group));
+  }
+
+  private useRate({ bytesPerSecond }: ConsumerSettings): void {
+    const { stream, account } = this.consumer;
+    const most = stream.config.max_msg_size ?? -1;
+    const burst = most > 0 ? most : account.js.host.options.maxPayload;
+    this.rate.use(bytesPerSecond, burst);
+  }
+
+  // ---- delivery ----
+
+  get mayDeliver(): boolean {
+    return this.active && (this.window === 0 || this.unanswered <= this.window);
+  }
+
+  /** False: nobody is there, or it is not yet time. */
+  deliver(msg: StoredMsg, reply: NumberedReply, shown: Shown | undefined, nowMs: number): boolean {
+    const { outlet } = this.consumer;
+    const size = shownSize(msg, shown) + reply.size;
+    const pauseMs = this.pauseBefore(msg, size, nowMs);
+    if (pauseMs > 0) {
+      this.consumer.signalAfter(pauseMs);
+      return false;
+    }
+    if (outlet.deliver(this.subject, msg, reply, shown) === 0) {
+      this.active = false;
+      return false;
+    }
+    this.crowded = outlet.crowded;
+    this.lastSentMs = nowMs;
+    if (this.crowded) this.consumer.signalAfter(crowdedMs);
+    if (this.window > 0) {
+      // nats-server counts the deliver subject, not the stored one.
+      const subject = msg.subjectEnd - msg.subjectStart;
+      this.count(size - subject + this.subject.length);
+    }
+    return true;
+  }
+
+  /** Milliseconds to wait before this message goes out. */
+  private pauseBefore(msg: StoredMsg, size: number, nowMs: number): number {
+    if (this.replayThrough === 0 && !this.rate.limited) return 0;
+    if (this.pacedSequence !== msg.sequence) {
+      this.pacedSequence = msg.sequence;
+      this.pacedUntilMs = nowMs + this.replayPause(msg) + this.rate.reserve(size, nowMs);
+    }
+    if (this.pacedUntilMs > nowMs) return this.pacedUntilMs - nowMs;
+    this.pacedSequence = 0;
+    return 0;
+  }
+
+  private replayPause(msg: StoredMsg): number {
+    if (this.replayThrough === 0) return 0;
+    const timeMs = millisOf(msg.timeHi, msg.timeLo);
+    const pause = this.lastTimeMs === 0 ? 0 : timeMs - this.lastTimeMs;
+    this.lastTimeMs = timeMs;
+    if (msg.sequence >= this.replayThrough) this.replayThrough = 0;
+    return pause > 1 ? pause : 0;
+  }
+
+  // ---- flow control ----
+
+  private count(size: number): void {
+    this.unanswered += size;
+    if (this.asked !== '') {
+      if (this.unanswered - this.askedBytes >= this.window) this.askedBytes += size;
+    }
+  }
+
+  /** The delivery is entered into the state: ask for an answer when it is time. */
+  afterDelivery(): void {
+    if (this.window === 0 || this.asked !== '') return;
+    if (this.unanswered > this.window / 2 || this.isAckDue()) this.askForAnswer();
+  }
+
+  /** Acknowledgement by flow control: too much is pending. */
+  private isAckDue(): boolean {
+    const { state, settings } = this.consumer;
+    const { maxAckPending } = settings;
+    if (state.policy !== 'flow_control' || maxAckPending === 0) return false;
+    return state.pending.count >= maxAckPending;
+  }
+
+  private askForAnswer(): void {
+    const { account } = this.consumer;
+    const { random } = account.js.host;
+    let letters = '';
+    for (let i = 0; i < 4; i++) letters += base62Digits[random.below(62)]!;
+    this.asked = `$JS.FC.${subjectNames(this.consumer)}.${letters}`;
+    this.askedBytes = this.unanswered;
+    account.publish(this.subject, noPayload, flowControlHeader, this.asked);
+  }
+
+  private onFlowControl(subject: string, header: Buffer | undefined): void {
+    if (subject !== this.asked) return;
+    this.window = Math.min(windowMax, this.window * 2);
+    this.unanswered = Math.max(0, this.unanswered - this.askedBytes);
+    this.asked = '';
+    this.askedBytes = 0;
+    const { consumer } = this;
+    if (consumer.state.policy === 'flow_control' && header !== undefined) {
+      const sequence = countOf(Number(headerValue(header, 'Nats-Last-Stream')));
+      const delivery = countOf(Number(headerValue(header, 'Nats-Last-Consumer')));
+      if (sequence > 0) {
+        consumer.acks.all(sequence, delivery, '');
+        consumer.lastAckedMs = consumer.nowMs;
+      }
+    }
+    consumer.signal();
+  }
+
+  // ---- heartbeats ----
+
+  private armBeat(ms: number): void {
+    if (ms <= 0 || this.consumer.closed) return;
+    this.beatTimer = this.consumer.account.js.host.timers.after(ms, this.onBeat);
+  }
+
+  private readonly onBeat = (): void => {
+    const { consumer } = this;
+    if (consumer.closed) return;
+    const { heartbeatMs } = consumer.settings;
+    const nowMs = consumer.steadyMs;
+    const quietMs = nowMs - this.lastSentMs;
+    if (heartbeatMs - quietMs > 1) {
+      this.armBeat(heartbeatMs - quietMs);
+      return;
+    }
+    this.lastSentMs = nowMs;
+    if (this.active) {
+      const header = heartbeatHeader(consumer, this.asked);
+      consumer.tell(this.subject, header);
+      const { policy, pending } = consumer.state;
+      if (policy === 'flow_control' && pending.count > 0 && this.asked === '') this.askForAnswer();
+    }
+    this.armBeat(heartbeatMs);
+  };
+}

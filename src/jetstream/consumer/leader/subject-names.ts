@@ -1,0 +1,28 @@
+/**
+ * What names a consumer in the subjects it hands out (`$JS.ACK.…`, `$JS.FC.…`): stream and consumer, and with the
+ * feature flag `js_ack_fc_v2` domain and hash of the account in front. It listens on both forms always.
+ */
+import { nameHash } from '../../../base/name-hash.ts';
+import { wireSubject } from '../../../subject/tokens.ts';
+import type { JsAccount } from '../../local/js-account.ts';
+
+interface Named {
+  readonly account: JsAccount;
+  readonly stream: { readonly name: string };
+  readonly name: string;
+}
+
+export function subjectNames(consumer: Named): string {
+  const { js_ack_fc_v2: newForm } = consumer.account.js.host.options.featureFlags;
+  return newForm === true ? newNames(consumer) : oldNames(consumer);
+}
+
+export function oldNames({ stream, name }: Named): string {
+  return `${wireSubject(stream.name)}.${wireSubject(name)}`;
+}
+
+export function newNames(consumer: Named): string {
+  const { js, name } = consumer.account;
+  const domain = js.domain === '' ? '_' : wireSubject(js.domain);
+  return `${domain}.${nameHash(name)}.${oldNames(consumer)}`;
+}

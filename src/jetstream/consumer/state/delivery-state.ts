@@ -1,0 +1,321 @@
+/**
+ * Hot: what a consumer knows about its messages: how far it has delivered, which await an acknowledgement, which must
+ * be delivered again, and how often they were. No I/O, no clock: times are parameters. Budget: no allocation per
+ * delivery or acknowledgement. Guarded by delivery-state.test.ts (a model) and the bench rows of consumers.
+ *
+ * There are two numberings: the stream's sequences, and the consumer's own, which counts deliveries, including
+ * repeated ones. An entry keeps the consumer sequence of its *first* delivery. Everything up to the acknowledgement
+ * floor (a pair of both) is finished. Behind it are pending entries (PendingRing) and messages that were acknowledged
+ * out of order. As in nats-server, the floor is just before the oldest pending entry; without pending entries it is at
+ * the last delivery; and where one acknowledgement covers all earlier messages, it is at the acknowledged message.
+ * Giving a message up does not move the floor.
+ *
+ * `redeliveries` counts repeated deliveries of a sequence. It is kept longer than the pending entry of a message that
+ * reached max_deliver: such a message stays in an interest stream until it is removed.
+ */
+import type { AckPolicy } from '../../config/consumer-config.ts';
+import { PendingRing } from './pending-ring.ts';
+import { RedeliveryQueue } from './redelivery-queue.ts';
+
+/** What `expire` does with entries that waited long enough. */
+export interface ExpiryRules {
+  readonly ackWaitMs: number;
+  readonly backoffMs: readonly number[];
+  /** 0: without end. */
+  readonly maxDeliver: number;
+  /** Below it nothing is in the stream any more. */
+  readonly firstSequence: number;
+  /** The message will not be delivered again. `deliveries`: how often it was. */
+  onExceeded(sequence: number, deliveries: number): void;
+}
+
+/** nats-server fires the timer of pending messages this much late, to take bursts together. */
+export const ackWaitDelayMs = 1;
+
+export class DeliveryState {
+  readonly policy: AckPolicy;
+  readonly pending = new PendingRing();
+  readonly redeliveries = new Map<number, number>();
+  readonly queue = new RedeliveryQueue();
+  /** The stream sequence from which the next new message is looked for. */
+  nextSequence = 1;
+  /** The last message delivered, in both numberings; before the first one, where the consumer started. */
+  deliveredStream = 0;
+  deliveredConsumer = 0;
+  floorStream = 0;
+  floorConsumer = 0;
+  /**
+   * Where CONSUMER.RESET begins anew: behind this. nats-server's floor in memory, which also passes over what was given
+   * up and what is not for this consumer. `resetDelivery` is its consumer sequence.
+   */
+  resetFloor = 0;
+  private resetDelivery = 0;
+
+  constructor(policy: AckPolicy) {
+    this.policy = policy;
+  }
+
+  /** The consumer sequence of the next delivery. */
+  get nextDelivery(): number {
+    return this.deliveredConsumer + 1;
+  }
+
+  /** Begins, or begins anew, before `sequence`. */
+  start(sequence: number): void {
+    this.pending.clear();
+    this.redeliveries.clear();
+    this.queue.clear();
+    this.nextSequence = sequence;
+    this.deliveredStream = sequence - 1;
+    this.floorStream = sequence - 1;
+    this.deliveredConsumer = 0;
+    this.floorConsumer = 0;
+    this.resetFloor = sequence - 1;
+    this.resetDelivery = 0;
+  }
+
+  /** What was found on disk goes on from its floor. */
+  startAtFloor(): void {
+    this.resetFloor = this.floorStream;
+    this.resetDelivery = this.floorConsumer;
+  }
+
+  /** Nothing was delivered, wherever it starts. */
+  showUntouched(): void {
+    this.deliveredStream = 0;
+    this.floorStream = 0;
+  }
+
+  /** How often the message will have been delivered with the next delivery. */
+  deliveriesWithNext(sequence: number, again: boolean): number {
+    return again ? (this.redeliveries.get(sequence) ?? 0) + 2 : 1;
+  }
+
+  /** The message went out, for the `deliveries`th time. */
+  deliver(sequence: number, deliveries: number, nowMs: number): void {
+    const delivery = ++this.deliveredConsumer;
+    if (sequence > this.deliveredStream) this.deliveredStream = sequence;
+    if (deliveries > 1) this.redeliveries.set(sequence, deliveries - 1);
+    if (this.policy === 'none') {
+      this.floorConsumer = delivery;
+      this.floorStream = this.deliveredStream;
+      this.resetFloor = sequence;
+      return;
+    }
+    const slot = deliveries > 1 ? this.pending.find(sequence) : -1;
+    if (slot >= 0) this.pending.setStamp(slot, nowMs);
+    else this.pending.add(sequence, delivery, nowMs);
+  }
+
+  /**
+   * Acknowledges one message (policy explicit). False: it was not pending; nothing changes but that
+   * its redeliveries are forgotten.
+   */
+  ack(sequence: number): boolean {
+    if (this.redeliveries.size > 0) this.redeliveries.delete(sequence);
+    if (this.queue.size > 0) this.queue.delete(sequence);
+    const slot = this.pending.find(sequence);
+    if (slot < 0) return false;
+    this.takeOut(slot);
+    return true;
+  }
+
+  /**
+   * Acknowledges a message and all before it. False: all of them were already. `onAcked` hears of each
+   * that was pending.
+   */
+  ackAll(sequence: number, delivery: number, onAcked?: (sequence: number) => void): boolean {
+    if (delivery <= this.floorConsumer || sequence <= this.floorStream) return false;
+    const { pending } = this;
+    while (pending.count > 0 && pending.sequence(0) <= sequence) {
+      const acked = pending.sequence(0);
+      pending.remove(0);
+      this.redeliveries.delete(acked);
+      this.queue.delete(acked);
+      onAcked?.(acked);
+    }
+    this.redeliveries.delete(sequence);
+    this.floorConsumer = delivery;
+    this.floorStream = sequence;
+    this.startAtFloor();
+    return true;
+  }
+
+  /**
+   * Takes an acknowledged entry out and moves the floor when it was the next one. Behind a message that
+   * was given up the floor waits until nothing is pending, as in nats-server.
+   */
+  private takeOut(slot: number): void {
+    const isNext = this.pending.delivery(slot) === this.floorConsumer + 1;
+    this.takeOffPending(slot);
+    if (this.pending.count === 0) this.floorToDelivered();
+    else if (isNext) this.floorToOldest();
+  }
+
+  /** It is no longer pending, acknowledged or not. */
+  private takeOffPending(slot: number): void {
+    const { pending } = this;
+    const isNext = pending.delivery(slot) === this.resetDelivery + 1;
+    pending.remove(slot);
+    if (pending.count === 0) {
+      this.resetDelivery = this.deliveredConsumer;
+      this.resetFloor = this.nextSequence - 1;
+    } else if (isNext) {
+      this.resetDelivery = pending.delivery(0) - 1;
+      this.resetFloor = pending.sequence(0) - 1;
+    }
+  }
+
+  private floorToDelivered(): void {
+    this.floorConsumer = this.deliveredConsumer;
+    this.floorStream = this.deliveredStream;
+  }
+
+  private floorToOldest(): void {
+    this.floorConsumer = this.pending.delivery(0) - 1;
+    this.floorStream = this.pending.sequence(0) - 1;
+  }
+
+  /** It may be delivered again at once. False: it is not pending. */
+  nak(sequence: number): boolean {
+    if (this.pending.find(sequence) < 0) return false;
+    this.queue.add(sequence);
+    return true;
+  }
+
+  /** Its time to be acknowledged runs from `ms`. False: it is not pending. */
+  touch(sequence: number, ms: number): boolean {
+    const slot = this.pending.find(sequence);
+    if (slot < 0) return false;
+    this.pending.setStamp(slot, ms);
+    return true;
+  }
+
+  /** Gives a message up that is not delivered again; `deliveries` as they count from now on. */
+  giveUp(sequence: number, deliveries: number): void {
+    const slot = this.pending.find(sequence);
+    if (slot >= 0) this.takeOffPending(slot);
+    this.queue.delete(sequence);
+    this.redeliveries.set(sequence, deliveries);
+  }
+
+  /**
+   * Queues for redelivery what waited too long. Returns the milliseconds until the next look; 0:
+   * nothing is pending.
+   */
+  expire(nowMs: number, rules: ExpiryRules): number {
+    const { pending } = this;
+    const { ackWaitMs, backoffMs, firstSequence } = rules;
+    let next = backoffMs.length > 0 ? backoffMs.at(-1)! : ackWaitMs + ackWaitDelayMs;
+    const expired: number[] = [];
+    const over: number[] = [];
+    for (let slot = 0; slot < pending.slots; slot++) {
+      if (!pending.isLive(slot)) continue;
+      const sequence = pending.sequence(slot);
+      if (sequence < firstSequence || sequence <= this.floorStream) {
+        over.push(sequence);
+        continue;
+      }
+      const elapsed = nowMs - pending.stamp(slot);
+      let deadline = ackWaitMs;
+      if (backoffMs.length > 0) {
+        const done = Math.min(this.redeliveries.get(sequence) ?? 0, backoffMs.length - 1);
+        deadline = backoffMs[done]!;
+        next = Math.min(next, backoffMs[Math.min(done + 1, backoffMs.length - 1)]!);
+      }
+      if (elapsed < deadline) next = Math.min(next, deadline - elapsed);
+      else if (!this.queue.has(sequence)) expired.push(sequence);
+    }
+    for (const sequence of over) this.ack(sequence);
+    this.queueExpired(expired, nowMs, rules);
+    if (pending.count > 0) return Math.max(1, next);
+    this.queue.clear();
+    return 0;
+  }
+
+  /** `expired` ascends. Their stamps keep their distances, so that they come due in order again. */
+  private queueExpired(expired: readonly number[], nowMs: number, rules: ExpiryRules): void {
+    let shift = -1;
+    for (const sequence of expired) {
+      if (this.exceeded(sequence, rules)) continue;
+      const slot = this.pending.find(sequence);
+      const stamp = this.pending.stamp(slot);
+      if (shift < 0) shift = nowMs - stamp;
+      this.pending.setStamp(slot, stamp + shift);
+      this.queue.add(sequence);
+    }
+  }
+
+  private exceeded(sequence: number, rules: ExpiryRules): boolean {
+    const { maxDeliver } = rules;
+    if (maxDeliver <= 0) return false;
+    const again = this.redeliveries.get(sequence) ?? 0;
+    const counted = Math.max(1, again);
+    if (counted < maxDeliver) return false;
+    this.giveUp(sequence, counted);
+    rules.onExceeded(sequence, again + 1);
+    return true;
+  }
+
+  /** Everything pending becomes due at once: the receiver changed. */
+  expireAll(nowMs: number, rules: ExpiryRules): void {
+    const all: number[] = [];
+    for (let slot = 0; slot < this.pending.slots; slot++) {
+      const sequence = this.pending.sequence(slot);
+      if (this.pending.isLive(slot) && !this.queue.has(sequence)) all.push(sequence);
+    }
+    this.queueExpired(all, nowMs, rules);
+  }
+
+  /**
+   * The stream was purged, and of what is left nothing before `first` is for this consumer. What was
+   * removed is no longer pending. Delivered counts then as far as the consumer looked.
+   */
+  passPurged(first: number): void {
+    const { pending } = this;
+    if (this.nextSequence < first) this.nextSequence = first;
+    let floor = Math.max(this.floorStream, first - 1);
+    if (pending.count === 0) {
+      this.redeliveries.clear();
+      this.queue.clear();
+      this.floorConsumer = this.deliveredConsumer;
+      floor = this.nextSequence - 1;
+    } else floor = Math.min(floor, pending.sequence(0) - 1);
+    this.floorStream = Math.max(this.floorStream, floor);
+    this.resetFloor = Math.max(this.resetFloor, floor);
+    this.deliveredStream = Math.max(this.deliveredStream, this.nextSequence - 1);
+  }
+
+  /** Nothing more up to `last`, the end of the stream, is for this consumer. */
+  passTo(last: number): void {
+    if (this.nextSequence <= last) this.nextSequence = last + 1;
+  }
+
+  /** Nothing before `first` is in the stream any more, so none of it is pending. False: none was. */
+  dropBefore(first: number): boolean {
+    const { pending } = this;
+    const before = pending.count;
+    while (pending.count > 0 && pending.sequence(0) < first) this.ack(pending.sequence(0));
+    return pending.count < before;
+  }
+
+  /**
+   * The message left the stream. Returns its consumer sequence when it was pending, else 0. `acknowledges`:
+   * that counts as its acknowledgement, which may be one of all before it, as in nats-server.
+   */
+  remove(sequence: number, acknowledges: boolean): number {
+    const slot = this.pending.find(sequence);
+    const delivery = slot < 0 ? 0 : this.pending.delivery(slot);
+    if (slot >= 0 && acknowledges && this.policy !== 'explicit') this.ackAll(sequence, delivery);
+    else if (slot >= 0 || this.redeliveries.size > 0) this.ack(sequence);
+    return delivery;
+  }
+
+  /** Is the message still needed here, given that it is one of this consumer's? */
+  needs(sequence: number): boolean {
+    if (this.redeliveries.size > 0 && this.redeliveries.has(sequence)) return true;
+    if (sequence <= this.floorStream) return false;
+    if (this.policy !== 'explicit') return true;
+    return sequence >= this.nextSequence || this.pending.find(sequence) >= 0;
+  }
+}

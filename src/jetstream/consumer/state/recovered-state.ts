@@ -1,0 +1,129 @@
+/** A consumer's state as it is written, and what becomes of one that was found. */
+import type { ConsumerState } from '../../../store/format/consumer-state.ts';
+import type { StreamStore } from '../../../store/stream-store.ts';
+import type { DeliveryState } from './delivery-state.ts';
+
+export function encodedState(state: DeliveryState): ConsumerState {
+  const pending: ConsumerState['pending'] = new Map();
+  const ring = state.pending;
+  for (let slot = 0; slot < ring.slots; slot++) {
+    if (!ring.isLive(slot)) continue;
+    const entry = { consumerSequence: ring.delivery(slot), timeMs: ring.stamp(slot) };
+    pending.set(ring.sequence(slot), entry);
+  }
+  return {
+    deliveredConsumer: state.deliveredConsumer,
+    deliveredStream: state.deliveredStream,
+    ackFloorConsumer: state.floorConsumer,
+    ackFloorStream: state.floorStream,
+    pending,
+    redelivered: new Map(state.redeliveries),
+  };
+}
+
+export function useState(state: DeliveryState, found: ConsumerState): void {
+  state.start(found.deliveredStream + 1);
+  state.deliveredConsumer = found.deliveredConsumer;
+  state.floorConsumer = found.ackFloorConsumer;
+  state.floorStream = found.ackFloorStream;
+  const pending = [...found.pending].sort(([a], [b]) => a - b);
+  for (const [sequence, { consumerSequence, timeMs }] of pending) {
+    state.pending.add(sequence, Math.max(1, consumerSequence), timeMs);
+  }
+  if (state.policy === 'none') {
+    // Single changes in the journal know nothing of policies.
+    state.pending.clear();
+    state.floorConsumer = state.deliveredConsumer;
+    state.floorStream = state.deliveredStream;
+  }
+  for (const [sequence, count] of found.redelivered) state.redeliveries.set(sequence, count);
+  state.startAtFloor();
+}
+
+export interface RecoveredFrom {
+  /** The server starts, perhaps after a crash. */
+  readonly restart: boolean;
+  /** Acknowledgements remove messages, and a crash may have kept the state from knowing: one that is gone was acknowledged. */
+  readonly removesAcked: boolean;
+}
+
+/**
+ * Fits what was found to the stream. What was acknowledged is no longer pending: a crash may fall between the
+ * removal of a message and the state that knows of it. Messages that were deleted otherwise stay pending until they
+ * are due, as in nats-server. A state beyond the end of the stream, which lost its tail, goes back to it: false then.
+ */
+export function recoveredStart(
+  state: DeliveryState,
+  store: StreamStore,
+  { restart, removesAcked }: RecoveredFrom,
+): boolean {
+  const { firstSequence, lastSequence } = store.state();
+  // One that never had a message lost nothing: the consumer is to start later.
+  const ahead = restart && lastSequence > 0 && state.deliveredStream > lastSequence;
+  if (ahead) backTo(state, lastSequence);
+  for (const sequence of [...state.redeliveries.keys()]) {
+    if (sequence < firstSequence && state.pending.find(sequence) < 0) state.ack(sequence);
+  }
+  for (const sequence of goneAmong(livePending(state), store, removesAcked)) {
+    state.ack(sequence);
+    state.redeliveries.delete(sequence);
+  }
+  return !ahead;
+}
+
+/** Sequences of what awaits its acknowledgement, ascending. */
+function livePending({ pending }: DeliveryState): number[] {
+  const live: number[] = [];
+  for (let slot = 0; slot < pending.slots; slot++) {
+    if (pending.isLive(slot)) live.push(pending.sequence(slot));
+  }
+  return live;
+}
+
+/** Those of the ascending sequences that lie before the stream, or (`within`) that it does not have any more. */
+function goneAmong(sequences: readonly number[], store: StreamStore, within: boolean): number[] {
+  const { firstSequence } = store.state();
+  const gone = sequences.filter((sequence) => sequence < firstSequence);
+  let at = gone.length;
+  if (at === sequences.length || !within) return gone;
+  store.deletedRanges((first, last) => {
+    while (at < sequences.length && sequences[at]! < first) at++;
+    for (; at < sequences.length && sequences[at]! <= last; at++) gone.push(sequences[at]!);
+    return at < sequences.length;
+  });
+  return gone;
+}
+
+/** nats-server's reconcileStateWithStream. */
+function backTo(state: DeliveryState, last: number): void {
+  const { pending } = state;
+  if (state.floorStream > last) {
+    state.floorStream = last;
+    state.floorConsumer = state.deliveredConsumer;
+    pending.clear();
+    state.redeliveries.clear();
+  }
+  let highest = 0;
+  let delivery = 0;
+  for (let slot = pending.slots - 1; slot >= 0; slot--) {
+    if (!pending.isLive(slot)) continue;
+    const sequence = pending.sequence(slot);
+    if (sequence > last) pending.remove(slot);
+    else {
+      highest = Math.max(highest, sequence);
+      delivery = Math.max(delivery, pending.delivery(slot));
+    }
+  }
+  for (const sequence of [...state.redeliveries.keys()]) {
+    if (sequence > last) state.redeliveries.delete(sequence);
+  }
+  if (highest === 0) {
+    state.deliveredStream = state.floorStream;
+    state.deliveredConsumer = state.floorConsumer;
+  } else {
+    state.deliveredStream = highest;
+    state.deliveredConsumer = delivery;
+  }
+  state.nextSequence = state.deliveredStream + 1;
+  state.startAtFloor();
+}

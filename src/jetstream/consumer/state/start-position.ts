@@ -1,0 +1,115 @@
+/**
+ * Where a new consumer begins, by its deliver policy. nats-server's selectStartingSeqNo: a start in the
+ * future is drawn back to the next message, one before the first message is moved up to it.
+ */
+import { setNanosFromBigInt } from '../../../base/nanos.ts';
+import { parseRfc3339 } from '../../../base/rfc3339.ts';
+import { StoredMsg } from '../../../store/stored-msg.ts';
+import type { StreamStore } from '../../../store/stream-store.ts';
+import type { ConsumerConfig } from '../../config/consumer-config.ts';
+import type { ConsumerSettings } from '../../config/consumer-settings.ts';
+
+export interface StartPosition {
+  /** The first sequence to look at. */
+  readonly sequence: number;
+  /** Delivered before anything else, ascending: the last message of each subject. Never empty. */
+  readonly skipList: Float64Array | null;
+  /** The list stands for everything up to this sequence. */
+  readonly resume: number;
+}
+
+export interface StartOf {
+  readonly store: StreamStore;
+  readonly config: ConsumerConfig;
+  readonly settings: ConsumerSettings;
+  /** Of the stream; 1: every message is the last of its subject. */
+  readonly maxMsgsPerSubject: number;
+}
+
+const attemptsMax = 100;
+
+export async function startPosition(of: StartOf): Promise<StartPosition> {
+  const { store, config } = of;
+  const bySequence = config.opt_start_seq !== undefined && config.opt_start_seq > 0n;
+  const asked = Math.min(Number(config.opt_start_seq ?? 0n), Number.MAX_SAFE_INTEGER);
+  const before = store.state().lastSequence;
+  const chosen = bySequence ? asked : await chosenStart(of);
+  if (typeof chosen !== 'number') {
+    return { sequence: chosen[0]!, skipList: chosen, resume: before };
+  }
+  const { firstSequence, lastSequence } = store.state();
+  let sequence = chosen;
+  if (firstSequence === 0 && !bySequence) sequence = 1;
+  else if (sequence > lastSequence && !bySequence) sequence = lastSequence + 1;
+  else if (sequence < firstSequence) sequence = firstSequence;
+  return { sequence: Math.max(1, sequence), skipList: null, resume: 0 };
+}
+
+/** A sequence, or the last sequences of all subjects. */
+async function chosenStart(of: StartOf): Promise<number | Float64Array> {
+  const { store, config, settings } = of;
+  const { firstSequence, lastSequence } = store.state();
+  switch (config.deliver_policy) {
+    case 'last':
+      return settings.filtered ? lastOf(store, settings.filters) : lastSequence;
+    case 'last_per_subject': {
+      if (of.maxMsgsPerSubject === 1) return firstSequence;
+      const last = await store.multiLast(settings.filters, Math.max(1, lastSequence), 0);
+      return last.length === 0 ? store.state().lastSequence : last;
+    }
+    case 'by_start_time':
+      return byTime(of);
+    case 'new':
+      return lastSequence + 1;
+    case 'all':
+    case 'by_start_sequence':
+      return firstSequence;
+  }
+}
+
+async function lastOf(store: StreamStore, filters: readonly string[]): Promise<number> {
+  const msg = new StoredMsg();
+  let last = 0;
+  for (const filter of filters) {
+    for (let i = 0; i < attemptsMax; i++) {
+      const read = store.readLast(filter, msg);
+      if (read === 'ok') last = Math.max(last, msg.sequence);
+      if (read !== 'cold') break;
+      await store.warmLast(filter);
+    }
+  }
+  return last;
+}
+
+/** The first message not before the time; with filters the first of them that matches, when one does. */
+async function byTime({ store, config, settings }: StartOf): Promise<number> {
+  const sequence = await sequenceFromTime(store, config.opt_start_time);
+  if (!settings.filtered) return sequence;
+  const first = await firstMatch(store, sequence, settings.filters);
+  const { lastSequence } = store.state();
+  return first > sequence && first < lastSequence ? first : sequence;
+}
+
+/** The first sequence not before a time in RFC 3339. */
+export function sequenceFromTime(store: StreamStore, text: string | undefined): Promise<number> {
+  const time = { hi: 0, lo: 0 };
+  const ns = parseRfc3339(text ?? '') ?? 0n;
+  setNanosFromBigInt(time, ns < 0n ? 0n : ns);
+  return store.sequenceFromTime(time.hi, time.lo);
+}
+
+/** The first message from `from` on that matches; 0: there is none. */
+export async function firstMatch(
+  store: StreamStore,
+  from: number,
+  filters: readonly string[],
+): Promise<number> {
+  const msg = new StoredMsg();
+  for (let i = 0; i < attemptsMax; i++) {
+    const read = store.readNext(from, filters, msg);
+    if (read === 'ok') return msg.sequence;
+    if (read !== 'cold') break;
+    await store.warmNext(from, filters);
+  }
+  return 0;
+}

@@ -1,0 +1,153 @@
+/**
+ * What an account and the server allow their streams: limits (by tier, where an account has tiers) and what
+ * max_bytes of streams reserve of them.
+ */
+
+import { unlimitedAccountJetStream } from '../../options/account-jetstream-block.ts';
+import type { AccountJetStreamOptions } from '../../options/types.ts';
+import type { ApiError } from '../errors/api-error.ts';
+import { apiError } from '../errors/error-table.ts';
+import type { JetStream } from './jetstream.ts';
+import type { JsAccount } from './js-account.ts';
+import { reservedOfServer } from './reserved-of-server.ts';
+import type { StreamConfig } from '../config/stream-config.ts';
+
+export interface SelectedLimits {
+  readonly limits: AccountJetStreamOptions;
+  /** '' when the account has no tiers. */
+  readonly tier: string;
+}
+
+const unlimited = unlimitedAccountJetStream();
+
+export function tierName(replicas: number): string {
+  return `R${replicas === 0 ? 1 : replicas}`;
+}
+
+/** Undefined: the account has tiers, and none for this number of replicas. */
+export function selectLimits({ account }: JsAccount, replicas: number): SelectedLimits | undefined {
+  const { spec } = account;
+  if (spec?.jetstreamTiers === undefined) {
+    return { limits: spec?.jetstream ?? unlimited, tier: '' };
+  }
+  const tier = tierName(replicas);
+  const limits = spec.jetstreamTiers.get(tier);
+  return limits && { limits, tier };
+}
+
+/** Throws JSNoLimits. */
+export function limitsFor(account: JsAccount, replicas: number): SelectedLimits {
+  const selected = selectLimits(account, replicas);
+  if (selected === undefined) throw apiError('JSNoLimits');
+  return selected;
+}
+
+/** What `max_bytes` of a stream counts: without tiers each replica counts. */
+export function reservationOf(tier: string, replicas: number, bytes: bigint): bigint {
+  if (bytes <= 0n) return 0n;
+  return tier === '' && replicas > 1 ? bytes * BigInt(replicas) : bytes;
+}
+
+function isOfTier(tier: string, one: number, other: number): boolean {
+  return tier === '' || Math.max(1, one) === Math.max(1, other);
+}
+
+/** What the other streams of an account reserve of the limit that this configuration counts for. */
+export function reservedByOthers(account: JsAccount, tier: string, config: StreamConfig): bigint {
+  let reserved = 0n;
+  for (const other of account.configs()) {
+    if (other.name === config.name || other.storage !== config.storage) continue;
+    if (!isOfTier(tier, other.num_replicas, config.num_replicas)) continue;
+    reserved += reservationOf(tier, other.num_replicas, other.max_bytes);
+  }
+  return reserved;
+}
+
+/**
+ * Before anything else is looked at when a stream is created; bytes only if the request says where they are to be
+ * (`stored`). Throws ApiError.
+ */
+export function checkNewStreamLimits(
+  account: JsAccount,
+  config: StreamConfig,
+  stored = true,
+): void {
+  const selected = limitsFor(account, config.num_replicas);
+  const { maxStreams } = selected.limits;
+  if (maxStreams > 0 && countStreams(account, selected.tier, config) >= maxStreams) {
+    throw apiError('JSMaximumStreamsLimit');
+  }
+  checkMaxConsumers(selected, config);
+  if (!stored) return;
+  const { maxMemory, maxStore } = selected.limits;
+  // To add up takes as long as the account has streams.
+  const isLimited = maxMemory >= 0n || maxStore >= 0n;
+  checkLimits(
+    account,
+    selected,
+    config,
+    isLimited ? reservedByOthers(account, selected.tier, config) : 0n,
+  );
+}
+
+function countStreams(account: JsAccount, tier: string, config: StreamConfig): number {
+  let count = 0;
+  for (const other of account.configs()) {
+    if (other.name === config.name) continue;
+    if (isOfTier(tier, other.num_replicas, config.num_replicas)) count++;
+  }
+  return count;
+}
+
+function checkMaxConsumers({ limits }: SelectedLimits, { max_consumers }: StreamConfig): void {
+  const { maxConsumers } = limits;
+  if (maxConsumers > 0 && max_consumers > maxConsumers) throw apiError('JSMaximumConsumersLimit');
+}
+
+/** `reserved`: what counts already of the account's limit. Throws ApiError. */
+export function checkLimits(
+  account: JsAccount,
+  selected: SelectedLimits,
+  config: StreamConfig,
+  reserved: bigint,
+): void {
+  checkMaxConsumers(selected, config);
+  const { limits, tier } = selected;
+  const inMemory = config.storage === 'memory';
+  const ofAccount = inMemory ? limits.maxMemory : limits.maxStore;
+  const counted = reservationOf(tier, config.num_replicas, wantedBytes(config));
+  if (ofAccount >= 0n && reserved + counted > ofAccount) throw noRoomFor(config);
+  // In a cluster the servers that get the stream look for themselves.
+  if (account.js.cluster === undefined) checkServerRoom(account.js, config);
+}
+
+/** Whether this server can reserve max_bytes for one more stream. Throws ApiError. */
+export function checkServerRoom(js: JetStream, config: StreamConfig): void {
+  const inMemory = config.storage === 'memory';
+  const ofServer = () => BigInt(inMemory ? js.maxMemory : js.maxStore);
+  const wanted = reservedOfServer(js, config.storage) + wantedBytes(config);
+  if (wanted > ofServer() && !inMemory) js.findsMoreRoom();
+  if (wanted > ofServer()) throw noRoomFor(config);
+}
+
+function wantedBytes({ max_bytes }: StreamConfig): bigint {
+  return max_bytes < 0n ? 1n : max_bytes;
+}
+
+export function noRoomFor({ storage }: StreamConfig): ApiError {
+  return apiError(
+    storage === 'memory' ? 'JSMemoryResourcesExceeded' : 'JSStorageResourcesExceeded',
+  );
+}
+
+/** Whether a stream must state max_bytes, and the most it may; 0: no limit. */
+export function maxBytesOf(
+  account: JsAccount,
+  config: StreamConfig,
+): { required: boolean; limit: bigint } {
+  const selected = selectLimits(account, config.num_replicas);
+  if (selected === undefined) return { required: false, limit: 0n };
+  const { maxBytesRequired, memoryMaxStreamBytes, storeMaxStreamBytes } = selected.limits;
+  const limit = config.storage === 'memory' ? memoryMaxStreamBytes : storeMaxStreamBytes;
+  return { required: maxBytesRequired, limit };
+}

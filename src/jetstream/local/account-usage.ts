@@ -1,0 +1,146 @@
+/** What an account uses of JetStream, and whether its next message still fits. */
+import type { AccountSpec } from '../../account/account-spec.ts';
+import { selectLimits, tierName } from './account-limits.ts';
+import type { ApiError } from '../errors/api-error.ts';
+import { apiError } from '../errors/error-table.ts';
+import type { JsAccount } from './js-account.ts';
+import { commitFailed } from '../stream/publish-errors.ts';
+import type { Stream } from './stream.ts';
+import type { StorageType, StreamConfig } from '../config/stream-config.ts';
+
+/** Bytes and counts of streams and consumers. */
+export interface Usage {
+  memory: number;
+  store: number;
+  reservedMemory: bigint;
+  reservedStore: bigint;
+  streams: number;
+  consumers: number;
+}
+
+/** What the account uses on all servers of a cluster. */
+export interface UsageOfCluster {
+  /** Hot. Whether each copy of the stream may grow by so much; undefined: no limits are for it. */
+  fits(config: StreamConfig, bytes: number): boolean | undefined;
+  of(tier: string): Usage;
+  requests(): { apiTotal: number; apiErrors: number };
+}
+
+export class AccountUsage {
+  /** Bytes that the streams hold, as nats-server counts. */
+  memory = 0;
+  store = 0;
+  ofCluster: UsageOfCluster | undefined = undefined;
+  private readonly account: JsAccount;
+  private knownSpec: AccountSpec | undefined | null = null;
+  private memoryMax: number | undefined;
+  private storeMax: number | undefined;
+
+  constructor(account: JsAccount) {
+    this.account = account;
+  }
+
+  /** A stream of this storage grew by so many bytes. */
+  add(storage: StorageType, bytes: number): void {
+    const { js } = this.account;
+    if (storage === 'memory') {
+      this.memory += bytes;
+      js.usedMemory += bytes;
+    } else {
+      this.store += bytes;
+      js.usedStore += bytes;
+    }
+  }
+
+  /**
+   * Hot. Why a message of so many bytes may not be stored; undefined: it may. What waits for the disk counts. As in
+   * nats-server the message that goes over the limit of the server is the last one that is taken.
+   */
+  mayStore(stream: Stream, bytes: number): ApiError | undefined {
+    return this.problem(stream, stream.store.stagedBytes, bytes, 0);
+  }
+
+  /** The same for all that a backup brings, which must fit as a whole. */
+  mayRestore(stream: Stream, bytes: number): ApiError | undefined {
+    return this.problem(stream, stream.store.stagedBytes, bytes, bytes);
+  }
+
+  private problem(
+    { config }: Stream,
+    staged: number,
+    ofAccount: number,
+    ofServer: number,
+  ): ApiError | undefined {
+    const { js } = this.account;
+    const inMemory = config.storage === 'memory';
+    const fits = this.fits(config, staged + ofAccount);
+    if (fits === undefined) return apiError('JSNoLimits');
+    if (!fits) {
+      const { name } = this.account;
+      js.warnOfLimits(
+        `JetStream ${config.storage} resource limits exceeded for account: "${name}"`,
+      );
+      return apiError('JSAccountResourcesExceeded');
+    }
+    const refusal = inMemory ? undefined : js.committer.refusal;
+    if (refusal !== undefined) return commitFailed(refusal);
+    const ofAll = inMemory ? js.usedMemory : js.usedStore;
+    const total = ofAll + staged + ofServer;
+    if (total <= (inMemory ? js.maxMemory : js.maxStore)) return undefined;
+    if (!inMemory && js.findsMoreRoom() && total <= js.maxStore) return undefined;
+    js.warnOfLimits(`JetStream ${config.storage} resource limits exceeded for server`, 'error');
+    return apiError('JSInsufficientResources');
+  }
+
+  private fits(config: StreamConfig, bytes: number): boolean | undefined {
+    if (this.ofCluster !== undefined) return this.ofCluster.fits(config, bytes);
+    const inMemory = config.storage === 'memory';
+    const limit = this.limit(inMemory);
+    if (limit === undefined) return undefined;
+    return limit < 0 || (inMemory ? this.memory : this.store) + bytes <= limit;
+  }
+
+  /** As a number, kept while the account's specification is the same. One server knows R1 only. */
+  private limit(inMemory: boolean): number | undefined {
+    const { spec } = this.account.account;
+    if (spec !== this.knownSpec) {
+      const limits = selectLimits(this.account, 1)?.limits;
+      this.knownSpec = spec;
+      this.memoryMax = limits && Number(limits.maxMemory);
+      this.storeMax = limits && Number(limits.maxStore);
+    }
+    return inMemory ? this.memoryMax : this.storeMax;
+  }
+
+  /** Of one tier, or of everything. */
+  of(tier = ''): Usage {
+    return this.ofCluster?.of(tier) ?? this.here(tier);
+  }
+
+  /** The same on this server. */
+  here(tier: string): Usage {
+    const usage = emptyUsage();
+    for (const { config, store, consumers } of this.account.streams.values()) {
+      if (tier !== '' && tierName(config.num_replicas) !== tier) continue;
+      usage.streams++;
+      usage.consumers += consumers.size;
+      const { bytes } = store.state();
+      const reserved = config.max_bytes > 0n ? config.max_bytes : 0n;
+      if (config.storage === 'memory') {
+        usage.memory += bytes;
+        usage.reservedMemory += reserved;
+      } else {
+        usage.store += bytes;
+        usage.reservedStore += reserved;
+      }
+    }
+    return usage;
+  }
+}
+
+export function emptyUsage(): Usage {
+  return {
+    ...{ memory: 0, store: 0, reservedMemory: 0n, reservedStore: 0n },
+    ...{ streams: 0, consumers: 0 },
+  };
+}

@@ -1,0 +1,28 @@
+/** How a stream ends for good. */
+import { errorText } from '../../base/error-text.ts';
+import { reopenStream } from './recover-account.ts';
+import { prepareCleanup } from '../sourcing/consumer-cleanup.ts';
+import type { Stream } from './stream.ts';
+
+/**
+ * Removes the stream, its consumers and its files, durably. When the disk does not let them go the stream is there again, as after
+ * a restart, and this rejects.
+ */
+export async function deleteStream(stream: Stream): Promise<void> {
+  const { account, name } = stream;
+  const { disk, directory } = account.js.storeParts(account, name);
+  const cleanUp = prepareCleanup(stream);
+  account.streams.delete(name);
+  try {
+    await stream.stop(true);
+  } catch (error) {
+    if ((await disk.stat(directory)) !== undefined) {
+      await reopenStream(stream);
+      throw error;
+    }
+    // It is gone; a start removes the rest of its files.
+    const label = `'${account.name} > ${name}'`;
+    account.js.host.logger.warn(`Files of stream ${label} are left: ${errorText(error)}`);
+  }
+  cleanUp();
+}

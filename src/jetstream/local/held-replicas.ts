@@ -1,0 +1,50 @@
+/**
+ * A member of a cluster that is started alone does not open its replicas. Whatever it stored, acknowledged, removed or
+ * let expire in them would be missing from their Raft logs, and so from all other replicas. nats-server refuses too.
+ * Streams with one replica are served: their server is the only one that knows them.
+ */
+import { namesIn } from '../../platform/read-if-there.ts';
+import { commitFile } from '../context/commit-file.ts';
+import type { JetStream } from './jetstream.ts';
+import type { JsAccount } from './js-account.ts';
+import { decodeOwner, encodeOwner, ownerFileName } from '../context/owner-file.ts';
+import type { StreamConfig } from '../config/stream-config.ts';
+
+/** The system account of the cluster may have had any name. */
+async function hasRaftGroups({ host: { disk }, storeDir }: JetStream): Promise<boolean> {
+  for (const name of await namesIn(disk, storeDir)) {
+    if ((await disk.stat(`${storeDir}/${name}`))?.isDirectory !== true) continue;
+    if ((await namesIn(disk, `${storeDir}/${name}/_js_`)).length > 0) return true;
+  }
+  return false;
+}
+
+/** For the streams of one account of a single server. */
+export class HeldReplicas {
+  private readonly account: JsAccount;
+  private isMember: Promise<boolean> | undefined;
+
+  constructor(account: JsAccount) {
+    this.account = account;
+  }
+
+  /** Rejects with the reason for which the stream must stay offline. */
+  async check({ name, num_replicas }: StreamConfig): Promise<void> {
+    const { account } = this;
+    const { js } = account;
+    const owner = decodeOwner(await account.readSideFile(name, ownerFileName));
+    // One that is being scaled down says 1 while its group still runs.
+    if (owner === 'detached' || (num_replicas <= 1 && owner?.isReplicated !== true)) return;
+    this.isMember ??= hasRaftGroups(js);
+    if (await this.isMember) {
+      throw new Error(
+        'it is a replica of a cluster, and this server runs alone: start the server in its cluster. ' +
+          `To serve this copy without the cluster, stop the server and run "tnatsd store detach"`,
+      );
+    }
+    // Somebody has copied it here. If it goes back, the cluster must know that it may have changed.
+    const path = `${js.storeParts(account, name).path}/${ownerFileName}`;
+    if (!(await commitFile(js.committer, path, encodeOwner('detached'))))
+      throw new Error('it is a replica of a cluster, and could not be detached from it');
+  }
+}

@@ -1,0 +1,237 @@
+/**
+ * JetStream of one server: the store directory with its committer, and the accounts that have JetStream.
+ *
+ * Life: `open` replays the journal; then accounts are enabled, which recovers their streams from disk;
+ * `close` stops the streams, writes their state and empties the journal, so that nats-server can open the
+ * directory next.
+ */
+
+import type { Account } from '../../account/account.ts';
+import { Nuid } from '../../base/nuid.ts';
+import { sweepReusedMemory } from '../../base/reused-memory.ts';
+import { rfc3339 } from '../../base/rfc3339.ts';
+import type { Timer } from '../../platform/clock.ts';
+import type { Committer } from '../../store/committer.ts';
+import { BlockCache } from '../../store/file/block-cache.ts';
+import type { FileStoreParts, StoreEncryption } from '../../store/file/store-parts.ts';
+import { ApiListener, type ApiRequest } from './api-listener.ts';
+import type { JetStreamCluster } from '../meta/jetstream-cluster.ts';
+import { configuredKeys } from './configured-keys.ts';
+import type { ConsumerCluster } from '../consumer/consumer-cluster.ts';
+import type { JetStreamHost } from '../context/jetstream-host.ts';
+import { JsAccount } from './js-account.ts';
+import { Upstreams } from '../sourcing/upstreams.ts';
+import { StreamTurns } from './stream-turns.ts';
+
+const warningsEveryMs = 10_000;
+const warningsMax = 1000;
+/** What was not read for so long leaves the cache. */
+const sweepEveryMs = 20_000;
+const releasedBytesMin = 2 << 20;
+
+/** Without a stream: of an account that nobody knows. */
+export interface UnservedStream {
+  readonly account: string;
+  readonly stream: string | undefined;
+}
+
+const measureEveryMs = 1000;
+
+export class JetStream {
+  readonly host: JetStreamHost;
+  readonly committer: Committer;
+  /** `<store_dir>/jetstream`. */
+  readonly storeDir: string;
+  readonly accounts = new Map<string, JsAccount>();
+  /** By name: what was there before, or was removed, still has files. Never rejects. */
+  private readonly leaving = new Map<string, Promise<void>>();
+  readonly turns = new StreamTurns();
+  /** These two in a cluster; set before streams are recovered. */
+  cluster: JetStreamCluster | undefined;
+  consumerCluster: ConsumerCluster | undefined;
+  readonly upstreams = new Upstreams();
+  /** What lies in the store directory of accounts without JetStream. */
+  unserved: readonly UnservedStream[] = [];
+  /** Limits of the server in bytes. */
+  maxMemory: number;
+  maxStore: number;
+  /** `maxStore` is not configured and grows by what is recovered: not known before that. */
+  dynamicStore = false;
+  /** What `maxStore` would be if the server started now; only where it follows from the room on the disk. */
+  measureMaxStore: (() => number) | undefined;
+  private measuredMs = Number.NEGATIVE_INFINITY;
+  /** Bytes that streams hold. */
+  usedMemory = 0;
+  usedStore = 0;
+  apiTotal = 0;
+  apiErrors = 0;
+  apiInflight = 0;
+  closing = false;
+  /** Nothing is acknowledged before it is synced. */
+  readonly syncsAlways: boolean;
+  /** Answers API requests; set by whoever puts JetStream together (api/dispatch.ts). */
+  processRequest: (request: ApiRequest) => void = () => {};
+  private readonly ids: Nuid;
+  /** When a warning was said last. */
+  private readonly warnings = new Map<string, number>();
+  private readonly cache = new BlockCache();
+  private readonly sweeping: Timer;
+  private readonly listener: ApiListener;
+
+  constructor(
+    host: JetStreamHost,
+    parts: {
+      committer: Committer;
+      storeDir: string;
+      maxMemory: number;
+      maxStore: number;
+      syncsAlways?: boolean;
+    },
+  ) {
+    this.host = host;
+    this.committer = parts.committer;
+    this.storeDir = parts.storeDir;
+    this.maxMemory = parts.maxMemory;
+    this.maxStore = parts.maxStore;
+    this.syncsAlways = parts.syncsAlways ?? true;
+    this.ids = new Nuid(host.random);
+    this.listener = new ApiListener(host.deliverer, {
+      process: (request) => this.processRequest(request),
+      isComing: (account) => this.of(account)?.life.isComing === true,
+    });
+    this.sweeping = host.timers.every(sweepEveryMs, () => this.sweep());
+  }
+
+  /** Memory of a load that is over goes back to the system. */
+  private sweep(): void {
+    const freed = this.cache.sweep() + sweepReusedMemory();
+    if (freed > releasedBytesMin && this.cache.bytes < releasedBytesMin) {
+      this.host.releaseMemory?.();
+    }
+  }
+
+  /** Whether the disk has got more room since `maxStore` was last found out. */
+  findsMoreRoom(): boolean {
+    const nowMs = this.host.clock.monotonicMs();
+    if (this.measureMaxStore === undefined || nowMs - this.measuredMs < measureEveryMs)
+      return false;
+    this.measuredMs = nowMs;
+    const now = this.measureMaxStore();
+    if (now <= this.maxStore) return false;
+    this.maxStore = now;
+    return true;
+  }
+
+  get domain(): string {
+    return this.host.options.jetstream.domain;
+  }
+
+  account(name: string): JsAccount | undefined {
+    return this.accounts.get(name);
+  }
+
+  /** JetStream in this very account; one of the same name may have been configured since. */
+  of(account: Account): JsAccount | undefined {
+    const found = this.accounts.get(account.name);
+    return found?.account === account ? found : undefined;
+  }
+
+  /** The account gets JetStream: requests wait from now on, until recover-account.ts has found its streams. */
+  addAccount(account: Account): JsAccount {
+    const known = this.accounts.get(account.name);
+    if (known !== undefined) return known;
+    if (this.closing) throw new Error('JetStream is being closed');
+    const added = new JsAccount(this, account);
+    this.accounts.set(account.name, added);
+    this.cluster?.usage.follow(account.name);
+    return added;
+  }
+
+  /** It has none from now on. Resolves when nothing of it goes on. */
+  removeAccount(name: string): Promise<void> {
+    const account = this.accounts.get(name);
+    if (account === undefined) return this.left(name);
+    this.accounts.delete(name);
+    const closed = account.close();
+    this.cluster?.usage.follow(name);
+    return this.afterLeft(name, () => closed);
+  }
+
+  /** Resolves when the files of this name belong to nobody who had them before. */
+  async left(name: string): Promise<void> {
+    await this.leaving.get(name);
+  }
+
+  /** Does something with the files of an account that has no JetStream; one of that name waits for it. */
+  afterLeft(name: string, work: () => Promise<void>): Promise<void> {
+    const done = this.left(name).then(work);
+    const ended = done
+      .catch(() => {})
+      .then(() => {
+        if (this.leaving.get(name) === ended) this.leaving.delete(name);
+      });
+    this.leaving.set(name, ended);
+    return done;
+  }
+
+  /** The first members of an event. */
+  typed(type: string): { type: string; id: string; timestamp: string } {
+    return { type, id: this.ids.next(), timestamp: rfc3339(this.host.clock.nowNs()) };
+  }
+
+  /** Said once in a while: it happens with every message. `level` as in nats-server. */
+  warnOfLimits(text: string, level: 'warn' | 'error' = 'warn'): void {
+    const { clock, logger } = this.host;
+    const nowMs = clock.monotonicMs();
+    const saidMs = this.warnings.get(text);
+    if (saidMs !== undefined && nowMs - saidMs < warningsEveryMs) return;
+    if (this.warnings.size >= warningsMax) this.warnings.clear();
+    this.warnings.set(text, nowMs);
+    logger[level](text);
+  }
+
+  /** API requests come from these accounts; those without JetStream are told so. */
+  listenInAccounts(accounts: Iterable<Account>): void {
+    this.listener.listenIn(accounts, this.host.systemAccount);
+  }
+
+  /** In this one too, or no longer. */
+  listenInAccount(account: Account): void {
+    this.listener.follow(account, this.host.systemAccount);
+  }
+
+  /** What the file store of a stream is given. */
+  storeParts(account: JsAccount, stream: string): FileStoreParts {
+    const { disk, clock, timers, scheduler, random } = this.host;
+    const path = `${account.directory}/streams/${stream}`;
+    return {
+      ...{ disk, clock, timers, scheduler, random },
+      committer: this.committer,
+      cache: this.cache,
+      name: stream,
+      directory: `${this.storeDir}/${path}`,
+      path,
+      quarantine: `${this.storeDir}.quarantine/${path}`,
+      encryption: this.encryptionOf(account),
+    };
+  }
+
+  encryptionOf({ name }: JsAccount): StoreEncryption | undefined {
+    return this.encryption && { ...this.encryption, account: name };
+  }
+
+  get encryption(): Omit<StoreEncryption, 'account'> | undefined {
+    return configuredKeys(this.host.options.jetstream);
+  }
+
+  async close(): Promise<void> {
+    this.closing = true;
+    this.sweeping.clear();
+    this.listener.close();
+    if (this.cluster !== undefined) await this.cluster.stop();
+    for (const name of [...this.accounts.keys()]) void this.removeAccount(name);
+    while (this.leaving.size > 0) await Promise.all(this.leaving.values());
+    if (this.cluster !== undefined) await this.cluster.close();
+    await this.committer.close();
+  }
+}

@@ -1,0 +1,179 @@
+/**
+ * JetStream in one account: its streams, its limits and usage, and its voice: what streams and consumers
+ * publish goes out in the account they belong to.
+ */
+import type { Account } from '../../account/account.ts';
+import { errorText } from '../../base/error-text.ts';
+import { goJson } from '../../base/go-json.ts';
+import { Nuid } from '../../base/nuid.ts';
+import { InternalClient } from '../../deliver/internal-client.ts';
+import { StoredDelivery } from '../../deliver/stored-delivery.ts';
+import type { StoreEncryption } from '../../store/file/store-parts.ts';
+import type { DamageReport } from '../../store/stream-store.ts';
+import { isValidLiteralSubject } from '../../subject/validate.ts';
+import { AccountLife } from '../context/account-life.ts';
+import { maxBytesOf } from './account-limits.ts';
+import { AccountUsage } from './account-usage.ts';
+import type { ApiError } from '../errors/api-error.ts';
+import type { RestoreSession } from '../backup/restore-session.ts';
+import type { StreamCheckContext } from '../config/check-stream-config.ts';
+import { InterestWatch } from '../context/interest-watch.ts';
+import type { JetStream } from './jetstream.ts';
+import { ConsumerCleanups } from '../sourcing/consumer-cleanup.ts';
+import type { Stream } from './stream.ts';
+import type { StreamConfig } from '../config/stream-config.ts';
+
+export class JsAccount {
+  readonly js: JetStream;
+  readonly account: Account;
+  readonly life = new AccountLife();
+  /** What its limits promise is taken from what the server has. */
+  admitted = false;
+  readonly client: InternalClient;
+  readonly delivery: StoredDelivery;
+  /** Who wants to know whether anybody listens on a subject. */
+  readonly interest: InterestWatch;
+  readonly streams = new Map<string, Stream>();
+  /** Those that were found and are not open yet: what they reserve is taken. */
+  expected: readonly StreamConfig[] = [];
+  /** Streams on disk that cannot be opened, with the reason. */
+  readonly offline = new Map<string, string>();
+  /** Consumers of such streams that are offline, with the reason, by stream. */
+  readonly offlineConsumers = new Map<string, ReadonlyMap<string, string>>();
+  /** Streams that passed every check and are not there yet: their names, subjects and bytes are taken. */
+  readonly making = new Map<string, StreamConfig>();
+  readonly cleanups = new ConsumerCleanups();
+  readonly restores = new Set<RestoreSession>();
+  /** Names of streams of which something has come in a restore. */
+  readonly restoring = new Set<string>();
+  /** Backups under way. */
+  snapshots = 0;
+  readonly ids: Nuid;
+  readonly usage: AccountUsage;
+  /** API requests of this account. */
+  apiTotal = 0;
+  apiErrors = 0;
+
+  constructor(js: JetStream, account: Account) {
+    this.js = js;
+    this.account = account;
+    this.client = new InternalClient(js.host.deliverer, account, true);
+    this.delivery = new StoredDelivery(js.host.deliverer, account);
+    this.interest = new InterestWatch(account);
+    this.ids = new Nuid(js.host.random);
+    this.usage = new AccountUsage(this);
+  }
+
+  get name(): string {
+    return this.account.name;
+  }
+
+  /** How its files are encrypted; undefined: they are not. */
+  get encryption(): StoreEncryption | undefined {
+    return this.js.encryptionOf(this);
+  }
+
+  /** Why a record of so many bytes may not be stored; undefined: it may. */
+  mayStore(stream: Stream, bytes: number): ApiError | undefined {
+    return this.usage.mayStore(stream, bytes);
+  }
+
+  /** What checks of configurations ask about. */
+  checkContext(): StreamCheckContext {
+    return {
+      random: this.js.host.random,
+      duplicatesMaxNs: this.js.host.options.jetstream.limits.duplicatesNs,
+      stream: (name) => this.configOf(name),
+      maxBytes: (config) => maxBytesOf(this, config),
+    };
+  }
+
+  /** As it is, or is about to be, on whatever server. */
+  configOf(name: string): StreamConfig | undefined {
+    const { cluster } = this.js;
+    if (cluster !== undefined) return cluster.meta.proposed.stream(this.name, name)?.config;
+    return this.making.get(name) ?? this.streams.get(name)?.config;
+  }
+
+  /** Of its streams, and of those that are being made, on whatever server. */
+  *configs(): Generator<StreamConfig> {
+    const { cluster } = this.js;
+    if (cluster === undefined) yield* this.configsHere();
+    else for (const { config } of cluster.meta.proposed.streams(this.name)) yield config;
+  }
+
+  *configsHere(): Generator<StreamConfig> {
+    for (const { config } of this.streams.values()) yield config;
+    yield* this.making.values();
+  }
+
+  /** Relative to the store directory, as the committer wants it. */
+  get directory(): string {
+    return this.account.name;
+  }
+
+  /** Returns the number of receivers. `header` is a complete block. Nothing goes to what is no subject. */
+  publish(subject: string, payload: Buffer, header?: Buffer, reply = ''): number {
+    if (!isValidLiteralSubject(subject)) return 0;
+    return this.client.publish(
+      subject,
+      payload,
+      header === undefined ? { reply } : { reply, header },
+    );
+  }
+
+  /** An answer or event in JSON. */
+  publishJson(subject: string, document: object): number {
+    return this.publish(subject, Buffer.from(goJson(document), 'utf8'));
+  }
+
+  /** A small file beside a stream's definition, such as sources.db; undefined when it is not there. */
+  async readSideFile(stream: string, name: string): Promise<Buffer | undefined> {
+    const { directory, disk } = this.js.storeParts(this, stream);
+    try {
+      return await disk.readFile(`${directory}/${name}`);
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
+      throw error;
+    }
+  }
+
+  /** Replaces it by a temporary file; rejects with the disk's error. */
+  async writeSideFile(stream: string, name: string, bytes: Buffer): Promise<void> {
+    const { directory, disk } = this.js.storeParts(this, stream);
+    const path = `${directory}/${name}`;
+    await disk.writeFile(`${path}.tmp`, bytes, 0o600);
+    await disk.rename(`${path}.tmp`, path);
+  }
+
+  onDamage(stream: Stream, report: DamageReport): void {
+    const { file, what, quarantine } = report;
+    const aside = quarantine === undefined ? '' : `, kept in ${quarantine}`;
+    this.js.host.logger.error(
+      `JetStream stream '${this.name} > ${stream.name}': ${what} in ${file}${aside}`,
+    );
+  }
+
+  /**
+   * Ends it: what is being made is finished, or undone; then the streams stop. Their files stay, and are free when this
+   * resolves. One that cannot write what it has must not keep the others from it.
+   */
+  async close(): Promise<void> {
+    const { js, life, streams } = this;
+    await life.close(async () => {
+      await Promise.all([...this.restores].map((session) => session.cancel()));
+    });
+    const stop = (stream: Stream): Promise<void> =>
+      js.turns
+        .run(this, () => stream.stop(false))
+        .catch((error: unknown) => {
+          const name = `'${this.name} > ${stream.name}'`;
+          js.host.logger.error(`JetStream stream ${name} was not closed: ${errorText(error)}`);
+        });
+    await Promise.all([...streams.values()].map(stop));
+    streams.clear();
+    this.cleanups.close();
+    this.interest.close();
+    this.client.close();
+  }
+}

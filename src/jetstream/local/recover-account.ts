@@ -1,0 +1,180 @@
+/**
+ * After a restart: opens the streams of an account, as its directory has them. What cannot be read stays as it is. The
+ * log and `/healthz` report it, and no stream of that name can be created, so that nothing is overwritten because it
+ * could not be read.
+ *
+ * A stream that needs a higher API level, or has unknown fields, is offline: it appears in lists with the reason, and
+ * does nothing (ADR-44, as nats-server). So is a replica on a server that runs alone (held-replicas.ts).
+ */
+import { formatDuration } from '../../base/duration.ts';
+import { goQuote } from '../../base/go-quote.ts';
+import { decodeStrictly, field, type GoShape, goTime } from '../../base/go-struct-decode.ts';
+import { parseRfc3339 } from '../../base/rfc3339.ts';
+import { type FoundStore, findStreams } from '../../store/consumer/find-stores.ts';
+import { supportsRequiredLevel } from '../config/asset-metadata.ts';
+import { streamConfigShape } from '../config/config-shapes.ts';
+import { streamConfigOf } from '../config/decode-config.ts';
+import { recoverConsumers } from '../consumer/recover-consumers.ts';
+import { HeldReplicas } from './held-replicas.ts';
+import type { JsAccount } from './js-account.ts';
+import type { Stream } from './stream.ts';
+import type { StreamConfig } from '../config/stream-config.ts';
+import { begin, openStream, prepareStream } from './stream-life.ts';
+
+const definitionShape: GoShape = {
+  name: 'FileStreamInfo',
+  fields: [field('Created', goTime), ...streamConfigShape.fields],
+};
+
+/**
+ * Opens every stream that is there, then lets all of them begin, and the account's requests with them. Rejects when nobody
+ * can say what is there; the account has no JetStream then.
+ */
+export async function recoverAccount(account: JsAccount): Promise<void> {
+  const { js, life, name } = account;
+  const files = js.left(name);
+  try {
+    await life.recover(async () => {
+      await files;
+      await openStreams(account);
+      return () => {
+        for (const stream of account.streams.values()) beginOrNot(stream);
+      };
+    });
+  } catch (error) {
+    if (js.account(name) === account) await js.removeAccount(name);
+    throw error;
+  }
+}
+
+async function openStreams(account: JsAccount): Promise<void> {
+  const { js, life, streams } = account;
+  const { host, storeDir, turns } = js;
+  if (life.isClosed) return;
+  const parts = { disk: host.disk, random: host.random, encryption: account.encryption };
+  const found = await turns.run(account, () =>
+    findStreams(parts, `${storeDir}/${account.directory}`),
+  );
+  if (found.length === 0) return;
+  host.logger.debug(`Recovering JetStream state for account ${goQuote(account.name)}`);
+  const definitions = found.sort(byName).map(readDefinition);
+  account.expected = definitions.flatMap(({ config }) => (config === undefined ? [] : [config]));
+  life.list();
+  const isServedAlone = js.cluster === undefined && host.options.onlyFolds !== true;
+  const held = isServedAlone ? new HeldReplicas(account) : undefined;
+  const opened = await Promise.all(
+    definitions.map((one) => turns.run(account, () => recoverStream(account, one, held))),
+  );
+  account.expected = [];
+  // Mirrors and sources look for the others: all are there before the first one begins.
+  const all = opened.filter((stream) => stream !== undefined);
+  for (const stream of all) streams.set(stream.name, stream);
+  await Promise.all(all.map((stream) => turns.run(account, () => prepare(stream))));
+}
+
+function byName(one: FoundStore, other: FoundStore): number {
+  return one.name < other.name ? -1 : 1;
+}
+
+async function recoverStream(
+  account: JsAccount,
+  { name, config, createdNs, problem }: Definition,
+  held?: HeldReplicas,
+): Promise<Stream | undefined> {
+  if (account.life.isClosed) return undefined;
+  const { logger, clock } = account.js.host;
+  const label = `'${account.name} > ${name}'`;
+  let stream: Stream | undefined;
+  try {
+    if (config === undefined) throw new Error(problem);
+    await held?.check(config);
+    logger.notice(`  Starting restore for stream ${label}`);
+    const beganMs = clock.monotonicMs();
+    stream = await openStream(account, config, createdNs);
+    await recoverConsumers(stream);
+    const { msgs } = stream.store.state();
+    const took = formatDuration(BigInt(Math.round((clock.monotonicMs() - beganMs) * 1e6)));
+    // As text, with commas; Node's own way loads 16 ms of rules for all languages first.
+    const count = String(msgs).replace(/\B(?=(\d{3})+$)/g, ',');
+    logger.notice(`  Restored ${count} messages for stream ${label} in ${took}`);
+    return stream;
+  } catch (error) {
+    setOffline(account, name, error as Error);
+    await stream?.stop(false).catch(() => {});
+    return undefined;
+  }
+}
+
+/** A stream that was stopped and is to go on: it comes back as after a restart. */
+export async function reopenStream({ account, config, createdNs, name }: Stream): Promise<void> {
+  const definition = { name, config, createdNs, problem: undefined };
+  const stream = await recoverStream(account, definition);
+  if (stream === undefined) return;
+  account.streams.set(name, stream);
+  await prepare(stream);
+  if (!stream.closed) beginOrNot(stream);
+}
+
+function setOffline(account: JsAccount, stream: string, { message }: Error): void {
+  account.js.host.logger.warn(`Stream '${account.name} > ${stream}' is offline: ${message}`);
+  account.offline.set(stream, message);
+}
+
+/** It was opened, and can not begin. */
+async function giveUp(stream: Stream, error: Error): Promise<void> {
+  stream.account.streams.delete(stream.name);
+  setOffline(stream.account, stream.name, error);
+  await stream.stop(false).catch(() => {});
+}
+
+function beginOrNot(stream: Stream): void {
+  // In a cluster its assignment says whether it serves.
+  const { cluster, host } = stream.account.js;
+  if (cluster !== undefined || (host.options.onlyFolds && stream.config.num_replicas > 1)) return;
+  try {
+    begin(stream);
+  } catch (error) {
+    const { life } = stream.account;
+    void life.change(undefined, () => giveUp(stream, error as Error)).catch(() => {});
+  }
+}
+
+/** What it must know before it takes messages. */
+async function prepare(stream: Stream): Promise<void> {
+  if (stream.account.life.isClosed) return;
+  try {
+    await prepareStream(stream);
+  } catch (error) {
+    await giveUp(stream, error as Error);
+  }
+}
+
+interface Definition {
+  readonly name: string;
+  /** Undefined: there is a problem. */
+  readonly config: StreamConfig | undefined;
+  readonly createdNs: bigint;
+  readonly problem: string | undefined;
+}
+
+function readDefinition({ name, definition, problem }: FoundStore): Definition {
+  try {
+    if (definition === undefined) throw new Error(problem);
+    const { config, createdNs } = decodeDefinition(definition);
+    if (config.name !== name) throw new Error('the definition has another name');
+    return { name, config, createdNs, problem: undefined };
+  } catch (error) {
+    return { name, config: undefined, createdNs: 0n, problem: (error as Error).message };
+  }
+}
+
+/** Throws with what is not understood. */
+function decodeDefinition(json: Buffer): { config: StreamConfig; createdNs: bigint } {
+  const value = decodeStrictly(json, definitionShape);
+  const config = streamConfigOf(value);
+  if (!supportsRequiredLevel(config.metadata)) {
+    const level = config.metadata?.get('_nats.req.level');
+    throw new Error(`unsupported - required API level: ${level}, current API level: 5`);
+  }
+  return { config, createdNs: parseRfc3339(String(value['Created'])) ?? 0n };
+}

@@ -1,0 +1,16 @@
+import type { JetStream } from './jetstream.ts';
+import type { StorageType, StreamConfig } from '../config/stream-config.ts';
+
+/** What max_bytes of all streams reserve of the server. */
+export function reservedOfServer(js: JetStream, storage: StorageType): bigint {
+  let reserved = 0n;
+  const count = (config: StreamConfig): void => {
+    if (config.max_bytes > 0n && config.storage === storage) reserved += config.max_bytes;
+  };
+  for (const account of js.accounts.values()) {
+    for (const { config } of account.streams.values()) count(config);
+    account.making.forEach(count);
+    account.expected.forEach(count);
+  }
+  return reserved;
+}

@@ -1,0 +1,74 @@
+/** What STREAM.INFO and its likes tell, with nats-server's keys in nats-server's order. */
+import type { JsonText } from '../../base/go-json.ts';
+import { nanosWithin, secondsOf } from '../../base/nanos.ts';
+import { omitEmpty } from '../../base/omit-empty.ts';
+import { rfc3339, rfc3339Of, zeroTimeText } from '../../base/rfc3339.ts';
+import type { StreamSourceInfo } from '../sourcing/source-info.ts';
+import type { Stream } from './stream.ts';
+import type { StreamConfig } from '../config/stream-config.ts';
+
+export interface StreamStateInfo {
+  messages: number;
+  bytes: number;
+  first_seq: number;
+  first_ts: string;
+  last_seq: number;
+  last_ts: string;
+  num_subjects: number | undefined;
+  /** Only when they are asked for (stream-details.ts). */
+  subjects: JsonText | undefined;
+  num_deleted: number | undefined;
+  deleted: JsonText | undefined;
+  lost: { msgs: readonly number[] | null; bytes: number } | undefined;
+  consumer_count: number;
+}
+
+export interface StreamInfo {
+  config: StreamConfig;
+  created: string;
+  state: StreamStateInfo;
+  domain: string | undefined;
+  cluster: object | undefined;
+  mirror: StreamSourceInfo | undefined;
+  sources: StreamSourceInfo[] | undefined;
+  alternates: object[] | undefined;
+  ts: string;
+}
+
+export function streamState(stream: Stream): StreamStateInfo {
+  const state = stream.store.state();
+  return {
+    messages: state.msgs,
+    bytes: state.bytes,
+    first_seq: Math.max(state.firstSequence, stream.beginsGiven ? 1 : 0),
+    first_ts: timeOf(state.firstTimeHi, state.firstTimeLo),
+    last_seq: state.lastSequence,
+    last_ts: timeOf(state.lastTimeHi, state.lastTimeLo),
+    num_subjects: omitEmpty(state.numSubjects),
+    subjects: undefined,
+    num_deleted: omitEmpty(state.numDeleted),
+    deleted: undefined,
+    lost: state.lost,
+    consumer_count: [...stream.consumers.listed()].length,
+  };
+}
+
+/** `config`: as it is told, which may be more than what is stored. */
+export function streamInfo(stream: Stream, config: StreamConfig): StreamInfo {
+  const info: StreamInfo = {
+    config,
+    created: rfc3339(stream.createdNs),
+    state: streamState(stream),
+    domain: omitEmpty(stream.account.js.domain),
+    cluster: undefined,
+    mirror: stream.mirror?.info(),
+    sources: omitEmpty(stream.sources.infos()),
+    alternates: undefined,
+    ts: rfc3339(stream.account.js.host.clock.nowNs()),
+  };
+  return stream.account.js.cluster?.infos.complete(stream, info) ?? info;
+}
+
+function timeOf(hi: number, lo: number): string {
+  return hi + lo === 0 ? zeroTimeText : rfc3339Of(secondsOf(hi, lo), nanosWithin(hi, lo));
+}

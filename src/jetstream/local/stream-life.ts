@@ -1,0 +1,226 @@
+/**
+ * How streams begin and change: their files and their parts. The API checks what is asked
+ * (config checks, limits) and calls these; recovery calls `openStream` for what it found on disk.
+ */
+
+import { Buffer } from 'node:buffer';
+import { dirname } from 'node:path';
+import { errorText } from '../../base/error-text.ts';
+import { goJson } from '../../base/go-json.ts';
+import { rfc3339 } from '../../base/rfc3339.ts';
+import { encodeStreamMeta, openFileStore, writeStreamMeta } from '../../store/file/file-store.ts';
+import type { WriteMeta } from '../../store/file/stream-meta.ts';
+import { openMemoryStore } from '../../store/memory/memory-store.ts';
+import type { StreamStore } from '../../store/stream-store.ts';
+import { StreamConsumers } from '../consumer/stream-consumers.ts';
+import { apiError } from '../errors/error-table.ts';
+import type { JsAccount } from './js-account.ts';
+import { prepareCleanup } from '../sourcing/consumer-cleanup.ts';
+import { Mirror } from '../sourcing/mirror.ts';
+import { SourceTransforms } from '../sourcing/source-transforms.ts';
+import { Sources } from '../sourcing/sources.ts';
+import { markDamaged } from '../stream/damage-mark.ts';
+import { DirectGet } from '../stream/direct/direct-get.ts';
+import { StreamIngest } from '../stream/ingest.ts';
+import { IngestRules } from '../stream/ingest-rules.ts';
+import { Stream, storeConfigOf } from './stream.ts';
+import type { StreamConfig } from '../config/stream-config.ts';
+
+/** Of a stream that a cluster has assigned. */
+export interface StreamBirth {
+  readonly createdNs?: bigint;
+  /** False: it serves nobody, and is none of the account's yet. */
+  readonly begins?: boolean;
+}
+
+/** Makes a stream that passed every check, durably. Rejects when the disk does not take it; nothing is left then. */
+export async function createStream(
+  account: JsAccount,
+  config: StreamConfig,
+  birth: StreamBirth = {},
+): Promise<Stream> {
+  account.making.set(config.name, config);
+  try {
+    return await makeStream(account, config, birth);
+  } finally {
+    account.making.delete(config.name);
+  }
+}
+
+async function makeStream(
+  account: JsAccount,
+  config: StreamConfig,
+  birth: StreamBirth,
+): Promise<Stream> {
+  const { createdNs = account.js.host.clock.nowNs(), begins = true } = birth;
+  const clear = () => clearPlace(account, config);
+  const stream = await openStream(account, config, createdNs, clear).catch(
+    async (error: unknown) => {
+      // What is left when this fails as well is no stream, and goes before the next one of the name.
+      await clear().catch(() => {});
+      throw error;
+    },
+  );
+  try {
+    await prepareStream(stream);
+    if (config.storage === 'file') {
+      await writeStreamMeta(account.js.storeParts(account, config.name), definitionOf(stream));
+    }
+    account.making.delete(config.name);
+    if (begins) begin(stream);
+  } catch (error) {
+    await discard(stream);
+    throw error;
+  }
+  return stream;
+}
+
+/**
+ * Removes what lies where a new stream is to be, and belongs to none: an earlier one that could not be removed. Where names in
+ * capitals are the same to the disk it may belong to another one; then the new one is refused.
+ */
+export async function clearPlace(account: JsAccount, config: StreamConfig): Promise<void> {
+  const { name, storage } = config;
+  const { disk, directory } = account.js.storeParts(account, name);
+  if (storage !== 'file' || (await disk.stat(directory)) === undefined) return;
+  const names = await disk.readdir(dirname(directory));
+  if (!names.includes(name)) {
+    throw apiError('JSStreamStoreFailed', 'its directory belongs to another stream');
+  }
+  const rest = new Stream(account, config, 0n);
+  await (await openStore(rest)).destroy();
+}
+
+/** Undoes what was made of a stream that does not come to be. */
+async function discard(stream: Stream): Promise<void> {
+  const { account, name } = stream;
+  if (account.streams.get(name) === stream) account.streams.delete(name);
+  await stream.stop(true).catch((error: unknown) => {
+    const label = `'${account.name} > ${name}'`;
+    account.js.host.logger.error(
+      `Could not remove what was made of stream ${label}: ${errorText(error)}`,
+    );
+  });
+}
+
+/** The stream with its store and parts; it does not listen yet. */
+export async function openStream(
+  account: JsAccount,
+  config: StreamConfig,
+  createdNs: bigint,
+  clear?: () => Promise<void>,
+): Promise<Stream> {
+  const stream = new Stream(account, config, createdNs);
+  stream.store = await openStore(stream, clear);
+  try {
+    stream.countUsage();
+    stream.ingest = stream.add(new StreamIngest(stream));
+    stream.consumers = stream.add(new StreamConsumers(stream));
+    stream.directGet = stream.add(new DirectGet(stream));
+    stream.sources = stream.add(new Sources(stream));
+    followMirror(stream);
+  } catch (error) {
+    await stream.stop(false).catch(() => {});
+    throw error;
+  }
+  return stream;
+}
+
+/** It finds out what a restart forgot: message ids, and how far its sources were read. */
+export async function prepareStream(stream: Stream): Promise<void> {
+  await stream.ingest.recover();
+  await stream.sources.recover();
+}
+
+/** From now on it is one of the account's, and messages and requests come in. Throws when it can not listen. */
+export function begin(stream: Stream): void {
+  stream.account.streams.set(stream.name, stream);
+  stream.setLeads(true);
+  stream.consumers.start();
+}
+
+/** A mirror stays one until it is promoted: then the stream takes messages of its own. */
+function followMirror(stream: Stream): void {
+  const { mirror } = stream.config;
+  if (mirror !== undefined && stream.mirror === undefined) {
+    stream.mirror = stream.add(new Mirror(stream, mirror));
+  } else if (mirror === undefined && stream.mirror !== undefined) {
+    stream.mirror.stop();
+    stream.remove(stream.mirror);
+    stream.mirror = undefined;
+  }
+}
+
+export function openStore(stream: Stream, clear?: () => Promise<void>): Promise<StreamStore> {
+  const { account, config, committer } = stream;
+  const { host } = account.js;
+  if (config.storage === 'memory') {
+    const { clock, scheduler } = host;
+    return openMemoryStore({ committer, clock, scheduler }, storeConfigOf(config), stream);
+  }
+  const parts = {
+    ...account.js.storeParts(account, config.name),
+    committer,
+    beforeMending: () => markDamaged(stream),
+    keepsExpired: account.js.cluster !== undefined && config.num_replicas > 1,
+  };
+  return openFileStore(parts, storeConfigOf(config), stream, clear);
+}
+
+/** What `meta.inf` says of it; `config`: what it is to be. */
+export function definitionOf({ config: now, createdNs }: Stream, config = now): Buffer {
+  return Buffer.from(goJson({ Created: rfc3339(createdNs), ...config }), 'utf8');
+}
+
+/**
+ * Changes the configuration to one that passed every check. The definition is written in the group in which the store
+ * begins to follow it, and the stream's parts follow in the same moment. Rejects when that fails; then nothing has changed.
+ */
+export async function updateStream(stream: Stream, config: StreamConfig): Promise<void> {
+  const finish = await changeConfig(stream, config);
+  await finish();
+}
+
+/**
+ * The first half of `updateStream`; `alongside` is written with the definition. Resolves with the second half, which reads
+ * and removes messages.
+ */
+export async function changeConfig(
+  stream: Stream,
+  config: StreamConfig,
+  alongside?: WriteMeta,
+): Promise<() => Promise<void>> {
+  const { account, consumers } = stream;
+  const { retention } = stream.config;
+  checkParts(stream, config);
+  let collect: WriteMeta = () => {};
+  if (config.storage === 'file') {
+    const parts = account.js.storeParts(account, config.name);
+    collect = await encodeStreamMeta(parts, definitionOf(stream, config));
+  }
+  // A follower may be passing through configurations of the past.
+  const cleanUp = stream.replica?.group.leads === false ? undefined : prepareCleanup(stream);
+  await stream.store.updateConfig(storeConfigOf(config), {
+    collect(group) {
+      collect(group);
+      alongside?.(group);
+    },
+    apply() {
+      stream.useConfig(config);
+      followMirror(stream);
+    },
+  });
+  return async () => {
+    // Sources that are new are followed once it is known where they were left: the answer tells of them.
+    await stream.sources.recover();
+    cleanUp?.();
+    if (retention !== config.retention) await consumers.retention.onChanged();
+  };
+}
+
+/** Throws for what a part would choke on: once the change is durable it is too late. */
+function checkParts(stream: Stream, config: StreamConfig): void {
+  const { random } = stream.account.js.host;
+  new IngestRules(config, random);
+  for (const source of config.sources ?? []) new SourceTransforms(source, random);
+}

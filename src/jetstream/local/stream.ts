@@ -1,0 +1,219 @@
+/**
+ * A stream: its configuration, its store, the way in (ingest), and its consumers. Owner of its state is the
+ * loop that the stream lives on.
+ *
+ * What happens to a message: ingest.ts takes it from the publisher in the middle of its delivery, checks
+ * it and stages it in the store. When the commit is durable the store applies it and tells the stream
+ * (`onStored`), which passes it on: to ingest (acknowledgement, duplicates, republish) and to the consumers
+ * (pending counts, delivery). Nothing is told before it is durable.
+ *
+ * Parts that are made elsewhere hang on the stream by small interfaces (StreamPart), told in the order in
+ * which they were added: ingest first, consumers, then mirrors, sources and direct get.
+ */
+
+import { errorText } from '../../base/error-text.ts';
+import { runAll } from '../../base/run-all.ts';
+import type { Committer } from '../../store/committer.ts';
+import { DeferredCommitter } from '../../store/raft/deferred-committer.ts';
+import type {
+  DamageReport,
+  PurgeRequest,
+  RemovalReason,
+  StoreConfig,
+  StoreListener,
+  StreamStore,
+} from '../../store/stream-store.ts';
+import type { StreamReplica } from '../replication/stream/stream-replica.ts';
+import type { StreamConsumers } from '../consumer/stream-consumers.ts';
+import type { JsAccount } from './js-account.ts';
+import type { Mirror } from '../sourcing/mirror.ts';
+import type { Sources } from '../sourcing/sources.ts';
+import { isOfMessages, markDamaged } from '../stream/damage-mark.ts';
+import type { DirectGet } from '../stream/direct/direct-get.ts';
+import type { StreamIngest } from '../stream/ingest.ts';
+import type { StreamConfig } from '../config/stream-config.ts';
+
+/** What hangs on a stream hears what its store applied. All optional; never called from inside `stage`. */
+export interface StreamPart {
+  onStored?(sequence: number, subject: string, size: number): void;
+  onRemoved?(sequence: number, subject: string, size: number, reason: RemovalReason): void;
+  onMarkerDue?(subject: string, reason: 'MaxAge'): void;
+  /** Everything of a commit was applied: replies may go out, deliveries may begin. */
+  onCommitted?(): void;
+  onFailed?(error: Error): void;
+  /** The configuration changed; `stream.config` is the new one. */
+  onConfig?(old: StreamConfig): void;
+  /** It begins to serve on this server, or ends to. */
+  onLeader?(leads: boolean): void;
+  /** A file of its messages is damaged. */
+  onSuspect?(): void;
+  /** The stream ends: stop timers and subscriptions. `deleted`: for good. */
+  stop?(deleted: boolean): void | Promise<void>;
+}
+
+export class Stream implements StoreListener {
+  readonly account: JsAccount;
+  config: StreamConfig;
+  /** Nanoseconds since 1970. */
+  readonly createdNs: bigint;
+  /** These are set before anything else sees the stream (stream-life.ts). */
+  store!: StreamStore;
+  ingest!: StreamIngest;
+  consumers!: StreamConsumers;
+  directGet!: DirectGet;
+  mirror: Mirror | undefined;
+  sources!: Sources;
+  /** What its store writes through. */
+  readonly committer: Committer;
+  /** While it is a member of a Raft group. */
+  replica: StreamReplica | undefined;
+  /** It takes messages here: it is alone, or leads its group. */
+  leads = false;
+  /** Closed or deleted: whoever awaited something looks here before going on. */
+  closed = false;
+  /** It was told where to begin when it was opened: said of it while it is empty. */
+  beginsGiven: boolean;
+  private readonly parts: StreamPart[] = [];
+  /** Bytes that the account counts for this stream. */
+  private countedBytes = 0;
+  /** Damage that was found, for health and monitoring; bounded. */
+  readonly damage: DamageReport[] = [];
+
+  constructor(account: JsAccount, config: StreamConfig, createdNs: bigint) {
+    this.account = account;
+    this.config = config;
+    this.createdNs = createdNs;
+    const { committer, host } = account.js;
+    const isAlone = host.options.cluster.port === 0 && host.options.gateway.port === 0;
+    this.committer = isAlone ? committer : new DeferredCommitter(committer, host);
+    this.beginsGiven = (config.first_seq ?? 0n) > 0n;
+  }
+
+  get name(): string {
+    return this.config.name;
+  }
+
+  /** For the log. */
+  get label(): string {
+    return `'${this.account.name} > ${this.name}'`;
+  }
+
+  /** Throws when it can not listen. */
+  setLeads(leads: boolean): void {
+    if (leads === this.leads) return;
+    this.leads = leads;
+    for (const part of this.parts) part.onLeader?.(leads);
+    if (leads) this.account.js.upstreams.onStream(this);
+  }
+
+  add<Part extends StreamPart>(part: Part): Part {
+    this.parts.push(part);
+    return part;
+  }
+
+  remove(part: StreamPart): void {
+    const at = this.parts.indexOf(part);
+    if (at >= 0) this.parts.splice(at, 1);
+  }
+
+  /** The new configuration is durable and the store follows it. */
+  useConfig(config: StreamConfig): void {
+    const old = this.config;
+    this.config = config;
+    for (const part of this.parts) part.onConfig?.(old);
+  }
+
+  /** Removes messages, durably, and moves consumers over them. Resolves with how many. */
+  async purge(request: PurgeRequest, store = this.store): Promise<number> {
+    const purged = await store.purge(request);
+    // What is proposed comes here again on every member, with the local store.
+    if (store !== this.replica?.store) await this.consumers.afterPurge(request);
+    return purged;
+  }
+
+  /** Ends everything but the files; `deleted` also those. */
+  async stop(deleted: boolean): Promise<void> {
+    if (this.closed) return;
+    this.closed = true;
+    await runAll([
+      ...[...this.parts].reverse().map((part) => () => part.stop?.(deleted)),
+      () => this.countUsage(0),
+      () => (deleted ? this.store.destroy() : this.store.close()),
+      () => (this.replica === undefined ? undefined : this.committer.close()),
+    ]);
+  }
+
+  /** Tells the account how much the stream holds; `bytes`: what it is about to hold. */
+  countUsage(bytes = this.store.state().bytes): void {
+    this.account.usage.add(this.config.storage, bytes - this.countedBytes);
+    this.countedBytes = bytes;
+  }
+
+  // ---- StoreListener ----
+
+  onStored(sequence: number, subject: string, size: number): void {
+    for (const part of this.parts) part.onStored?.(sequence, subject, size);
+  }
+
+  onRemoved(sequence: number, subject: string, size: number, reason: RemovalReason): void {
+    for (const part of this.parts) part.onRemoved?.(sequence, subject, size, reason);
+  }
+
+  /** A purge of everything: all messages through this sequence are gone at once. */
+  onPurged(through: number): void {
+    this.consumers.onAllPurged(through);
+  }
+
+  onMarkerDue(subject: string, reason: 'MaxAge'): void {
+    for (const part of this.parts) part.onMarkerDue?.(subject, reason);
+  }
+
+  onCommitted(): void {
+    if (!this.closed) this.countUsage();
+    for (const part of this.parts) part.onCommitted?.();
+  }
+
+  onFailed(error: Error): void {
+    for (const part of this.parts) part.onFailed?.(error);
+  }
+
+  onSuspect(file: string): void {
+    if (!isOfMessages({ file })) return;
+    void markDamaged(this);
+    for (const part of this.parts) part.onSuspect?.();
+  }
+
+  onDamage(report: DamageReport): void {
+    this.onSuspect(report.file);
+    if (this.damage.length < damageMax) this.damage.push(report);
+    this.account.onDamage(this, report);
+  }
+
+  onLimitsStalled(file: string, error: Error): void {
+    const text = `JetStream stream ${this.label} exceeds its limits until ${file} can be read`;
+    this.account.js.warnOfLimits(`${text}: ${errorText(error)}`, 'error');
+  }
+}
+
+const damageMax = 100;
+
+/** What the store needs to know of a configuration. */
+export function storeConfigOf(config: StreamConfig): StoreConfig {
+  return {
+    name: config.name,
+    subjects: config.subjects ?? [],
+    retention: config.retention,
+    discard: config.discard,
+    discardNewPerSubject: config.discard_new_per_subject === true,
+    maxMsgs: Number(config.max_msgs),
+    maxBytes: Number(config.max_bytes),
+    maxMsgsPerSubject: Number(config.max_msgs_per_subject),
+    maxMsgSize: config.max_msg_size ?? -1,
+    maxAgeNs: config.max_age,
+    compression: config.compression,
+    firstSequence: Number(config.first_seq ?? 0n),
+    allowMsgTtl: config.allow_msg_ttl,
+    allowMsgSchedules: config.allow_msg_schedules === true,
+    subjectDeleteMarkerTtlNs: config.subject_delete_marker_ttl ?? 0n,
+  };
+}

@@ -1,0 +1,212 @@
+/** Infos of streams and consumers in a cluster, and how servers ask each other for them: `$JSC.SI` and `$JSC.CI`. */
+
+import { Buffer } from 'node:buffer';
+import { parseObject } from '../../../base/foreign-json.ts';
+import { goJson } from '../../../base/go-json.ts';
+import { inLanes } from '../../../base/in-lanes.ts';
+import { rfc3339, zeroTimeText } from '../../../base/rfc3339.ts';
+import type { Subscription } from '../../../subject/subscription.ts';
+import { wireSubject } from '../../../subject/tokens.ts';
+import { isValidLiteralSubject } from '../../../subject/validate.ts';
+import { consumerStateOf } from '../../backup/restored-consumer.ts';
+import type { BackedUpConsumer } from '../../backup/send-snapshot.ts';
+import { streamConfigOf } from '../../config/decode-config.ts';
+import { listedInfo } from '../../consumer/told-info.ts';
+import type { Stream } from '../../local/stream.ts';
+import { type StreamInfo, streamInfo, streamState } from '../../local/stream-info.ts';
+import type { JetStreamCluster } from '../jetstream-cluster.ts';
+import { type Assignment, accountOf } from '../group/assignment.ts';
+import { holdersOf, without } from '../place/peer-sets.ts';
+import { decodeStoreEnd, storeEndQuestion } from '../store-end.ts';
+import { dutyFor, suspicionMs } from '../who-answers.ts';
+
+const noPayload = Buffer.alloc(0);
+/** Its leader may not have listened yet. */
+const askAgainMs = 1000;
+/** For what was assigned a moment ago. */
+const openingMs = 20;
+/** Questions that wait for a leader. */
+const waitingMax = 10_000;
+const forBackup = { together: 64, timeoutMs: 4000 } as const;
+
+function subjectOf(assignment: Assignment): string {
+  const stream = `${accountOf(assignment)}.${assignment.stream}`;
+  return wireSubject(
+    assignment.kind === 'stream' ? `$JSC.SI.${stream}` : `$JSC.CI.${stream}.${assignment.name}`,
+  );
+}
+
+export class AssetInfos {
+  private readonly cluster: JetStreamCluster;
+  private waiting = 0;
+
+  constructor(cluster: JetStreamCluster) {
+    this.cluster = cluster;
+  }
+
+  /** Adds what the assignments know: the group, consumers on other servers, and changes that are not complete. */
+  complete({ account, name }: Stream, info: StreamInfo): StreamInfo {
+    const { meta, peers } = this.cluster;
+    const assignment = meta.applied.stream(account.name, name);
+    if (assignment === undefined) return info;
+    const { placement, retention } = assignment.config;
+    return {
+      ...info,
+      config: streamConfigOf({ ...info.config, placement, retention }),
+      state: { ...info.state, consumer_count: meta.applied.consumerCount(account.name, name) },
+      cluster: peers.clusterInfo(assignment),
+    };
+  }
+
+  /** Of one that runs nowhere. */
+  withoutState(assignment: Assignment): object {
+    const { peers, js } = this.cluster;
+    const { config, created } = assignment;
+    const end = { cluster: peers.clusterInfo(assignment), ts: rfc3339(js.host.clock.nowNs()) };
+    if (assignment.kind === 'stream') {
+      const ends = { first_seq: 0, first_ts: zeroTimeText, last_seq: 0, last_ts: zeroTimeText };
+      return {
+        config,
+        created,
+        state: { messages: 0, bytes: 0, ...ends, consumer_count: 0 },
+        ...end,
+      };
+    }
+    const none = { consumer_seq: 0, stream_seq: 0 };
+    return {
+      ...{ stream_name: assignment.stream, name: assignment.name, created, config },
+      ...{ delivered: none, ack_floor: none, num_ack_pending: 0, num_redelivered: 0 },
+      ...{ num_waiting: 0, num_pending: 0, ...end },
+    };
+  }
+
+  /** The JSON that its leader answers; empty when none does, or it is deleted meanwhile. */
+  async ask(assignment: Assignment, timeoutMs: number, isNew = false): Promise<string> {
+    const { questions, meta } = this.cluster;
+    let json = '';
+    const take = (answer: Buffer): boolean => {
+      json = answer.toString('utf8');
+      return true;
+    };
+    for (let leftMs = timeoutMs; leftMs > 0 && json === ''; leftMs -= askAgainMs) {
+      if (meta.applied.current(assignment) === undefined) break;
+      await questions.ask(
+        subjectOf(assignment),
+        noPayload,
+        Math.min(leftMs, askAgainMs),
+        take,
+        isNew ? openingMs : undefined,
+      );
+    }
+    return json;
+  }
+
+  /** Whether the stores of these members have the stream up to that sequence. */
+  async haveReached(
+    stream: Assignment,
+    peers: readonly string[],
+    sequence: number,
+  ): Promise<boolean> {
+    const open = new Set(peers);
+    await this.cluster.questions.ask(
+      subjectOf(stream),
+      storeEndQuestion,
+      askAgainMs,
+      (answer) => {
+        const { peer, lastSequence } = decodeStoreEnd(answer);
+        if (lastSequence < sequence) return true;
+        open.delete(peer);
+        return open.size === 0;
+      },
+      openingMs,
+    );
+    return open.size === 0;
+  }
+
+  /** Whether another server that is to hold the stream's data runs it. */
+  async runsElsewhere(stream: Assignment): Promise<boolean> {
+    const others = without(holdersOf(stream.group), [this.cluster.self]);
+    let isFound = false;
+    await this.cluster.questions.ask(subjectOf(stream), storeEndQuestion, askAgainMs, (answer) => {
+      const { peer, lastSequence } = decodeStoreEnd(answer);
+      // Of an older nats-server only the leader answers, and does not name itself.
+      isFound = peer === '' ? lastSequence > 0 : others.includes(peer);
+      return isFound;
+    });
+    return isFound;
+  }
+
+  /**
+   * For a backup. Of one that another server leads only its info is known: it will deliver again what is above its
+   * floor of acknowledgements, as with nats-server. Rejects when one does not answer.
+   */
+  consumersOf({ account, name: stream }: Stream): Promise<BackedUpConsumer[]> {
+    const { meta, assets } = this.cluster;
+    return inLanes(
+      [...meta.applied.consumers(account.name, stream)],
+      forBackup.together,
+      async (assignment) => {
+        const { name, config } = assignment;
+        const local = assets.of(assignment)?.consumer;
+        if (local?.leads) return local;
+        const info = parseObject(await this.ask(assignment, forBackup.timeoutMs));
+        if (info === undefined)
+          throw new Error(`failed to get consumer state for '${stream} > ${name}'`);
+        const { ack_floor, delivered, num_ack_pending } = info;
+        const state = consumerStateOf({
+          ack_floor,
+          delivered: num_ack_pending ? ack_floor : delivered,
+        });
+        return { name, config, encodeState: () => state };
+      },
+    );
+  }
+
+  /** Answers for whatever has its name on this server. */
+  serve(named: Assignment): Subscription | undefined {
+    const { system, assets, self } = this.cluster;
+    if (!isValidLiteralSubject(subjectOf(named))) return undefined;
+    return system.subscribe(subjectOf(named), (_subject, reply, _header, payload) => {
+      if (!isValidLiteralSubject(reply)) return;
+      const asked: { state?: unknown } | undefined =
+        payload.length > 0 ? parseObject(payload.toString()) : undefined;
+      const stream = assets.of(named)?.stream;
+      if (asked?.state !== true) void this.answer(named, reply);
+      else if (stream !== undefined) this.send(reply, { peer: self, state: streamState(stream) });
+    });
+  }
+
+  private async answer(named: Assignment, reply: string): Promise<void> {
+    const { cluster } = this;
+    const { assets, delays, meta } = cluster;
+    const consumer = named.kind === 'consumer' ? named.name : undefined;
+    const duty = () =>
+      dutyFor(cluster, { account: accountOf(named), stream: named.stream, consumer });
+    if (this.waiting >= waitingMax) return;
+    this.waiting++;
+    await delays.until(
+      () => duty() === 'none' || (duty() === 'handle' && !assets.isChanging(named)),
+      suspicionMs,
+    );
+    this.waiting--;
+    const assignment = meta.applied.current(named);
+    if (
+      assignment === undefined ||
+      cluster.isStopped ||
+      duty() === 'none' ||
+      duty() === 'unsettled'
+    )
+      return;
+    const asset = assets.of(assignment);
+    const offline_reason = assets.offlineReasonOf(assignment);
+    if (asset?.consumer !== undefined) this.send(reply, listedInfo(asset.consumer));
+    else if (asset !== undefined)
+      this.send(reply, { ...streamInfo(asset.stream, asset.stream.config), domain: undefined });
+    else if (offline_reason !== undefined)
+      this.send(reply, { ...this.withoutState(assignment), offline_reason });
+  }
+
+  private send(reply: string, answer: object): void {
+    this.cluster.system.publish(reply, Buffer.from(goJson(answer), 'utf8'));
+  }
+}

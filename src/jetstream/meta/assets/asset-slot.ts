@@ -1,0 +1,112 @@
+/** One name of a stream or consumer on this server: what runs under it, who waits for an answer, and why it failed. */
+import { errorText } from '../../../base/error-text.ts';
+import type { Subscription } from '../../../subject/subscription.ts';
+import type { JetStreamCluster } from '../jetstream-cluster.ts';
+import type { Assignment, MetaOp } from '../group/assignment.ts';
+import type { OpOrigin } from '../group/meta-group.ts';
+import { History } from '../reconcile/history.ts';
+import { OwedAnswers } from './owed-answers.ts';
+import type { RunningAsset } from './running-asset.ts';
+
+export interface SlotParts<A extends Assignment> {
+  readonly account: string;
+  /** As the log names it. */
+  readonly label: string;
+  /** To whatever servers. */
+  assigned(): A | undefined;
+  retryLater(): void;
+}
+
+export class AssetSlot<A extends Assignment = Assignment> {
+  readonly cluster: JetStreamCluster;
+  readonly answers: OwedAnswers;
+  readonly history: History;
+  running: RunningAsset | undefined;
+  problem: string | undefined;
+  /** The name of a group that was assigned a moment ago, and has not been opened here. */
+  newGroup: string | undefined;
+  private readonly parts: SlotParts<A>;
+  private infoSub: Subscription | undefined;
+
+  constructor(cluster: JetStreamCluster, parts: SlotParts<A>) {
+    this.cluster = cluster;
+    this.parts = parts;
+    this.answers = new OwedAnswers(cluster);
+    this.history = new History(cluster.self);
+  }
+
+  get label(): string {
+    return this.parts.label;
+  }
+
+  get assigned(): A | undefined {
+    return this.parts.assigned();
+  }
+
+  /** What this server is to run. */
+  get wanted(): A | undefined {
+    const { assigned } = this;
+    return assigned?.group.peers.includes(this.cluster.self) ? assigned : undefined;
+  }
+
+  get isEmpty(): boolean {
+    return (this.running ?? this.wanted ?? this.infoSub) === undefined && !this.history.hasEnded;
+  }
+
+  note(op: MetaOp, before: Assignment | undefined, origin: OpOrigin): void {
+    const { group } = op.assignment;
+    const isMember = group.peers.includes(this.cluster.self);
+    if (isMember && origin.age !== 'replayed') this.answers.add(op, before, this.running);
+    if (origin.age === 'news' && group.name !== before?.group.name)
+      this.newGroup = isMember ? group.name : undefined;
+    this.history.onApplied(op, before, origin);
+  }
+
+  /** `work` resolves with false when it has to be done again. Never rejects. */
+  async attempt(work: () => Promise<boolean>): Promise<boolean> {
+    const owed = this.answers.owed();
+    try {
+      this.listen();
+      if (!(await work())) return false;
+      this.listen();
+      this.problem = undefined;
+      this.answers.onFollowed(owed, this.running);
+    } catch (error) {
+      this.fail(error);
+    }
+    return true;
+  }
+
+  fail(error: unknown): void {
+    const { cluster, parts } = this;
+    if (cluster.isStopped) return;
+    this.listen();
+    this.answers.onFailed(error);
+    // An account that comes has its streams looked at.
+    if (this.wanted === undefined && cluster.js.account(parts.account) === undefined) return;
+    const problem = errorText(error);
+    if (problem !== this.problem)
+      cluster.js.host.logger.warn(
+        `JetStream cluster could not follow the assignment of '${parts.label}': ${problem}`,
+      );
+    this.problem = problem;
+    parts.retryLater();
+  }
+
+  /** For questions of other servers, as long as it is assigned to this one. */
+  private listen(): void {
+    const { wanted, cluster } = this;
+    if (wanted !== undefined) this.infoSub ??= cluster.infos.serve(wanted);
+    else if (this.infoSub !== undefined) {
+      cluster.system.unsubscribe(this.infoSub);
+      this.infoSub = undefined;
+    }
+  }
+
+  /** What ran here has stopped, or is about to. */
+  release(): void {
+    const { running } = this;
+    this.running = undefined;
+    if (running !== undefined) this.cluster.tell((part) => part.onAssetGone?.(running));
+  }
+}

@@ -1,0 +1,114 @@
+/**
+ * A restore in a cluster. The preferred server takes the backup as a single server would. Then the stream follows its
+ * assignment, with this server as the first member, and the meta leader is asked to assign its consumers. The last
+ * chunk is answered when all that is done.
+ */
+import { utf8FromLatin1 } from '../../../base/go-json.ts';
+import { rfc3339 } from '../../../base/rfc3339.ts';
+import { checkServerRoom } from '../../local/account-limits.ts';
+import { beginRestore } from '../../api/stream-restore.ts';
+import { ApiError } from '../../errors/api-error.ts';
+import type { RestoreSession } from '../../backup/restore-session.ts';
+import { consumerEntry } from '../../backup/send-snapshot.ts';
+import { apiError } from '../../errors/error-table.ts';
+import type { JsAccount } from '../../local/js-account.ts';
+import type { Stream } from '../../local/stream.ts';
+import { reportFailure, reportRestored } from '../assign/member-requests.ts';
+import type { JetStreamCluster } from '../jetstream-cluster.ts';
+import { createdNsOf } from '../group/asset-id.ts';
+import type { StreamAssignment } from '../group/assignment.ts';
+
+/** For the other members to have the messages; they go on fetching after that. */
+const copiedWithinMs = 30_000;
+const lookAgainMs = 50;
+const askAgainMs = 2000;
+
+export class AssignedRestore {
+  readonly assignment: StreamAssignment;
+  state: 'taking' | 'spreading' | 'done' | 'failed' = 'taking';
+  private readonly cluster: JetStreamCluster;
+  private readonly account: JsAccount;
+  private readonly session: RestoreSession | undefined;
+
+  constructor(cluster: JetStreamCluster, account: JsAccount, assignment: StreamAssignment) {
+    const { config, client } = assignment;
+    const { answers } = cluster;
+    this.cluster = cluster;
+    this.account = account;
+    this.assignment = assignment;
+    try {
+      checkServerRoom(cluster.js, config);
+      this.session = beginRestore(
+        account,
+        config,
+        { ...client, alts: undefined },
+        {
+          createdNs: createdNsOf(assignment),
+          spread: (stream) => this.spread(stream),
+          onEnd: () => this.end(apiError('JSStreamRestore', 'the backup was not taken')),
+        },
+      );
+    } catch (error) {
+      if (!(error instanceof ApiError)) throw error;
+      this.end(error);
+      return;
+    }
+    const deliver_subject = utf8FromLatin1(this.session.subject);
+    void answers
+      .whenAnnounced(assignment)
+      .then(() => answers.send(assignment, 'stream_restore_response', { deliver_subject }));
+  }
+
+  cancel(): void {
+    void this.session?.cancel();
+  }
+
+  /** `error` counts if the stream has not come to be. */
+  private end(error: ApiError): void {
+    const { cluster, assignment } = this;
+    const isAssigned = cluster.meta.applied.current(assignment)?.created === assignment.created;
+    if (this.state === 'taking' && isAssigned) reportFailure(cluster, assignment, 'restore', error);
+    this.enter(this.state === 'taking' ? 'failed' : 'done');
+  }
+
+  private enter(state: AssignedRestore['state']): void {
+    this.state = state;
+    this.cluster.assets.revisit(this.account.name, this.assignment.stream);
+  }
+
+  private async spread(stream: Stream): Promise<void> {
+    const { cluster, assignment, account } = this;
+    const { delays, meta } = cluster;
+    const { lastSequence } = stream.store.state();
+    const consumers = [...stream.consumers.listed()].map((one) => ({
+      consumer: one.name,
+      created: rfc3339(one.createdNs),
+      ...consumerEntry(one, lastSequence),
+    }));
+    const isOver = (): boolean => stream.closed || account.life.isClosed || cluster.isStopped;
+    const assignmentOf = ({ consumer }: { consumer: string }) =>
+      meta.applied.consumer(account.name, stream.name, consumer);
+    this.enter('spreading');
+    const { clock } = cluster.js.host;
+    const endMs = clock.monotonicMs() + copiedWithinMs;
+    while (!isOver() && clock.monotonicMs() < endMs && !(await this.isCopied(stream, lastSequence)))
+      await delays.wait(lookAgainMs);
+    while (!isOver() && !consumers.every(assignmentOf)) {
+      for (const one of consumers) if (!assignmentOf(one)) reportRestored(cluster, assignment, one);
+      await delays.until(() => isOver() || consumers.every(assignmentOf), askAgainMs);
+    }
+    if (isOver()) throw new Error('the stream was stopped');
+    const assigned = consumers.flatMap((one) => assignmentOf(one) ?? []);
+    await Promise.all(assigned.map((one) => cluster.infos.ask(one, askAgainMs, true)));
+    await cluster.answers.whenAnnounced(assignment);
+  }
+
+  private async isCopied({ leads, replica }: Stream, lastSequence: number): Promise<boolean> {
+    const { peers, infos } = this.cluster;
+    if (replica === undefined) return leads;
+    const online = this.assignment.group.peers.filter((peer) => !peers.isOffline(peer));
+    const { members, leader } = replica.group.core;
+    if (leader === '' || !online.every((peer) => members.peers.includes(peer))) return false;
+    return infos.haveReached(this.assignment, online, lastSequence);
+  }
+}

@@ -1,0 +1,249 @@
+/**
+ * Brings the streams and consumers of this server in line with the assignments. An op only marks what it is about;
+ * the work compares what is there with what is assigned by then (reconcile/). So a start, a catch-up, a snapshot,
+ * an account that comes late and a second try after a failure all take the same way.
+ */
+import { namesIn } from '../../../platform/read-if-there.ts';
+import { storeNames } from '../../../store/format/meta-files.ts';
+import type { Consumer } from '../../consumer/consumer.ts';
+import type { ConsumerCluster } from '../../consumer/consumer-cluster.ts';
+import type { Stream } from '../../local/stream.ts';
+import { reportUnused } from '../assign/member-requests.ts';
+import type { LocalAsset } from '../cluster-part.ts';
+import type { JetStreamCluster } from '../jetstream-cluster.ts';
+import { type Assignment, accountOf, isReplicated, type MetaOp } from '../group/assignment.ts';
+import type { Assignments } from '../group/assignments.ts';
+import type { OpOrigin } from '../group/meta-group.ts';
+import { GroupFolders } from '../reconcile/group-folders.ts';
+import { Quarantine } from '../reconcile/quarantine.ts';
+import type { ClusterView } from '../reconcile/run.ts';
+import { type ReconcilerParts, StreamReconciler } from '../reconcile/stream-reconciler.ts';
+import { isOffline } from '../who-answers.ts';
+import type { AssetSlot } from './asset-slot.ts';
+import { answerRemoval } from './owed-answers.ts';
+
+/** The name of a stream has no dot. */
+const keyOf = (account: string, stream: string): string => `${stream}.${account}`;
+
+export class LocalAssets implements ConsumerCluster {
+  readonly groupFolders: GroupFolders;
+  private readonly parts: ReconcilerParts;
+  private readonly cluster: JetStreamCluster;
+  private readonly reconcilers = new Map<string, StreamReconciler>();
+  private readonly due = new Set<StreamReconciler>();
+  /** Those that were told to wait for the meta group. */
+  private readonly doubting = new Set<Stream>();
+
+  constructor(cluster: JetStreamCluster) {
+    const { committer, storeDir, host } = cluster.js;
+    const { disk, clock, logger } = host;
+    const view = viewOf(cluster);
+    const quarantine = new Quarantine({ disk, clock, logger, committer, storeDir });
+    this.cluster = cluster;
+    this.groupFolders = new GroupFolders({
+      disk,
+      logger,
+      quarantine,
+      view,
+      storeDir,
+      path: cluster.groupsPath,
+      inUse: () => groupsInUse(cluster),
+    });
+    this.parts = {
+      cluster,
+      view,
+      quarantine,
+      groupFolders: this.groupFolders,
+      complete: new WeakSet(),
+      revisit: (account, stream) => this.revisit(account, stream),
+    };
+  }
+
+  of(assignment: Assignment): LocalAsset | undefined {
+    return this.slotOf(assignment)?.running;
+  }
+
+  *all(): Generator<LocalAsset> {
+    for (const reconciler of this.reconcilers.values()) {
+      for (const { running } of reconciler.slots()) if (running !== undefined) yield running;
+    }
+  }
+
+  /** Why this server has failed to follow the assignment. */
+  problemOf(assignment: Assignment): string | undefined {
+    return this.slotOf(assignment)?.problem;
+  }
+
+  /** Why it does not run here, and will not in a moment. */
+  offlineReasonOf(assignment: Assignment): string | undefined {
+    const ofStream = this.cluster.js.account(accountOf(assignment))?.offline.get(assignment.stream);
+    return assignment.unsupported ?? ofStream ?? this.problemOf(assignment);
+  }
+
+  /** This server is taking the backup from which its stream is made. */
+  awaitsBackup(assignment: Assignment): boolean {
+    return this.reconcilerOf(assignment)?.restore?.state === 'taking';
+  }
+
+  /** Its newest assignment is not followed yet. */
+  isChanging(assignment: Assignment): boolean {
+    const slot = this.slotOf(assignment);
+    return (
+      slot?.running !== undefined &&
+      slot.problem === undefined &&
+      slot.running.assignment !== slot.wanted
+    );
+  }
+
+  private slotOf(assignment: Assignment): AssetSlot | undefined {
+    return this.reconcilerOf(assignment)?.find(assignment);
+  }
+
+  private reconcilerOf(assignment: Assignment): StreamReconciler | undefined {
+    return this.reconcilers.get(keyOf(accountOf(assignment), assignment.stream));
+  }
+
+  private reconciler(account: string, stream: string): StreamReconciler {
+    const key = keyOf(account, stream);
+    const reconciler =
+      this.reconcilers.get(key) ?? new StreamReconciler(this.parts, account, stream);
+    this.reconcilers.set(key, reconciler);
+    this.due.add(reconciler);
+    return reconciler;
+  }
+
+  /** Undefined: this server has nothing to do with its stream. */
+  private mark(assignment: Assignment): AssetSlot | undefined {
+    const { js, self } = this.cluster;
+    const { stream, group } = assignment;
+    const account = accountOf(assignment);
+    const isHere =
+      group.peers.includes(self) ||
+      this.reconcilers.has(keyOf(account, stream)) ||
+      js.account(account)?.streams.has(stream);
+    return isHere ? this.reconciler(account, stream).mark(assignment) : undefined;
+  }
+
+  // ---- what happens ----
+
+  onApplied(op: MetaOp, before: Assignment | undefined, origin: OpOrigin): void {
+    const { cluster } = this;
+    const { assignment } = op;
+    this.mark(assignment)?.note(op, before, origin);
+    if (before !== undefined) this.groupFolders.askForSweep();
+    if (origin.age === 'replayed') return;
+    if (op.op === 'remove' && cluster.meta.leads && isOffline(cluster, assignment))
+      answerRemoval(cluster, assignment, true);
+    const account = cluster.js.account(accountOf(assignment));
+    if (before === undefined && assignment.kind === 'stream' && account !== undefined) {
+      cluster.js.upstreams.onStream({ name: assignment.stream, account });
+    }
+  }
+
+  /** A snapshot has taken the place of `before`. */
+  onReplaced(before: Assignments, origin: OpOrigin): void {
+    const { applied } = this.cluster.meta;
+    for (const assignment of before.all()) {
+      const slot = this.mark(assignment);
+      if (applied.current(assignment) === undefined) slot?.history.end('unexplained', origin);
+    }
+    for (const assignment of applied.all())
+      this.mark(assignment)?.note({ op: 'assign', assignment }, before.current(assignment), origin);
+    this.groupFolders.askForSweep();
+  }
+
+  /** From now on what has no assignment is an orphan. */
+  onSure(): void {
+    const { js } = this.cluster;
+    for (const reconciler of this.reconcilers.values())
+      this.reconciler(reconciler.accountName, reconciler.name).markStream();
+    for (const name of js.accounts.keys()) this.onAccount(name);
+    for (const name of new Set(js.unserved.map(({ account }) => account)))
+      void this.visitUnserved(name);
+  }
+
+  /** It may have been purged while this server was away. */
+  private async visitUnserved(account: string): Promise<void> {
+    const { host, storeDir } = this.cluster.js;
+    const directory = `${storeDir}/${account}/${storeNames.streams}`;
+    for (const name of await namesIn(host.disk, directory).catch(() => []))
+      this.revisit(account, name);
+  }
+
+  onAccount(name: string): void {
+    const { js, meta } = this.cluster;
+    const account = js.account(name);
+    for (const stream of account ? [...account.streams.keys(), ...account.offline.keys()] : [])
+      this.reconciler(name, stream).markStream();
+    for (const assignment of meta.applied.streams(name)) this.mark(assignment);
+    this.proceed();
+  }
+
+  /** Has a stream and its consumers looked at again. */
+  revisit(account: string, stream: string): void {
+    this.reconciler(account, stream).markStream();
+    this.proceed();
+  }
+
+  /** Begins the work that is due, if the assignments can be followed. */
+  proceed(): void {
+    const { meta, isStopped } = this.cluster;
+    if (isStopped) return;
+    if (!meta.isSteady) {
+      if (meta.group.core.isCatchingUp) meta.lookLater();
+      return;
+    }
+    for (const reconciler of this.due) {
+      this.due.delete(reconciler);
+      if (!reconciler.isWorking) void reconciler.work().then(() => this.onWorked(reconciler));
+    }
+    this.groupFolders.sweepIfDue();
+    if (!meta.isUpToDate) return;
+    for (const stream of this.doubting) if (!stream.closed) stream.consumers.onKnown();
+    this.doubting.clear();
+  }
+
+  private onWorked(reconciler: StreamReconciler): void {
+    if (reconciler.isWorking) return;
+    this.groupFolders.sweepIfDue();
+    if (reconciler.isMarked) {
+      this.due.add(reconciler);
+      this.proceed();
+    } else if (reconciler.isEmpty)
+      this.reconcilers.delete(keyOf(reconciler.accountName, reconciler.name));
+  }
+
+  // ---- ConsumerCluster ----
+
+  knowsAll(stream: Stream): boolean {
+    if (this.cluster.meta.isUpToDate) return this.parts.complete.has(stream);
+    this.doubting.add(stream);
+    return false;
+  }
+
+  onUnused({ account, stream, name }: Consumer): void {
+    const assignment = this.cluster.meta.applied.consumer(account.name, stream.name, name);
+    const asset = assignment && this.of(assignment);
+    if (asset !== undefined) reportUnused(this.cluster, asset.assignment);
+  }
+}
+
+function viewOf(cluster: JetStreamCluster): ClusterView {
+  const { meta, self } = cluster;
+  return {
+    self,
+    mayAct: () => meta.isSteady && !cluster.isStopped,
+    isCaughtUp: () => meta.isSure,
+    hasGroupFolder: (name) => cluster.assets.groupFolders.wasFound(name),
+    tombstoneOf: (scope, id) => meta.keeper.tombstones.find(scope, id, self),
+    hasAskedForTombstones: () => meta.keeper.hasAsked,
+    askForTombstones: () => meta.keeper.ask(),
+  };
+}
+
+function groupsInUse({ meta, groups, self }: JetStreamCluster): Set<string> {
+  const names = new Set(groups.all.keys());
+  for (const { group } of meta.applied.all())
+    if (isReplicated(group) && group.peers.includes(self)) names.add(group.name);
+  return names;
+}

@@ -1,0 +1,172 @@
+/**
+ * Clients that wait for a change of one stream or consumer. Every member notes them. Whoever leads when the change is
+ * made, or is the first to lead afterwards, answers and sends the advisory; the others forget them.
+ */
+import { errorText } from '../../../base/error-text.ts';
+import { Advisories } from '../../context/advisories.ts';
+import { ApiError } from '../../errors/api-error.ts';
+import { told } from '../../config/asset-metadata.ts';
+import type { Consumer } from '../../consumer/consumer.ts';
+import { toldInfo } from '../../consumer/told-info.ts';
+import { apiError } from '../../errors/error-table.ts';
+import { LeadershipLost } from '../../errors/leadership-lost.ts';
+import type { Stream } from '../../local/stream.ts';
+import { identityBlock } from '../../stream/stream-identity.ts';
+import { streamInfo } from '../../local/stream-info.ts';
+import { reportFailure } from '../assign/member-requests.ts';
+import type { LocalAsset } from '../cluster-part.ts';
+import type { JetStreamCluster } from '../jetstream-cluster.ts';
+import { type Assignment, accountOf, type MetaOp } from '../group/assignment.ts';
+
+interface Owed {
+  readonly op: MetaOp['op'];
+  readonly assignment: Assignment;
+  /** The op makes it. */
+  readonly isFirst: boolean;
+  /** Of a removal: this server sends the advisory. */
+  readonly tells: boolean;
+  isFollowed: boolean;
+}
+
+/** The oldest have given up long ago. */
+const owedMax = 10_000;
+
+export class OwedAnswers {
+  private readonly cluster: JetStreamCluster;
+  private waiting: Owed[] = [];
+
+  constructor(cluster: JetStreamCluster) {
+    this.cluster = cluster;
+  }
+
+  add(
+    { op, assignment }: MetaOp,
+    before: Assignment | undefined,
+    asset: LocalAsset | undefined,
+  ): void {
+    const { self, peers } = this.cluster;
+    const leader = asset?.replica?.group.core.leader ?? '';
+    if (op === 'remove') {
+      this.waiting = this.waiting.filter((one) => one.op === 'remove');
+      if (leader !== '' && leader !== self && !peers.isOffline(leader)) return;
+    } else if (!isAsked(assignment, before)) return;
+    const first = assignment.group.peers.find((peer) => !peers.isOffline(peer));
+    const tells = asset !== undefined && (leader === self || first === self);
+    if (this.waiting.length >= owedMax) this.waiting.shift();
+    this.waiting.push({ op, assignment, isFirst: before === undefined, tells, isFollowed: false });
+  }
+
+  owed(): readonly Owed[] {
+    return [...this.waiting];
+  }
+
+  /** What these have asked for is done on this server. */
+  onFollowed(owed: readonly Owed[], asset: LocalAsset | undefined): void {
+    for (const one of owed) one.isFollowed = asset !== undefined || one.op === 'remove';
+    for (const { assignment, tells } of this.take((one) => one.isFollowed && one.op === 'remove'))
+      answerRemoval(this.cluster, assignment, tells);
+    if (asset !== undefined) this.settle(asset);
+  }
+
+  onFailed(error: unknown): void {
+    for (const { op, assignment, isFirst, tells } of this.take((one) => !one.isFollowed)) {
+      // For the cluster it is gone.
+      if (op === 'remove') answerRemoval(this.cluster, assignment, tells);
+      else
+        reportFailure(
+          this.cluster,
+          assignment,
+          isFirst ? 'create' : 'update',
+          toldError(assignment, error),
+        );
+    }
+  }
+
+  /** Its group may have got a leader. */
+  settle(asset: LocalAsset): void {
+    const { self, answers } = this.cluster;
+    const { leads, consumer, stream, replica } = asset;
+    if (!leads && (replica?.group.core.leader || self) === self) return;
+    const due = this.take((one) => one.isFollowed);
+    if (!leads) return;
+    for (const owed of due) {
+      const { assignment } = owed;
+      const answered = consumer
+        ? this.answerOfConsumer(consumer, owed)
+        : this.answerOfStream(stream, owed);
+      answered.catch((error: unknown) => {
+        if (error instanceof LeadershipLost) return;
+        answers.send(assignment, `${assignment.kind}_create_response`, {
+          error: toldError(assignment, error).body(),
+        });
+      });
+    }
+  }
+
+  private take(isDue: (one: Owed) => boolean): Owed[] {
+    const due = this.waiting.filter(isDue);
+    if (due.length > 0) this.waiting = this.waiting.filter((one) => !isDue(one));
+    return due;
+  }
+
+  private async answerOfStream(stream: Stream, { op, assignment, isFirst }: Owed): Promise<void> {
+    const { js, answers } = this.cluster;
+    const advisories = new Advisories(js, stream.account.account);
+    // The stream may store its own advisory.
+    const { state } = streamInfo(stream, stream.config);
+    if (isFirst || op === 'update') advisories.stream(isFirst ? 'CREATED' : 'UPDATED', stream.name);
+    await answers.whenAnnounced(assignment);
+    if (stream.closed) throw apiError('JSStreamNotFound');
+    const update = assignment.group.desired?.cancel_move ? 'cancel_move' : 'update';
+    const info = {
+      ...streamInfo(stream, told(stream.config)),
+      state,
+      domain: undefined,
+      did_create: isFirst || undefined,
+    };
+    answers.send(assignment, `stream_${op === 'update' ? update : 'create'}_response`, info);
+  }
+
+  private async answerOfConsumer(consumer: Consumer, { assignment, isFirst }: Owed): Promise<void> {
+    const { answers } = this.cluster;
+    const { sourcing, pause_until } = consumer.config;
+    const reset_seq = sourcing ? await consumer.reset(0n) : undefined;
+    const info = toldInfo(consumer);
+    if (isFirst) consumer.events.created();
+    if (isFirst && consumer.isPaused) consumer.events.paused(true, pause_until);
+    await answers.whenAnnounced(assignment);
+    if (sourcing)
+      answers.send(
+        assignment,
+        'consumer_reset_response',
+        { ...info, reset_seq },
+        identityBlock(consumer.stream),
+      );
+    else answers.send(assignment, 'consumer_create_response', info);
+  }
+}
+
+/** nats-server leaves the last request in copies that it makes for itself. A restore has answers of its own. */
+function isAsked(assignment: Assignment, before: Assignment | undefined): boolean {
+  if (assignment.kind === 'stream' ? assignment.restore_state : assignment.state) return false;
+  return before === undefined || (Boolean(assignment.reply) && assignment.reply !== before.reply);
+}
+
+/** `tells`: with the advisory of a stream; consumers send their own. */
+export function answerRemoval(
+  { js, answers }: JetStreamCluster,
+  assignment: Assignment,
+  tells: boolean,
+): void {
+  const account = js.host.account(accountOf(assignment));
+  if (tells && assignment.kind === 'stream' && account !== undefined)
+    new Advisories(js, account).stream('DELETED', assignment.stream);
+  void answers
+    .whenAnnounced(assignment)
+    .then(() => answers.send(assignment, `${assignment.kind}_delete_response`, { success: true }));
+}
+
+function toldError({ kind }: Assignment, error: unknown): ApiError {
+  if (error instanceof ApiError) return error;
+  return apiError(kind === 'stream' ? 'JSStreamCreate' : 'JSConsumerCreate', errorText(error));
+}

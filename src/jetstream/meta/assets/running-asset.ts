@@ -1,0 +1,174 @@
+/** A stream or consumer that follows its assignment: alone, or as a member of the group that it names. */
+
+import type { Consumer } from '../../consumer/consumer.ts';
+import type { RaftGroupRules } from '../../replication/driver/raft-group.ts';
+import type { RaftTransport } from '../../replication/driver/raft-transport.ts';
+import type { Replica, ReplicaParts } from '../../replication/replica.ts';
+import type { Stream } from '../../local/stream.ts';
+import { begin, updateStream } from '../../local/stream-life.ts';
+import type { LocalAsset } from '../cluster-part.ts';
+import { ConsumerReplica } from '../../replication/consumer/consumer-replica.ts';
+import {
+  type Assignment,
+  accountOf,
+  isReplicated,
+  type StreamAssignment,
+} from '../group/assignment.ts';
+import { configText } from '../../replication/stream/config-store.ts';
+import { StreamReplica } from '../../replication/stream/stream-replica.ts';
+import type { AssetSlot } from './asset-slot.ts';
+import { assignedConsumerConfig, runningConfig, streamConfigSource } from './assigned-config.ts';
+
+export class RunningAsset implements LocalAsset {
+  assignment: Assignment;
+  readonly stream: Stream;
+  readonly consumer: Consumer | undefined;
+  private readonly slot: AssetSlot;
+  /** It was not made empty for this assignment. */
+  private readonly wasThere: boolean;
+
+  constructor(
+    slot: AssetSlot,
+    assignment: Assignment,
+    what: { stream: Stream; consumer?: Consumer; wasThere: boolean },
+  ) {
+    this.slot = slot;
+    this.assignment = assignment;
+    this.stream = what.stream;
+    this.consumer = what.consumer;
+    this.wasThere = what.wasThere;
+  }
+
+  get replica(): Replica | undefined {
+    return (this.consumer ?? this.stream).replica;
+  }
+
+  get leads(): boolean {
+    return (this.consumer ?? this.stream).leads;
+  }
+
+  /** Leaves a group that is not its own any more, and joins the one that is. */
+  async follow(assignment: Assignment): Promise<void> {
+    const { group } = assignment;
+    const name = isReplicated(group) ? group.name : undefined;
+    this.assignment = assignment;
+    if (this.replica?.group.name !== name) await this.replica?.dissolve();
+    const isAlone = this.replica === undefined && (name === undefined || this.leads);
+    if (isAlone && assignment.kind === 'stream') await this.configureAlone(assignment);
+    if (name === undefined) this.beginAlone();
+    else if (this.replica === undefined) await this.join();
+    if (this.consumer === undefined) await this.stream.replica?.config.follow();
+    if (this.slot.newGroup === group.name) this.slot.newGroup = undefined;
+    this.onChange();
+  }
+
+  /** A member of a group gets its configuration by the group's log. */
+  private async configureAlone(assignment: StreamAssignment): Promise<void> {
+    const config = runningConfig(assignment);
+    if (configText(this.stream.config) !== configText(config))
+      await updateStream(this.stream, config);
+  }
+
+  private beginAlone(): void {
+    if (this.leads) return;
+    if (this.consumer === undefined) begin(this.stream);
+    else this.consumer.beginAlone();
+    this.onLeader(true);
+  }
+
+  private async join(): Promise<void> {
+    const { assignment, consumer, stream } = this;
+    const { groups, system, assets, meta, peers, checks, answers } = this.slot.cluster;
+    const rules = this.rules();
+    const parts: ReplicaParts = {
+      groups,
+      system,
+      rules,
+      hasFeature: (peer, feature) => peers.table.hasFeature(peer, feature),
+      onLeader: (leads) => this.onLeader(leads),
+      onChange: () => this.onChange(),
+    };
+    await assets.groupFolders.claim(rules.name);
+    if (assignment.kind === 'stream') {
+      const source = streamConfigSource(meta, () => this.assignment);
+      const whenWithdrawn = () => answers.whenWithdrawn(stream.account.name);
+      await StreamReplica.open(stream, {
+        ...parts,
+        checks,
+        syncSubject: assignment.sync,
+        source,
+        whenWithdrawn,
+      });
+    } else if (consumer !== undefined) {
+      const assigned = () => assignedConsumerConfig(meta, this.assignment);
+      await ConsumerReplica.open(consumer, { ...parts, checks, assigned });
+    }
+    // A campaign in the first term deposes nobody.
+    this.replica?.group.act((core, nowMs) => {
+      if (rules.isPreferred && !rules.isNew && core.term === 0) core.campaignSoon(nowMs);
+    });
+  }
+
+  private rules(): RaftGroupRules {
+    const { self, transports } = this.slot.cluster;
+    const { name, store, preferred, desired } = this.assignment.group;
+    const peers = this.firstMembers();
+    const isMember = peers.includes(self);
+    const transport = transports.of(accountOf(this.assignment));
+    const isOnly = isMember && peers.length === 1;
+    return {
+      name,
+      isManaged: true,
+      isNew: isMember && (this.slot.newGroup === name || (isOnly && this.leads)),
+      peers: { size: peers.length, peers, extension: 0 },
+      isPreferred: isOnly || (isMember && (desired?.preferred ?? preferred) === self),
+      inMemory: store === 'memory',
+      areAll: (members) => this.areAll(members),
+      transport: isOnly ? this.quietUntilSnapshot(transport) : transport,
+    };
+  }
+
+  private areAll(members: readonly string[]): boolean {
+    const { peers, desired } = this.assignment.group;
+    return desired === undefined && peers.every((peer) => members.includes(peer));
+  }
+
+  /**
+   * Only a snapshot tells of messages that are older than the group. The learners of a restored stream listen already: one
+   * that heard the log from its first entry would never ask for that snapshot.
+   */
+  private quietUntilSnapshot(transport: RaftTransport): RaftTransport {
+    if (this.consumer !== undefined || this.stream.store.state().lastSequence === 0)
+      return transport;
+    const isQuiet = (group = this.replica?.group): boolean =>
+      group?.snapshots.index === 0 && group.core.members.size === 1;
+    return {
+      join(name, listener) {
+        const link = transport.join(name, listener);
+        return { ...link, send: (outgoing) => isQuiet() || link.send(outgoing) };
+      },
+    };
+  }
+
+  /** Those that hold the data. The others begin as learners, or they could elect one of them with nothing. */
+  private firstMembers(): readonly string[] {
+    const { assignment } = this;
+    const { peers, preferred, desired } = assignment.group;
+    if (desired?.members !== undefined) return desired.members;
+    if (assignment.kind !== 'stream' || !assignment.restore_state || preferred === undefined)
+      return peers;
+    return preferred !== this.slot.cluster.self || this.wasThere ? [preferred] : peers;
+  }
+
+  private onLeader(leads: boolean): void {
+    if (this.slot.running !== this) return;
+    this.slot.cluster.tell((part) => part.onAssetLeader?.(this, leads));
+    this.slot.answers.settle(this);
+  }
+
+  private onChange(): void {
+    if (this.slot.running !== this) return;
+    this.slot.cluster.tell((part) => part.onAssetChange?.(this));
+    this.slot.answers.settle(this);
+  }
+}

@@ -1,0 +1,137 @@
+/** Changes of consumers on the meta leader: it checks, places and proposes. Their leaders answer, except to a pause. */
+import { nameHash } from '../../../base/name-hash.ts';
+import { parseRfc3339, rfc3339 } from '../../../base/rfc3339.ts';
+import type { ApiAnswer, ApiCall, ApiHandler } from '../../api/api-call.ts';
+import {
+  askedCreate,
+  checkIdentity,
+  consumerCreate,
+  keepUnchangeable,
+  makeSourcingDurable,
+} from '../../api/consumer-create.ts';
+import { consumerDelete } from '../../api/consumer-delete.ts';
+import { consumerPause, pauseAnswer, pausedConfig } from '../../api/consumer-pause.ts';
+import { setConsumerLevel } from '../../config/asset-metadata.ts';
+import { sameConsumerConfig } from '../../config/check-consumer-update.ts';
+import { consumerRules } from '../../config/consumer-rules.ts';
+import { type ConsumerWish, checkConsumerWish } from '../../consumer/add-consumer.ts';
+import type { ConsumerConfig } from '../../config/consumer-config.ts';
+import { apiError } from '../../errors/error-table.ts';
+import type { JsAccount } from '../../local/js-account.ts';
+import type { JetStreamCluster } from '../jetstream-cluster.ts';
+import type { ConsumerAssignment, StreamAssignment } from '../group/assignment.ts';
+import { isOffline, offlineError } from '../who-answers.ts';
+import { assignedStream } from './assign-streams.ts';
+import { answerUnchanged, isSettled } from './unchanged.ts';
+
+/** How long the answer to a pause waits for the quorum, and then for the consumer's leader. */
+const pauseWaitMs = { applied: 10_000, followed: 1000 } as const;
+
+export function consumerChanges(cluster: JetStreamCluster): ApiHandler[] {
+  return [
+    { ...consumerCreate, handle: (call) => proposeCreate(cluster, call) },
+    { ...consumerDelete, handle: (call) => proposeDelete(cluster, call) },
+    { ...consumerPause, handle: (call) => proposePause(cluster, call) },
+  ];
+}
+
+function proposeCreate(
+  cluster: JetStreamCluster,
+  call: ApiCall,
+  maySkip = true,
+): Promise<ApiAnswer | undefined> | undefined {
+  const { meta, peers, js } = cluster;
+  const { account, requester } = call;
+  const { place, ...wish } = askedCreate(call);
+  const stream = assignedStream(cluster, call, place.stream);
+  if (stream.unsupported !== undefined) throw apiError('JSStreamOfflineReason', stream.unsupported);
+  if (wish.config.direct) makeSourcingDurable(wish.config);
+  checkIdentity(call, nameHash(rfc3339(parseRfc3339(stream.created) ?? 0n)), wish.config);
+  const name = place.consumer || nameHash(account.ids.next());
+  const known = meta.proposed.consumer(account.name, stream.stream, name);
+  refuseUnsupported(known);
+  keepUnchangeable(known?.config, wish.config);
+  setConsumerLevel(wish.config);
+  const config = checkWish(cluster, account, stream, wish);
+  if (known !== undefined && isOffline(cluster, known)) throw offlineError(known);
+  if (
+    maySkip &&
+    known !== undefined &&
+    !config.sourcing &&
+    isSettled(cluster, known) &&
+    sameConsumerConfig(config, known.config)
+  ) {
+    return answerUnchanged(cluster, known).then(
+      (answer) => answer ?? (meta.leads ? proposeCreate(cluster, call, false) : undefined),
+    );
+  }
+  const group = known
+    ? peers.regroupConsumer(stream, known, config)
+    : peers.placeConsumer(stream, config);
+  const created = known?.created ?? rfc3339(js.host.clock.nowNs());
+  meta.propose({
+    op: 'assign',
+    assignment: {
+      ...requester,
+      kind: 'consumer',
+      stream: stream.stream,
+      name,
+      created,
+      config,
+      group,
+    },
+  });
+  return undefined;
+}
+
+function checkWish(
+  { meta }: JetStreamCluster,
+  account: JsAccount,
+  { stream, config }: StreamAssignment,
+  wish: ConsumerWish,
+): ConsumerConfig {
+  return checkConsumerWish(wish, {
+    rules: consumerRules({ account, config }, wish.config),
+    known: (name) => meta.proposed.consumer(account.name, stream, name)?.config,
+    neighbours: () => [...meta.proposed.consumers(account.name, stream)],
+    isHeard: (subject) => account.client.hasInterest(subject),
+  });
+}
+
+/** A change would drop what this server does not understand. */
+function refuseUnsupported(known: ConsumerAssignment | undefined): void {
+  if (known?.unsupported !== undefined)
+    throw apiError('JSConsumerOfflineReason', known.unsupported);
+}
+
+function assignedConsumer(cluster: JetStreamCluster, call: ApiCall): ConsumerAssignment {
+  const { stream } = assignedStream(cluster, call);
+  const assignment = cluster.meta.proposed.consumer(call.account.name, stream, call.token(3));
+  if (assignment === undefined) throw apiError('JSConsumerNotFound');
+  return assignment;
+}
+
+function proposeDelete(cluster: JetStreamCluster, call: ApiCall): undefined {
+  if (!call.isEmpty) throw apiError('JSNotEmptyRequest');
+  cluster.meta.propose({
+    op: 'remove',
+    assignment: { ...assignedConsumer(cluster, call), ...call.requester },
+  });
+}
+
+/** Answered when it holds, so that nothing is delivered after the answer. */
+async function proposePause(
+  cluster: JetStreamCluster,
+  call: ApiCall,
+): Promise<ApiAnswer | undefined> {
+  const { meta, delays, infos } = cluster;
+  const known = assignedConsumer(cluster, call);
+  refuseUnsupported(known);
+  const config = pausedConfig(call, known.config);
+  const assignment = { ...known, config, subject: undefined, reply: undefined };
+  if (!meta.propose({ op: 'assign', assignment })) return undefined;
+  const isApplied = meta.appliedAll();
+  if (!(await delays.until(isApplied, pauseWaitMs.applied))) return undefined;
+  if (!isOffline(cluster, known)) await infos.ask(known, pauseWaitMs.followed);
+  return pauseAnswer(config, call.js.host.clock.nowNs());
+}

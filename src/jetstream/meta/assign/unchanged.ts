@@ -1,0 +1,44 @@
+/**
+ * Programs create their streams and consumers at every start. When that changes nothing the meta leader proposes
+ * nothing, and answers with the info of whoever leads it.
+ */
+import { goJson } from '../../../base/go-json.ts';
+import { GoDecodeError } from '../../../base/go-json-decode.ts';
+import { rawMembers } from '../../../base/go-struct-decode.ts';
+import { parseRfc3339 } from '../../../base/rfc3339.ts';
+import type { ApiAnswer } from '../../api/api-call.ts';
+import { told } from '../../config/asset-metadata.ts';
+import { consumerConfigOf, streamConfigOf } from '../../config/decode-config.ts';
+import type { JetStreamCluster } from '../jetstream-cluster.ts';
+import type { Assignment } from '../group/assignment.ts';
+
+/** One that is younger may not be known on all routes yet; the answer to its assignment waits for that. */
+const settledAfterNs = 500_000_000n;
+const answerWithinMs = 250;
+
+/** No change of it is under way. */
+export function isSettled({ meta, js }: JetStreamCluster, known: Assignment): boolean {
+  const ageNs = js.host.clock.nowNs() - (parseRfc3339(known.created) ?? 0n);
+  return meta.isApplied(known) && known.group.desired === undefined && ageNs > settledAfterNs;
+}
+
+/** Undefined: its leader does not answer, or has something else. Then it is to be assigned again. */
+export async function answerUnchanged(
+  { infos }: JetStreamCluster,
+  known: Assignment,
+): Promise<ApiAnswer | undefined> {
+  const [config, toldConfig] =
+    known.kind === 'stream'
+      ? [streamConfigOf(known.config), streamConfigOf(told(known.config))]
+      : [consumerConfigOf(known.config), consumerConfigOf(told(known.config))];
+  try {
+    const info = rawMembers(Buffer.from(await infos.ask(known, answerWithinMs), 'utf8'));
+    const isSame =
+      info.config?.text === goJson(config) &&
+      (info.offline_reason ?? info.error ?? info.type) === undefined;
+    return isSame ? { ...info, config: toldConfig } : undefined;
+  } catch (error) {
+    if (error instanceof GoDecodeError) return undefined;
+    throw error;
+  }
+}

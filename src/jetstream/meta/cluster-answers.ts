@@ -1,0 +1,56 @@
+/** Answers to requests that another server may have taken: an assignment says who has asked. */
+import { Buffer } from 'node:buffer';
+import { wireSubject } from '../../subject/tokens.ts';
+import { Delays } from './delays.ts';
+import type { JetStreamCluster } from './jetstream-cluster.ts';
+import { accountOf, type Requester } from './group/assignment.ts';
+
+const noPayload = Buffer.alloc(0);
+/** How long an answer waits for a server that hangs: that of the client, and any other. */
+const announcedMs = { own: 1000, others: 100 } as const;
+const withdrawnMs = 500;
+
+export class ClusterAnswers {
+  private readonly cluster: JetStreamCluster;
+
+  constructor(cluster: JetStreamCluster) {
+    this.cluster = cluster;
+  }
+
+  /** Counted and audited like any answer. `type`: without what all types begin with. */
+  send(requester: Requester, type: string, members: object, header?: Buffer): void {
+    const { js, api } = this.cluster;
+    const { client, subject = '', reply = '' } = requester;
+    if (reply === '') return;
+    const account = js.host.account(accountOf(requester)) ?? js.host.systemAccount;
+    const request = {
+      ...{ account, client, subject: wireSubject(subject), reply: wireSubject(reply) },
+      ...{ header: undefined, payload: noPayload, from: undefined },
+    };
+    api.dispatch.count(js.of(account), 'error' in members);
+    api.dispatch.reply(request, type, members, header);
+  }
+
+  /**
+   * Resolves when the other servers know what is subscribed here in the requester's account. Answers take the route of
+   * the system account, and could overtake that: the client's first message would find no responders.
+   */
+  async whenAnnounced(requester: Requester): Promise<void> {
+    const { host, delays } = this.cluster;
+    const routes = [...host.routesOf(accountOf(requester))];
+    await Promise.all(
+      routes.map(({ link, pings }) => {
+        const isOwn = link?.remoteName === requester.client.server;
+        return delays.wait(isOwn ? announcedMs.own : announcedMs.others, pings.roundTrip());
+      }),
+    );
+  }
+
+  /** Resolves when they know of subscriptions that have ended, so that nothing more is on its way to those. */
+  async whenWithdrawn(account: string): Promise<void> {
+    const { host, js } = this.cluster;
+    const trips = [...host.routesOf(account)].map(({ pings }) => pings.roundTrip());
+    // Not those of the cluster: they have ended when a stopping server hands over.
+    await new Delays(js.host.timers).wait(withdrawnMs, Promise.all(trips));
+  }
+}

@@ -1,0 +1,153 @@
+/**
+ * API requests in a cluster. Accounts import `$JS.API.>` from the system account, where every server listens; the
+ * header `Nats-Request-Info` says who asks. A request goes on to its handler only on the server that is to answer
+ * (who-answers.ts). One that does no harm when two servers take it waits for an election that is under way.
+ */
+
+import { utf8FromLatin1 } from '../../base/go-json.ts';
+import { requesterIn } from '../../deliver/service-imports.ts';
+import { ApiCall, type ApiHandler } from '../api/api-call.ts';
+import { apiHandlers } from '../api/api-table.ts';
+import { askedCreate, consumerCreate } from '../api/consumer-create.ts';
+import { consumerInfoApi } from '../api/consumer-info.ts';
+import { ApiDispatch } from '../api/dispatch.ts';
+import { besideOtherDeletes, msgDelete } from '../api/msg-delete.ts';
+import { msgGet } from '../api/msg-get.ts';
+import { streamInfoApi } from '../api/stream-info.ts';
+import { SystemApi } from '../api/system-api.ts';
+import { ApiError } from '../errors/api-error.ts';
+import { type ApiRequest, apiPrefix } from '../local/api-listener.ts';
+import { apiError } from '../errors/error-table.ts';
+import { consumerChanges } from './assign/assign-consumers.ts';
+import { streamChanges } from './assign/assign-streams.ts';
+import { assignedLists } from './assign/assigned-lists.ts';
+import type { JetStreamCluster } from './jetstream-cluster.ts';
+import { accountOf } from './group/assignment.ts';
+import { type Addressee, type Duty, dutyFor, suspicionMs } from './who-answers.ts';
+
+interface Asked {
+  readonly handler: ApiHandler;
+  /** Still with the system account as its account. */
+  readonly request: ApiRequest;
+  readonly to: Addressee;
+}
+
+const repeatable: readonly ApiHandler[] = [streamInfoApi, consumerInfoApi, msgGet, consumerCreate];
+const electionMs = 2000;
+/** Of requests that wait for a leader, an account, or the time to refuse them. More get no answer from here. */
+const waitingMax = { count: 10_000, bytes: 16 << 20 } as const;
+
+export class ClusterApi {
+  readonly dispatch: ApiDispatch;
+  private readonly cluster: JetStreamCluster;
+  private readonly system: SystemApi;
+  private readonly waiting = { count: 0, bytes: 0 };
+
+  constructor(cluster: JetStreamCluster) {
+    this.cluster = cluster;
+    const own = [streamChanges, consumerChanges, assignedLists].flatMap((of) => of(cluster));
+    this.dispatch = new ApiDispatch(cluster.js, [
+      ...own,
+      ...cluster.peers.handlers,
+      ...apiHandlers,
+    ]);
+    this.system = new SystemApi(cluster.js, this.dispatch);
+  }
+
+  process(heard: ApiRequest): void {
+    const { js, isStopped } = this.cluster;
+    if (isStopped || heard.account !== js.host.systemAccount) return;
+    const client = requesterIn(heard.header);
+    if (client === undefined) {
+      this.processOfSystem(heard);
+      return;
+    }
+    const handler = this.dispatch.find(heard.subject.slice(apiPrefix.length));
+    if (handler === undefined) return;
+    const asked = this.address(handler, { ...heard, client }, accountOf({ client }));
+    const duty = dutyFor(this.cluster, asked.to);
+    if (duty === 'none' || (duty === 'unsettled' && !repeatable.includes(asked.handler))) return;
+    const isSure = duty === 'handle' || (typeof duty === 'object' && !duty.isSuspected);
+    if (isSure && js.account(asked.to.account) !== undefined) this.carryOut(asked, duty);
+    else void this.processLater(asked, isSure);
+  }
+
+  /** What the system account asks for itself is refused by the server that its client is connected to. */
+  private processOfSystem(request: ApiRequest): void {
+    if (request.from?.link || request.subject.startsWith(`${apiPrefix}ACCOUNT.`)) return;
+    this.system.process(request);
+  }
+
+  private address(handler: ApiHandler, request: ApiRequest, account: string): Asked {
+    const direct =
+      handler.type === consumerCreate.type ? this.streamOfDirect(request, account) : undefined;
+    if (direct !== undefined)
+      return { handler: consumerCreate, request, to: { account, stream: direct } };
+    const { answeredBy = 'meta' } = handler;
+    if (answeredBy === 'meta') return { handler, request, to: { account } };
+    const [stream, consumer] = utf8FromLatin1(request.subject)
+      .split('.')
+      .slice(answeredBy === 'stream' ? -1 : -2);
+    return { handler, request, to: { account, stream, consumer } };
+  }
+
+  /** A consumer of a mirror or source that keeps nothing has no assignment: the leader of its stream makes it. */
+  private streamOfDirect(request: ApiRequest, account: string): string | undefined {
+    const { js, meta } = this.cluster;
+    // Every server hears every request: most need not read it. A key may be written with escapes.
+    if (!/direct|\\u/i.test(request.payload.latin1Slice())) return undefined;
+    try {
+      const { config, place } = askedCreate(new ApiCall(js, undefined, request));
+      const retention = meta.proposed.stream(account, place.stream)?.config.retention;
+      const becomesDurable = config.sourcing && config.name !== undefined && retention !== 'limits';
+      return config.direct && !becomesDurable ? place.stream : undefined;
+    } catch (error) {
+      if (error instanceof ApiError) return undefined;
+      throw error;
+    }
+  }
+
+  private async processLater(asked: Asked, isSure: boolean): Promise<void> {
+    const { cluster, waiting } = this;
+    const { payload, header } = asked.request;
+    const bytes = payload.length + (header?.length ?? 0);
+    if (waiting.count >= waitingMax.count || waiting.bytes >= waitingMax.bytes) return;
+    waiting.count++;
+    waiting.bytes += bytes;
+    const duty = (): Duty => dutyFor(cluster, asked.to);
+    const first = duty();
+    const isRepeatable = repeatable.includes(asked.handler);
+    if (!isSure) {
+      const isOver = (): boolean => isRepeatable && (duty() === 'handle' || duty() === 'none');
+      await cluster.delays.until(isOver, first === 'unsettled' ? electionMs : suspicionMs);
+    }
+    await cluster.host.lookUpAccount(asked.to.account);
+    waiting.count--;
+    waiting.bytes -= bytes;
+    // A change that another leader may have made is not made again.
+    if (!cluster.isStopped) this.carryOut(asked, isSure || isRepeatable ? duty() : first);
+  }
+
+  private carryOut({ handler, request: heard, to }: Asked, duty: Duty): void {
+    const { js, meta } = this.cluster;
+    if (duty === 'none' || duty === 'unsettled') return;
+    if (to.stream === undefined && !handler.reads && this.dispatch.dropsBehind(meta.inFlight))
+      return;
+    // One that this server does not know has as little JetStream as the system account.
+    const request = { ...heard, account: js.host.account(to.account) ?? heard.account };
+    if (typeof duty === 'object') this.dispatch.refuse(handler, request, duty.error);
+    else if (duty === 'leaderless' && handler !== streamInfoApi) {
+      this.dispatch.refuse(handler, request, apiError('JSClusterNotAvail'));
+    } else this.dispatch.start(this.ordered(handler, to), request);
+  }
+
+  /** A log puts changes into order. They must not hold up their account while they wait for a quorum. */
+  private ordered(handler: ApiHandler, { account, stream }: Addressee): ApiHandler {
+    if (handler.reads === true) return handler;
+    const local = this.cluster.js.account(account)?.streams.get(stream ?? '');
+    const isAlone = local !== undefined && local.replica === undefined;
+    return isAlone
+      ? { ...handler, alongside: handler === msgDelete ? besideOtherDeletes : () => stream }
+      : { ...handler, reads: true };
+  }
+}

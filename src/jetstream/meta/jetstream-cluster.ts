@@ -1,0 +1,180 @@
+/**
+ * JetStream of a server that is one of many. The meta group (meta/) agrees on which streams and consumers there are and
+ * where. Its leader checks and proposes changes (assign/, place/, peers/), and every server runs what is assigned to it
+ * (assets/, reconcile/). API requests reach all servers; one of them answers (cluster-api.ts).
+ *
+ * Life: `open`, then the accounts recover their streams, which serve nobody yet, then `start`. At the end `stop` while
+ * the routes are open, then the streams stop, then `close`.
+ */
+
+import { errorText } from '../../base/error-text.ts';
+import { nameHash } from '../../base/name-hash.ts';
+import { InternalClient } from '../../deliver/internal-client.ts';
+import { RaftGroups } from '../replication/driver/raft-groups.ts';
+import { SubjectTransport } from '../replication/driver/raft-transport.ts';
+import type { JetStream } from '../local/jetstream.ts';
+import { AccountTransports } from '../replication/driver/account-transports.ts';
+import { AssetInfos } from './assets/asset-infos.ts';
+import { LocalAssets } from './assets/local-assets.ts';
+import { MemberRequests } from './assign/member-requests.ts';
+import { CheckExchange } from '../replication/check/check-exchange.ts';
+import { ClusterAnswers } from './cluster-answers.ts';
+import { ClusterApi } from './cluster-api.ts';
+import type { JetStreamClusterHost } from './cluster-host.ts';
+import type { ClusterPart } from './cluster-part.ts';
+import { CrashWatch } from './crash-watch.ts';
+import { Delays } from './delays.ts';
+import { LeaderLog } from './leader-log.ts';
+import { expectedServers, listedServers } from './group/census.ts';
+import { FirstElection } from './group/first-election.ts';
+import { LeaderWait } from './group/leader-wait.ts';
+import { MetaGroup } from './group/meta-group.ts';
+import { ClusterPeers } from './peers/cluster-peers.ts';
+import { Questions } from './questions.ts';
+import { SharedUsage } from './shared-usage.ts';
+
+export class JetStreamCluster {
+  readonly js: JetStream;
+  readonly host: JetStreamClusterHost;
+  /** The id of this server in all groups. */
+  readonly self: string;
+  readonly system: InternalClient;
+  readonly groups: RaftGroups;
+  readonly transports: AccountTransports;
+  readonly meta: MetaGroup;
+  readonly assets: LocalAssets;
+  readonly infos: AssetInfos;
+  readonly answers: ClusterAnswers;
+  readonly questions: Questions;
+  readonly delays: Delays;
+  readonly checks: CheckExchange;
+  readonly usage: SharedUsage;
+  readonly crashes: CrashWatch;
+  /** These two are set by `open`. */
+  peers!: ClusterPeers;
+  api!: ClusterApi;
+  /** Set by `start`. */
+  leaderWait: LeaderWait | undefined;
+  isStopped = false;
+  private readonly parts: ClusterPart[] = [];
+
+  private constructor(js: JetStream, host: JetStreamClusterHost) {
+    const { clock, timers, scheduler, random, logger, disk, systemAccount } = js.host;
+    const { committer, storeDir, encryption } = js;
+    this.js = js;
+    this.host = host;
+    this.self = nameHash(js.host.serverName);
+    this.system = new InternalClient(js.host.deliverer, systemAccount);
+    const transport = new SubjectTransport(this.system, random);
+    this.groups = new RaftGroups({
+      ...{ clock, timers, scheduler, random, logger, disk, committer, storeDir, encryption },
+      ...{ transport, system: this.system, self: this.self, accountName: systemAccount.name },
+    });
+    this.transports = new AccountTransports(js.host, transport);
+    this.delays = this.add(new Delays(timers));
+    this.questions = this.add(new Questions(this.system, js.host));
+    this.checks = this.add(new CheckExchange(this.self, this.system, timers));
+    this.answers = new ClusterAnswers(this);
+    this.meta = new MetaGroup(this);
+    this.assets = new LocalAssets(this);
+    this.infos = new AssetInfos(this);
+    this.usage = this.add(new SharedUsage(this));
+    this.crashes = new CrashWatch({
+      self: this.self,
+      system: this.system,
+      clock,
+      logger,
+      delays: this.delays,
+      groups: () => this.groups.all.values(),
+      isRouted: (name) => host.routedServers().some((one) => one.name === name),
+    });
+    this.add(new MemberRequests(this));
+    this.add(new LeaderLog(this));
+  }
+
+  /** Makes it the cluster of `js`. Rejects with the error of the disk. */
+  static async open(js: JetStream, host: JetStreamClusterHost): Promise<JetStreamCluster> {
+    const cluster = new JetStreamCluster(js, host);
+    try {
+      await cluster.assets.groupFolders.find();
+      await cluster.meta.open(expectedServers(listedServers(js.host.options, host.clusterName)));
+    } catch (error) {
+      await cluster.stop();
+      await cluster.close();
+      throw error;
+    }
+    cluster.peers = new ClusterPeers(cluster);
+    cluster.api = new ClusterApi(cluster);
+    js.cluster = cluster;
+    js.consumerCluster = cluster.assets;
+    js.processRequest = (request) => cluster.api.process(request);
+    return cluster;
+  }
+
+  get name(): string {
+    return this.host.clusterName;
+  }
+
+  /** The folder of all Raft groups, below the store directory. */
+  get groupsPath(): string {
+    return `${this.js.host.systemAccount.name}/_js_`;
+  }
+
+  add<Part extends ClusterPart>(part: Part): Part {
+    this.parts.push(part);
+    return part;
+  }
+
+  tell(event: (part: ClusterPart) => void): void {
+    if (!this.isStopped) for (const part of this.parts) event(part);
+  }
+
+  start(): void {
+    const { logger } = this.js.host;
+    const { group } = this.meta;
+    if (this.isStopped) return;
+    logger.notice('Starting JetStream cluster');
+    logger.notice('Creating JetStream metadata controller');
+    logger.notice(
+      `JetStream cluster ${group.core.lastIndex === 0 ? 'bootstrapping' : 'recovering state'}`,
+    );
+    this.add(new FirstElection(this));
+    const { questions, host } = this;
+    this.leaderWait = this.add(new LeaderWait({ group, questions, host, server: this.js.host }));
+    group.start();
+    void this.leaderWait.run();
+  }
+
+  /** The account has got JetStream, has lost it, or has other settings. */
+  onAccount(name: string): void {
+    if (this.isStopped) return;
+    this.transports.follow(name);
+    this.usage.follow(name);
+    this.assets.onAccount(name);
+  }
+
+  /** This server was removed from the cluster: it forgets the meta group, and keeps its streams on disk. */
+  leave(): void {
+    void this.stop()
+      .then(() => this.meta.group.destroy())
+      .catch((error: unknown) =>
+        this.js.host.logger.error(`JetStream cluster state was not removed: ${errorText(error)}`),
+      )
+      .then(() => this.host.disable());
+  }
+
+  /** Nothing begins any more, and others lead. */
+  async stop(): Promise<void> {
+    this.tell((part) => part.stop?.());
+    this.isStopped = true;
+    this.meta.stop();
+    await this.groups.handOver();
+  }
+
+  async close(): Promise<void> {
+    await this.assets.groupFolders.idle();
+    await this.groups.close();
+    this.transports.close();
+    this.system.close();
+  }
+}

@@ -1,0 +1,107 @@
+/** Which servers there are, and which of them run what: placement, its changes, and what is told of it. */
+
+import type { PeerId } from '../../../raft/words.ts';
+import type { ApiHandler } from '../../api/api-call.ts';
+import type { ConsumerConfig } from '../../config/consumer-config.ts';
+import type { StreamConfig } from '../../config/stream-config.ts';
+import type { JetStreamCluster } from '../jetstream-cluster.ts';
+import type {
+  AssignedGroup,
+  Assignment,
+  ConsumerAssignment,
+  Requester,
+  StreamAssignment,
+} from '../group/assignment.ts';
+import { PeerTable } from '../place/peer-table.ts';
+import { placeConsumer, placeStream } from '../place/place-group.ts';
+import { ClusterAdvisories } from '../status/cluster-advisories.ts';
+import { type ClusterInfo, ClusterInfos } from '../status/cluster-info.ts';
+import { ClusterStatus } from '../status/cluster-status.ts';
+import { LeaderBalance } from './leader-balance.ts';
+import { LeaderlessWatch } from './leaderless-watch.ts';
+import { MetaPlanner } from './meta-planner.ts';
+import { Migrations } from './migrations.ts';
+import { operatorApis } from './operator-apis.ts';
+import { OperatorRequests } from './operator-requests.ts';
+import { peerApis } from './peer-apis.ts';
+import { Reassignments } from './reassignments.ts';
+import { regroupConsumer, regroupStream } from './regroup.ts';
+import { ServerRemoval } from './server-removal.ts';
+
+export class ClusterPeers {
+  readonly table: PeerTable;
+  readonly infos: ClusterInfos;
+  readonly status: ClusterStatus;
+  /** They take the place of those with which a single server refuses. */
+  readonly handlers: readonly ApiHandler[];
+  private readonly cluster: JetStreamCluster;
+  private readonly migrations: Migrations;
+  private readonly planner: MetaPlanner;
+
+  constructor(cluster: JetStreamCluster) {
+    const table = new PeerTable(cluster.js);
+    const planner = cluster.add(new MetaPlanner(cluster, table));
+    const parts = { cluster, table, planner };
+    const reassignments = cluster.add(new Reassignments(cluster, planner));
+    const removal = cluster.add(new ServerRemoval(cluster, planner, reassignments));
+    const balance = cluster.add(new LeaderBalance(cluster, table));
+    this.cluster = cluster;
+    this.table = table;
+    this.planner = planner;
+    this.infos = new ClusterInfos(cluster, table);
+    this.status = new ClusterStatus(cluster, table, this.infos);
+    this.handlers = peerApis(parts);
+    this.migrations = cluster.add(new Migrations(cluster, table));
+    table.onArrived = (peer, isRestart) => {
+      reassignments.healSoon();
+      if (isRestart) balance.onRestarted(peer);
+    };
+    cluster.add(new OperatorRequests(cluster, operatorApis(parts, reassignments, removal)));
+    cluster.add(
+      new LeaderlessWatch(cluster, cluster.add(new ClusterAdvisories(cluster, this.infos))),
+    );
+    cluster.add({
+      onMetaChange: () => {
+        if (planner.members.some((id) => !table.isOnline(id) || !table.get(id)?.free)) table.ask();
+      },
+      stop: () => table.close(),
+    });
+  }
+
+  /** This and the next three are for the meta leader, and throw ApiError. */
+  placeStream(config: StreamConfig, client: Requester['client']): AssignedGroup {
+    return placeStream(this.planner, config, client);
+  }
+
+  placeConsumer(stream: StreamAssignment, config: ConsumerConfig): AssignedGroup {
+    return placeConsumer(this.planner, stream, config);
+  }
+
+  regroupStream(
+    old: StreamAssignment,
+    config: StreamConfig,
+    client: Requester['client'],
+  ): AssignedGroup {
+    return regroupStream(this.planner, old, config, client);
+  }
+
+  regroupConsumer(
+    stream: StreamAssignment,
+    old: ConsumerAssignment,
+    config: ConsumerConfig,
+  ): AssignedGroup {
+    return regroupConsumer(this.planner, stream, old, config);
+  }
+
+  isOffline(peer: PeerId): boolean {
+    return !this.table.isOnline(peer);
+  }
+
+  clusterInfo(assignment: Assignment): ClusterInfo {
+    return this.infos.of(assignment, this.migrations.statusOf(this.cluster.assets.of(assignment)));
+  }
+
+  alternates(stream: StreamAssignment, client: Requester['client']): object[] | undefined {
+    return this.infos.alternates(stream, client);
+  }
+}

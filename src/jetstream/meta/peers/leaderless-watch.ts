@@ -1,0 +1,73 @@
+/** Groups without a leader: those that only lack members which an operator has removed go on, the others are told of. */
+import type { Timer } from '../../../platform/clock.ts';
+import { raftTimes } from '../../../raft/rules.ts';
+import type { ClusterPart, LocalAsset } from '../cluster-part.ts';
+import type { JetStreamCluster } from '../jetstream-cluster.ts';
+import { labelOf } from '../group/assignment.ts';
+import { without } from '../place/peer-sets.ts';
+import type { ClusterAdvisories } from '../status/cluster-advisories.ts';
+
+const lookMs = 1000;
+const tellAgainMs = 20_000;
+
+export class LeaderlessWatch implements ClusterPart {
+  private readonly cluster: JetStreamCluster;
+  private readonly advisories: ClusterAdvisories;
+  /** With when it is told that they have no quorum. */
+  private readonly leaderless = new Map<LocalAsset, number>();
+  private timer: Timer | undefined;
+
+  constructor(cluster: JetStreamCluster, advisories: ClusterAdvisories) {
+    this.cluster = cluster;
+    this.advisories = advisories;
+  }
+
+  onAssetChange(asset: LocalAsset): void {
+    if (asset.replica?.group.core.leader !== '') this.leaderless.delete(asset);
+    else if (!this.leaderless.has(asset)) {
+      this.leaderless.set(asset, this.cluster.js.host.clock.monotonicMs() + raftTimes.lostQuorum);
+      this.lookLater();
+    }
+  }
+
+  onAssetGone(asset: LocalAsset): void {
+    this.leaderless.delete(asset);
+  }
+
+  stop(): void {
+    this.leaderless.clear();
+    this.timer?.clear();
+  }
+
+  private lookLater(): void {
+    const { timers, clock, logger } = this.cluster.js.host;
+    this.timer ??= timers.after(lookMs, () => {
+      this.timer = undefined;
+      for (const [asset, tellMs] of this.leaderless) {
+        this.evictRemoved(asset);
+        if (clock.monotonicMs() < tellMs) continue;
+        this.leaderless.set(asset, clock.monotonicMs() + tellAgainMs);
+        const { assignment } = asset;
+        logger.warn(
+          `JetStream cluster ${assignment.kind} '${labelOf(assignment)}' has NO quorum, stalled`,
+        );
+        this.advisories.quorumLost(asset);
+      }
+      if (this.leaderless.size > 0) this.lookLater();
+    });
+  }
+
+  private evictRemoved({ assignment, replica }: LocalAsset): void {
+    const { meta, js, self } = this.cluster;
+    const group = meta.applied.current(assignment)?.group;
+    // An assignment that is out of date may name as removed who has come back since.
+    if (!meta.group.isCurrent || !group?.peers.includes(self)) return;
+    const removed = without(group.desired?.removed ?? [], group.peers);
+    if (removed.length === 0) return;
+    const evicted = replica?.group.act((core, nowMs) => core.evict(removed, nowMs)) ?? [];
+    if (evicted.length === 0) return;
+    js.host.logger.notice(
+      `JetStream cluster evicted peers [${evicted.join(' ')}] for ${assignment.kind} '${labelOf(assignment)}'`,
+    );
+  }
+}

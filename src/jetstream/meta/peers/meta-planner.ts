@@ -1,0 +1,86 @@
+/** The running cluster as placement sees it. Only the meta leader knows enough. */
+import { timeText } from '../../../base/go-time.ts';
+import { Nuid } from '../../../base/nuid.ts';
+import type { Random } from '../../../platform/clock.ts';
+import type { PeerId } from '../../../raft/words.ts';
+import type { ClusterPart } from '../cluster-part.ts';
+import type { JetStreamCluster } from '../jetstream-cluster.ts';
+import {
+  accountOf,
+  type ConsumerAssignment,
+  type MetaOp,
+  type StreamAssignment,
+} from '../group/assignment.ts';
+import type { Load } from '../place/choose-peers.ts';
+import type { Peer } from '../place/peer.ts';
+import { PeerLoads } from '../place/peer-loads.ts';
+import type { PeerTable } from '../place/peer-table.ts';
+import type { Planner } from '../place/place-group.ts';
+
+export class MetaPlanner implements Planner, ClusterPart {
+  readonly random: Random;
+  private readonly cluster: JetStreamCluster;
+  private readonly table: PeerTable;
+  private readonly ids: Nuid;
+  private loads: PeerLoads | undefined;
+
+  constructor(cluster: JetStreamCluster, table: PeerTable) {
+    this.cluster = cluster;
+    this.table = table;
+    this.random = cluster.js.host.random;
+    this.ids = new Nuid(this.random);
+  }
+
+  get clusterName(): string {
+    return this.cluster.name;
+  }
+
+  get members(): readonly PeerId[] {
+    return this.cluster.meta.group.core.members.peers;
+  }
+
+  get uniqueTag(): string {
+    return this.cluster.js.host.options.jetstream.uniqueTag;
+  }
+
+  get maxHaAssets(): number {
+    return this.cluster.js.host.options.jetstream.limits.maxHaAssets;
+  }
+
+  peer(id: PeerId): Peer | undefined {
+    return this.table.get(id);
+  }
+
+  isOnline(id: PeerId): boolean {
+    return this.table.isOnline(id);
+  }
+
+  isCaughtUp(id: PeerId): boolean {
+    return this.cluster.meta.group.core.isCaughtUp(id, this.cluster.js.host.clock.monotonicMs());
+  }
+
+  loadOf(id: PeerId): Load {
+    this.loads ??= new PeerLoads(this.cluster.meta.proposed);
+    return this.loads.of(id);
+  }
+
+  consumersOf(stream: StreamAssignment): ConsumerAssignment[] {
+    return [...this.cluster.meta.proposed.consumers(accountOf(stream), stream.stream)];
+  }
+
+  newId(): string {
+    return this.ids.next();
+  }
+
+  now(): string {
+    return timeText(this.cluster.js.host.clock.nowMs());
+  }
+
+  onMetaLeader(): void {
+    this.loads = undefined;
+  }
+
+  onProposed({ assignment }: MetaOp): void {
+    this.loads?.onChange(assignment);
+  }
+}

@@ -1,0 +1,102 @@
+/** What the meta leader does unasked by clients: it records the progress of changing groups, and heals streams. */
+import type { Timer } from '../../../platform/clock.ts';
+import type { PeerId } from '../../../raft/words.ts';
+import type { Subscription } from '../../../subject/subscription.ts';
+import type { ClusterPart } from '../cluster-part.ts';
+import type { JetStreamCluster } from '../jetstream-cluster.ts';
+import { labelOf, type MetaOp, type StreamAssignment } from '../group/assignment.ts';
+import { involvedPeers } from '../place/peer-sets.ts';
+import type { Planner } from '../place/place-group.ts';
+import { decodeReport, reportSubjects } from './progress-report.ts';
+import { recordConsumerProgress, recordStreamProgress } from './record-progress.ts';
+import { healStream, isStranded, replaceInStream, withConsumers } from './replace-peers.ts';
+
+/** Servers that come together are heard before one of them gets everything. */
+const healAfterMs = 250;
+
+export class Reassignments implements ClusterPart {
+  private readonly cluster: JetStreamCluster;
+  private readonly planner: Planner;
+  private subs: Subscription[] = [];
+  private timer: Timer | undefined;
+
+  constructor(cluster: JetStreamCluster, planner: Planner) {
+    this.cluster = cluster;
+    this.planner = planner;
+  }
+
+  onMetaLeader(leads: boolean): void {
+    this.stop();
+    if (!leads) return;
+    this.subs = Object.values(reportSubjects).map((subject) =>
+      this.cluster.system.subscribe(subject, (_subject, _reply, _header, payload) =>
+        this.processReport(payload),
+      ),
+    );
+    this.healSoon();
+  }
+
+  onMetaPeer(): void {
+    this.healSoon();
+  }
+
+  stop(): void {
+    for (const sub of this.subs.splice(0)) this.cluster.system.unsubscribe(sub);
+    this.timer?.clear();
+    this.timer = undefined;
+  }
+
+  healSoon(): void {
+    if (!this.cluster.meta.leads) return;
+    this.timer ??= this.cluster.js.host.timers.after(healAfterMs, () => {
+      this.timer = undefined;
+      for (const stream of this.streams()) this.heal(stream);
+    });
+  }
+
+  private heal(stream: StreamAssignment): void {
+    if (isStranded(this.planner, stream)) {
+      this.cluster.js.host.logger.warn(
+        `JetStream stream '${labelOf(stream)}' has its last copy on a removed server: it is offline until that one joins again, or the stream is deleted`,
+      );
+    } else this.propose(healStream(this.planner, stream));
+  }
+
+  /** Those that a server runs, or is to run. */
+  streamsOf(peer: PeerId): StreamAssignment[] {
+    return this.streams().filter(({ group }) => involvedPeers(group).includes(peer));
+  }
+
+  /** Begins to move them off the server, as far as they have anywhere to go. */
+  evacuate(peer: PeerId, streams: readonly StreamAssignment[]): void {
+    for (const stream of streams) {
+      const next = replaceInStream(this.planner, stream, peer, 'evacuate');
+      if (next !== undefined) this.propose(withConsumers(this.planner, next));
+    }
+  }
+
+  private streams(): StreamAssignment[] {
+    return [...this.cluster.meta.proposed.all()]
+      .filter((one) => one.kind === 'stream')
+      .filter((one) => one.unsupported === undefined);
+  }
+
+  private propose(ops: readonly MetaOp[]): void {
+    for (const op of ops) this.cluster.meta.propose(op);
+  }
+
+  private processReport(payload: Buffer): void {
+    const { proposed, leads } = this.cluster.meta;
+    const report = decodeReport(payload);
+    if (report === undefined || !leads) return;
+    const stream = proposed.stream(report.account, report.stream);
+    if (stream === undefined || stream.unsupported !== undefined) return;
+    if (report.consumer === undefined) {
+      this.propose(recordStreamProgress(this.planner, stream, report));
+      return;
+    }
+    const consumer = proposed.consumer(report.account, report.stream, report.consumer);
+    if (consumer === undefined || consumer.unsupported !== undefined) return;
+    this.propose(recordConsumerProgress(this.planner, stream, consumer, report));
+  }
+}

@@ -1,0 +1,57 @@
+/** `LEADER.STEPDOWN` of the meta group, a stream or a consumer. */
+import { goQuote } from '../../../base/go-quote.ts';
+import { field, type GoShape } from '../../../base/go-struct-decode.ts';
+import { shuffled } from '../../../base/shuffled.ts';
+import type { PeerId } from '../../../raft/words.ts';
+import type { ApiAnswer, ApiCall } from '../../api/api-call.ts';
+import { placementShape } from '../../config/config-shapes.ts';
+import { apiError } from '../../errors/error-table.ts';
+import type { RaftGroup } from '../../replication/driver/raft-group.ts';
+import type { Placement } from '../../config/stream-config.ts';
+import { hasTag } from '../place/peer.ts';
+import { type Peers, without } from '../place/peer-sets.ts';
+import type { PeerTable } from '../place/peer-table.ts';
+
+const requestShape: GoShape = {
+  name: 'JSApiLeaderStepdownRequest',
+  fields: [field('placement', { struct: placementShape, pointer: true })],
+};
+
+/** Without a group there is nothing to do. `lags`: it has the log, and is not ready to lead all the same. */
+export async function stepDown(
+  call: ApiCall,
+  table: PeerTable,
+  raft: RaftGroup | undefined,
+  lags = (_peer: PeerId) => false,
+): Promise<ApiAnswer> {
+  if (raft === undefined) return { success: true };
+  const { placement } = (call.hasObject ? call.decode(requestShape) : {}) as {
+    placement?: Placement;
+  };
+  const { clock, random } = call.js.host;
+  const wanted = shuffled(candidates(table, raft.core.members.peers, placement), random);
+  const ready = wanted.find(
+    (peer) => raft.core.isCaughtUp(peer, clock.monotonicMs()) && !lags(peer),
+  );
+  await raft.stepDown(ready ?? wanted[0]);
+  return { success: true };
+}
+
+/** Throws JSClusterNoPeers. */
+function candidates(table: PeerTable, members: Peers, placement: Placement | undefined): Peers {
+  const { preferred, cluster, tags = [] } = placement ?? {};
+  if (preferred) {
+    const id = members.find((one) => table.nameOf(one) === preferred);
+    if (id !== undefined && id !== table.self) return [id];
+    const why = id === undefined ? 'not known' : 'is already leader';
+    throw apiError('JSClusterNoPeers', `preferred server ${goQuote(preferred)} ${why}`);
+  }
+  const fitting = without(members, [table.self]).filter((id) => {
+    const peer = table.get(id);
+    if (peer === undefined || !table.isOnline(id)) return false;
+    return (!cluster || peer.cluster === cluster) && tags.every((tag) => hasTag(peer, tag));
+  });
+  if (placement && fitting.length === 0)
+    throw apiError('JSClusterNoPeers', 'no replacement peer connected');
+  return fitting;
+}

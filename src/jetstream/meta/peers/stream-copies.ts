@@ -1,0 +1,78 @@
+/**
+ * Which members have the messages of a stream. Raft does not know: who got a snapshot confirms it at once, and then
+ * fetches. So the leader asks them where their stores end.
+ */
+import type { PeerId } from '../../../raft/words.ts';
+import { wireSubject } from '../../../subject/tokens.ts';
+import type { Stream } from '../../local/stream.ts';
+import type { JetStreamCluster } from '../jetstream-cluster.ts';
+import type { Peers } from '../place/peer-sets.ts';
+import { decodeStoreEnd, storeEndQuestion } from '../store-end.ts';
+
+const answerMs = 1000;
+/** Who has got no further for so long is not waited for. */
+const stalledMs = 6000;
+
+export class StreamCopies {
+  private readonly cluster: JetStreamCluster;
+  private readonly stream: Stream;
+  /** Where the own store ended when each was first asked, where its store ends, and since when. */
+  private readonly told = new Map<PeerId, { wanted: number; last: number; movedMs: number }>();
+  private isAsking = false;
+
+  constructor(cluster: JetStreamCluster, stream: Stream) {
+    this.cluster = cluster;
+    this.stream = stream;
+  }
+
+  private get nowMs(): number {
+    return this.cluster.js.host.clock.monotonicMs();
+  }
+
+  isComplete(peer: PeerId): boolean {
+    const told = this.told.get(peer);
+    if (told === undefined) return peer === this.cluster.self;
+    return told.last >= told.wanted && !this.stream.replica?.lagOf(peer);
+  }
+
+  isFetching(peer: PeerId): boolean {
+    const told = this.told.get(peer);
+    return told !== undefined && !this.isComplete(peer) && this.nowMs - told.movedMs < stalledMs;
+  }
+
+  /** Asks those of the live members that are not known to be complete, and forgets all others. */
+  ask(members: Peers, onComplete: () => void): void {
+    const { told, stream } = this;
+    for (const peer of told.keys()) if (!members.includes(peer)) told.delete(peer);
+    const open = new Set(members.filter((peer) => !this.isComplete(peer)));
+    for (const peer of open) {
+      if (!told.has(peer))
+        told.set(peer, {
+          wanted: stream.store.state().lastSequence,
+          last: -1,
+          movedMs: this.nowMs,
+        });
+    }
+    if (this.isAsking || open.size === 0) return;
+    this.isAsking = true;
+    const subject = wireSubject(`$JSC.SI.${stream.account.name}.${stream.name}`);
+    const asked = this.cluster.questions.ask(subject, storeEndQuestion, answerMs, (payload) => {
+      const peer = this.processAnswer(payload);
+      if (open.delete(peer) && this.isComplete(peer)) onComplete();
+      return open.size === 0;
+    });
+    void asked.then(() => {
+      this.isAsking = false;
+    });
+  }
+
+  /** Returns whose it is; empty: it cannot be read. */
+  private processAnswer(payload: Buffer): PeerId {
+    const { peer, lastSequence: last } = decodeStoreEnd(payload);
+    const told = this.told.get(peer);
+    if (told !== undefined && last > told.last) {
+      this.told.set(peer, { ...told, last, movedMs: this.nowMs });
+    }
+    return peer;
+  }
+}

@@ -1,0 +1,59 @@
+/** Lists of peers, and which of them an assignment means. */
+import type { PeerId } from '../../../raft/words.ts';
+import type { ConsumerConfig } from '../../config/consumer-config.ts';
+import type { StreamConfig } from '../../config/stream-config.ts';
+import type { AssignedGroup, ConsumerAssignment, StreamAssignment } from '../group/assignment.ts';
+import { majorityOf } from './choose-peers.ts';
+
+export type Peers = readonly PeerId[];
+
+export const without = (all: Peers, some: Peers): PeerId[] =>
+  all.filter((id) => !some.includes(id));
+export const among = (all: Peers, some: Peers): PeerId[] => all.filter((id) => some.includes(id));
+export const union = (first: Peers, second: Peers): PeerId[] => [...new Set([...first, ...second])];
+export const isWithin = (some: Peers, all: Peers): boolean => some.every((id) => all.includes(id));
+export const isSameSet = (one: Peers, other: Peers): boolean =>
+  isWithin(one, other) && isWithin(other, one);
+
+/** Where it will be, as far as that is decided. */
+export function targetPeers({ peers, desired }: AssignedGroup): Peers {
+  return desired === undefined || desired.scale_down ? peers : desired.peers;
+}
+
+/** Who runs it, or is to. */
+export function involvedPeers({ peers, desired }: AssignedGroup): Peers {
+  return union(peers, desired?.peers ?? []);
+}
+
+/** Who is known to have its data. */
+export function holdersOf({ peers, desired }: AssignedGroup): Peers {
+  return desired?.members ?? peers;
+}
+
+/** The stream is on its way, and not yet far enough for consumers to follow. */
+export function holdsConsumersBack({ peers, desired }: AssignedGroup): boolean {
+  if (desired?.members === undefined || desired.scale_down) return false;
+  const arrived = among(desired.peers, desired.members);
+  return !isWithin(desired.peers, peers) || arrived.length < majorityOf(desired.peers.length);
+}
+
+/** Those that have the stream and will keep it come first. */
+export function keepersFirst(peers: Peers, stream: AssignedGroup): PeerId[] {
+  return union(among(peers, among(targetPeers(stream), holdersOf(stream))), peers);
+}
+
+/** Where acknowledgements remove messages, each replica of the stream needs the consumer. */
+export function consumerReplicas(config: ConsumerConfig, stream: StreamConfig): number {
+  if (stream.retention !== 'limits') return stream.num_replicas;
+  if (config.num_replicas > 0) return Math.min(config.num_replicas, stream.num_replicas);
+  return config.durable_name ? stream.num_replicas : 1;
+}
+
+/** The servers on which a consumer counts for `max_ha_assets`. */
+export function consumerHaPeers(
+  stream: Pick<StreamAssignment, 'config' | 'group'>,
+  { config, group }: Pick<ConsumerAssignment, 'config' | 'group'>,
+): Peers {
+  if (consumerReplicas(config, stream.config) <= 1) return [];
+  return targetPeers(stream.config.retention === 'limits' ? group : stream.group);
+}

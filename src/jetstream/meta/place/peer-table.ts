@@ -1,0 +1,156 @@
+/**
+ * The servers of this JetStream domain by their peer id, from what they broadcast on STATSZ. One that said that it
+ * goes, or has been silent for long, is offline and stays known: streams are still assigned to it.
+ */
+
+import { decodeFeatures, type Feature } from '../../../base/features.ts';
+import { nameHash } from '../../../base/name-hash.ts';
+import { InternalClient } from '../../../deliver/internal-client.ts';
+import type { Timer } from '../../../platform/clock.ts';
+import type { PeerId } from '../../../raft/words.ts';
+import { scopes } from '../../../subject/subscription.ts';
+import { tokenAt } from '../../../subject/tokens.ts';
+import type { JetStream } from '../../local/jetstream.ts';
+import { reservedOfServer } from '../../local/reserved-of-server.ts';
+import { decodeStatsz, freeBytes, type Peer, type ToldPeer } from './peer.ts';
+
+/** Beyond that, the one that was silent for longest is forgotten, unless it is in the meta group. */
+export const peersMax = 10_000;
+/** Three broadcasts are missing. */
+const silentMs = 35_000;
+/** Until its next broadcast has come in any case. */
+const askAgain = { afterMs: 500, times: 20 } as const;
+
+interface HeardPeer extends ToldPeer {
+  readonly features: readonly Feature[];
+  readonly heardMs: number;
+  isLeaving: boolean;
+}
+
+export class PeerTable {
+  readonly self: PeerId;
+  /** A server with JetStream is there that was unknown, offline, or another process. */
+  onArrived: ((id: PeerId, isRestart: boolean) => void) | undefined;
+  private readonly js: JetStream;
+  private readonly client: InternalClient;
+  private readonly own: Peer;
+  private asking: Timer | undefined;
+  /** In the order in which they were heard last. */
+  private readonly heard = new Map<PeerId, HeardPeer>();
+
+  constructor(js: JetStream) {
+    const { deliverer, systemAccount, serverName } = js.host;
+    this.js = js;
+    this.self = nameHash(serverName);
+    this.own = ownPeer(js);
+    this.client = new InternalClient(deliverer, systemAccount);
+    for (const subject of ['$SYS.SERVER.*.STATSZ', this.inbox]) {
+      this.client.subscribe(
+        subject,
+        (_subject, _reply, header, payload) => this.processStatsz(header, payload),
+        '',
+        scopes.others,
+      );
+    }
+    for (const event of ['SHUTDOWN', 'LAMEDUCK']) {
+      this.client.subscribe(`$SYS.SERVER.*.${event}`, (subject) =>
+        this.processLeaving(tokenAt(subject, 3)),
+      );
+    }
+  }
+
+  private get inbox(): string {
+    return `$JSC.R.${this.self}.STATSZ`;
+  }
+
+  get(id: PeerId): Peer | undefined {
+    return id === this.self ? this.own : this.heard.get(id);
+  }
+
+  /** Empty: unknown. */
+  nameOf(id: PeerId): string {
+    return this.get(id)?.name ?? '';
+  }
+
+  hasFeature(id: PeerId, feature: Feature): boolean {
+    return id === this.self || this.heard.get(id)?.features.includes(feature) === true;
+  }
+
+  isOnline(id: PeerId): boolean {
+    const peer = this.heard.get(id);
+    if (peer === undefined) return id === this.self;
+    return !peer.isLeaving && this.js.host.clock.monotonicMs() - peer.heardMs < silentMs;
+  }
+
+  /** Asks everybody now, instead of waiting for their broadcasts; again while the route to a member may be coming. */
+  ask(times: number = askAgain.times): void {
+    this.client.publish('$SYS.REQ.SERVER.PING.STATSZ', Buffer.alloc(0), { reply: this.inbox });
+    this.asking?.clear();
+    this.asking = this.js.host.timers.after(askAgain.afterMs, () => {
+      if (times > 0 && this.members.some((id) => this.get(id) === undefined)) this.ask(times - 1);
+    });
+  }
+
+  private get members(): readonly PeerId[] {
+    return this.js.cluster?.meta.group.core.members.peers ?? [];
+  }
+
+  close(): void {
+    this.asking?.clear();
+    this.client.close();
+  }
+
+  private processStatsz(header: Buffer | undefined, payload: Buffer): void {
+    const told = decodeStatsz(payload);
+    const { domain, host } = this.js;
+    if (told === undefined || told.name === host.serverName) return;
+    if (domain !== '' && told.domain !== '' && told.domain !== domain) return;
+    const id = nameHash(told.name);
+    const before = this.heard.get(id);
+    const isSame = before?.serverId === told.serverId;
+    const wasThere = isSame && before.free !== undefined && this.isOnline(id);
+    const isLeaving = isSame && before.isLeaving;
+    this.heard.delete(id);
+    if (this.heard.size >= peersMax) this.forgetOldest();
+    this.heard.set(id, {
+      ...told,
+      features: decodeFeatures(header),
+      heardMs: host.clock.monotonicMs(),
+      isLeaving,
+    });
+    if (!wasThere && !isLeaving && told.free !== undefined)
+      this.onArrived?.(id, before !== undefined && (!isSame || before.free === undefined));
+  }
+
+  private forgetOldest(): void {
+    const { members } = this;
+    for (const id of this.heard.keys()) if (!members.includes(id) && this.heard.delete(id)) return;
+  }
+
+  private processLeaving(serverId: string): void {
+    for (const peer of this.heard.values()) if (peer.serverId === serverId) peer.isLeaving = true;
+  }
+}
+
+/** Always as it is now. */
+function ownPeer(js: JetStream): Peer {
+  const { host } = js;
+  return {
+    name: host.serverName,
+    domain: js.domain,
+    get cluster() {
+      return js.cluster?.name ?? '';
+    },
+    get tags() {
+      return host.options.tags;
+    },
+    free: {
+      get file() {
+        return freeBytes(js.maxStore, js.usedStore, Number(reservedOfServer(js, 'file')));
+      },
+      get memory() {
+        return freeBytes(js.maxMemory, js.usedMemory, Number(reservedOfServer(js, 'memory')));
+      },
+    },
+  };
+}

@@ -1,0 +1,142 @@
+/** The group of a new stream or consumer. */
+import { nameHash } from '../../../base/name-hash.ts';
+import { shuffled } from '../../../base/shuffled.ts';
+import type { PeerId } from '../../../raft/words.ts';
+import type { ConsumerConfig } from '../../config/consumer-config.ts';
+import { apiError } from '../../errors/error-table.ts';
+import type { StorageType, StreamConfig } from '../../config/stream-config.ts';
+import type {
+  AssignedGroup,
+  Assignment,
+  ConsumerAssignment,
+  Requester,
+  StreamAssignment,
+} from '../group/assignment.ts';
+import {
+  absence,
+  choosePeers,
+  exceedsHaAssets,
+  majorityOf,
+  type PeerWish,
+  type Site,
+} from './choose-peers.ts';
+import {
+  among,
+  consumerHaPeers,
+  consumerReplicas,
+  holdersOf,
+  holdsConsumersBack,
+  keepersFirst,
+  type Peers,
+  targetPeers,
+} from './peer-sets.ts';
+import { Refusals } from './refusals.ts';
+
+/** All that it takes to write assignments. */
+export interface Planner extends Site {
+  /** Of this server. */
+  readonly clusterName: string;
+  /** With those that are only proposed. */
+  consumersOf(stream: StreamAssignment): ConsumerAssignment[];
+  newId(): string;
+  /** RFC 3339. */
+  now(): string;
+}
+
+export function newGroupName(
+  planner: Planner,
+  kind: Assignment['kind'],
+  { peers, store }: { peers: Peers; store: StorageType },
+): string {
+  const shape = `R${peers.length}${store === 'file' ? 'F' : 'M'}`;
+  return `${kind === 'stream' ? 'S' : 'C'}-${shape}-${nameHash(planner.newId())}`;
+}
+
+/** In random order, but those that answer before those that do not. */
+export function presentFirst(site: Site, peers: Peers): PeerId[] {
+  return shuffled(peers, site.random).sort((a, b) => absence(site, a) - absence(site, b));
+}
+
+/** Throws JSInsufficientResources. */
+export function checkHaAssets(site: Site, peers: Peers, cost: (id: PeerId) => number): void {
+  if (peers.some((id) => exceedsHaAssets(site, id, cost(id))))
+    throw apiError('JSInsufficientResources');
+}
+
+/** In the first of the clusters that has room. Throws JSClusterNoPeers. */
+export function chooseCluster(
+  site: Site,
+  clusters: readonly string[],
+  wish: Omit<PeerWish, 'cluster'>,
+  refusals = new Refusals(),
+): { cluster: string; peers: Peers } {
+  for (const cluster of clusters) {
+    const peers = choosePeers(site, { ...wish, cluster }, refusals);
+    if (peers !== undefined) return { cluster, peers };
+  }
+  throw refusals.error();
+}
+
+/** That of the placement, or else the client's and those next to it. */
+export function clustersFor(
+  planner: Planner,
+  { placement }: StreamConfig,
+  client: Requester['client'],
+): string[] {
+  return placement?.cluster
+    ? [placement.cluster]
+    : [client.cluster || planner.clusterName, ...(client.alts ?? [])];
+}
+
+/** Throws JSClusterNoPeers. */
+export function placeStream(
+  planner: Planner,
+  config: StreamConfig,
+  client: Requester['client'],
+): AssignedGroup {
+  const count = Math.max(1, config.num_replicas);
+  const wish = { count, config, haCost: () => (count > 1 ? 1 : 0) };
+  const group = {
+    ...chooseCluster(planner, clustersFor(planner, config, client), wish),
+    store: config.storage,
+  };
+  return {
+    name: newGroupName(planner, 'stream', group),
+    ...group,
+    preferred: presentFirst(planner, group.peers)[0],
+  };
+}
+
+/** On servers of its stream. Throws JSInsufficientResources. */
+export function placeConsumer(
+  planner: Planner,
+  stream: StreamAssignment,
+  config: ConsumerConfig,
+): AssignedGroup {
+  const hosts = consumerHosts(stream.group);
+  // While the stream has fewer servers than it should, so has the consumer: it grows with the stream.
+  const count = Math.min(consumerReplicas(config, stream.config), hosts.length);
+  const online = presentFirst(planner, hosts).filter((id) => planner.isOnline(id));
+  const isOnAll = count === hosts.length;
+  if (online.length < (isOnAll ? majorityOf(count) : count))
+    throw apiError('JSInsufficientResources');
+  const peers = isOnAll ? hosts : keepersFirst(online, stream.group).slice(0, count);
+  const store = config.mem_storage ? 'memory' : stream.config.storage;
+  const group: AssignedGroup = {
+    name: newGroupName(planner, 'consumer', { peers, store }),
+    peers,
+    store,
+    cluster: stream.group.cluster,
+    preferred: among(among(online, peers), holdersOf(stream.group))[0],
+  };
+  checkHaAssets(planner, consumerHaPeers(stream, { config, group }), () => 1);
+  return group;
+}
+
+/** Of a stream that moves: its old servers, until enough new ones have its messages. */
+function consumerHosts(group: AssignedGroup): Peers {
+  const { peers, desired } = group;
+  if (desired?.members === undefined) return peers;
+  if (!holdsConsumersBack(group)) return among(peers, targetPeers(group));
+  return desired.move && desired.origin ? among(peers, desired.origin.peers) : peers;
+}

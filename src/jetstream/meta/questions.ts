@@ -1,0 +1,60 @@
+/** What this server asks other servers, and itself, in the system account. One subscription takes all answers. */
+import type { InternalClient } from '../../deliver/internal-client.ts';
+import type { JetStreamHost } from '../context/jetstream-host.ts';
+import { Delays } from './delays.ts';
+
+/** More get no answer. */
+const openMax = 65_536;
+
+export class Questions {
+  private readonly system: InternalClient;
+  private readonly delays: Delays;
+  private readonly prefix: string;
+  private readonly open = new Map<string, (payload: Buffer) => void>();
+  private asked = 0;
+
+  constructor(system: InternalClient, { random, timers }: JetStreamHost) {
+    this.system = system;
+    this.delays = new Delays(timers);
+    this.prefix = `$JSC.R.${random.bytes(6).toString('base64url')}.`;
+    system.subscribe(`${this.prefix}*`, (subject, _reply, _header, payload) =>
+      this.open.get(subject)?.(payload),
+    );
+  }
+
+  /**
+   * Resolves when `onAnswer` says that it has enough, or the time is over. `subject` is a wire subject.
+   * `againAfterMs`: for who may not listen yet it is repeated, less and less often.
+   */
+  async ask(
+    subject: string,
+    payload: Buffer,
+    timeoutMs: number,
+    onAnswer: (payload: Buffer) => boolean,
+    againAfterMs = timeoutMs,
+  ): Promise<void> {
+    if (this.open.size >= openMax) return;
+    const reply = this.prefix + String(++this.asked);
+    const enough = new Promise<void>((resolve) => {
+      this.open.set(reply, (answer) => {
+        if (!onAnswer(answer)) return;
+        this.open.delete(reply);
+        resolve();
+      });
+    });
+    for (
+      let leftMs = timeoutMs, waitMs = againAfterMs;
+      leftMs > 0 && this.open.has(reply);
+      waitMs *= 2
+    ) {
+      this.system.publish(subject, payload, { reply });
+      if (!(await this.delays.wait(Math.min(waitMs, leftMs), enough))) break;
+      leftMs -= waitMs;
+    }
+    this.open.delete(reply);
+  }
+
+  stop(): void {
+    this.delays.stop();
+  }
+}

@@ -1,0 +1,134 @@
+/** Keeps, makes, deletes and quarantines the consumer of one name, of a stream that runs on this server. */
+import { storeNames } from '../../../store/format/meta-files.ts';
+import { consumerStateOf } from '../../backup/restored-consumer.ts';
+import { sameConsumerConfig } from '../../config/check-consumer-update.ts';
+import { consumerConfigOf } from '../../config/decode-config.ts';
+import { updateConsumer } from '../../consumer/add-consumer.ts';
+import type { Consumer } from '../../consumer/consumer.ts';
+import { toldConfig } from '../../config/consumer-definition.ts';
+import type { Stream } from '../../local/stream.ts';
+import type { AssetSlot } from '../assets/asset-slot.ts';
+import { RunningAsset } from '../assets/running-asset.ts';
+import { createdNsOf, idOf } from '../group/asset-id.ts';
+import { type Assignment, type ConsumerAssignment, checkNames } from '../group/assignment.ts';
+import { consumerScope } from '../group/tombstones.ts';
+import type { ClusterInfo } from '../status/cluster-info.ts';
+import type { Stored } from './facts.ts';
+import type { GroupFolders } from './group-folders.ts';
+import type { History } from './history.ts';
+import type { Deletion } from './plan.ts';
+import type { Quarantine } from './quarantine.ts';
+import type { Steps } from './run.ts';
+
+export interface ConsumerStepsParts {
+  readonly stream: Stream;
+  /** `sync` of the stream's assignment. */
+  readonly streamSync: string;
+  /** The stream is being restored on this server. */
+  readonly isRestoring: boolean;
+  readonly name: string;
+  readonly slot: AssetSlot<ConsumerAssignment>;
+  readonly quarantine: Quarantine;
+  readonly groupFolders: GroupFolders;
+  readonly clusterInfo: (assignment: Assignment) => ClusterInfo;
+}
+
+export class ConsumerSteps implements Steps<ConsumerAssignment> {
+  readonly kind = 'consumer';
+  readonly advice =
+    'its files may be of another consumer of this name. Delete the consumer and create it again';
+  readonly history: History;
+  readonly scope: string;
+  private readonly parts: ConsumerStepsParts;
+
+  constructor(parts: ConsumerStepsParts) {
+    this.parts = parts;
+    this.history = parts.slot.history;
+    this.scope = consumerScope(parts.slot.label, parts.streamSync);
+  }
+
+  private get consumer(): Consumer | undefined {
+    return this.parts.stream.consumers.get(this.parts.name);
+  }
+
+  private get path(): string {
+    const { stream, name } = this.parts;
+    const { path } = stream.account.js.storeParts(stream.account, stream.name);
+    return `${path}/${storeNames.consumers}/${name}`;
+  }
+
+  assigned(): ConsumerAssignment | undefined {
+    return this.parts.slot.assigned;
+  }
+
+  async stored(): Promise<Stored | undefined> {
+    const { stream, name, slot, isRestoring } = this.parts;
+    const { consumer } = this;
+    const unreadable = stream.consumers.offline.get(name);
+    if (consumer === undefined && unreadable === undefined) return undefined;
+    const running = consumer && slot.running;
+    return {
+      recorded: running && idOf(running.assignment),
+      isRunning: running !== undefined,
+      createdNs: consumer?.createdNs ?? 0n,
+      unreadable: consumer === undefined ? unreadable : undefined,
+      isEphemeral: consumer !== undefined && !consumer.config.durable_name,
+      isFromBackup: isRestoring && running === undefined,
+    };
+  }
+
+  /** Nobody is asked: its stream has all that a consumer delivers, so the worst is that messages come again. */
+  async runsElsewhere(): Promise<boolean> {
+    return true;
+  }
+
+  async run(wanted: ConsumerAssignment): Promise<void> {
+    const { stream, slot, clusterInfo } = this.parts;
+    const found = this.consumer;
+    const consumer = found ?? (await this.make(wanted));
+    const running =
+      slot.running ??
+      new RunningAsset(slot, wanted, { stream, consumer, wasThere: found !== undefined });
+    slot.running = running;
+    consumer.clusterInfo = () => clusterInfo(running.assignment);
+    if (!sameConsumerConfig(toldConfig(wanted.config), toldConfig(consumer.config)))
+      await updateConsumer(consumer, wanted.config);
+    await running.follow(wanted);
+  }
+
+  private make(wanted: ConsumerAssignment): Promise<Consumer> {
+    checkNames(wanted);
+    const state = wanted.state && consumerStateOf(JSON.parse(wanted.state.text));
+    return this.parts.stream.consumers.create(consumerConfigOf(wanted.config), {
+      name: this.parts.name,
+      createdNs: createdNsOf(wanted),
+      state,
+    });
+  }
+
+  async delete(because: Deletion): Promise<void> {
+    const { stream, name, slot, quarantine } = this.parts;
+    const { consumer } = this;
+    if (consumer === undefined) {
+      await quarantine.discard(this.path);
+      stream.consumers.offline.delete(name);
+      return;
+    }
+    if (because === 'moved') await consumer.replica?.group.stepDown();
+    slot.release();
+    await stream.consumers.delete(consumer, because !== 'removed');
+  }
+
+  async quarantine(): Promise<void> {
+    const { stream, name, slot, quarantine, groupFolders } = this.parts;
+    const { wanted, label } = slot;
+    if (wanted !== undefined) await groupFolders.quarantine(wanted.group.name);
+    if (this.consumer === undefined) {
+      await quarantine.take(this.path, `Consumer '${label}' cannot be read`);
+      stream.consumers.offline.delete(name);
+      return;
+    }
+    await quarantine.takeCopy(this.path, `Consumer '${label}' is not assigned to this server`);
+    await this.delete('expired');
+  }
+}

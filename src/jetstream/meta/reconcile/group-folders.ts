@@ -1,0 +1,112 @@
+/**
+ * Folders of Raft groups that are not open. A log has the messages of its stream, so the folder of a group that is not
+ * assigned to this server shares the fate of other files: deleted if there is a tombstone, else taken into quarantine.
+ */
+import { errorText } from '../../../base/error-text.ts';
+import type { Disk } from '../../../platform/disk.ts';
+import type { Logger } from '../../../platform/logger.ts';
+import { namesIn, removeTree } from '../../../platform/read-if-there.ts';
+import { metaGroupName } from '../../replication/driver/raft-groups.ts';
+import type { Quarantine } from './quarantine.ts';
+import type { ClusterView } from './run.ts';
+
+export interface GroupFoldersParts {
+  readonly disk: Disk;
+  readonly logger: Logger;
+  readonly quarantine: Quarantine;
+  readonly view: ClusterView;
+  readonly storeDir: string;
+  /** Of all groups, below `storeDir`. */
+  readonly path: string;
+  /** The groups that are assigned to this server, or are open. */
+  inUse(): ReadonlySet<string>;
+}
+
+export class GroupFolders {
+  private readonly parts: GroupFoldersParts;
+  private readonly foundAtStart = new Set<string>();
+  private readonly unclaimed = new Set<string>();
+  private isSweepDue = true;
+  private sweeping: Promise<void> = Promise.resolve();
+
+  constructor(parts: GroupFoldersParts) {
+    this.parts = parts;
+  }
+
+  async find(): Promise<void> {
+    const { disk, storeDir, path } = this.parts;
+    for (const name of await namesIn(disk, `${storeDir}/${path}`)) {
+      // With a dot: its removal was interrupted.
+      if (name.startsWith('.')) await removeTree(disk, `${storeDir}/${path}/${name}`);
+      else if (name !== metaGroupName) {
+        this.foundAtStart.add(name);
+        this.unclaimed.add(name);
+      }
+    }
+  }
+
+  wasFound(name: string): boolean {
+    return this.foundAtStart.has(name);
+  }
+
+  /** Resolves when the group may be opened. */
+  claim(name: string): Promise<void> {
+    this.unclaimed.delete(name);
+    return this.sweeping;
+  }
+
+  /** The group is closed, and its files stay. */
+  release(name: string): void {
+    this.unclaimed.add(name);
+    this.askForSweep();
+  }
+
+  /** Its log does not go with what this server is going to store: the member begins as after a lost disk. */
+  async quarantine(name: string): Promise<void> {
+    if (!this.unclaimed.has(name)) return;
+    await this.parts.quarantine.take(`${this.parts.path}/${name}`);
+    this.forget(name);
+  }
+
+  /** Groups may have lost their assignment. */
+  askForSweep(): void {
+    this.isSweepDue = true;
+  }
+
+  sweepIfDue(): void {
+    const { view } = this.parts;
+    if (!this.isSweepDue || !view.isCaughtUp() || !view.mayAct()) return;
+    this.isSweepDue = false;
+    if (this.unclaimed.size === 0) return;
+    const inUse = this.parts.inUse();
+    for (const name of [...this.unclaimed].filter((one) => !inUse.has(one))) this.sweep(name);
+  }
+
+  private sweep(name: string): void {
+    const { view, quarantine, logger } = this.parts;
+    const isDeleted = view.tombstoneOf('', { createdNs: 0n, group: name, sync: '' }) !== undefined;
+    if (!isDeleted && !view.hasAskedForTombstones()) {
+      void view.askForTombstones().then(() => {
+        this.askForSweep();
+        this.sweepIfDue();
+      });
+      return;
+    }
+    const path = `${this.parts.path}/${name}`;
+    this.forget(name);
+    this.sweeping = this.sweeping
+      .then(async () => void (await (isDeleted ? quarantine.discard(path) : quarantine.take(path))))
+      .catch((error: unknown) =>
+        logger.warn(`JetStream cluster could not remove Raft group ${name}: ${errorText(error)}`),
+      );
+  }
+
+  private forget(name: string): void {
+    this.foundAtStart.delete(name);
+    this.unclaimed.delete(name);
+  }
+
+  idle(): Promise<void> {
+    return this.sweeping;
+  }
+}

@@ -1,0 +1,110 @@
+/**
+ * Takes folders that nobody has open out of the store: for good, or into quarantine. Orphans, of which no assignment
+ * speaks and no tombstone, go to `<store>.quarantine/strays/<time>/`, from where `tnatsd store` brings them back.
+ * nats-server deletes them, and so all streams when the meta group has lost its state.
+ */
+import { inLanes } from '../../../base/in-lanes.ts';
+import { rfc3339 } from '../../../base/rfc3339.ts';
+import type { Clock } from '../../../platform/clock.ts';
+import type { Disk } from '../../../platform/disk.ts';
+import type { Logger } from '../../../platform/logger.ts';
+import { removeTree } from '../../../platform/read-if-there.ts';
+import { replaceFile } from '../../../platform/replace-file.ts';
+import type { Committer } from '../../../store/committer.ts';
+import { leaveDirectory } from '../../../store/file/removal.ts';
+import { filePermissions } from '../../../store/file/store-parts.ts';
+import { encodeOwner, ownerFileName } from '../../context/owner-file.ts';
+import { copyTree, moveTree } from './move-tree.ts';
+
+export const orphansFolder = 'strays';
+const filesTogether = 16;
+
+export interface QuarantineParts {
+  readonly disk: Disk;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly committer: Committer;
+  /** Absolute; all paths are below it. */
+  readonly storeDir: string;
+}
+
+/** Where the folder at `path` of a store goes at this time. */
+export function orphanPlace(storeDir: string, path: string, nowNs: bigint): string {
+  const time = rfc3339(nowNs).replaceAll(':', '');
+  return `${storeDir}.quarantine/${orphansFolder}/${time}/${path}`;
+}
+
+/** From now on the stream in this folder belongs to no assignment, and a single server serves it. */
+export function detach(disk: Disk, directory: string): Promise<void> {
+  const file = `${directory}/${ownerFileName}`;
+  return replaceFile(disk, file, encodeOwner('detached'), filePermissions);
+}
+
+export class Quarantine {
+  private readonly parts: QuarantineParts;
+
+  constructor(parts: QuarantineParts) {
+    this.parts = parts;
+  }
+
+  /** `why` goes to the log. */
+  async takeStream(path: string, why: string): Promise<void> {
+    const to = await this.take(path, why);
+    // For who moves it back by hand; `tnatsd store restore` does not rely on it.
+    if (to !== undefined) await detach(this.parts.disk, to).catch(() => {});
+  }
+
+  /** Resolves with where it is now; undefined: there is nothing at `path`. */
+  async take(path: string, why?: string): Promise<string | undefined> {
+    const { disk, storeDir, committer } = this.parts;
+    const to = await this.placeFor(path);
+    if (to === undefined) return undefined;
+    // What only the journal has must be in the files before they leave it.
+    await this.retire(path);
+    await committer.remove([path], () => moveTree(disk, `${storeDir}/${path}`, to));
+    if (why !== undefined) this.tell(why, to);
+    return to;
+  }
+
+  /** Of something that is open, and is deleted afterwards. */
+  async takeCopy(path: string, why: string): Promise<void> {
+    const { disk, storeDir } = this.parts;
+    const to = await this.placeFor(path);
+    if (to === undefined) return;
+    await copyTree(disk, `${storeDir}/${path}`, to);
+    this.tell(why, to);
+  }
+
+  /** Deletes it. */
+  async discard(path: string): Promise<void> {
+    const { disk, storeDir, committer } = this.parts;
+    const directory = `${storeDir}/${path}`;
+    if (!(await this.exists(path))) return;
+    const left = await leaveDirectory({ committer, disk, directory, path });
+    if (left !== undefined) await removeTree(disk, left);
+  }
+
+  private async exists(path: string): Promise<boolean> {
+    const { disk, storeDir, committer } = this.parts;
+    await committer.settled().catch(() => {});
+    return (await disk.stat(`${storeDir}/${path}`)) !== undefined;
+  }
+
+  private async placeFor(path: string): Promise<string | undefined> {
+    const { storeDir, clock } = this.parts;
+    return (await this.exists(path)) ? orphanPlace(storeDir, path, clock.nowNs()) : undefined;
+  }
+
+  private async retire(path: string): Promise<void> {
+    const { disk, storeDir, committer } = this.parts;
+    if ((await disk.stat(`${storeDir}/${path}`))?.isDirectory !== true)
+      return committer.retire(path);
+    await inLanes(await disk.readdir(`${storeDir}/${path}`), filesTogether, (name) =>
+      this.retire(`${path}/${name}`),
+    );
+  }
+
+  private tell(why: string, to: string): void {
+    this.parts.logger.warn(`${why} (see "tnatsd store list"): its files are kept in ${to}`);
+  }
+}

@@ -1,0 +1,108 @@
+/**
+ * Carries out the plan for one name, step by step. Each step is planned from the facts of that moment, and leaves
+ * files from which a start plans the rest: so neither a crash nor an op that comes meanwhile needs a way of its own.
+ */
+import type { AssetId } from '../../context/owner-file.ts';
+import { idOf } from '../group/asset-id.ts';
+import type { Assignment } from '../group/assignment.ts';
+import type { Departure } from '../group/tombstones.ts';
+import { holdersOf } from '../place/peer-sets.ts';
+import type { Assigned, Facts, Stored } from './facts.ts';
+import type { History } from './history.ts';
+import { type Deletion, plan } from './plan.ts';
+
+/** What streams and consumers do in their own ways. All reject with the error of the disk. */
+export interface Steps<A extends Assignment> {
+  readonly kind: A['kind'];
+  readonly history: History;
+  /** For tombstones; see `consumerScope`. */
+  readonly scope: string;
+  /** To whatever servers. */
+  assigned(): A | undefined;
+  stored(): Promise<Stored | undefined>;
+  /** Makes it if it is not stored, and has it follow the assignment. */
+  run(wanted: A): Promise<void>;
+  delete(because: Deletion): Promise<void>;
+  quarantine(): Promise<void>;
+  runsElsewhere(wanted: A): Promise<boolean>;
+  /** What an operator can do when its files are in doubt. */
+  readonly advice: string;
+}
+
+/** What this server knows of its cluster. */
+export interface ClusterView {
+  readonly self: string;
+  /** The assignments are not those of the past, and the server is not stopping. */
+  mayAct(): boolean;
+  isCaughtUp(): boolean;
+  hasGroupFolder(name: string): boolean;
+  tombstoneOf(scope: string, id: AssetId): Departure | undefined;
+  hasAskedForTombstones(): boolean;
+  askForTombstones(): Promise<void>;
+}
+
+/** `waiting`: for a meta leader. `interrupted`: to be run again when `mayAct`. */
+export type Outcome = 'done' | 'waiting' | 'interrupted';
+
+/** Rejects with the reason for which the stream or consumer is offline. */
+export async function reconcile<A extends Assignment>(
+  steps: Steps<A>,
+  view: ClusterView,
+): Promise<Outcome> {
+  let asked: { of: A; runsElsewhere: boolean } | undefined;
+  for (;;) {
+    const stored = await steps.stored();
+    if (!view.mayAct()) return 'interrupted';
+    const assignment = steps.assigned();
+    const runsElsewhere = asked?.of === assignment ? asked?.runsElsewhere : undefined;
+    const step = plan({ ...factsOf(steps, assignment, view), stored, runsElsewhere });
+    switch (step.action) {
+      case 'wait':
+        return 'waiting';
+      case 'none':
+        steps.history.settle();
+        return 'done';
+      case 'keep':
+      case 'create':
+        steps.history.settle();
+        await steps.run(assignment!);
+        return 'done';
+      case 'offline':
+        throw new Error(step.because === 'doubt' ? steps.advice : stored?.unreadable);
+      case 'delete':
+        await steps.delete(step.because);
+        break;
+      case 'quarantine':
+        await steps.quarantine();
+        break;
+      case 'ask':
+        if (step.about === 'tombstones') await view.askForTombstones();
+        else asked = { of: assignment!, runsElsewhere: await steps.runsElsewhere(assignment!) };
+    }
+  }
+}
+
+function factsOf<A extends Assignment>(
+  { kind, history, scope }: Steps<A>,
+  assignment: A | undefined,
+  view: ClusterView,
+): Omit<Facts, 'stored' | 'runsElsewhere'> {
+  return {
+    kind,
+    assigned: assignment && assignedOf(assignment, view),
+    tenures: history.tenures,
+    isCaughtUp: view.isCaughtUp(),
+    tombstoneOf: (id) => view.tombstoneOf(scope, id),
+    hasAskedForTombstones: view.hasAskedForTombstones(),
+  };
+}
+
+function assignedOf(assignment: Assignment, view: ClusterView): Assigned {
+  const { group } = assignment;
+  return {
+    id: idOf(assignment),
+    isHere: group.peers.includes(view.self),
+    isShared: holdersOf(group).some((peer) => peer !== view.self),
+    hasGroupFolder: view.hasGroupFolder(group.name),
+  };
+}

@@ -1,0 +1,267 @@
+/**
+ * Reconciles all that this server has, or is to have, under the name of one stream. One round runs at a time, as a
+ * change of the account (account-life.ts): first the stream, then the consumers that are marked. Until all of them are
+ * there, the stream keeps every message that one of them might want (`LocalAssets.knowsAll`).
+ */
+import { inLanes } from '../../../base/in-lanes.ts';
+import { apiError } from '../../errors/error-table.ts';
+import type { JsAccount } from '../../local/js-account.ts';
+import type { Stream } from '../../local/stream.ts';
+import { AssetSlot } from '../assets/asset-slot.ts';
+import { AssignedRestore } from '../assets/assigned-restore.ts';
+import type { JetStreamCluster } from '../jetstream-cluster.ts';
+import { idOf, isSameId } from '../group/asset-id.ts';
+import type { Assignment, ConsumerAssignment, StreamAssignment } from '../group/assignment.ts';
+import { ConsumerSteps } from './consumer-steps.ts';
+import type { GroupFolders } from './group-folders.ts';
+import type { Quarantine } from './quarantine.ts';
+import { type ClusterView, reconcile, type Steps } from './run.ts';
+import { StreamSteps } from './stream-steps.ts';
+import { UnservedSteps } from './unserved-steps.ts';
+
+const consumersTogether = 64;
+const retryMs = { first: 1000, most: 30_000 } as const;
+
+/** What the reconcilers of a server share. */
+export interface ReconcilerParts {
+  readonly cluster: JetStreamCluster;
+  readonly view: ClusterView;
+  readonly quarantine: Quarantine;
+  readonly groupFolders: GroupFolders;
+  /** Streams of which every assigned consumer is open here. */
+  readonly complete: WeakSet<Stream>;
+  revisit(account: string, stream: string): void;
+}
+
+export class StreamReconciler {
+  readonly accountName: string;
+  readonly name: string;
+  /** Under way, or failed. */
+  restore: AssignedRestore | undefined;
+  isWorking = false;
+  private readonly parts: ReconcilerParts;
+  private readonly streamSlot: AssetSlot<StreamAssignment>;
+  private readonly consumers = new Map<string, AssetSlot<ConsumerAssignment>>();
+  private readonly marked = new Set<string>();
+  private isStreamMarked = false;
+  private retryAfterMs: number = retryMs.first;
+  private isRetryAsked = false;
+
+  constructor(parts: ReconcilerParts, accountName: string, name: string) {
+    const { cluster } = parts;
+    this.parts = parts;
+    this.accountName = accountName;
+    this.name = name;
+    this.streamSlot = new AssetSlot(cluster, {
+      account: accountName,
+      label: `${accountName} > ${name}`,
+      assigned: () => cluster.meta.applied.stream(accountName, name),
+      retryLater: () => void this.retryLater(),
+    });
+  }
+
+  get isMarked(): boolean {
+    return this.isStreamMarked || this.marked.size > 0;
+  }
+
+  get isEmpty(): boolean {
+    return this.consumers.size === 0 && this.streamSlot.isEmpty && this.restore === undefined;
+  }
+
+  slots(): AssetSlot[] {
+    return [this.streamSlot, ...this.consumers.values()];
+  }
+
+  find(assignment: Assignment): AssetSlot | undefined {
+    return assignment.kind === 'stream' ? this.streamSlot : this.consumers.get(assignment.name);
+  }
+
+  mark(assignment: Assignment): AssetSlot {
+    const stream = this.streamSlot.running?.stream;
+    if (stream !== undefined) this.parts.complete.delete(stream);
+    if (assignment.kind === 'stream' || assignment.unsupported !== undefined) this.markStream();
+    return assignment.kind === 'stream' ? this.streamSlot : this.markConsumer(assignment.name);
+  }
+
+  /** With all of its consumers. */
+  markStream(): void {
+    this.isStreamMarked = true;
+  }
+
+  private markConsumer(name: string): AssetSlot<ConsumerAssignment> {
+    const { cluster } = this.parts;
+    const slot =
+      this.consumers.get(name) ??
+      new AssetSlot(cluster, {
+        account: this.accountName,
+        label: `${this.streamSlot.label} > ${name}`,
+        assigned: () => cluster.meta.applied.consumer(this.accountName, this.name, name),
+        retryLater: () => void this.retryLater(),
+      });
+    this.consumers.set(name, slot);
+    this.marked.add(name);
+    return slot;
+  }
+
+  private assignedConsumers(): ConsumerAssignment[] {
+    return [...this.parts.cluster.meta.applied.consumers(this.accountName, this.name)];
+  }
+
+  // ---- a round ----
+
+  /** Never rejects. */
+  async work(): Promise<void> {
+    const { js, host } = this.parts.cluster;
+    this.isWorking = true;
+    try {
+      if (js.account(this.accountName) === undefined) await host.lookUpAccount(this.accountName);
+      const account = js.account(this.accountName);
+      if (account === undefined) await this.roundWithoutAccount();
+      else await account.life.change(this.name, () => this.round(account));
+    } catch (error) {
+      this.isStreamMarked = false;
+      this.marked.clear();
+      for (const slot of this.slots()) slot.fail(error);
+    }
+    this.isWorking = false;
+  }
+
+  private async roundWithoutAccount(): Promise<void> {
+    const { streamSlot: slot, accountName: account, name } = this;
+    const { cluster, quarantine, view } = this.parts;
+    if (slot.wanted !== undefined) throw apiError('JSNotEnabledForAccount');
+    if (!view.mayAct()) return;
+    this.isStreamMarked = false;
+    const steps = new UnservedSteps({ js: cluster.js, account, name, slot, quarantine });
+    if (!(await slot.attempt(() => this.carryOut(steps)))) this.markStream();
+    await this.reconcileConsumers(this.consumers.keys(), false);
+  }
+
+  private async round(account: JsAccount): Promise<void> {
+    const { streamSlot, name } = this;
+    if (!this.parts.view.mayAct()) return;
+    if (this.isStreamMarked) {
+      this.isStreamMarked = false;
+      const work = async (): Promise<boolean> =>
+        this.waitsForRestore() || this.carryOut(this.streamSteps(account));
+      if (!(await streamSlot.attempt(work))) this.markStream();
+      const local = streamSlot.running?.stream.consumers.listed() ?? [];
+      for (const one of [...this.assignedConsumers(), ...local]) this.markConsumer(one.name);
+      for (const consumer of this.consumers.keys()) this.marked.add(consumer);
+    }
+    await this.reconcileConsumers(this.marked, account.streams.has(name));
+    const stream = streamSlot.running?.stream;
+    if (stream !== undefined && !this.isMarked) this.noteComplete(stream);
+  }
+
+  /** False: it was interrupted. */
+  private async carryOut<A extends Assignment>(steps: Steps<A>): Promise<boolean> {
+    return (await reconcile(steps, this.parts.view)) !== 'interrupted';
+  }
+
+  private streamSteps(account: JsAccount): StreamSteps {
+    const { cluster, quarantine, groupFolders } = this.parts;
+    return new StreamSteps({
+      account,
+      name: this.name,
+      slot: this.streamSlot,
+      quarantine,
+      groupFolders,
+      consumers: () =>
+        this.assignedConsumers().filter(({ group }) => group.peers.includes(cluster.self)),
+      runsElsewhere: (wanted) => cluster.infos.runsElsewhere(wanted),
+      beginsRestore: (wanted) => this.beginsRestore(account, wanted),
+      onStopped: (stream, isDeleted) => this.onStopped(stream, isDeleted),
+    });
+  }
+
+  private onStopped(stream: Stream, isDeleted: boolean): void {
+    const { groupFolders } = this.parts;
+    for (const slot of this.slots().reverse()) {
+      if (slot.running?.stream !== stream) continue;
+      const group = slot.running.replica?.group.name;
+      if (group !== undefined && !isDeleted) groupFolders.release(group);
+      slot.release();
+    }
+  }
+
+  // ---- consumers ----
+
+  /** `isStreamOpen`: their files may be here, though the stream does not run yet. */
+  private async reconcileConsumers(names: Iterable<string>, isStreamOpen: boolean): Promise<void> {
+    await inLanes([...names], consumersTogether, async (name) => {
+      const slot = this.consumers.get(name);
+      // The assignments may be those of another stream of the name by now.
+      if (slot === undefined || this.isStreamMarked || !this.parts.view.mayAct()) return;
+      this.marked.delete(name);
+      if (!(await slot.attempt(() => this.reconcileConsumer(name, slot, isStreamOpen))))
+        this.marked.add(name);
+      if (slot.isEmpty && !this.marked.has(name)) this.consumers.delete(name);
+    });
+  }
+
+  private async reconcileConsumer(
+    name: string,
+    slot: AssetSlot<ConsumerAssignment>,
+    isStreamOpen: boolean,
+  ): Promise<boolean> {
+    const { cluster, quarantine, groupFolders, view } = this.parts;
+    const { running } = this.streamSlot;
+    if (running === undefined) {
+      if (!isStreamOpen) slot.history.settle();
+      return true;
+    }
+    const steps = new ConsumerSteps({
+      stream: running.stream,
+      streamSync: idOf(running.assignment).sync,
+      isRestoring: this.restore !== undefined,
+      name,
+      slot,
+      quarantine,
+      groupFolders,
+      clusterInfo: (assignment) => cluster.peers.clusterInfo(assignment),
+    });
+    const mayAct = (): boolean => view.mayAct() && !this.isStreamMarked;
+    return (await reconcile(steps, { ...view, mayAct })) !== 'interrupted';
+  }
+
+  private noteComplete(stream: Stream): void {
+    if (this.restore !== undefined) return;
+    const isMissing = ({ name }: ConsumerAssignment): boolean =>
+      stream.consumers.get(name) === undefined;
+    if (stream.config.retention !== 'limits' && this.assignedConsumers().some(isMissing)) return;
+    this.parts.complete.add(stream);
+    stream.consumers.onKnown();
+  }
+
+  // ---- a stream that is made from a backup ----
+
+  private waitsForRestore(): boolean {
+    const { restore } = this;
+    const { wanted } = this.streamSlot;
+    if (restore === undefined) return false;
+    const isWanted = wanted !== undefined && isSameId(idOf(wanted), idOf(restore.assignment));
+    if (restore.state === 'taking' && !isWanted) restore.cancel();
+    if (restore.state === 'taking' || (restore.state === 'failed' && isWanted)) return true;
+    if (restore.state === 'done' || !isWanted) this.restore = undefined;
+    return false;
+  }
+
+  private beginsRestore(account: JsAccount, wanted: StreamAssignment): boolean {
+    const { cluster } = this.parts;
+    const { peers, preferred = peers[0], name } = wanted.group;
+    const isOurs = wanted.restore_state !== undefined && preferred === cluster.self;
+    if (!isOurs || this.streamSlot.newGroup !== name) return false;
+    this.restore = new AssignedRestore(cluster, account, wanted);
+    return true;
+  }
+
+  private async retryLater(): Promise<void> {
+    if (this.isRetryAsked) return;
+    this.isRetryAsked = true;
+    await this.parts.cluster.delays.wait(this.retryAfterMs);
+    this.isRetryAsked = false;
+    this.retryAfterMs = Math.min(this.retryAfterMs * 2, retryMs.most);
+    this.parts.revisit(this.accountName, this.name);
+  }
+}

@@ -1,0 +1,227 @@
+/** Keeps, makes, deletes and quarantines the stream of one name in an account that has JetStream here. */
+import { checkServerRoom } from '../../local/account-limits.ts';
+import { commitFile } from '../../context/commit-file.ts';
+import { isAssetName } from '../../config/asset-names.ts';
+import type { JsAccount } from '../../local/js-account.ts';
+import { decodeOwner, encodeOwner, ownerFileName } from '../../context/owner-file.ts';
+import { deleteStream } from '../../local/delete-stream.ts';
+import type { Stream } from '../../local/stream.ts';
+import type { StreamConfig } from '../../config/stream-config.ts';
+import { createStream } from '../../local/stream-life.ts';
+import type { AssetSlot } from '../assets/asset-slot.ts';
+import { runningConfig } from '../assets/assigned-config.ts';
+import { RunningAsset } from '../assets/running-asset.ts';
+import { createdNsOf, idOf } from '../group/asset-id.ts';
+import {
+  type ConsumerAssignment,
+  checkNames,
+  isReplicated,
+  type StreamAssignment,
+} from '../group/assignment.ts';
+import type { Stored } from './facts.ts';
+import type { GroupFolders } from './group-folders.ts';
+import type { History } from './history.ts';
+import type { Deletion } from './plan.ts';
+import type { Quarantine } from './quarantine.ts';
+import type { Steps } from './run.ts';
+
+export interface StreamStepsParts {
+  readonly account: JsAccount;
+  readonly name: string;
+  readonly slot: AssetSlot<StreamAssignment>;
+  readonly quarantine: Quarantine;
+  readonly groupFolders: GroupFolders;
+  /** Those that are assigned to this server. */
+  consumers(): readonly ConsumerAssignment[];
+  runsElsewhere(wanted: StreamAssignment): Promise<boolean>;
+  /** True: this server takes a backup from which the stream is made. */
+  beginsRestore(wanted: StreamAssignment): boolean;
+  /** Also when its account loses JetStream. */
+  onStopped(stream: Stream, isDeleted: boolean): void;
+}
+
+/** What the owner file of each open stream is known to hold. */
+const ownerFiles = new WeakMap<Stream, Buffer>();
+
+export class StreamSteps implements Steps<StreamAssignment> {
+  readonly kind = 'stream';
+  readonly history: History;
+  readonly scope: string;
+  private readonly parts: StreamStepsParts;
+
+  constructor(parts: StreamStepsParts) {
+    this.parts = parts;
+    this.history = parts.slot.history;
+    this.scope = parts.slot.label;
+  }
+
+  get advice(): string {
+    const { account, name, slot } = this.parts;
+    const place = account.js.storeParts(account, name).directory;
+    const remedy =
+      slot.wanted && isReplicated(slot.wanted.group)
+        ? 'They go to quarantine when another server runs the stream, or it is deleted'
+        : 'To serve them, stop this server and run "tnatsd store detach". To begin empty, delete the stream and create it again';
+    return `the files in ${place} may be of another stream of this name, or were changed outside of the cluster. ${remedy}`;
+  }
+
+  private get stream(): Stream | undefined {
+    return this.parts.account.streams.get(this.parts.name);
+  }
+
+  private get path(): string {
+    const { account, name } = this.parts;
+    return account.js.storeParts(account, name).path;
+  }
+
+  assigned(): StreamAssignment | undefined {
+    return this.parts.slot.assigned;
+  }
+
+  async stored(): Promise<Stored | undefined> {
+    const { account, name, slot } = this.parts;
+    const { stream } = this;
+    if (stream !== undefined && slot.running !== undefined) {
+      const { createdNs } = stream;
+      return { recorded: idOf(slot.running.assignment), isRunning: true, createdNs };
+    }
+    if (stream === undefined && !(await this.isOfflineWithFiles())) return undefined;
+    const file = await account.readSideFile(name, ownerFileName);
+    if (stream !== undefined && file !== undefined) ownerFiles.set(stream, file);
+    return {
+      recorded: decodeOwner(file),
+      isRunning: false,
+      createdNs: stream?.createdNs ?? 0n,
+      unreadable: stream === undefined ? account.offline.get(name) : undefined,
+      isOtherKind: stream !== undefined && this.isOtherKind(stream.config),
+    };
+  }
+
+  /** One that is offline for its assignment alone is looked at anew. */
+  private async isOfflineWithFiles(): Promise<boolean> {
+    const { account, name, slot } = this.parts;
+    if (!account.offline.has(name)) return false;
+    const { disk, directory } = account.js.storeParts(account, name);
+    if (isAssetName(name) && (await disk.stat(directory)) !== undefined) return true;
+    const { wanted } = slot;
+    if (wanted === undefined || this.unsupportedOf(wanted) === undefined) this.forgetOffline();
+    return false;
+  }
+
+  private isOtherKind({ storage, num_replicas }: StreamConfig): boolean {
+    const { slot, groupFolders } = this.parts;
+    if (slot.wanted === undefined) return false;
+    const { config, group } = slot.wanted;
+    // Servers that write no owner file put the number of replicas into the definition before they open the group.
+    const wasMember = group.desired === undefined && groupFolders.wasFound(group.name);
+    return (
+      storage !== config.storage || (wasMember && num_replicas <= 1 && config.num_replicas > 1)
+    );
+  }
+
+  runsElsewhere(wanted: StreamAssignment): Promise<boolean> {
+    return this.parts.runsElsewhere(wanted);
+  }
+
+  // ---- keep and create ----
+
+  async run(wanted: StreamAssignment): Promise<void> {
+    const { slot } = this.parts;
+    const unsupported = this.unsupportedOf(wanted);
+    if (unsupported !== undefined) return this.takeOffline(unsupported);
+    const found = this.stream;
+    if (found === undefined && this.parts.beginsRestore(wanted)) return;
+    const stream = found ?? (await this.make(wanted, runningConfig(wanted)));
+    const running = slot.running ?? this.adopt(stream, wanted, found !== undefined);
+    await this.recordOwner(stream, wanted);
+    await running.follow(wanted);
+  }
+
+  private async make(wanted: StreamAssignment, config: StreamConfig): Promise<Stream> {
+    const { account, slot } = this.parts;
+    checkNames(wanted);
+    if (slot.newGroup === wanted.group.name) checkServerRoom(account.js, config);
+    const stream = await createStream(account, config, {
+      createdNs: createdNsOf(wanted),
+      begins: false,
+    });
+    account.streams.set(stream.name, stream);
+    return stream;
+  }
+
+  private adopt(stream: Stream, wanted: StreamAssignment, wasThere: boolean): RunningAsset {
+    const { parts } = this;
+    const running = new RunningAsset(parts.slot, wanted, { stream, wasThere });
+    parts.slot.running = running;
+    stream.add({ stop: (isDeleted) => parts.onStopped(stream, isDeleted) });
+    return running;
+  }
+
+  /** A disk that refuses it does not keep the stream from running: the next assignment or start tries again. */
+  private async recordOwner(stream: Stream, wanted: StreamAssignment): Promise<void> {
+    if (stream.config.storage !== 'file') return;
+    const file = encodeOwner({ ...idOf(wanted), isReplicated: isReplicated(wanted.group) });
+    if (ownerFiles.get(stream)?.equals(file)) return;
+    const { committer } = this.parts.account.js;
+    if (await commitFile(committer, `${this.path}/${ownerFileName}`, file))
+      ownerFiles.set(stream, file);
+  }
+
+  /** A consumer that is not understood may need messages that the stream would remove. */
+  private unsupportedOf(wanted: StreamAssignment): string | undefined {
+    const consumer = this.parts.consumers().find(({ unsupported }) => unsupported);
+    return wanted.unsupported ?? (consumer && `stopped - unsupported consumer "${consumer.name}"`);
+  }
+
+  private async takeOffline(reason: string): Promise<void> {
+    const { account, name, slot } = this.parts;
+    if (!account.offline.has(name))
+      account.js.host.logger.warn(`Stream '${slot.label}' is offline: ${reason}`);
+    await this.stop(reason);
+  }
+
+  // ---- delete and quarantine ----
+
+  async delete(because: Deletion): Promise<void> {
+    const { stream } = this;
+    if (stream === undefined) {
+      await this.parts.quarantine.discard(this.path);
+      this.forgetOffline();
+      return;
+    }
+    if (because === 'moved') {
+      const members = [stream, ...stream.consumers];
+      await Promise.all(members.map(async ({ replica }) => replica?.group.stepDown()));
+      // They go on elsewhere: nobody is told that they are deleted.
+      await Promise.all([...stream.consumers].map((one) => stream.consumers.delete(one, true)));
+    }
+    await deleteStream(stream);
+  }
+
+  async quarantine(): Promise<void> {
+    const { slot, quarantine, groupFolders } = this.parts;
+    // Until its files are gone no other stream may be made over them.
+    await this.stop('its files have no assignment, and could not be taken into quarantine');
+    // The logs go first: one that outlived its store would pass for the owner of the next.
+    for (const { group } of [...(slot.wanted ? [slot.wanted] : []), ...this.parts.consumers()])
+      await groupFolders.quarantine(group.name);
+    const why = slot.wanted ? 'is not the one that is assigned' : 'is not assigned';
+    await quarantine.takeStream(this.path, `Stream '${slot.label}' ${why} to this server`);
+    this.forgetOffline();
+  }
+
+  private async stop(reason: string): Promise<void> {
+    const { account, name } = this.parts;
+    const { stream } = this;
+    account.streams.delete(name);
+    account.offline.set(name, reason);
+    await stream?.stop(false);
+    this.parts.groupFolders.askForSweep();
+  }
+
+  private forgetOffline(): void {
+    const { account, name } = this.parts;
+    account.offline.delete(name);
+    account.offlineConsumers.delete(name);
+  }
+}

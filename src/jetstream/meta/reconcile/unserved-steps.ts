@@ -1,0 +1,84 @@
+/**
+ * The stream of an account that has no JetStream on this server. Nothing can run, and its files are not opened; but
+ * those of an account that was purged must leave the disk. All others stay, for an account that comes back.
+ */
+import { dirname } from 'node:path';
+import { readIfThere } from '../../../platform/read-if-there.ts';
+import { storeNames } from '../../../store/format/meta-files.ts';
+import { isAssetName } from '../../config/asset-names.ts';
+import { apiError } from '../../errors/error-table.ts';
+import type { JetStream } from '../../local/jetstream.ts';
+import { decodeOwner, ownerFileName } from '../../context/owner-file.ts';
+import type { AssetSlot } from '../assets/asset-slot.ts';
+import type { StreamAssignment } from '../group/assignment.ts';
+import type { Stored } from './facts.ts';
+import type { History } from './history.ts';
+import type { Quarantine } from './quarantine.ts';
+import type { Steps } from './run.ts';
+
+export interface UnservedStepsParts {
+  readonly js: JetStream;
+  readonly account: string;
+  readonly name: string;
+  readonly slot: AssetSlot<StreamAssignment>;
+  readonly quarantine: Quarantine;
+}
+
+const notEnabled = (): Error => apiError('JSNotEnabledForAccount');
+
+export class UnservedSteps implements Steps<StreamAssignment> {
+  readonly kind = 'stream';
+  readonly advice = notEnabled().message;
+  readonly history: History;
+  readonly scope: string;
+  private readonly parts: UnservedStepsParts;
+  private readonly path: string;
+
+  constructor(parts: UnservedStepsParts) {
+    this.parts = parts;
+    this.history = parts.slot.history;
+    this.scope = parts.slot.label;
+    this.path = `${parts.account}/${storeNames.streams}/${parts.name}`;
+  }
+
+  assigned(): StreamAssignment | undefined {
+    return this.parts.slot.assigned;
+  }
+
+  async stored(): Promise<Stored | undefined> {
+    const { js, account, name } = this.parts;
+    const directory = `${js.storeDir}/${this.path}`;
+    // They become names of folders, and come from another server.
+    if (/^\.|[/\\\0]/.test(account) || !isAssetName(name)) return undefined;
+    await js.left(account);
+    if ((await js.host.disk.stat(directory)) === undefined) return undefined;
+    const file = await readIfThere(js.host.disk, `${directory}/${ownerFileName}`);
+    const unreadable = this.advice;
+    return { recorded: decodeOwner(file), isRunning: false, createdNs: 0n, unreadable };
+  }
+
+  async runsElsewhere(): Promise<boolean> {
+    return false;
+  }
+
+  run(): Promise<void> {
+    return Promise.reject(notEnabled());
+  }
+
+  quarantine(): Promise<void> {
+    return Promise.reject(notEnabled());
+  }
+
+  delete(): Promise<void> {
+    const { js, account, name, quarantine } = this.parts;
+    // It has come meanwhile, and has the files open.
+    if (js.account(account) !== undefined) return Promise.reject(notEnabled());
+    return js.afterLeft(account, async () => {
+      await quarantine.discard(this.path);
+      const others = await js.host.disk.readdir(dirname(`${js.storeDir}/${this.path}`));
+      js.unserved = js.unserved.filter(
+        (one) => one.account !== account || (others.length > 0 && one.stream !== name),
+      );
+    });
+  }
+}

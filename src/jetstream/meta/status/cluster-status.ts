@@ -1,0 +1,153 @@
+/** What monitoring tells of a cluster: the meta group, the health of what runs here, and the Raft groups. */
+import { formatDuration } from '../../../base/duration.ts';
+import { omitEmpty } from '../../../base/omit-empty.ts';
+import type { RaftGroup } from '../../replication/driver/raft-group.ts';
+import type { JetStreamCluster } from '../jetstream-cluster.ts';
+import { type Assignment, accountOf, isReplicated } from '../group/assignment.ts';
+import { holdersOf, without } from '../place/peer-sets.ts';
+import type { PeerTable } from '../place/peer-table.ts';
+import type { ClusterInfos } from './cluster-info.ts';
+
+/** Go's zero time. */
+const never = '0001-01-01T00:00:00Z';
+/** What was assigned a moment ago need not run yet. */
+const startingMs = 5000;
+
+export class ClusterStatus {
+  private readonly cluster: JetStreamCluster;
+  private readonly table: PeerTable;
+  private readonly infos: ClusterInfos;
+
+  constructor(cluster: JetStreamCluster, table: PeerTable, infos: ClusterInfos) {
+    this.cluster = cluster;
+    this.table = table;
+    this.infos = infos;
+  }
+
+  /** nats-server's MetaClusterInfo. In STATSZ only the leader names the others. */
+  buildMeta({ forStatsz = false } = {}): object {
+    const { meta, js, name, self } = this.cluster;
+    const { core } = meta.group;
+    const { peers, size } = core.members;
+    const isBrief = forStatsz && !meta.leads;
+    const others = core.leader === '' ? peers : without(peers, [self]);
+    return {
+      name: isBrief ? meta.group.name : omitEmpty(name),
+      leader: omitEmpty(this.table.nameOf(core.leader)),
+      peer: omitEmpty(core.leader),
+      replicas: isBrief ? undefined : omitEmpty(this.infos.replicas(meta.group, others)),
+      cluster_size: size,
+      quorum_needed: core.quorum,
+      rescue: omitEmpty(core.isRescued),
+      pending: js.apiInflight,
+      pending_requests: js.apiInflight,
+      pending_infos: 0,
+      snapshot: {
+        pending_entries: core.lastIndex - core.baseIndex,
+        pending_size: core.logBytes,
+        last_time: never,
+      },
+    };
+  }
+
+  /** In the words of /healthz; undefined: all is well. */
+  get metaProblem(): string | undefined {
+    const { meta, groups } = this.cluster;
+    const { group } = meta;
+    if (groups.problem !== undefined)
+      return `JetStream meta layer write error: ${groups.problem.message}`;
+    if (group.problem !== undefined) return `JetStream meta layer apply error: ${group.problem}`;
+    if (group.isClosed) return 'JetStream meta layer is not running';
+    if (!meta.isRecovered) return 'JetStream is still recovering meta layer';
+    if (group.core.conflict !== undefined)
+      return 'JetStream meta layer contradicts the log of the meta leader';
+    if (group.core.leader === '') return 'JetStream has not established contact with a meta leader';
+    return group.isCurrent && meta.isSure
+      ? undefined
+      : 'JetStream is not current with the meta leader';
+  }
+
+  /** Of something that is assigned to this server. One that it is only about to get does not count against it. */
+  problemOf(assignment: Assignment): string | undefined {
+    const { assets, js, self } = this.cluster;
+    const { kind, group, created } = assignment;
+    if (assignment.unsupported !== undefined) return undefined;
+    const failure = assets.problemOf(assignment);
+    if (failure !== undefined) return `${kind} assignment error: ${failure}`;
+    if (!holdersOf(group).includes(self)) return undefined;
+    const asset = assets.of(assignment);
+    const isStarting =
+      kind === 'consumer' && js.host.clock.nowMs() - Date.parse(created) < startingMs;
+    if (asset === undefined) {
+      const isRestored = assignment.kind === 'stream' && assignment.restore_state !== undefined;
+      return isStarting || isRestored ? undefined : `${kind} not found`;
+    }
+    const { replica } = asset;
+    if (!isReplicated(group)) return undefined;
+    if (replica === undefined) return 'group node missing';
+    if (replica.group.problem !== undefined) return `${kind} write error: ${replica.group.problem}`;
+    return replica.problem ?? (replica.group.isCurrent ? undefined : 'group node unhealthy');
+  }
+
+  /** The groups of one account, by default of the system account; `wanted`: only the group of this name. */
+  buildRaftz(named: string, wanted: string): object {
+    const { assets, meta, system } = this.cluster;
+    const account = named || system.account.name;
+    const groups = account === system.account.name ? [meta.group] : [];
+    for (const { assignment, replica } of assets.all()) {
+      if (replica !== undefined && accountOf(assignment) === account) groups.push(replica.group);
+    }
+    const shown = groups.filter(({ name }) => wanted === '' || name === wanted);
+    if (shown.length === 0) return {};
+    return new Map([
+      [account, new Map(shown.map((raft) => [raft.name, this.raftzGroup(raft, account)]))],
+    ]);
+  }
+
+  private raftzGroup(raft: RaftGroup, account: string): object {
+    const { self } = this.cluster;
+    const { core, applied } = raft;
+    return {
+      id: self,
+      state: core.role.toUpperCase(),
+      size: core.members.size,
+      quorum_needed: core.quorum,
+      observer: omitEmpty(core.isObserver),
+      committed: core.commit,
+      applied,
+      catching_up: omitEmpty(core.isCatchingUp),
+      leader: omitEmpty(core.leader),
+      leader_since: this.infos.leaderSince(raft),
+      ever_had_leader: raft.hadLeader,
+      term: core.term,
+      voted_for: omitEmpty(core.vote),
+      pterm: core.lastTerm,
+      pindex: core.lastIndex,
+      ...this.infos.trafficOf(account),
+      // Proposals and messages are taken in the turn in which they come.
+      ...{ ipq_proposal_len: 0, ipq_entry_len: 0, ipq_resp_len: 0 },
+      ipq_apply_len: Math.max(0, core.commit - applied),
+      wal: {
+        ...{ messages: core.lastIndex - core.baseIndex, bytes: core.logBytes },
+        ...{ first_seq: core.lastIndex === 0 ? 0 : core.baseIndex + 1, first_ts: never },
+        ...{ last_seq: core.lastIndex, last_ts: never, consumer_count: 0 },
+      },
+      peers: this.raftzPeers(raft),
+    };
+  }
+
+  private raftzPeers(raft: RaftGroup): Map<string, object> {
+    const others = this.infos.replicas(raft, without(raft.core.members.peers, [this.cluster.self]));
+    return new Map(
+      others.map(({ peer, active }) => [
+        peer,
+        {
+          name: this.table.nameOf(peer),
+          known: true,
+          last_replicated_index: raft.core.progressOf(peer)?.index || undefined,
+          last_seen: active === 0 ? undefined : formatDuration(BigInt(active)),
+        },
+      ]),
+    );
+  }
+}

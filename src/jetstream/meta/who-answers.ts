@@ -1,0 +1,81 @@
+/** Every server hears every API request. These rules say what this one does with it. */
+import { raftTimes } from '../../raft/rules.ts';
+import type { ApiError } from '../errors/api-error.ts';
+import { apiError } from '../errors/error-table.ts';
+import type { RaftGroup } from '../replication/driver/raft-group.ts';
+import type { JetStreamCluster } from './jetstream-cluster.ts';
+import type { Assignment } from './group/assignment.ts';
+
+/** Of a request: whose leader answers. Without a stream the meta leader does. */
+export interface Addressee {
+  readonly account: string;
+  readonly stream?: string | undefined;
+  readonly consumer?: string | undefined;
+}
+
+/**
+ * `unsettled`: it is assigned to this server, which may lead it in a moment. `leaderless`: nobody has led it for a while.
+ * What is only `suspected` is said late, so that a leader which this server does not know can be first.
+ */
+export type Duty =
+  | 'handle'
+  | 'none'
+  | 'unsettled'
+  | 'leaderless'
+  | { readonly error: ApiError; readonly isSuspected: boolean };
+
+export const suspicionMs = 500;
+
+export function dutyFor(cluster: JetStreamCluster, { account, stream, consumer }: Addressee): Duty {
+  const { meta } = cluster;
+  if (stream === undefined) return meta.leads ? 'handle' : withoutMetaLeader(cluster);
+  const ofStream = meta.proposed.stream(account, stream);
+  const assignment =
+    consumer === undefined ? ofStream : meta.proposed.consumer(account, stream, consumer);
+  // What is only proposed is unknown to its members: none of them would answer.
+  if (assignment === undefined || meta.applied.current(assignment) === undefined) {
+    if (!meta.leads) return withoutMetaLeader(cluster);
+    return {
+      error: apiError(ofStream && consumer ? 'JSConsumerNotFound' : 'JSStreamNotFound'),
+      isSuspected: false,
+    };
+  }
+  if (assignment.group.peers.includes(cluster.self)) return dutyOfMember(cluster, assignment);
+  if (meta.leads && isOffline(cluster, assignment))
+    return { error: offlineError(assignment), isSuspected: true };
+  return withoutMetaLeader(cluster);
+}
+
+function withoutMetaLeader({ meta }: JetStreamCluster): Duty {
+  return meta.isLeaderless ? { error: apiError('JSClusterNotAvail'), isSuspected: true } : 'none';
+}
+
+function dutyOfMember(cluster: JetStreamCluster, assignment: Assignment): Duty {
+  const asset = cluster.assets.of(assignment);
+  if (asset?.leads) return 'handle';
+  const group = asset?.replica?.group;
+  if (group !== undefined) {
+    if (isLeaderless(cluster, group)) return 'leaderless';
+    return group.core.leader === '' || group.core.leader === cluster.self ? 'unsettled' : 'none';
+  }
+  if (cluster.assets.awaitsBackup(assignment))
+    return { error: apiError('JSStreamNotFound'), isSuspected: false };
+  const reason = cluster.assets.offlineReasonOf(assignment);
+  if (reason === undefined) return 'unsettled';
+  const name = assignment.kind === 'stream' ? 'JSStreamOfflineReason' : 'JSConsumerOfflineReason';
+  return { error: apiError(name, reason), isSuspected: true };
+}
+
+function isLeaderless({ js, meta }: JetStreamCluster, group: RaftGroup): boolean {
+  const sinceMs = group.hadLeader ? meta.group.openedMs : group.openedMs;
+  return group.core.leader === '' && js.host.clock.monotonicMs() - sinceMs > raftTimes.lostQuorum;
+}
+
+/** None of its servers is there. */
+export function isOffline({ peers }: JetStreamCluster, { group }: Assignment): boolean {
+  return group.peers.every((peer) => peers.isOffline(peer));
+}
+
+export function offlineError({ kind }: Assignment): ApiError {
+  return apiError(kind === 'stream' ? 'JSStreamOffline' : 'JSConsumerOffline');
+}

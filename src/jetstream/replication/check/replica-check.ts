@@ -1,0 +1,191 @@
+/**
+ * A member's part in the comparison of replicas. The leader proposes checks (check-leader.ts). Each member makes its
+ * digest at that very index of the log, so equal replicas give equal digests under any load, and tells the others. Each
+ * judges itself (verdict.ts), and believes a difference when the leader's repeat has shown it again.
+ */
+import type { Timer, Timers } from '../../../platform/clock.ts';
+import type { Logger } from '../../../platform/logger.ts';
+import type { PeerId } from '../../../raft/words.ts';
+import type { RaftGroup } from '../driver/raft-group.ts';
+import { type Check, decodeCheck } from './check-entry.ts';
+import type { CheckExchange, CheckReport } from './check-exchange.ts';
+import { hasMajority, judge, showsDifference, type Verdict } from './verdict.ts';
+
+/** A stream or a consumer. */
+export interface Checked {
+  /** For the log. */
+  readonly label: string;
+  /** Undefined: it cannot say now. The log is not applied meanwhile. */
+  digest(check: Check): string | undefined | Promise<string | undefined>;
+  /** A check was applied, and perhaps more is to come. */
+  onCheck(check: Check, index: number): void;
+  /** A member has data that was never compared. */
+  onWanted(): void;
+  /** `isSure`: the check before it had the same verdict. */
+  onVerdict(verdict: Verdict, check: Check, isSure: boolean): void;
+}
+
+export interface ReplicaCheckParts {
+  readonly group: RaftGroup;
+  readonly exchange: CheckExchange;
+  readonly timers: Timers;
+  readonly logger: Logger;
+}
+
+type Position = Pick<CheckReport, 'index' | 'place'>;
+
+const keyOf = ({ index, place }: Position): string => `${index} ${place}`;
+
+interface Round {
+  readonly digests: Map<PeerId, string>;
+  /** Once it is applied here. */
+  check?: Check;
+  timer?: Timer;
+}
+
+/** For members that are slow, away, or no tnatsd. */
+const answerMs = 3000;
+const roundsMax = 64;
+
+export class ReplicaCheck {
+  /** A range in which the members differ, and no majority says who is right. */
+  dispute: Check | undefined;
+  private readonly parts: ReplicaCheckParts;
+  private readonly checked: Checked;
+  /** By position. */
+  private readonly rounds = new Map<string, Round>();
+  private last: Position = { index: 0, place: 0 };
+  /** The last verdict that showed a difference. */
+  private suspicion: Verdict | undefined;
+  /** What the log had at the start may be in the store already. */
+  private readonly replayedThrough: number;
+  /** Of a difference that nobody could decide; said once for each start. */
+  private hasWarned = false;
+  private wantsCheck = true;
+  private readonly stopListening: () => void;
+
+  constructor(parts: ReplicaCheckParts, checked: Checked) {
+    this.parts = parts;
+    this.checked = checked;
+    this.replayedThrough = parts.group.core.lastIndex;
+    this.stopListening = parts.exchange.listen(parts.group.name, (report) => this.onReport(report));
+  }
+
+  private get members(): readonly PeerId[] {
+    return this.parts.group.core.members.peers;
+  }
+
+  /** This member's data has come another way than by the log, or has missed checks. */
+  want(): void {
+    this.wantsCheck = true;
+    if (this.parts.group.isCurrent) this.onCurrent();
+  }
+
+  onCurrent(): void {
+    if (!this.wantsCheck) return;
+    this.wantsCheck = false;
+    this.tell({ index: 0, place: 0 }, '');
+  }
+
+  /** Undefined: it is done. */
+  apply(entry: Buffer, index: number): Promise<void> | undefined {
+    const { group } = this.parts;
+    const check = decodeCheck(entry);
+    const position = { index, place: index === this.last.index ? this.last.place + 1 : 0 };
+    this.last = position;
+    this.checked.onCheck(check, index);
+    if (index <= this.replayedThrough || !group.isCurrent) {
+      this.wantsCheck = true;
+      return undefined;
+    }
+    const digest = this.checked.digest(check);
+    if (digest instanceof Promise)
+      return digest.then((made) => this.onDigest(check, position, made));
+    return this.onDigest(check, position, digest);
+  }
+
+  private onDigest(check: Check, position: Position, digest = ''): undefined {
+    const { exchange, timers, group } = this.parts;
+    if (group.isClosed) return;
+    const key = keyOf(position);
+    const round = this.roundOf(key);
+    round.check = check;
+    round.timer = timers.after(answerMs, () => this.conclude(key));
+    exchange.counts.checks++;
+    exchange.pace.spend(1, 0, 0);
+    this.tell(position, digest);
+  }
+
+  private tell(position: Position, digest: string): void {
+    const { exchange, group } = this.parts;
+    const report = { group: group.name, peer: exchange.self, ...position, digest };
+    exchange.tell(this.members, report);
+    this.onReport(report);
+  }
+
+  private onReport(report: CheckReport): void {
+    const { peer, index, digest } = report;
+    const key = keyOf(report);
+    const { members, rounds } = this;
+    if (index === 0) this.checked.onWanted();
+    const isOver = index <= this.parts.group.applied && !rounds.has(key);
+    if (isOver || !members.includes(peer)) return;
+    const { digests, check } = this.roundOf(key);
+    digests.set(peer, digest);
+    if (check !== undefined && members.every((one) => digests.has(one))) this.conclude(key);
+  }
+
+  private roundOf(key: string): Round {
+    const { rounds } = this;
+    if (!rounds.has(key) && rounds.size >= roundsMax) this.conclude(rounds.keys().next().value!);
+    if (!rounds.has(key)) rounds.set(key, { digests: new Map() });
+    return rounds.get(key)!;
+  }
+
+  private conclude(key: string): void {
+    const { digests, check, timer } = this.rounds.get(key)!;
+    timer?.clear();
+    this.rounds.delete(key);
+    if (check === undefined) return;
+    const told = new Map([...digests].filter(([, digest]) => digest !== ''));
+    const verdict = judge(this.parts.exchange.self, this.members, told);
+    const isSure = check.isRepeat && this.suspicion === verdict;
+    if (showsDifference(verdict)) this.suspicion = verdict;
+    else if (check.isRepeat) this.suspicion = undefined;
+    if (isSure) this.report(verdict);
+    if (isSure && verdict === 'disputed') this.dispute = check;
+    else if (hasMajority(verdict) && isSameRange(this.dispute, check)) this.dispute = undefined;
+    this.checked.onVerdict(verdict, check, isSure);
+  }
+
+  private report(verdict: Verdict): void {
+    const { logger, exchange } = this.parts;
+    const { label } = this.checked;
+    if (verdict === 'outvoted') {
+      exchange.counts.differences++;
+      logger.error(
+        `JetStream ${label} on this server differs from the majority of its replicas, and is repaired from them`,
+      );
+    } else if (verdict === 'disputed' && this.dispute === undefined) {
+      exchange.counts.differences++;
+      logger.error(
+        `JetStream ${label} differs between its replicas, and no majority has the same. ` +
+          'Let the server with the right data lead, scale to one replica, and then up again',
+      );
+    } else if (verdict === 'undecided' && !this.hasWarned) {
+      this.hasWarned = true;
+      logger.warn(
+        `JetStream ${label} differs between its replicas; one that did not answer will decide who is right`,
+      );
+    }
+  }
+
+  close(): void {
+    this.stopListening();
+    for (const { timer } of this.rounds.values()) timer?.clear();
+    this.rounds.clear();
+  }
+}
+
+const isSameRange = (one: Check | undefined, other: Check): boolean =>
+  one?.first === other.first && one.last === other.last;

@@ -1,0 +1,139 @@
+/**
+ * Hot: applies the log of a consumer's group to `consumer.kept`, on every member.
+ *
+ * Each member has made the consumer from its own replica of the stream, so they may differ in where it begins. The
+ * first op of the group settles that: where the first leader begins, or its whole state if it has delivered before.
+ */
+import type { AppendEntry } from '../../../raft/append-entry.ts';
+import { type Entry, entryHeadBytes, entryTypes } from '../../../raft/entry-list.ts';
+import {
+  type ConsumerState,
+  decodeConsumerState,
+  encodeConsumerState,
+} from '../../../store/format/consumer-state.ts';
+import type { Consumer } from '../../consumer/consumer.ts';
+import { encodedState, useState } from '../../consumer/state/recovered-state.ts';
+import { applyAcked, applyDelivered, applySkip } from './apply-ops.ts';
+import { ConsumerOp, consumerOps } from './consumer-ops.ts';
+import type { LoggedSettings } from './logged-settings.ts';
+
+/** Pull requests that are remembered; then the oldest is forgotten. */
+const waitingMax = 65_536;
+const reader = new ConsumerOp();
+
+export class ConsumerMachine {
+  /** The state is the group's, and no longer this member's guess. */
+  isAgreed = false;
+  /** Reply subjects of the pull requests that wait at the leader. */
+  readonly waiting = new Set<string>();
+  private readonly consumer: Consumer;
+  private readonly settings: LoggedSettings;
+  /** Of the entry that is being applied. */
+  private term = 0;
+
+  constructor(consumer: Consumer, settings: LoggedSettings) {
+    this.consumer = consumer;
+    this.settings = settings;
+  }
+
+  /** Returns how many of the entries were proposed by a consumer. `other` gets the rest, each in its place. */
+  apply({ entries, term }: AppendEntry, other: (entry: Entry) => void): number {
+    const { retention, nowMs } = this.consumer;
+    const done: number[] | undefined = retention.active ? [] : undefined;
+    let count = 0;
+    this.term = term;
+    for (let at = entries.start; at < entries.end; at = entries.endAt(at)) {
+      const type = entries.typeAt(at);
+      if (type === entryTypes.normal) {
+        this.applyOp(
+          reader.read(entries.bytes, at + entryHeadBytes, entries.endAt(at)),
+          done,
+          nowMs,
+        );
+      } else if (type === entryTypes.snapshot)
+        this.applyState(decodeConsumerState(entries.entryAt(at).data));
+      else if (type === entryTypes.config) this.settings.apply(entries.entryAt(at).data);
+      else {
+        other(entries.entryAt(at));
+        continue;
+      }
+      count++;
+    }
+    for (const sequence of done ?? []) retention.onAcked(sequence);
+    return count;
+  }
+
+  private applyOp(op: ConsumerOp, done: number[] | undefined, nowMs: number): void {
+    const { consumer, waiting } = this;
+    const { kept } = consumer;
+    switch (op.kind) {
+      case consumerOps.delivered:
+        if (!this.isAgreed) this.beginAt(op.sequence);
+        applyDelivered(kept, op, this.settings.maxDeliverIn(this.term));
+        if (!consumer.decides) consumer.lastDeliveredMs = nowMs;
+        break;
+      case consumerOps.acked:
+        if (!this.isAgreed && kept.deliveredConsumer > 0) this.agree();
+        applyAcked(kept, op, done);
+        if (!consumer.decides) consumer.lastAckedMs = nowMs;
+        break;
+      case consumerOps.skip:
+        if (!this.isAgreed) this.beginAt(op.sequence);
+        applySkip(kept, op.sequence);
+        break;
+      case consumerOps.reset:
+        this.applyReset(op.sequence);
+        break;
+      case consumerOps.waits:
+        if (waiting.size >= waitingMax) waiting.delete(waiting.values().next().value!);
+        waiting.add(op.reply);
+        break;
+      default:
+        waiting.delete(op.reply);
+    }
+  }
+
+  private beginAt(sequence: number): void {
+    const { kept } = this.consumer;
+    if (kept.deliveredConsumer === 0) {
+      kept.start(sequence);
+      if (!this.consumer.leads && kept.policy !== 'none') this.consumer.groupFloor = sequence - 1;
+    }
+    this.agree();
+  }
+
+  private agree(): void {
+    this.isAgreed = true;
+    this.consumer.retention.onSettled(this.consumer);
+  }
+
+  private applyReset(sequence: number): void {
+    const { consumer } = this;
+    consumer.kept.start(sequence);
+    consumer.groupFloor = 0;
+    consumer.lastDeliveredMs = 0;
+    consumer.lastAckedMs = 0;
+    this.agree();
+    if (consumer.stream.config.retention === 'interest') consumer.retention.sweeps.ask('acked');
+  }
+
+  /** nats-server may send a state that is older than ops before it. */
+  private applyState(state: ConsumerState): void {
+    const { deliveredConsumer, floorConsumer } = this.consumer.kept;
+    const isOlder =
+      state.deliveredConsumer < deliveredConsumer || state.ackFloorConsumer < floorConsumer;
+    if (!this.isAgreed || !isOlder) this.useState(state);
+  }
+
+  useState(state: ConsumerState): void {
+    const { kept, store, retention } = this.consumer;
+    useState(kept, state);
+    store?.markDirty();
+    this.agree();
+    retention.sweeps.ask('acked');
+  }
+
+  encodeState(): Buffer {
+    return encodeConsumerState(encodedState(this.consumer.kept), this.consumer.nowMs);
+  }
+}

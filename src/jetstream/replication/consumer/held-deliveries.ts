@@ -1,0 +1,216 @@
+/**
+ * Hot: messages whose delivery is proposed and not committed yet, and the statuses that must not overtake them. A
+ * message is copied: it may leave the stream meanwhile, and its receiver has been promised it. Budget: that copy, into
+ * memory that many share, and one object.
+ *
+ * Ops are known by their number within the leader's term; they are applied in that order.
+ */
+
+import { giveBackMemory, takeMemory } from '../../../base/reused-memory.ts';
+import { CopySource, copyShort } from '../../../deliver/copy.ts';
+import type { NumberedReply } from '../../../deliver/numbered-reply.ts';
+import type { Shown } from '../../../deliver/stored-delivery.ts';
+import { viewOf } from '../../../store/file/record.ts';
+import { StoredMsg } from '../../../store/stored-msg.ts';
+import { copySlack } from '../../../subject/route.ts';
+import type { Consumer } from '../../consumer/consumer.ts';
+import type { Outlet } from '../../consumer/consumer-cluster.ts';
+import { hasReplyInterest } from '../../consumer/leader/reply-interest.ts';
+import type { JsAccount } from '../../local/js-account.ts';
+
+/** With so much no more messages are taken; with so many statuses further ones are dropped. */
+export const heldMax = { messages: 8192, bytes: 4 << 20, statuses: 65_536 } as const;
+const noPayload = Buffer.alloc(0);
+
+/** Chunks double up to this while messages wait. */
+const chunkBytesMax = 64 << 10;
+
+/** Copies of messages, one behind the other. */
+interface Chunk {
+  readonly buffer: Buffer;
+  readonly view: DataView;
+  used: number;
+}
+
+interface Held {
+  /** Leaves when so many ops are applied. */
+  readonly after: number;
+  readonly to: string;
+  /** Undefined: a status, whose header is shown. */
+  readonly chunk: Chunk | undefined;
+  /** Where the reply subject is put together again. */
+  readonly reply: NumberedReply | undefined;
+  /** In the chunk: the reply subject, then the message from its subject to the end of its payload. */
+  readonly start: number;
+  readonly subjectStart: number;
+  readonly subjectEnd: number;
+  readonly headerStart: number;
+  readonly payloadStart: number;
+  readonly end: number;
+  readonly shown: Shown | undefined;
+  next: Held | undefined;
+}
+
+export class HeldDeliveries implements Outlet {
+  crowded = false;
+  private readonly account: JsAccount;
+  private readonly ops: { readonly proposed: number };
+  private readonly queue: string;
+  private first: Held | undefined;
+  private last: Held | undefined;
+  /** The one that is being filled. */
+  private chunk: Chunk | undefined;
+  private readonly source = new CopySource();
+  private messages = 0;
+  private bytes = 0;
+  private statuses = 0;
+  /** Had much unsent when a message left. */
+  private crowdedTo = '';
+  /** Somebody listened there when so many subscriptions had ended. */
+  private heard = { to: '', removes: 0 };
+  private readonly msg = new StoredMsg();
+
+  constructor({ account, settings }: Consumer, ops: { readonly proposed: number }) {
+    this.account = account;
+    this.ops = ops;
+    this.queue = settings.deliverGroup;
+  }
+
+  get isFull(): boolean {
+    return this.messages >= heldMax.messages || this.bytes >= heldMax.bytes;
+  }
+
+  /** The next op that is proposed is that of this delivery. */
+  deliver(to: string, msg: StoredMsg, reply: NumberedReply, shown: Shown | undefined): number {
+    if (!this.isHeard(to)) return 0;
+    const msgEnd = shown?.withoutPayload === true ? msg.payloadStart : msg.payloadEnd;
+    const size = reply.size + msgEnd - msg.subjectStart;
+    const chunk = this.chunkWithRoom(size + copySlack);
+    const { buffer, view, used: start } = chunk;
+    const shift = start + reply.size - msg.subjectStart;
+    copyShort(view, start, reply.view, 0, reply.size);
+    this.source.use(msg.buffer);
+    chunk.used = this.source.copy(buffer, view, start + reply.size, msg.subjectStart, msgEnd);
+    this.add({
+      after: this.ops.proposed + 1,
+      to,
+      chunk,
+      reply,
+      start,
+      subjectStart: msg.subjectStart + shift,
+      subjectEnd: msg.subjectEnd + shift,
+      headerStart: msg.payloadStart - msg.headerSize + shift,
+      payloadStart: msg.payloadStart + shift,
+      end: chunk.used,
+      shown,
+      next: undefined,
+    });
+    this.messages++;
+    this.bytes += size;
+    this.crowded = to === this.crowdedTo;
+    if (this.crowded) this.crowdedTo = '';
+    return 1;
+  }
+
+  private chunkWithRoom(size: number): Chunk {
+    const { chunk } = this;
+    if (chunk !== undefined && chunk.used + size <= chunk.buffer.length) return chunk;
+    const buffer = takeMemory(Math.max(size, Math.min(2 * this.bytes, chunkBytesMax)));
+    this.chunk = { buffer, view: viewOf(buffer), used: 0 };
+    return this.chunk;
+  }
+
+  private isHeard(to: string): boolean {
+    const { heard, account } = this;
+    const { removes } = account.account.sublist;
+    if (to === heard.to && removes === heard.removes) return true;
+    if (!hasReplyInterest(account, to, this.queue)) return false;
+    heard.to = to;
+    heard.removes = removes;
+    return true;
+  }
+
+  /** Sends a status behind the messages that wait. */
+  tell(to: string, header: Buffer): void {
+    if (this.messages === 0) this.account.publish(to, noPayload, header);
+    else this.addStatus(0, to, { header });
+  }
+
+  /** Sends an empty message when all ops so far are applied. */
+  answer(to: string): void {
+    this.addStatus(this.ops.proposed, to, undefined);
+  }
+
+  private addStatus(after: number, to: string, shown: Shown | undefined): void {
+    if (this.statuses >= heldMax.statuses) return;
+    this.statuses++;
+    this.add({
+      after,
+      to,
+      chunk: undefined,
+      reply: undefined,
+      start: 0,
+      subjectStart: 0,
+      subjectEnd: 0,
+      headerStart: 0,
+      payloadStart: 0,
+      end: 0,
+      shown,
+      next: undefined,
+    });
+  }
+
+  private add(held: Held): void {
+    if (this.last === undefined) this.first = held;
+    else this.last.next = held;
+    this.last = held;
+  }
+
+  release(applied: number): void {
+    for (let held = this.first; held !== undefined && held.after <= applied; held = this.first) {
+      this.first = held.next;
+      // One that has grown old in the heap would keep all its successors from the young collector.
+      held.next = undefined;
+      if (this.first === undefined) this.last = undefined;
+      if (held.chunk !== undefined) this.send(held, held.chunk, held.reply!);
+      else {
+        this.statuses--;
+        this.account.publish(held.to, noPayload, held.shown?.header);
+      }
+    }
+    this.msg.buffer = noPayload;
+    this.source.use(noPayload);
+    // Subscriptions in other clusters and accounts are not counted.
+    this.heard.to = '';
+  }
+
+  private send(held: Held, chunk: Chunk, reply: NumberedReply): void {
+    const { msg } = this;
+    const { delivery } = this.account;
+    this.messages--;
+    this.bytes -= held.end - held.start;
+    reply.size = held.subjectStart - held.start;
+    copyShort(reply.view, 0, chunk.view, held.start, reply.size);
+    msg.buffer = chunk.buffer;
+    msg.subjectStart = held.subjectStart;
+    msg.subjectEnd = held.subjectEnd;
+    msg.headerStart = held.headerStart;
+    msg.headerEnd = held.payloadStart;
+    msg.payloadStart = held.payloadStart;
+    msg.payloadEnd = held.end;
+    delivery.deliver(held.to, msg, reply, held.shown);
+    if (delivery.crowded) this.crowdedTo = held.to;
+    if (held.end < chunk.used) return;
+    if (this.chunk === chunk) this.chunk = undefined;
+    giveBackMemory(chunk.buffer);
+  }
+
+  /** Those that a message or a status is held back from. */
+  receivers(): Set<string> {
+    const all = new Set<string>();
+    for (let held = this.first; held !== undefined; held = held.next) {
+      if ((held.chunk ?? held.shown) !== undefined) all.add(held.to);
+    }
+    return all;
+  }
+}

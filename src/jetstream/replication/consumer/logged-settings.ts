@@ -1,0 +1,61 @@
+/**
+ * The settings of a consumer on which its state depends, in order with its deliveries: the leader proposes them when its
+ * term begins and when they change. Members give a message up by the `max_deliver` that the leader had. And one that
+ * has not heard of other filters yet does not begin to lead with the old ones, which would pass over messages.
+ */
+import { countOf, parseObject } from '../../../base/foreign-json.ts';
+import { sameConsumerConfig } from '../../config/check-consumer-update.ts';
+import type { Consumer } from '../../consumer/consumer.ts';
+import type { ConsumerConfig } from '../../config/consumer-config.ts';
+import { toldConfig } from '../../config/consumer-definition.ts';
+import { type Assigned, isBefore } from '../replica.ts';
+import { decodeLoggedConfig, encodeLoggedConfig, type LoggedConfig } from '../logged-config.ts';
+
+type Configured = Pick<Consumer, 'config' | 'settings'>;
+
+export class LoggedSettings {
+  private readonly consumer: Configured;
+  private readonly assigned: () => Assigned<ConsumerConfig> | undefined;
+  private logged: LoggedConfig | undefined;
+  private maxDeliver = 0;
+
+  constructor(consumer: Configured, assigned: () => Assigned<ConsumerConfig> | undefined) {
+    this.consumer = consumer;
+    this.assigned = assigned;
+  }
+
+  private get json(): Buffer {
+    const { filters, maxDeliver } = this.consumer.settings;
+    return Buffer.from(JSON.stringify({ filters, max_deliver: Math.max(0, maxDeliver) }));
+  }
+
+  /** A leader has had newer settings than this member has. */
+  get isOutdated(): boolean {
+    const { logged, consumer } = this;
+    if (logged === undefined || logged.json.equals(this.json)) return false;
+    const assigned = this.assigned();
+    if (assigned === undefined || isBefore(assigned.position, logged.position)) return true;
+    return !sameConsumerConfig(toldConfig(assigned.config), toldConfig(consumer.config));
+  }
+
+  /** The entry that says what this member has now. */
+  encodeEntry(term: number): Buffer {
+    const position = this.assigned()?.position ?? this.logged?.position ?? { term: 0, index: 0 };
+    return encodeLoggedConfig({ term, position, json: this.json });
+  }
+
+  /** An entry of the log, or the annex of a snapshot. */
+  apply(bytes: Buffer): void {
+    this.logged = decodeLoggedConfig(bytes);
+    this.maxDeliver = countOf(parseObject(this.logged?.json.toString('utf8') ?? '')?.max_deliver);
+  }
+
+  /** For the deliveries of this term. */
+  maxDeliverIn(term: number): number {
+    return term === this.logged?.term ? this.maxDeliver : this.consumer.settings.maxDeliver;
+  }
+
+  encodeAnnex(): Buffer | undefined {
+    return this.logged && encodeLoggedConfig(this.logged);
+  }
+}

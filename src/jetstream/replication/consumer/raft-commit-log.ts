@@ -1,0 +1,167 @@
+/**
+ * Hot: a consumer while this server leads its group; there is one of these for each term. It counts the ops that were
+ * proposed and applied, and lets out what waited for them.
+ *
+ * Pull requests are told to the group at the end of a turn, so one that is served at once costs no op.
+ */
+import type { Timer } from '../../../platform/clock.ts';
+import { entryTypes } from '../../../raft/entry-list.ts';
+import type { Consumer } from '../../consumer/consumer.ts';
+import type { ConsumerLeadership } from '../../consumer/consumer-cluster.ts';
+import { LeadershipLost } from '../../errors/leadership-lost.ts';
+import type { RaftGroup } from '../driver/raft-group.ts';
+import { encodeAcked, encodeDelivered, encodeRequest } from './consumer-ops.ts';
+import { HeldDeliveries } from './held-deliveries.ts';
+import type { LoggedSettings } from './logged-settings.ts';
+import type { Proposer } from './proposing-state.ts';
+
+/** Ops in flight. Beyond them only acknowledgements are proposed, of which there is one for each delivery. */
+const opsInFlightMax = 32_768;
+/** Deliveries for which nothing waits are proposed so much later. */
+const latestMs = 20;
+
+interface Waiter {
+  readonly after: number;
+  resolve(): void;
+  reject(error: Error): void;
+}
+
+export class ConsumerLeader implements ConsumerLeadership, Proposer {
+  readonly held: HeldDeliveries;
+  proposed = 0;
+  private applied = 0;
+  private readonly consumer: Consumer;
+  private readonly group: RaftGroup;
+  private readonly settings: LoggedSettings;
+  private readonly waiters: Waiter[] = [];
+  /** How many pull requests wait, by reply subject. */
+  private readonly requests = new Map<string, number>();
+  /** Reply subjects that the group was told of, and those for which that may not be right any more. */
+  private readonly told: Set<string>;
+  private readonly changed: Set<string>;
+  /** A delivery that is not proposed yet, unless its sequence is 0. */
+  private readonly latest = { delivery: 0, sequence: 0, nowMs: 0 };
+  private latestTimer: Timer | undefined;
+  private isEnded = false;
+
+  /** `inherited`: the pull requests that waited at the last leader. */
+  constructor(
+    consumer: Consumer,
+    group: RaftGroup,
+    settings: LoggedSettings,
+    inherited: Iterable<string>,
+  ) {
+    this.settings = settings;
+    this.consumer = consumer;
+    this.group = group;
+    this.held = new HeldDeliveries(consumer, this);
+    this.told = new Set(inherited);
+    this.changed = new Set(inherited);
+  }
+
+  get isOverrun(): boolean {
+    return this.proposed - this.applied >= opsInFlightMax;
+  }
+
+  get isFull(): boolean {
+    return this.isOverrun || this.held.isFull;
+  }
+
+  get isIdle(): boolean {
+    return this.applied >= this.proposed && this.latest.sequence === 0;
+  }
+
+  propose(op: Buffer, type: number = entryTypes.normal): void {
+    this.proposeLatest();
+    this.proposed++;
+    this.group.propose(op, type);
+  }
+
+  proposeAcked(delivery: number, sequence: number): void {
+    this.proposeLatest();
+    this.proposed++;
+    this.group.proposeUnawaited(encodeAcked(delivery, sequence));
+  }
+
+  proposeSettings(): void {
+    this.propose(this.settings.encodeEntry(this.group.core.term), entryTypes.config);
+  }
+
+  noteLatest(delivery: number, sequence: number, nowMs: number): void {
+    const { latest } = this;
+    latest.delivery = delivery;
+    latest.sequence = sequence;
+    latest.nowMs = nowMs;
+    this.latestTimer ??= this.consumer.account.js.host.timers.after(latestMs, () => {
+      this.latestTimer = undefined;
+      this.proposeLatest();
+    });
+  }
+
+  private proposeLatest(): void {
+    const { delivery, sequence, nowMs } = this.latest;
+    if (sequence === 0) return;
+    this.latest.sequence = 0;
+    this.propose(encodeDelivered(delivery, sequence, 1, nowMs));
+  }
+
+  /** So many more of its ops are applied. */
+  onApplied(count: number): void {
+    const { waiters, isFull } = this;
+    this.applied += count;
+    this.held.release(this.applied);
+    while (waiters.length > 0 && waiters[0]!.after <= this.applied) waiters.shift()!.resolve();
+    if (isFull) this.consumer.signal();
+  }
+
+  settled(): Promise<void> {
+    if (this.isEnded) return Promise.reject(new LeadershipLost());
+    this.proposeLatest();
+    if (this.isIdle) return Promise.resolve();
+    this.group.hurry();
+    return new Promise((resolve, reject) =>
+      this.waiters.push({ after: this.proposed, resolve, reject }),
+    );
+  }
+
+  tell(to: string, header: Buffer): void {
+    this.held.tell(to, header);
+  }
+
+  onDone(sequence: number, reply: string): void {
+    const { state, account } = this.consumer;
+    // Members remove by acknowledgements, also where clients send none.
+    if (state.policy === 'none') this.proposeAcked(state.deliveredConsumer, sequence);
+    if (reply === '') return;
+    this.held.answer(reply);
+    this.group.hurry();
+    if (this.isIdle) account.js.host.deliverer.afterwards(() => this.held.release(this.applied));
+  }
+
+  onWaiting(reply: string, by: 1 | -1): void {
+    const count = (this.requests.get(reply) ?? 0) + by;
+    if (count > 0) this.requests.set(reply, count);
+    else this.requests.delete(reply);
+    if (count > 0 === this.told.has(reply)) this.changed.delete(reply);
+    else this.changed.add(reply);
+  }
+
+  proposeWaiting(): void {
+    if (this.changed.size === 0 || this.isOverrun) return;
+    for (const reply of this.changed) {
+      const waits = !this.told.delete(reply);
+      if (waits) this.told.add(reply);
+      this.propose(encodeRequest(waits ? 'waits' : 'waitsNoMore', reply));
+    }
+    this.changed.clear();
+  }
+
+  /** Returns the reply subjects of the pull requests that still expect something. */
+  end(): Set<string> {
+    this.isEnded = true;
+    this.latestTimer?.clear();
+    for (const waiter of this.waiters.splice(0)) waiter.reject(new LeadershipLost());
+    if (this.consumer.pull === null) return new Set();
+    return new Set([...this.held.receivers(), ...this.requests.keys()]);
+  }
+}

@@ -1,0 +1,201 @@
+/**
+ * Has the state machine of a group apply what is committed, one index after the other, and takes its snapshots in
+ * between. As long as the machine does not wait, that happens in the turn that committed.
+ */
+import { invariant } from '../../../base/invariant.ts';
+import type { Scheduler } from '../../../platform/clock.ts';
+import { type AppendEntry, decodeAppendEntry } from '../../../raft/append-entry.ts';
+import { annexOf } from '../../../raft/peer-state.ts';
+import type { Snapshot } from '../../../raft/snapshot-file.ts';
+import type { ByteBudget } from './byte-budget.ts';
+import type { StateMachine } from './state-machine.ts';
+
+export interface ApplyHost {
+  readonly scheduler: Scheduler;
+  /** Of all groups. */
+  readonly budget: ByteBudget;
+  /** As `RaftLog.read`. */
+  read(from: number, through: number, bytes: number): Promise<Buffer[]>;
+  onApplied(index: number): void;
+  onFailed(error: Error): void;
+}
+
+/** Of entries that are not applied yet; more is read again from the log. */
+const heldBytesMax = 16 << 20;
+/** Read from the log at once. */
+const pieceBytes = 256 << 10;
+/** Ops that are applied before others have their turn. */
+const turnOpsMax = 4096;
+
+const sizeOf = (entry: AppendEntry): number => entry.encoded?.length ?? 0;
+
+export class ApplyQueue {
+  applied = 0;
+  /** Of all entries that were applied since the start. */
+  appliedBytes = 0;
+  private readonly host: ApplyHost;
+  private readonly machine: StateMachine;
+  private readonly held = new Map<number, AppendEntry>();
+  private heldBytes = 0;
+  private through = 0;
+  /** Takes the place of everything applied so far. */
+  private newState: Snapshot | undefined;
+  private readonly between: (() => Promise<void>)[] = [];
+  private isRunning = false;
+  private waiting: Promise<void> | undefined;
+  private isStopped = false;
+  private turnOps = 0;
+
+  constructor(host: ApplyHost, machine: StateMachine) {
+    this.host = host;
+    this.machine = machine;
+  }
+
+  /** The machine waits for something: the disk, or other servers. */
+  get isWaiting(): boolean {
+    return this.waiting !== undefined;
+  }
+
+  hold(entry: AppendEntry): void {
+    const size = sizeOf(entry);
+    if (this.isStopped || this.heldBytes + size > heldBytesMax) return;
+    // A machine that keeps up frees it in a moment, however many others hang.
+    if (!this.isWaiting || this.host.budget.hasRoom(size)) this.keep(entry);
+  }
+
+  private keep(entry: AppendEntry): void {
+    this.held.set(entry.previousIndex + 1, entry);
+    this.count(sizeOf(entry));
+  }
+
+  private count(bytes: number): void {
+    this.heldBytes += bytes;
+    this.host.budget.change(bytes);
+  }
+
+  /** The log ends with `index`. */
+  truncate(index: number): void {
+    for (const held of this.held.keys()) if (held > index) this.release(held);
+  }
+
+  private release(index: number): AppendEntry | undefined {
+    const entry = this.held.get(index);
+    if (entry !== undefined) this.count(-sizeOf(entry));
+    this.held.delete(index);
+    return entry;
+  }
+
+  /** The log begins anew. Nothing is under way. */
+  restart(): void {
+    this.truncate(0);
+    this.applied = 0;
+    this.through = 0;
+  }
+
+  install(state: Snapshot): void {
+    this.truncate(0);
+    this.newState = state;
+  }
+
+  applyThrough(index: number): void {
+    this.through = Math.max(this.through, index);
+    this.run();
+  }
+
+  /** Runs `work` between two indexes. Resolves with undefined if the queue stops first, or `work` fails. */
+  pause<T>(work: () => T | Promise<T>): Promise<T | undefined> {
+    return new Promise((resolve) => {
+      this.between.push(async () => {
+        try {
+          resolve(this.isStopped ? undefined : await work());
+        } finally {
+          resolve(undefined);
+        }
+      });
+      this.run();
+    });
+  }
+
+  private run(): void {
+    if (this.isRunning) return;
+    this.isRunning = true;
+    const before = this.applied;
+    const waiting = this.runUntilWait();
+    if (waiting === undefined) this.isRunning = false;
+    else this.waiting = this.goOnAfter(waiting);
+    if (this.applied > before) this.host.onApplied(this.applied);
+  }
+
+  private runUntilWait(): Promise<void> | undefined {
+    try {
+      while (this.between.length === 0) {
+        if (this.isStopped || this.applied >= this.through) {
+          this.turnOps = 0;
+          return undefined;
+        }
+        const waiting = this.turnOps >= turnOpsMax ? this.nextTurn() : this.applyNext();
+        if (waiting !== undefined) return waiting;
+      }
+      return this.between.shift()!();
+    } catch (error) {
+      return Promise.reject(error as Error);
+    }
+  }
+
+  private async goOnAfter(waiting: Promise<void>): Promise<void> {
+    await waiting.catch((error: Error) => {
+      if (this.isStopped) return;
+      this.isStopped = true;
+      this.host.onFailed(error);
+    });
+    this.waiting = undefined;
+    this.host.onApplied(this.applied);
+    this.isRunning = false;
+    this.run();
+  }
+
+  private nextTurn(): Promise<void> {
+    this.turnOps = 0;
+    return new Promise((resolve) => this.host.scheduler.yieldThen(resolve));
+  }
+
+  private applyNext(): Promise<void> | undefined {
+    const { newState } = this;
+    if (newState !== undefined) {
+      this.newState = undefined;
+      const { index, data, peerState } = newState;
+      return this.reach(index, this.machine.useState(data, index, annexOf(peerState)));
+    }
+    const entry = this.release(this.applied + 1);
+    return entry === undefined ? this.readLog(this.applied + 1) : this.apply(entry);
+  }
+
+  private apply(entry: AppendEntry): Promise<void> | undefined {
+    invariant(entry.previousIndex === this.applied, 'entries are applied in a row');
+    this.turnOps += entry.entries.length;
+    this.appliedBytes += sizeOf(entry);
+    return this.reach(entry.previousIndex + 1, this.machine.apply(entry));
+  }
+
+  private reach(index: number, done: void | Promise<void>): Promise<void> | undefined {
+    if (done !== undefined) return done.then(() => this.reach(index, undefined));
+    this.applied = index;
+    return undefined;
+  }
+
+  private async readLog(from: number): Promise<void> {
+    const stored = await this.host.read(from, this.through, pieceBytes);
+    if (this.newState !== undefined || this.isStopped) return;
+    if (stored.length === 0) throw new Error(`entry ${from} of the log cannot be read`);
+    stored.forEach((bytes, i) => {
+      if (!this.held.has(from + i)) this.keep(decodeAppendEntry(bytes));
+    });
+  }
+
+  /** Resolves when the machine is left alone. One that waits for other servers must give up by itself. */
+  async stop(): Promise<void> {
+    this.isStopped = true;
+    this.truncate(0);
+    while (this.waiting !== undefined) await this.waiting;
+  }
+}

@@ -1,0 +1,125 @@
+/**
+ * Saves a leader append entries, each of which costs every member a write to a socket and to its disk.
+ *
+ * - While an entry is not committed, proposals gather for the next one. Peers that are far away are not waited for.
+ * - Those whom a commit answers propose again a moment later. Twenty such writers would be split into two halves that
+ *   take turns, so what has gathered waits for them: as long as they have come sooner than a commit takes.
+ * - What nobody waits for, such as acknowledgements without a reply subject, lingers until something else leaves.
+ * - The next entry tells of a commit for nothing. So the heartbeat that would tell of it waits a moment, if a proposal
+ *   came that soon the last time, as from a publisher who awaits each acknowledgement.
+ */
+import type { Clock, Timer, Timers } from '../../../platform/clock.ts';
+
+const waitMs = 2;
+const lingerMs = 5;
+/** With so much nothing is waited for. */
+const enoughBytes = 64 << 10;
+/** After so many waits in vain only one commit in `probeEvery` is followed by a wait. */
+const missesMax = 3;
+const probeEvery = 128;
+
+interface PacedGroup {
+  /** What has gathered. */
+  readonly proposed: { readonly bytes: number };
+  /** Sends a heartbeat, if one is due. */
+  tell(): void;
+  /** Sends what has gathered. */
+  flush(): void;
+}
+
+export class CommitPace {
+  private readonly time: { readonly clock: Clock; readonly timers: Timers };
+  private readonly group: PacedGroup;
+  private gathering: Timer | undefined;
+  /** Of the proposals that have gathered, those that somebody waits for. */
+  private awaited = 0;
+  /** Of the last commit, if no proposal came since. */
+  private commitMs: number | undefined;
+  private expectsProposal = false;
+  private isWaiting = false;
+  /** Such proposals that have left since all were committed last, and when the last of them did. */
+  private sent = 0;
+  private sentMs = 0;
+  /** So many proposals are waited for; that pays if they are there before `expectedByMs`. */
+  private expected = 0;
+  private expectedByMs = 0;
+  private misses = 0;
+  private skipped = 0;
+
+  constructor(time: CommitPace['time'], group: PacedGroup) {
+    this.time = time;
+    this.group = group;
+  }
+
+  onAwaited(): void {
+    this.awaited++;
+  }
+
+  /** At the end of a turn with proposals or a commit. `isCommitted`: all that has left is. */
+  onTurnEnd(isCommitted: boolean): void {
+    const { bytes } = this.group.proposed;
+    if (isCommitted && this.sent > 0) this.expect();
+    if (bytes === 0 || bytes >= enoughBytes) this.group.flush();
+    else if (this.awaited === 0) this.gather(lingerMs);
+    else if (!isCommitted || this.expectsMore) this.gather(waitMs);
+    else this.group.flush();
+  }
+
+  private get expectsMore(): boolean {
+    return this.awaited < this.expected && this.time.clock.monotonicMs() < this.expectedByMs;
+  }
+
+  private expect(): void {
+    const nowMs = this.time.clock.monotonicMs();
+    const pays = this.misses < missesMax || ++this.skipped % probeEvery === 0;
+    this.expected = pays ? this.sent + this.awaited : 0;
+    this.expectedByMs = nowMs + (nowMs - this.sentMs);
+    this.sent = 0;
+    this.stopGathering();
+  }
+
+  private gather(ms: number): void {
+    this.gathering ??= this.time.timers.after(ms, () => {
+      this.gathering = undefined;
+      this.group.flush();
+    });
+  }
+
+  private stopGathering(): void {
+    this.gathering?.clear();
+    this.gathering = undefined;
+  }
+
+  /** What has gathered leaves. */
+  onSending(): void {
+    const nowMs = this.time.clock.monotonicMs();
+    if (this.expected > 1) {
+      const hasPaid = this.awaited >= this.expected && nowMs <= this.expectedByMs;
+      this.misses = hasPaid ? 0 : this.misses + 1;
+    }
+    this.expected = 0;
+    this.sent += this.awaited;
+    this.awaited = 0;
+    this.sentMs = nowMs;
+    this.stopGathering();
+    if (this.commitMs === undefined) return;
+    this.expectsProposal = nowMs - this.commitMs < waitMs / 2;
+    this.commitMs = undefined;
+  }
+
+  onCommit(): void {
+    this.commitMs = this.time.clock.monotonicMs();
+    if (!this.expectsProposal) this.group.tell();
+    else if (!this.isWaiting) this.wait();
+  }
+
+  private wait(): void {
+    this.isWaiting = true;
+    this.time.timers.after(waitMs, () => {
+      this.isWaiting = false;
+      if (this.commitMs === undefined) return;
+      if (this.time.clock.monotonicMs() - this.commitMs < waitMs / 2) this.wait();
+      else this.group.tell();
+    });
+  }
+}

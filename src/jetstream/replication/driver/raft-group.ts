@@ -1,0 +1,520 @@
+/**
+ * One Raft group on this server: does what the core says, in the order that raft/effects.ts asks for. The proposals of
+ * a turn become one append entry.
+ *
+ * A member whose disk fails is silent: what it would confirm waits until it is stored, and it takes no more. One whose state machine fails
+ * does not know any more what the others know. It steps down, and only stores and votes until the server is started
+ * again. One that breaks an assertion cannot be trusted with that either, and is silent from then on.
+ */
+
+import { errorText } from '../../../base/error-text.ts';
+import { InvariantError, invariant } from '../../../base/invariant.ts';
+import type { Clock, Random, Scheduler, Timers } from '../../../platform/clock.ts';
+import type { Logger } from '../../../platform/logger.ts';
+import { encodeAppendEntry } from '../../../raft/append-entry.ts';
+import { type Incoming, type Outgoing, targets } from '../../../raft/effects.ts';
+import { EntryList, entryTypes } from '../../../raft/entry-list.ts';
+import type { PeerState } from '../../../raft/peer-state.ts';
+import { RaftCore } from '../../../raft/raft-core.ts';
+import type { Rest } from '../../../raft/rest.ts';
+import type { PeerId } from '../../../raft/words.ts';
+import type { FoundGroup, GroupFiles } from '../../../store/raft/group-files.ts';
+import type { StagedWrites } from '../../../store/raft/staged-writes.ts';
+import { ApplyQueue } from './apply-queue.ts';
+import { CatchUps } from './catch-ups.ts';
+import { CommitPace } from './commit-pace.ts';
+import type { GroupBudgets } from './group-budgets.ts';
+import { GroupSnapshots } from './group-snapshots.ts';
+import { ProposedEntries } from './proposed-entries.ts';
+import type { RaftAlarms, Sleeper } from './raft-alarms.ts';
+import type { GroupLink, RaftTransport } from './raft-transport.ts';
+import { restoredGroup } from './restored-group.ts';
+import type { SharedHeartbeats } from './shared-heartbeats.ts';
+import type { SnapshotTurns } from './snapshot-turns.ts';
+import type { StallLog } from './stall-log.ts';
+import type { StateMachine } from './state-machine.ts';
+
+export interface RaftGroupHost {
+  readonly self: PeerId;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly scheduler: Scheduler;
+  readonly random: Random;
+  readonly logger: Logger;
+  readonly transport: RaftTransport;
+  readonly alarms: RaftAlarms;
+  readonly writes: StagedWrites;
+  readonly budgets: GroupBudgets;
+  readonly stalls: StallLog;
+  readonly snapshotTurns: SnapshotTurns;
+  readonly heartbeats: SharedHeartbeats | undefined;
+  onClosed(group: RaftGroup): void;
+}
+
+export interface RaftGroupRules {
+  readonly name: string;
+  readonly isManaged: boolean;
+  /** It was made a moment ago, and nobody has anything of it. Never of one that a start or a catch-up learns of. */
+  readonly isNew: boolean;
+  /** Who is a member where no file says so. Without this server it begins as a learner. */
+  readonly peers: PeerState;
+  /** Of a new group: this server is to lead it first. */
+  readonly isPreferred?: boolean;
+  /** Log and snapshot end with the process. */
+  readonly inMemory?: boolean;
+  /** Whether these are all who are to hear the leader: a learner knows of it only by real heartbeats. */
+  readonly areAll?: (members: readonly PeerId[]) => boolean;
+  /** Instead of that of the system account. */
+  readonly transport?: RaftTransport;
+}
+
+/** A follower is current when it has heard its leader within. */
+const currentMs = 2500;
+/** After so many shared heartbeats comes a real one, for whoever listens unknown. */
+const sharedInRowMax = 60;
+
+export class RaftGroup implements Sleeper {
+  readonly name: string;
+  /** To look at; what changes it goes through `act`. */
+  readonly core: RaftCore;
+  readonly snapshots: GroupSnapshots;
+  readonly queue: ApplyQueue;
+  /** Of the monotonic clock. */
+  readonly openedMs: number;
+  /** It may propose, and answers clients. */
+  leads = false;
+  hadLeader = false;
+  /** When the leader was heard last, by the monotonic clock. */
+  heardMs = Number.NEGATIVE_INFINITY;
+  /** Since when this follower has been current without a break; Infinity while it is not. */
+  currentSinceMs = Number.POSITIVE_INFINITY;
+  /** Why it does not apply any more. */
+  problem: string | undefined;
+  isClosed = false;
+  /** Runs before leadership is handed over, so that what is under way is answered. Never rejects, and ends soon. */
+  drain: (() => Promise<void>) | undefined;
+  private readonly host: RaftGroupHost;
+  private readonly rules: RaftGroupRules;
+  private readonly files: GroupFiles;
+  private readonly machine: StateMachine;
+  private link: GroupLink | undefined;
+  private readonly catchUps: CatchUps;
+  /** It has broken an assertion. */
+  private isHalted = false;
+  private readonly proposed = new ProposedEntries();
+  private sharedInRow: number;
+  private isFlushAsked = false;
+  /** Calls of `whenStored` that were not answered yet. */
+  private unstored = 0;
+  /** What the files knew to be committed; -1 once that is applied. */
+  private recoverThrough: number;
+  private knownMembers: PeerState | undefined;
+  private knownLeader = '';
+  /** The leader that was found to contradict this member. */
+  private contradicted: PeerId | undefined;
+  private readonly pace: CommitPace;
+  private readonly abstains = new Set<string>();
+
+  constructor(
+    host: RaftGroupHost,
+    rules: RaftGroupRules,
+    { files, found, machine }: { files: GroupFiles; found: FoundGroup; machine: StateMachine },
+  ) {
+    const { self, random, scheduler, timers } = host;
+    this.name = rules.name;
+    this.host = host;
+    this.rules = rules;
+    this.files = files;
+    this.machine = machine;
+    this.openedMs = host.clock.monotonicMs();
+    const parts = { rules, random, nowMs: this.openedMs };
+    this.core = new RaftCore(self, restoredGroup(found, rules, self), parts);
+    this.pace = new CommitPace(host, {
+      proposed: this.proposed,
+      tell: () => this.act((core, nowMs) => core.tick(nowMs)),
+      flush: () => this.flush(),
+    });
+    this.recoverThrough = this.core.commit;
+    // Out of step with the other groups.
+    this.sharedInRow = random.below(sharedInRowMax);
+    this.queue = new ApplyQueue(
+      {
+        scheduler,
+        budget: host.budgets.unapplied,
+        read: (from, through, bytes) => files.log.read(from, through, bytes),
+        onApplied: (index) => this.onApplied(index),
+        onFailed: (error) => this.fail(error),
+      },
+      machine,
+    );
+    this.snapshots = new GroupSnapshots({
+      core: this.core,
+      files,
+      queue: this.queue,
+      machine,
+      timers,
+      turns: host.snapshotTurns,
+    });
+    this.catchUps = new CatchUps({
+      name: rules.name,
+      core: this.core,
+      files,
+      budgets: host.budgets,
+      stalls: host.stalls,
+      send: (outgoing) => this.link?.send(outgoing),
+      // A new snapshot takes the place of what cannot be read.
+      onUnreadable: () => void this.stepDown().then(() => this.snapshots.take()),
+    });
+    this.snapshots.index = found.snapshot?.index ?? 0;
+    if (found.snapshot !== undefined) this.queue.install(found.snapshot);
+    for (const entry of found.log) this.queue.hold(entry);
+  }
+
+  /** From now on it hears its peers, and its machine is called. */
+  start(): void {
+    const { rules, host, machine } = this;
+    if (this.isClosed) return;
+    this.link = (rules.transport ?? host.transport).join(rules.name, {
+      receive: (incoming) => this.receive(incoming),
+      onForwarded: (op) => machine.onForwarded?.(op),
+    });
+    this.act((core, nowMs) => {
+      const isFirst = rules.isNew && rules.isPreferred === true && core.term === 0;
+      if (isFirst) core.campaignFirst(nowMs);
+    });
+    this.onApplied(this.applied);
+  }
+
+  get applied(): number {
+    return this.queue.applied;
+  }
+
+  /** It leads, or follows a leader that it has heard lately, lacks nothing of its log, and has applied what it has missed. */
+  get isCurrent(): boolean {
+    const { core } = this;
+    if (this.isClosed || this.problem !== undefined || this.applied === 0) return false;
+    if (this.leads) return true;
+    const isHeard = core.leader !== '' && this.host.clock.monotonicMs() - this.heardMs <= currentMs;
+    return isHeard && core.isLevel && this.applied >= this.snapshots.index;
+  }
+
+  // ---- what happens to it ----
+
+  get dueMs(): number {
+    return this.isClosed || this.isHalted ? Number.POSITIVE_INFINITY : this.core.dueMs;
+  }
+
+  tick(): void {
+    const nowMs = this.host.clock.monotonicMs();
+    if (this.sharesHeartbeat(nowMs)) {
+      this.core.skipHeartbeat();
+      if (this.core.dueMs > nowMs) return;
+    }
+    this.act((core) => core.tick(nowMs));
+  }
+
+  private sharesHeartbeat(nowMs: number): boolean {
+    const { core, rules, host } = this;
+    if (!this.leads || !core.isDueAtRest(nowMs) || ++this.sharedInRow % sharedInRowMax === 0)
+      return false;
+    return (
+      rules.areAll?.(core.members.peers) === true && host.heartbeats?.take(this, nowMs) === true
+    );
+  }
+
+  heartbeat(): void {
+    this.act((core, nowMs) => core.heartbeat(nowMs));
+  }
+
+  followAtRest(rest: Rest, nowMs: number): boolean {
+    const isCurrent = this.currentSinceMs <= nowMs && nowMs - this.heardMs <= currentMs;
+    if (!isCurrent || this.problem !== undefined || !this.core.followAtRest(rest, nowMs))
+      return false;
+    this.heardMs = nowMs;
+    this.host.alarms.set(this);
+    return true;
+  }
+
+  private receive(heard: Incoming): void {
+    const incoming = this.host.writes.isOverrun ? withoutEntries(heard) : heard;
+    if (incoming === undefined) return;
+    const isEntry = incoming.message.kind === 'appendEntry';
+    this.act((core, nowMs) => {
+      if (isEntry && nowMs - this.heardMs > currentMs)
+        this.currentSinceMs = Number.POSITIVE_INFINITY;
+      if (isEntry) this.heardMs = nowMs;
+      core.receive(incoming, nowMs);
+    });
+    if (!isEntry || this.isClosed || this.isHalted) return;
+    if (this.core.conflict !== undefined) this.onConflict();
+    this.noteCurrent();
+    for (const one of this.catchUps.onAppendEntry(incoming, this.applied)) this.receive(one);
+  }
+
+  private noteCurrent(): void {
+    if (!this.core.isLevel) this.currentSinceMs = Number.POSITIVE_INFINITY;
+    else if (this.currentSinceMs === Number.POSITIVE_INFINITY && this.isCurrent) {
+      this.currentSinceMs = this.host.clock.monotonicMs();
+      this.machine.onCurrent?.();
+    }
+  }
+
+  private onConflict(): void {
+    const { conflict, leader } = this.core;
+    const isIdle = !this.queue.isWaiting && this.applied === this.core.commit;
+    if (isIdle && this.machine.beginAgain?.() === true) this.forgetLog();
+    if (this.core.conflict === undefined || this.contradicted === leader) return;
+    this.contradicted = leader;
+    this.host.logger.error(
+      `Raft group ${this.name} cannot follow its leader ${leader}, whose log does not have entry ${conflict} as it is committed here. ` +
+        'Servers that did not know each other have each elected a leader, or the group was rescued without this one. ' +
+        'Stop the servers that have the wrong data, and start them with an empty store',
+    );
+  }
+
+  private forgetLog(): void {
+    this.host.logger.warn(
+      `Raft group ${this.name} had another leader before ${this.core.leader}, and has no data from it: it begins again`,
+    );
+    this.files.clear();
+    this.queue.restart();
+    this.snapshots.restart();
+    this.act((core) => core.forgetLog());
+  }
+
+  /** Does something with the core, and then what the core says. Not in the middle of a delivery. */
+  act<T>(run: (core: RaftCore, nowMs: number) => T): T | undefined {
+    if (this.isClosed || this.isHalted) return undefined;
+    const nowMs = this.host.clock.monotonicMs();
+    try {
+      const result = run(this.core, nowMs);
+      if (this.link !== undefined) this.carryOut(this.link, nowMs);
+      return result;
+    } catch (error) {
+      if (!(error instanceof InvariantError)) throw error;
+      this.halt(error);
+      return undefined;
+    }
+  }
+
+  /** The op leaves at the end of the turn, or soon after. False: it does not lead. Ops of a term are applied in this order. */
+  propose(data: Buffer, type: number = entryTypes.normal): boolean {
+    if (this.leads) this.pace.onAwaited();
+    return this.proposeUnawaited(data, type);
+  }
+
+  /** The same for an op that nobody waits for: it may linger for a few milliseconds, unless `hurry` is called. */
+  proposeUnawaited(data: Buffer, type: number = entryTypes.normal): boolean {
+    if (!this.leads) return false;
+    const at = this.proposed.add(data.length, type);
+    this.proposed.buffer.set(data, at);
+    this.askFlush();
+    return true;
+  }
+
+  /** Somebody waits for what was proposed. */
+  hurry(): void {
+    if (this.proposed.bytes === 0) return;
+    this.pace.onAwaited();
+    this.askFlush();
+  }
+
+  /** For who writes an op in its place. Undefined: it does not lead. */
+  proposing(): Pick<ProposedEntries, 'add' | 'buffer'> | undefined {
+    if (!this.leads) return undefined;
+    this.pace.onAwaited();
+    this.askFlush();
+    return this.proposed;
+  }
+
+  /** Asks the leader to propose the op. Nobody answers. */
+  forward(op: Buffer): void {
+    this.link?.forward(op);
+  }
+
+  private askFlush(): void {
+    if (this.isFlushAsked) return;
+    this.isFlushAsked = true;
+    this.host.scheduler.endOfTurn(() => {
+      this.isFlushAsked = false;
+      this.pace.onTurnEnd(this.core.commit === this.core.lastIndex);
+    });
+  }
+
+  private flush(): void {
+    if (this.proposed.bytes > 0) this.pace.onSending();
+    this.proposed.drain((entries) => this.act((core, nowMs) => core.propose(entries, nowMs)));
+    if (this.leads && this.rules.isManaged && this.host.writes.isOverrun) {
+      this.act((core, nowMs) => core.stepDown('', nowMs));
+    }
+    if (this.dueMs <= this.host.clock.monotonicMs()) this.pace.onCommit();
+  }
+
+  /** Hands over, to `preferred` if that is there. */
+  async stepDown(preferred: PeerId = ''): Promise<void> {
+    if (this.leads && this.drain !== undefined) await this.drain();
+    this.flush();
+    this.act((core, nowMs) => core.stepDown(preferred, nowMs));
+  }
+
+  /** While there is any reason it neither leads nor campaigns. It stores and votes. */
+  async abstain(reason: string, holds = true): Promise<void> {
+    if (holds) this.abstains.add(reason);
+    else this.abstains.delete(reason);
+    this.act((core, nowMs) => core.observe(this.abstains.size > 0, nowMs));
+    if (holds) await this.stepDown();
+  }
+
+  // ---- what the core says ----
+
+  private carryOut(link: GroupLink, nowMs: number): void {
+    const { core } = this;
+    const { effects } = core;
+    const { leads, applyThrough } = effects;
+    const isChanged = this.knownMembers !== core.members || this.knownLeader !== core.leader;
+    const isWritten = this.write();
+    const atOnce = effects.atOnce.splice(0);
+    const onceStored = effects.onceStored.splice(0);
+    const catchUp = effects.catchUp.splice(0);
+    effects.clear();
+    this.knownLeader = core.leader;
+    this.hadLeader ||= core.leader !== '';
+    for (const outgoing of atOnce) link.send(outgoing);
+    if (isWritten || (onceStored.length > 0 && this.unstored > 0)) this.whenStored(onceStored);
+    else for (const outgoing of onceStored) this.send(outgoing);
+    this.catchUps.serve(catchUp);
+    if (core.role === 'leader' && core.dueMs <= nowMs) this.askFlush();
+    else this.host.alarms.set(this);
+    if (leads !== undefined) this.setLeads(leads);
+    if (applyThrough > 0) this.queue.applyThrough(applyThrough);
+    if (isChanged) this.machine.onChange?.();
+  }
+
+  /** Stages what the core wants stored. False: nothing that anybody has to wait for. */
+  private write(): boolean {
+    const { core, files, queue } = this;
+    const { truncateTo, hardState, install, append, applyThrough } = core.effects;
+    invariant(applyThrough <= core.lastIndex, 'only what the log has is committed');
+    if (truncateTo >= 0) {
+      invariant(truncateTo >= queue.applied || !core.applies, 'what is applied stays in the log');
+      files.log.truncate(truncateTo);
+      queue.truncate(truncateTo);
+    }
+    if (hardState !== undefined) files.saveVote(hardState);
+    if (install !== undefined) {
+      files.install(install);
+      queue.install(install);
+      this.snapshots.index = install.index;
+    }
+    for (const entry of append) {
+      files.log.append(entry.previousIndex + 1, entry.encoded ?? encodeAppendEntry(entry));
+      queue.hold(entry);
+    }
+    if (this.knownMembers !== core.members) files.savePeers(core.members);
+    this.knownMembers = core.members;
+    files.saveMarks({ isJoining: core.isJoining, isInDoubt: core.isInDoubt });
+    // Before anything that follows from it: a start knows of every stream that it finds.
+    if (applyThrough > 0 && !this.rules.isManaged) files.saveCommit(applyThrough);
+    return truncateTo >= 0 || (hardState ?? install) !== undefined || append.length > 0;
+  }
+
+  private whenStored(outgoing: readonly Outgoing[]): void {
+    const { lastIndex } = this.core;
+    this.unstored++;
+    this.host.writes.whenStored(() => {
+      this.unstored--;
+      if (this.isClosed || this.isHalted) return;
+      if (this.core.role === 'leader') this.act((core, nowMs) => core.onStored(lastIndex, nowMs));
+      for (const one of outgoing) this.send(one);
+    });
+  }
+
+  private send(outgoing: Outgoing): void {
+    const { to, message } = outgoing;
+    if (to === targets.oneself) this.receive({ message, reply: '', inbox: 0 });
+    else this.link?.send(outgoing);
+  }
+
+  // ---- the state machine ----
+
+  private setLeads(leads: boolean): void {
+    // It was a candidate already when it got a reason not to lead.
+    if (leads && this.abstains.size > 0) void this.stepDown();
+    else if (leads !== this.leads) {
+      this.leads = leads;
+      this.proposed.clear();
+      this.link?.lead(leads && this.machine.onForwarded !== undefined);
+      this.machine.onLeader(leads);
+    }
+  }
+
+  private onApplied(index: number): void {
+    if (this.isClosed) return;
+    if (this.recoverThrough >= 0 && index >= this.recoverThrough) {
+      this.recoverThrough = -1;
+      this.machine.onRecovered?.();
+    }
+    this.act((core, nowMs) => core.onApplied(index, nowMs));
+    this.snapshots.onApplied();
+    this.noteCurrent();
+  }
+
+  private fail(error: Error): void {
+    this.problem = errorText(error);
+    this.host.logger.error(`Raft group ${this.name} stops to apply: ${this.problem}`);
+    void this.abstain('failed');
+  }
+
+  /** To the others it is as if this server had crashed. Its files stay as they are for the next start. */
+  private halt(error: InvariantError): void {
+    this.isHalted = true;
+    this.problem = error.message;
+    this.host.logger.error(
+      `Raft group ${this.name} is stopped until the next start of this server, by a fault of tnatsd. Please report it: ${error.stack}`,
+    );
+    this.cease();
+    void this.queue.stop();
+  }
+
+  // ---- the end ----
+
+  /** Hands over, and leaves what nats-server would; the committer makes it durable when it closes. */
+  async close(): Promise<void> {
+    if (this.isClosed) return;
+    await this.abstain('closing');
+    await this.snapshots.take();
+    await this.end();
+  }
+
+  /** Ends it without a successor, and removes its files. Rejects with the error of the disk. */
+  async destroy(): Promise<void> {
+    await this.end();
+    await this.files.destroy();
+  }
+
+  /** Ends it without a successor or a snapshot. */
+  async end(): Promise<void> {
+    this.isClosed = true;
+    if (!this.isHalted) this.cease();
+    this.host.onClosed(this);
+    await this.queue.stop();
+  }
+
+  private cease(): void {
+    this.setLeads(false);
+    this.snapshots.close();
+    this.catchUps.close();
+    this.link?.close();
+    this.host.alarms.forget(this);
+    this.machine.onClosed?.();
+  }
+}
+
+/** For a member that cannot store: it still hears that there is a leader, and catches up later. */
+function withoutEntries(incoming: Incoming): Incoming | undefined {
+  const { message, inbox } = incoming;
+  if (message.kind !== 'appendEntry') return incoming;
+  return inbox === 0
+    ? { ...incoming, message: { ...message, entries: EntryList.none } }
+    : undefined;
+}

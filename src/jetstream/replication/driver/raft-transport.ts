@@ -1,0 +1,156 @@
+/**
+ * How Raft groups reach each other: by subjects, of an account that all servers share.
+ *
+ * | Subject | For |
+ * | --- | --- |
+ * | `$NRG.V.<group>`, `$NRG.AE.<group>` | all members: requests for votes, append entries |
+ * | `$NRG.P.<group>` | the leader: what a follower wants proposed |
+ * | `$NRG.R.<us>.<group's number>` | answers to votes and append entries |
+ * | `$NRG.CR.<us>.<number>.<catch-up>` | what a member lacks, from the leader |
+ * | `$NRG.CP.<us>.<number>.<catch-up>` | how far that member is, to the leader |
+ *
+ * nats-server answers to whatever reply subject it is given, so the last three need one subscription each for all groups
+ * of this server. Only the beginning of the last one means something to it.
+ */
+import type { InternalClient } from '../../../deliver/internal-client.ts';
+import type { Random } from '../../../platform/clock.ts';
+import { decodeAppendEntry, encodeAppendEntry } from '../../../raft/append-entry.ts';
+import { type Incoming, type Outgoing, type RaftMessage, targets } from '../../../raft/effects.ts';
+import {
+  decodeAnswer,
+  decodeVote,
+  decodeVoteRequest,
+  encodeAnswer,
+  encodeVote,
+  encodeVoteRequest,
+} from '../../../raft/messages.ts';
+import { RaftFormatError } from '../../../raft/words.ts';
+import { type Subscription, scopes } from '../../../subject/subscription.ts';
+
+export interface GroupLink {
+  send(outgoing: Outgoing): void;
+  /** To the leader. */
+  forward(op: Buffer): void;
+  /** Whether it hears what is forwarded. */
+  lead(leads: boolean): void;
+  close(): void;
+}
+
+export interface GroupListener {
+  readonly receive: (incoming: Incoming) => void;
+  readonly onForwarded: (op: Buffer) => void;
+}
+
+export interface RaftTransport {
+  /** From now on the group hears its peers. */
+  join(group: string, listener: GroupListener): GroupLink;
+}
+
+type Receive = (incoming: Incoming) => void;
+
+/** An answer to a request for votes is shorter than all others. */
+const voteBytes = 17;
+
+export class SubjectTransport implements RaftTransport {
+  private readonly client: InternalClient;
+  private readonly inbox: string;
+  private readonly groups = new Map<string, Receive>();
+  private joined = 0;
+
+  constructor(client: InternalClient, random: Random) {
+    this.client = client;
+    this.inbox = random.bytes(6).toString('base64url');
+    this.on(`$NRG.R.${this.inbox}.*`, (bytes) =>
+      bytes.length === voteBytes ? decodeVote(bytes) : decodeAnswer(bytes),
+    );
+    this.on(`$NRG.CR.${this.inbox}.*.*`, decodeAppendEntry);
+    this.on(`$NRG.CP.${this.inbox}.*.*`, decodeAnswer);
+  }
+
+  private on(subject: string, decode: (bytes: Buffer) => RaftMessage): void {
+    this.subscribe(subject, decode, (heard) => {
+      const [, , , number, catchUp = '0'] = heard.split('.');
+      return { receive: this.groups.get(number as string), inbox: Number(catchUp) };
+    });
+  }
+
+  private subscribe(
+    subject: string,
+    decode: (bytes: Buffer) => RaftMessage,
+    receiverOf: (heard: string) => { receive: Receive | undefined; inbox: number },
+  ): Subscription {
+    return this.client.subscribe(
+      subject,
+      (heard, reply, _header, bytes) => {
+        const { receive, inbox } = receiverOf(heard);
+        const message = receive && decodeIfPossible(bytes, decode);
+        if (message !== undefined) receive?.({ message, reply, inbox });
+      },
+      '',
+      scopes.others,
+    );
+  }
+
+  join(group: string, { receive, onForwarded }: GroupListener): GroupLink {
+    const { client, groups } = this;
+    const number = String(++this.joined);
+    groups.set(number, receive);
+    const here = { receive, inbox: 0 };
+    const subs = [
+      this.subscribe(`$NRG.V.${group}`, decodeVoteRequest, () => here),
+      this.subscribe(`$NRG.AE.${group}`, decodeAppendEntry, () => here),
+    ];
+    let forwarded: Subscription | undefined;
+    const lead = (leads: boolean): void => {
+      if (forwarded !== undefined) client.unsubscribe(forwarded);
+      forwarded = leads
+        ? client.subscribe(`$NRG.P.${group}`, (_subject, _reply, _header, op) => onForwarded(op))
+        : undefined;
+    };
+    return {
+      lead,
+      forward: (op) => void client.publish(`$NRG.P.${group}`, op),
+      send: (outgoing) => this.send(group, number, outgoing),
+      close: () => {
+        lead(false);
+        groups.delete(number);
+        for (const sub of subs) client.unsubscribe(sub);
+      },
+    };
+  }
+
+  private send(group: string, number: string, { to, message, inbox }: Outgoing): void {
+    const kind = message.kind === 'voteRequest' ? 'V' : 'AE';
+    const subject = to === targets.everyone ? `$NRG.${kind}.${group}` : to;
+    const reply = this.replyTo(message, number, inbox);
+    if (subject !== '') this.client.publish(subject, encode(message), { reply });
+  }
+
+  /** Votes and what does not want to be answered have none. */
+  private replyTo({ kind }: RaftMessage, number: string, inbox: number): string {
+    if (kind === 'vote' || (kind === 'answer' && inbox === 0)) return '';
+    if (inbox === 0) return `$NRG.R.${this.inbox}.${number}`;
+    const what = kind === 'answer' ? 'CR' : 'CP';
+    return `$NRG.${what}.${this.inbox}.${number}.${inbox}`;
+  }
+}
+
+/** What nobody understands is dropped, as by nats-server. */
+function decodeIfPossible(
+  bytes: Buffer,
+  decode: (bytes: Buffer) => RaftMessage,
+): RaftMessage | undefined {
+  try {
+    return decode(bytes);
+  } catch (error) {
+    if (error instanceof RaftFormatError) return undefined;
+    throw error;
+  }
+}
+
+function encode(message: RaftMessage): Buffer {
+  if (message.kind === 'vote') return encodeVote(message);
+  if (message.kind === 'voteRequest') return encodeVoteRequest(message);
+  if (message.kind === 'answer') return encodeAnswer(message);
+  return message.encoded ?? encodeAppendEntry(message);
+}

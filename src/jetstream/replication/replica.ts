@@ -1,0 +1,45 @@
+/** A stream or consumer that is a member of a Raft group, as the cluster layer sees it. */
+import type { Feature } from '../../base/features.ts';
+import type { InternalClient } from '../../deliver/internal-client.ts';
+import type { PeerId } from '../../raft/words.ts';
+import type { RaftGroup, RaftGroupRules } from './driver/raft-group.ts';
+import type { RaftGroups } from './driver/raft-groups.ts';
+
+/** A place in the log of the meta group. */
+export interface MetaPosition {
+  readonly term: number;
+  readonly index: number;
+}
+
+/** What the meta group wants, as far as this server has applied its log. */
+export interface Assigned<Config> {
+  readonly config: Config;
+  readonly position: MetaPosition;
+}
+
+export const isBefore = (one: MetaPosition, other: MetaPosition): boolean =>
+  one.term < other.term || (one.term === other.term && one.index < other.index);
+
+export interface ReplicaParts {
+  readonly groups: RaftGroups;
+  readonly rules: RaftGroupRules;
+  /** In the system account. */
+  readonly system: InternalClient;
+  /** Whether that server is known to be a tnatsd that can do this. */
+  readonly hasFeature: (peer: PeerId, feature: Feature) => boolean;
+  /** It has begun to serve clients, or has ended. */
+  onLeader(leads: boolean): void;
+  /** See `StateMachine.onChange`. */
+  onChange(): void;
+}
+
+/** It ends with its stream or consumer: the group is closed when that stops, and destroyed when that is deleted. */
+export interface Replica {
+  readonly group: RaftGroup;
+  /** Why its data cannot be relied on now, in the words of /healthz. */
+  readonly problem: string | undefined;
+  /** It has other data than the majority of its group, or no majority has the same. */
+  readonly differs: boolean;
+  /** Destroys the group and keeps the data. Nobody is served until it begins alone, or joins another group. */
+  dissolve(): Promise<void>;
+}

@@ -1,0 +1,52 @@
+/**
+ * Changes the configuration of a replica's store at an index of its log. The index is written with the definition, in
+ * `config.tnatsd`: a start applies the log again, and an earlier limit must not come back for a moment.
+ */
+import { countOf, parseObject } from '../../../base/foreign-json.ts';
+import { goJson } from '../../../base/go-json.ts';
+import type { CommitGroup } from '../../../store/committer.ts';
+import { streamConfigOf } from '../../config/decode-config.ts';
+import type { Stream } from '../../local/stream.ts';
+import type { StreamConfig } from '../../config/stream-config.ts';
+import { changeConfig } from '../../local/stream-life.ts';
+
+const fileName = 'config.tnatsd';
+
+export const configText = (config: StreamConfig): string => goJson(streamConfigOf(config));
+
+export class ConfigStore {
+  /** The store has seen what the log says of its configuration up to here. */
+  index = 0;
+  /** What is left to do after the changes so far. Never rejects. */
+  finished: Promise<void> = Promise.resolve();
+  private readonly stream: Stream;
+  private readonly group: string;
+
+  constructor(stream: Stream, group: string) {
+    this.stream = stream;
+    this.group = group;
+  }
+
+  async open(): Promise<void> {
+    const { account, name, config } = this.stream;
+    const file = config.storage === 'file' && (await account.readSideFile(name, fileName));
+    const { group, index } = (file && parseObject(file.toString('utf8'))) || {};
+    if (group === this.group) this.index = countOf(index);
+  }
+
+  has(config: StreamConfig): boolean {
+    return configText(this.stream.config) === configText(config);
+  }
+
+  /** Resolves when the store follows it, and its limits are enforced. */
+  async change(config: StreamConfig, index: number): Promise<void> {
+    const { stream, group } = this;
+    const { path } = stream.account.js.storeParts(stream.account, stream.name);
+    const mark = (to: CommitGroup): void =>
+      to.replace(`${path}/${fileName}`, Buffer.from(JSON.stringify({ group, index })));
+    const finish = await changeConfig(stream, config, mark);
+    this.index = index;
+    // It may need later entries of the log. What fails there is reported, and tried again, by its owners.
+    this.finished = this.finished.then(finish).catch(() => {});
+  }
+}

@@ -1,0 +1,139 @@
+/**
+ * A member's side of `$JSC.SYNC`: gets the messages that a snapshot speaks of from the leader. They must come without a
+ * hole, so that one which the network lost is not taken for a deleted one. After anything else it asks again from where
+ * it is, for as long as it takes.
+ *
+ * Two things go beyond nats-server, which ignores them. Without a leader the other members answer: this one may have
+ * the best log, and then nobody else can be elected. And the sender adds its state of that moment
+ * (correction.ts), for which the last message waits.
+ */
+import { fewPerOwner } from '../../../base/few-at-a-time.ts';
+import { stalledMs } from '../driver/stall-log.ts';
+import { isCorrection } from './correction.ts';
+import type { ReplicatedStore } from './replicated-store.ts';
+import type { StreamApplier } from './stream-applier.ts';
+import { decodeGap, MessageOp, streamOps } from './stream-op.ts';
+import { type SyncHost, SyncRounds } from './sync-round.ts';
+import { Wakeup } from './wakeup.ts';
+
+export interface FetchHost extends SyncHost {
+  readonly store: ReplicatedStore;
+  readonly applier: StreamApplier;
+}
+
+interface Range {
+  readonly first: number;
+  readonly last: number;
+  readonly isMessage: boolean;
+}
+
+const retryMs = 250;
+/** Streams of a server that fetch at a time. */
+const fetchingMax = 8;
+const fetching = fewPerOwner(fetchingMax);
+
+export class MessageFetch {
+  readonly through: number;
+  private readonly host: FetchHost;
+  private readonly index: number;
+  private readonly wakeup: Wakeup;
+  private readonly rounds: SyncRounds;
+  private readonly op = new MessageOp();
+  /** Of this round: what ends the fetch. */
+  private last: Buffer | undefined;
+  private onCancel = (): void => {};
+
+  constructor(host: FetchHost, through: number, index: number) {
+    this.host = host;
+    this.through = through;
+    this.index = index;
+    this.rounds = new SyncRounds(host);
+    this.wakeup = new Wakeup(host.stream.account.js.host.timers);
+  }
+
+  get lacks(): number {
+    return Math.max(0, this.through - this.host.store.local.tailSequence);
+  }
+
+  cancel(): void {
+    this.rounds.cancel();
+    this.wakeup.wake();
+    this.onCancel();
+  }
+
+  /** Rejects when it is cancelled. */
+  async run(): Promise<void> {
+    const { parts, store, committer } = this.host;
+    const turns = fetching(parts.groups);
+    const notePosition = parts.groups.stalls.watch(() => this.describe());
+    const ask = (): Promise<void> => {
+      notePosition(store.local.tailSequence);
+      return this.ask();
+    };
+    while (this.lacks > 0) {
+      await new Promise<void>((resolve, reject) => {
+        this.onCancel = resolve;
+        if (committer.isCrowded) resolve();
+        else turns.run(ask).then(resolve, reject);
+      });
+      if (this.lacks > 0 && !this.rounds.isCancelled) await this.wakeup.within(retryMs);
+      if (this.rounds.isCancelled) throw new Error('the stream was closed');
+    }
+    await store.local.settled();
+  }
+
+  private describe(): string {
+    const { stream, group } = this.host;
+    const { leader } = group.core;
+    return (
+      `JetStream stream ${stream.label} lacks ${this.lacks} sequences on this server, and has got none for ${stalledMs / 1000} s: ` +
+      (leader === '' ? 'its group has no leader' : `look at the log of its leader ${leader}`)
+    );
+  }
+
+  private ask(): Promise<void> {
+    const { through: last, index } = this;
+    const first = this.host.store.local.tailSequence + 1;
+    this.last = undefined;
+    return this.rounds.ask({ first, last, index }, (bytes) => this.take(bytes));
+  }
+
+  /** False: this round is over. */
+  private take(bytes: Buffer): boolean {
+    const { store, applier } = this.host;
+    const { tailSequence } = store.local;
+    const range = this.decode(bytes);
+    if (range === undefined) {
+      if (this.last === undefined) return false;
+      if (isCorrection(bytes) && !applier.correction.keep(bytes, this.through)) return false;
+      this.stage(this.decode(this.last)!);
+      return false;
+    }
+    if (range.last <= tailSequence || this.lacks === 0 || this.last !== undefined) return true;
+    if (range.first > tailSequence + 1) return false;
+    if (range.last >= this.through) this.last = bytes;
+    else this.stage(range);
+    return true;
+  }
+
+  /** What was decoded last. */
+  private stage({ last, isMessage }: Range): void {
+    const { store, applier } = this.host;
+    const { local } = store;
+    if (isMessage) applier.stageFetched(this.op);
+    else
+      local.stageSkip(Math.min(last, this.through), local.stagedLastTimeHi, local.stagedLastTimeLo);
+  }
+
+  /** Undefined: the end, or nothing that is understood. */
+  private decode(bytes: Buffer): Range | undefined {
+    if (isCorrection(bytes)) return undefined;
+    try {
+      if (bytes[0] === streamOps.gap) return { ...decodeGap(bytes), isMessage: false };
+      const { number, subject } = this.op.decode(bytes);
+      return { first: number, last: number, isMessage: subject !== '' };
+    } catch {
+      return undefined;
+    }
+  }
+}

@@ -1,0 +1,253 @@
+/**
+ * A member whose messages are damaged, or differ from those of the majority, gets them from the leader. From the first
+ * sign until then it does not lead, nothing is read from it, and it takes no snapshot, which would tell others that lost
+ * messages are deleted. stream/damage-mark.ts keeps that true across a restart.
+ *
+ * Nothing is changed before another member leads. After damage only the lost messages are fetched (lost-messages.ts). If
+ * that does not do, or the replica differs, it begins empty; what a replica had that differed stays in the quarantine.
+ */
+import { errorText } from '../../../base/error-text.ts';
+import { removeIfThere, removeTree } from '../../../platform/read-if-there.ts';
+import { FileStreamStore } from '../../../store/file/file-store.ts';
+import { QuietListener } from '../../../store/file/open-store.ts';
+import { restoreMessages } from '../../../store/file/restore-messages.ts';
+import type { FileStoreParts } from '../../../store/file/store-parts.ts';
+import { storeNames } from '../../../store/format/meta-files.ts';
+import {
+  damageMarkName,
+  isOfMessages,
+  markDamaged,
+  outvotedMarkName,
+} from '../../stream/damage-mark.ts';
+import { openStore } from '../../local/stream-life.ts';
+import { searchDamage } from './damage-search.ts';
+import type { FetchHost } from './fetch-messages.ts';
+import { keepOutvoted } from './keep-outvoted.ts';
+import { fetchLost } from './lost-messages.ts';
+import type { ApplierHost } from './stream-applier.ts';
+import { SyncRounds } from './sync-round.ts';
+import { Wakeup } from './wakeup.ts';
+
+export interface RepairHost extends FetchHost, Pick<ApplierHost, 'fetch'> {
+  /** `isDamaged` has changed. */
+  onRepair(): void;
+}
+
+const lookAgainMs = 500;
+/** Reading all blocks may show more damage, and the leader may have been busy. */
+const patchesMax = 3;
+/** Before the second refill of a replica that differs again and again, and twice as long before each further one. */
+const againAfterMs = { first: 60_000, most: 3_600_000 } as const;
+
+export class StoreRepair {
+  isOutvoted = false;
+  private readonly host: RepairHost;
+  private readonly wakeup: Wakeup;
+  private readonly rounds: SyncRounds;
+  private releaseReads: (() => void) | undefined;
+  /** The last refill of a replica that differed, and how long the next one waits after it. */
+  private refilled = { atMs: Number.NEGATIVE_INFINITY, restMs: 0 };
+  private isClosed = false;
+
+  constructor(host: RepairHost) {
+    this.host = host;
+    this.wakeup = new Wakeup(host.stream.account.js.host.timers);
+    this.rounds = new SyncRounds(host);
+  }
+
+  /** Also while it is outvoted. */
+  get isDamaged(): boolean {
+    return this.releaseReads !== undefined;
+  }
+
+  private get files(): FileStoreParts {
+    const { account, name } = this.host.stream;
+    return { ...account.js.storeParts(account, name), committer: this.host.committer };
+  }
+
+  /** Before the group starts. */
+  async open(): Promise<void> {
+    const { stream, store } = this.host;
+    const { account, name } = stream;
+    if (store.storage !== 'file') return;
+    const isMarked = async (mark: string): Promise<boolean> =>
+      (await account.readSideFile(name, mark)) !== undefined;
+    if (await isMarked(outvotedMarkName)) this.onOutvoted();
+    if ((await isMarked(damageMarkName)) || stream.damage.some(isOfMessages)) this.onDamage();
+    if (store.state().msgs === 0) return;
+    searchDamage(account.js, store.local, this.wakeup, () => !this.isClosed && !this.isDamaged);
+  }
+
+  /** Nobody has more than the only member. */
+  private get mayBegin(): boolean {
+    return !this.isDamaged && !this.isClosed && this.host.group.core.members.size > 1;
+  }
+
+  onDamage(): void {
+    const { account, label } = this.host.stream;
+    if (!this.mayBegin) return;
+    account.js.host.logger.error(
+      `JetStream stream ${label} is damaged on this server, and is repaired as soon as a peer leads. ` +
+        `If all its peers are damaged too, stop one, remove ${this.files.directory}/${damageMarkName} and start it: it leads with what is left`,
+    );
+    this.begin();
+  }
+
+  onOutvoted(): void {
+    if (!this.mayBegin) return;
+    this.isOutvoted = true;
+    void markDamaged(this.host.stream, outvotedMarkName);
+    this.begin();
+  }
+
+  private begin(): void {
+    const { store, stream } = this.host;
+    this.releaseReads = store.holdReads();
+    this.host.onRepair();
+    this.repair().catch((error: unknown) => {
+      stream.account.js.host.logger.error(
+        `JetStream stream ${stream.label} was not repaired: ${errorText(error)}`,
+      );
+    });
+  }
+
+  private async repair(): Promise<void> {
+    const { group, stream } = this.host;
+    const { clock } = stream.account.js.host;
+    const dueMs = this.isOutvoted ? this.refilled.atMs + this.refilled.restMs : 0;
+    const isDue = (): boolean =>
+      group.core.role === 'follower' && group.isCurrent && clock.monotonicMs() >= dueMs;
+    while (!this.isClosed && !isDue()) await this.wakeup.within(lookAgainMs);
+    if (!this.isClosed) await group.queue.pause(() => this.mend());
+  }
+
+  private async mend(): Promise<void> {
+    const { host } = this;
+    const { stream, store } = host;
+    const through = store.local.tailSequence;
+    const patched = this.isOutvoted ? undefined : await this.patch(through);
+    if (this.isClosed) throw new Error('the stream was closed');
+    const how =
+      patched === undefined ? await this.refill(through) : `${patched} messages were fetched`;
+    store.local.listener = stream;
+    stream.damage.splice(0, Infinity, ...stream.damage.filter((one) => !isOfMessages(one)));
+    this.isOutvoted = false;
+    this.release();
+    host.onRepair();
+    stream.onCommitted();
+    stream.account.js.host.logger.notice(
+      `JetStream stream ${stream.label} was repaired from its peers: ${how}`,
+    );
+  }
+
+  /** Resolves with how many messages were fetched. Undefined: it cannot be mended so. */
+  private async patch(through: number): Promise<number | undefined> {
+    const { store, group, applier, committer } = this.host;
+    let fetched = 0;
+    for (let patches = 0; patches <= patchesMax && !this.isClosed; patches++) {
+      const { local } = store;
+      const lost = await fetchLost(this.rounds, local, group.applied);
+      if (lost === undefined || !(local instanceof FileStreamStore)) return undefined;
+      // Only a store that was found anew from all its blocks knows what it has.
+      if (patches > 0 && lost.messages.length === 0) {
+        applier.correction.keep(lost.correction, through);
+        await applier.correct(group.applied);
+        await committer.whenDurable();
+        await this.removeMarks();
+        return fetched;
+      }
+      await this.exchange(() => restoreMessages(this.files, local.blockEnds, lost.messages));
+      fetched += lost.messages.length + through - store.local.tailSequence;
+      if (store.local.tailSequence < through) await this.host.fetch(through, group.applied);
+      // Unreadable bytes go, or they would be reported again.
+      if (store.local instanceof FileStreamStore) await store.local.maintain();
+    }
+    return undefined;
+  }
+
+  /** An empty store takes the place of the old one. That it lacks messages a start sees by itself. */
+  private async refill(through: number): Promise<string> {
+    const { host, files } = this;
+    const { stream, store, group } = host;
+    const aside = `${files.directory}/${storeNames.damagedMessages}`;
+    const { storeDir, host: server } = stream.account.js;
+    const quarantine = { ...files, storeDir, logger: server.logger };
+    let kept: string | undefined;
+    await this.exchange(async () => {
+      if (store.storage !== 'file') await store.local.destroy();
+      else if (this.isOutvoted) kept = await keepOutvoted(quarantine, files);
+      else await this.putAside(aside);
+      if (store.storage === 'file') await this.removeMarks();
+    });
+    await host.fetch(through, group.applied);
+    await host.applier.correct(group.applied);
+    await host.committer.whenDurable();
+    if (store.storage === 'file' && (await files.disk.stat(aside)) !== undefined)
+      await removeTree(files.disk, aside);
+    if (this.isOutvoted) this.noteRefilled(server.clock.monotonicMs());
+    return `all its messages were fetched${kept === undefined ? '' : `; what it had is kept in ${kept}`}`;
+  }
+
+  private noteRefilled(nowMs: number): void {
+    const { atMs, restMs } = this.refilled;
+    const isAgain = nowMs - atMs < 2 * againAfterMs.most;
+    this.refilled = {
+      atMs: nowMs,
+      restMs: isAgain ? Math.min(2 * restMs, againAfterMs.most) : againAfterMs.first,
+    };
+  }
+
+  private putAside(aside: string): Promise<void> {
+    const { disk, directory, path, committer } = this.files;
+    return committer.remove([`${path}/${storeNames.messages}`], async () => {
+      if ((await disk.stat(aside)) !== undefined) await removeTree(disk, aside);
+      await disk.rename(`${directory}/${storeNames.messages}`, aside);
+      await disk.syncDirectory(directory);
+    });
+  }
+
+  private async removeMarks(): Promise<void> {
+    const { disk, directory, path, committer } = this.files;
+    const names = [damageMarkName, outvotedMarkName];
+    // A mark may still be on its way.
+    await this.host.stream.account.js.committer.settled();
+    await committer.remove(
+      names.map((name) => `${path}/${name}`),
+      async () => {
+        for (const name of names) await removeIfThere(disk, `${directory}/${name}`);
+      },
+    );
+  }
+
+  /** Closes the store, has `change` work on its files, and opens it again. */
+  private async exchange(change: () => Promise<void>): Promise<void> {
+    const { stream, store } = this.host;
+    const exchanged = (async () => {
+      await store.local.close().catch(() => {});
+      await stream.account.js.committer.settled();
+      await change();
+      store.local = await openStore(stream);
+      store.local.listener = new QuietListener(stream);
+    })();
+    store.exchanging = exchanged.catch(() => {});
+    await exchanged.finally(() => (store.exchanging = undefined));
+  }
+
+  private release(): void {
+    this.releaseReads?.();
+    this.releaseReads = undefined;
+  }
+
+  /** Nothing more begins. */
+  stop(): void {
+    this.isClosed = true;
+    this.wakeup.wake();
+    this.rounds.cancel();
+  }
+
+  /** When the group has ended. */
+  close(): void {
+    this.host.store.local.listener = this.host.stream;
+    this.release();
+  }
+}

@@ -1,0 +1,407 @@
+/**
+ * Hot: brings committed ops into the local store, on every member alike. Budget: one view per message. Guarded by the
+ * bench rows `js-r3`.
+ *
+ * What must stay true:
+ * - An op is finished before the next one whose result could depend on it, also when that needs the disk. A limit that
+ *   is enforced behind a removal would take another message than on the other members.
+ * - After a start the store may be anywhere between the snapshot and the end of the log. Ops that it has seen change
+ *   nothing.
+ */
+import { invariant } from '../../../base/invariant.ts';
+import { millisOf } from '../../../base/nanos.ts';
+import type { AppendEntry } from '../../../raft/append-entry.ts';
+import { type Entry, EntryList, entryHeadBytes, entryTypes } from '../../../raft/entry-list.ts';
+import { parseMessageTtl } from '../../../store/message-ttl.ts';
+import type { DeferredCommitter } from '../../../store/raft/deferred-committer.ts';
+import { StoredMsg } from '../../../store/stored-msg.ts';
+import type { PurgeRequest, StreamStore } from '../../../store/stream-store.ts';
+import { parseSourceHeader } from '../../config/source-name.ts';
+import { emptyPayload } from '../../stream/candidate.ts';
+import { HeaderScan, headers } from '../../stream/header-scan.ts';
+import { IngestRules, transformed } from '../../stream/ingest-rules.ts';
+import { endedSchedule, StagedMsg } from '../../stream/stager.ts';
+import type { Stream } from '../../local/stream.ts';
+import type { StreamChecks } from '../check/stream-checks.ts';
+import { Correction } from './correction.ts';
+import type { OrderedConfig } from './ordered-config.ts';
+import { judgedReply } from './proposals.ts';
+import type { ReplicatedStore } from './replicated-store.ts';
+import {
+  decodeGap,
+  decodeInBatch,
+  decodePurge,
+  decodeRemove,
+  MessageOp,
+  streamOps,
+} from './stream-op.ts';
+import { decodeStreamState, encodeStreamState, type StreamState } from './stream-state.ts';
+
+export interface ApplierHost {
+  readonly stream: Stream;
+  readonly store: ReplicatedStore;
+  readonly committer: DeferredCommitter;
+  readonly config: OrderedConfig;
+  readonly checks: StreamChecks;
+  /** Resolves when the store has everything through this sequence, from a leader that has applied `index`. */
+  fetch(through: number, index: number): Promise<void>;
+}
+
+/** Undefined: it is done. */
+type Waiting = Promise<void> | undefined;
+
+/** Steps of long work before others have their turn. */
+const sliceMax = 2048;
+
+// One for all streams: nothing of them is used across a wait.
+const op = new MessageOp();
+const staged = new StagedMsg();
+const scan = new HeaderScan();
+const looked = new StoredMsg();
+
+export class StreamApplier {
+  /** Ops that used up a number and stored nothing. */
+  failed = 0;
+  readonly correction: Correction;
+  private readonly host: ApplierHost;
+  /** The last sequence as the log has it. */
+  position = 0;
+  private index = 0;
+  /** Messages of an atomic batch whose end has not come yet. */
+  private batch: { readonly id: string; readonly ops: Entry[] } | undefined;
+  private rules!: IngestRules;
+  /** Limits were enforced for all messages that are staged. */
+  private isEnforced = true;
+
+  constructor(host: ApplierHost) {
+    this.host = host;
+    this.correction = new Correction(host.stream, host.committer);
+    this.onConfig();
+  }
+
+  onConfig(): void {
+    // All members must draw the same for `{{random(n)}}`.
+    const below = (n: number): number =>
+      Math.floor(((Math.imul(this.position, 0x9e37_79b1) >>> 0) / 2 ** 32) * n);
+    this.rules = new IngestRules(this.host.stream.config, { below, bytes: (n) => Buffer.alloc(n) });
+  }
+
+  private get local(): StreamStore {
+    return this.host.store.local;
+  }
+
+  /** After a start the store may have messages that the log has not reached yet. */
+  get isStoreAhead(): boolean {
+    return this.local.tailSequence > this.position;
+  }
+
+  apply({ entries, term, previousIndex }: AppendEntry): Waiting {
+    this.index = previousIndex + 1;
+    const hasOps = entries.length > 0 && entries.typeAt(entries.start) === entryTypes.normal;
+    const configured = hasOps ? this.host.config.beforeEntry(term, this.index) : undefined;
+    const waiting = configured?.then(() => this.applyFrom(entries)) ?? this.applyFrom(entries);
+    return waiting === undefined ? this.correct() : waiting.then(() => this.correct());
+  }
+
+  /** Removes what a correction has for `index` or before. */
+  correct(index = this.index): Waiting {
+    return this.correction.apply(index, (state) => this.removeGone(state));
+  }
+
+  private applyFrom(entries: EntryList, from = entries.start): Waiting {
+    const { committer, stream } = this.host;
+    for (let at = from; at < entries.end; ) {
+      const end = entries.endAt(at);
+      const waiting = this.applyAt(entries, at, end);
+      at = end;
+      if (waiting === undefined) continue;
+      committer.commitNow();
+      return this.applyAfter(waiting, entries, end);
+    }
+    // Answers may wait for ops that changed nothing.
+    if (!committer.commitNow()) stream.ingest.onCommitted();
+    return undefined;
+  }
+
+  private applyAfter(waiting: Promise<void>, entries: EntryList, from: number): Promise<void> {
+    return waiting.then(() => this.applyFrom(entries, from));
+  }
+
+  private applyAt(entries: EntryList, at: number, end: number): Waiting {
+    const start = at + entryHeadBytes;
+    const kind =
+      entries.typeAt(at) === entryTypes.normal && start < end ? entries.bytes[start] : -1;
+    if (kind !== streamOps.message && kind !== streamOps.compressed) {
+      return this.applyOther(entries.entryAt(at));
+    }
+    if (this.batch !== undefined) this.dropBatch();
+    return this.applyMessage(entries.bytes, start, end);
+  }
+
+  private applyOther({ type, data }: Entry): Waiting {
+    const kind = type === entryTypes.normal ? data[0] : -1;
+    if (kind === streamOps.inBatch || kind === streamOps.batchEnd) return this.applyInBatch(data);
+    if (this.batch !== undefined) this.dropBatch();
+    if (kind === streamOps.remove) return this.applyRemove(data);
+    if (kind === streamOps.purge) return this.applyPurge(data);
+    if (kind === streamOps.gap) return this.applySkip(decodeGap(data).last);
+    if (kind !== -1) throw new Error(`unknown stream entry op type: ${kind}`);
+    if (type === entryTypes.config) return this.host.config.apply(data, this.index);
+    if (type === entryTypes.expire) return this.host.store.expiry.apply(this.local, data);
+    if (type === entryTypes.check) return this.host.checks.member.apply(data, this.index);
+    const isState = type === entryTypes.snapshot || type === entryTypes.oldSnapshot;
+    return isState ? this.useState(data, this.index) : undefined;
+  }
+
+  /** Resolves when limits have taken what the messages so far make them take. */
+  private enforce(): Waiting {
+    const { maxMsgs, maxBytes, maxMsgsPerSubject } = this.host.store.config;
+    if (maxMsgs <= 0 && maxBytes <= 0 && maxMsgsPerSubject <= 0) return undefined;
+    if (!this.isEnforced) this.host.committer.commitNow();
+    this.isEnforced = true;
+    return this.local.isEnforcing ? this.local.settled() : undefined;
+  }
+
+  /** Two kinds of limits may take messages, and what one takes depends on the other. */
+  private get limitsMeet(): boolean {
+    const { maxMsgs, maxBytes, maxMsgsPerSubject, discard } = this.host.store.config;
+    return maxMsgsPerSubject > 0 && discard === 'old' && (maxMsgs > 0 || maxBytes > 0);
+  }
+
+  // ---- messages ----
+
+  private applyMessageAfter(
+    waiting: Promise<void>,
+    bytes: Buffer,
+    start: number,
+    end: number,
+  ): Waiting {
+    return waiting.then(() => this.applyMessage(bytes, start, end));
+  }
+
+  private applyMessage(bytes: Buffer, start: number, end: number): Waiting {
+    const { host, local } = this;
+    const enforcing = this.limitsMeet ? this.enforce() : undefined;
+    if (enforcing !== undefined) return this.applyMessageAfter(enforcing, bytes, start, end);
+    const { subject, header, number } = op.decode(bytes, start, end);
+    // nats-server's mirrors answer flow control when this is committed.
+    if (subject === '' && header !== undefined) return undefined;
+    const sequence = number + 1 - this.failed;
+    const last = local.tailSequence;
+    if (sequence > last + 1 && !(this.rules.mirror && last === 0)) {
+      return this.applyMessageAfter(host.fetch(sequence - 1, this.index), bytes, start, end);
+    }
+    if (subject === '') return this.applySkip(sequence);
+    this.position = sequence;
+    if (header !== undefined) return this.applyWithHeader(sequence, bytes, start, end);
+    if (sequence > last) this.stage(op, this.subjectOf(subject), sequence);
+    const { proposals } = host.store;
+    if (proposals === undefined) host.stream.ingest.lastMsgId = '';
+    else proposals.onApplied();
+    return undefined;
+  }
+
+  private subjectOf(sent: string): string {
+    const { transform } = this.rules;
+    return transform === undefined ? sent : (transformed(transform, sent) ?? sent);
+  }
+
+  private applyWithHeader(sequence: number, bytes: Buffer, start: number, end: number): Waiting {
+    const { local, host } = this;
+    const isNew = sequence > local.tailSequence;
+    scan.scan(op.header!, 0, op.header!.length);
+    if (scan.length(headers.expectedLastMsgId) > 0 && op.reply !== judgedReply) {
+      const found = isNew ? 'none' : local.read(sequence, looked);
+      if (found === 'cold') return this.applyMessageAfter(local.warm(sequence), bytes, start, end);
+      if (!this.meetsExpectation(found === 'ok')) {
+        this.position--;
+        this.failed++;
+        return undefined;
+      }
+    }
+    const subject = this.subjectOf(op.subject);
+    const rollsUp = this.rules.allowRollup && sequence >= local.tailSequence;
+    const rollup = rollsUp ? scan.text(headers.rollup).toLowerCase() : '';
+    const ended = rollsUp ? endedSchedule(scan) : '';
+    // Before the message is staged: a store that is to be empty need not look at its messages.
+    const purges = rollup === 'all' ? [this.purge({ filter: '', below: sequence, keep: 0 })] : [];
+    if (isNew) this.stage(op, subject, sequence);
+    this.remember(op, sequence);
+    host.store.proposals?.onApplied();
+    if (rollup === 'sub') purges.push(this.purge({ filter: subject, below: sequence, keep: 0 }));
+    if (ended !== '') purges.push(this.purge({ filter: ended, below: sequence, keep: 0 }));
+    if (purges.length === 0) return undefined;
+    const done = Promise.all(purges).then(() => {});
+    host.stream.ingest.answers.holdFor(sequence, done);
+    return done;
+  }
+
+  /** `isStored`: it was decided before a restart, and `looked` has the message that got the sequence. */
+  private meetsExpectation(isStored: boolean): boolean {
+    if (isStored) return looked.timeHi === op.timeHi && looked.timeLo === op.timeLo;
+    return scan.text(headers.expectedLastMsgId) === this.host.stream.ingest.lastMsgId;
+  }
+
+  /** Its header is in `scan`. */
+  private stage(msg: MessageOp, subject: string, sequence: number): void {
+    const { local } = this;
+    if (sequence > local.tailSequence + 1) local.stageSkip(sequence - 1, 0, 0);
+    staged.usePlain(subject, msg.header, msg.payload);
+    staged.timeHi = msg.timeHi;
+    staged.timeLo = msg.timeLo;
+    staged.sequence = sequence;
+    staged.apart = false;
+    if (msg.header !== undefined) {
+      const ttl = scan.has(headers.ttl) ? (parseMessageTtl(scan.text(headers.ttl)) ?? 0) : 0;
+      staged.useTimes(
+        ttl > 0 ? Math.max(ttl, this.rules.minTtl) : ttl,
+        scan,
+        this.host.stream.ingest,
+      );
+    }
+    const { markersDue } = this.host.store.expiry;
+    if (markersDue.size > 0) markersDue.delete(subject);
+    const stored = local.stage(staged);
+    invariant(stored === sequence, 'a message is stored under the sequence that the log gives it');
+    this.isEnforced = false;
+  }
+
+  /** What the next leader has to know of the header in `scan`. */
+  private remember({ timeHi, timeLo }: MessageOp, sequence: number): void {
+    const { ingest, sources, config } = this.host.stream;
+    if (scan.has(headers.streamSource) && config.mirror === undefined) {
+      const position = parseSourceHeader(scan.text(headers.streamSource));
+      if (position?.source) sources.positions.durable.set(position.source, position);
+    }
+    // The leader has noted the id when it judged.
+    if (this.host.store.proposals !== undefined) return;
+    const id = scan.text(headers.msgId);
+    ingest.lastMsgId = id;
+    if (id !== '') ingest.dedupe.learn(id, sequence, millisOf(timeHi, timeLo));
+  }
+
+  /** A message as another member has stored it. */
+  stageFetched(msg: MessageOp): void {
+    if (msg.header === undefined) scan.clear();
+    else scan.scan(msg.header, 0, msg.header.length);
+    this.stage(msg, msg.subject, msg.number);
+    this.remember(msg, msg.number);
+  }
+
+  private applySkip(through: number): undefined {
+    const { local } = this;
+    this.position = through;
+    local.stageSkip(through, local.stagedLastTimeHi, local.stagedLastTimeLo);
+    this.host.store.proposals?.onApplied();
+  }
+
+  // ---- batches ----
+
+  private applyInBatch(data: Buffer): Waiting {
+    const { id, place, isLast, message } = decodeInBatch(data);
+    if (place === 1 || this.batch?.id !== id) this.dropBatch();
+    const { ops } = (this.batch ??= { id, ops: [] });
+    if (ops.push({ type: entryTypes.normal, data: message }) !== place) return this.dropBatch();
+    if (!isLast) return undefined;
+    this.batch = undefined;
+    return this.applyFrom(EntryList.of(ops));
+  }
+
+  private dropBatch(): undefined {
+    this.failed += this.batch?.ops.length ?? 0;
+    this.batch = undefined;
+  }
+
+  // ---- removals ----
+
+  private applyRemove(data: Buffer): Waiting {
+    const enforcing = this.enforce();
+    if (enforcing !== undefined) return enforcing.then(() => this.applyRemove(data));
+    const { sequence, erase, isAsked } = decodeRemove(data);
+    const { local } = this;
+    const before = local.stagedCount;
+    const isThere = local.stageRemove(sequence, isAsked ? 'delete' : 'ack', erase);
+    this.host.store.proposals?.onApplied();
+    // It has to be read first.
+    return isThere && local.stagedCount === before ? local.settled() : undefined;
+  }
+
+  private async applyPurge(data: Buffer): Promise<void> {
+    const { filter, below, keep, last } = decodePurge(data);
+    const { host, local } = this;
+    if (local.tailSequence > Math.max(this.position, last)) return;
+    await local.settled();
+    const isOpen = below === 0 && keep === 0;
+    const bound = isOpen && last < local.tailSequence ? last + 1 : below;
+    const purged = await this.purge({ filter, below: bound, keep });
+    if (isOpen && (filter === '' || filter === '>')) host.stream.beginsGiven = true;
+    this.position = local.tailSequence;
+    host.store.proposals?.onApplied(purged);
+  }
+
+  private purge(request: PurgeRequest): Promise<number> {
+    return this.host.stream.purge(request, this.local);
+  }
+
+  // ---- snapshots ----
+
+  async encodeState(): Promise<Buffer | undefined> {
+    // Such a store would show later ops.
+    if (this.batch !== undefined || this.isStoreAhead) return undefined;
+    await this.local.settled();
+    const sources = this.host.stream.sources.positions.durable;
+    return encodeStreamState(this.local, { failed: this.failed, sources });
+  }
+
+  async useState(bytes: Buffer, index: number, annex: Buffer = emptyPayload): Promise<void> {
+    const state = decodeStreamState(bytes);
+    const { last, failed, sources } = state;
+    const { host, local } = this;
+    this.batch = undefined;
+    this.failed = failed;
+    this.position = last;
+    await host.config.applyAnnex(annex, index);
+    await this.removeGone(state);
+    if (local.tailSequence < last) await host.fetch(last, index);
+    for (const [name, at] of sources) host.stream.sources.positions.durable.set(name, at);
+  }
+
+  /** Nothing behind `last`. */
+  private async removeGone({ first, last, deleted }: StreamState): Promise<void> {
+    const { local } = this;
+    await local.settled();
+    const below = Math.min(first, last + 1);
+    if (below > Math.max(1, local.state().firstSequence)) {
+      await this.purge({ filter: '', below, keep: 0 });
+    }
+    await this.removeRanges(deleted, Math.min(last, local.state().lastSequence));
+  }
+
+  /** Only messages that are still here are read. */
+  private async removeRanges(ranges: readonly number[], through: number): Promise<void> {
+    const { local } = this;
+    const { scheduler } = this.host.stream.account.js.host;
+    const { firstSequence } = local.state();
+    let steps = 0;
+    for (let i = 0; i < ranges.length; i += 2) {
+      const last = Math.min(ranges[i + 1]!, through);
+      for (let at = Math.max(ranges[i]!, firstSequence); at <= last; at++) {
+        if (!local.stageRemove(at, 'purge')) at = endOfGap(local, at);
+        if (++steps % sliceMax > 0) continue;
+        await local.settled();
+        await new Promise<void>((resolve) => scheduler.yieldThen(resolve));
+      }
+    }
+    await local.settled();
+  }
+}
+
+/** The last of the deleted sequences in a row with this one. */
+function endOfGap(store: StreamStore, sequence: number): number {
+  let end = sequence;
+  store.deletedRanges((first, last) => {
+    if (first <= sequence) end = Math.max(end, last);
+    return false;
+  }, sequence);
+  return end;
+}

@@ -1,0 +1,394 @@
+/**
+ * A stream as a member of its Raft group. It puts replicated-store.ts in front of the stream's store, is the group's
+ * state machine (stream-applier.ts), and lets the stream serve while this member leads.
+ *
+ * A member that lacks messages, after a snapshot (fetch-messages.ts) or by damage (store-repair.ts), goes on storing
+ * the log and voting. It neither leads nor answers reads.
+ */
+
+import type { Timer } from '../../../platform/clock.ts';
+import type { AppendEntry } from '../../../raft/append-entry.ts';
+import { DeferredCommitter } from '../../../store/raft/deferred-committer.ts';
+import type { RemovalReason } from '../../../store/stream-store.ts';
+import type { ApiError } from '../../errors/api-error.ts';
+import { apiError } from '../../errors/error-table.ts';
+import type { RaftGroup } from '../driver/raft-group.ts';
+import type { Replica, ReplicaParts } from '../replica.ts';
+import type { StateMachine } from '../driver/state-machine.ts';
+import { settledSoon } from '../../stream/settled-soon.ts';
+import type { Stream, StreamPart } from '../../local/stream.ts';
+import type { CheckExchange } from '../check/check-exchange.ts';
+import { StreamChecks } from '../check/stream-checks.ts';
+import { MessageFetch } from './fetch-messages.ts';
+import { type ConfigSource, OrderedConfig } from './ordered-config.ts';
+import { Proposals } from './proposals.ts';
+import { ReplicatedStore } from './replicated-store.ts';
+import { MessageServer } from './serve-messages.ts';
+import { StoreRepair } from './store-repair.ts';
+import { StreamApplier } from './stream-applier.ts';
+import { decodeRemove, streamOps } from './stream-op.ts';
+import { leaderlessSubject } from './sync-request.ts';
+import { Wakeup } from './wakeup.ts';
+
+export interface StreamReplicaParts extends ReplicaParts {
+  /** Where the leader is asked for messages; of the assignment. */
+  readonly syncSubject: string;
+  readonly source: ConfigSource;
+  readonly checks: CheckExchange;
+  /** See `ClusterAnswers.whenWithdrawn`. */
+  readonly whenWithdrawn: () => Promise<void>;
+}
+
+/** A follower looks so often whether it may answer direct gets, as in nats-server. */
+const joinReadsMs = 2000;
+/** A read on a follower waits so long for what its log has already. */
+const readWaitMs = 100;
+const diskRetryMs = 250;
+/** Where no member has room, leadership goes round no faster. */
+const handOverEveryMs = 30_000;
+const noRoomHere = apiError('JSInsufficientResources').errCode;
+
+export class StreamReplica implements Replica, StateMachine {
+  readonly stream: Stream;
+  readonly parts: StreamReplicaParts;
+  readonly store: ReplicatedStore;
+  readonly committer: DeferredCommitter;
+  readonly applier: StreamApplier;
+  /** These three are set by `open`. */
+  group!: RaftGroup;
+  config!: OrderedConfig;
+  checks!: StreamChecks;
+  private readonly repair: StoreRepair;
+  private readonly part: StreamPart;
+  private server: MessageServer | undefined;
+  /** While the group has no leader. */
+  private standIn: MessageServer | undefined;
+  private fetching: MessageFetch | undefined;
+  private joinTimer: Timer | undefined;
+  private readonly reads: { readonly index: number; readonly wakeup: Wakeup }[] = [];
+  private handedOverMs = Number.NEGATIVE_INFINITY;
+  private isEnding = false;
+
+  private constructor(stream: Stream, committer: DeferredCommitter, parts: StreamReplicaParts) {
+    this.stream = stream;
+    this.parts = parts;
+    this.committer = committer;
+    this.store = new ReplicatedStore(stream);
+    this.applier = new StreamApplier(this);
+    this.repair = new StoreRepair(this);
+    this.part = {
+      onConfig: () => this.applier.onConfig(),
+      onRemoved: (sequence, _subject, _size, reason) => this.onRemoved(sequence, reason),
+      onMarkerDue: (subject) => void this.store.expiry.markersDue.add(subject),
+      onSuspect: () => this.repair.onDamage(),
+      stop: (deleted) => this.stop(deleted),
+    };
+  }
+
+  /**
+   * The stream is opened and prepared, and may have served alone so far; nobody stops it meanwhile. Rejects with the
+   * error of the disk; then it serves nobody.
+   */
+  static async open(stream: Stream, parts: StreamReplicaParts): Promise<StreamReplica> {
+    const { committer } = stream;
+    if (!(committer instanceof DeferredCommitter)) throw new Error('the server is in no cluster');
+    const replica = new StreamReplica(stream, committer, parts);
+    const inMemory = stream.config.storage === 'memory';
+    replica.group = await parts.groups.open({ ...parts.rules, inMemory }, replica);
+    await replica.attach();
+    return replica;
+  }
+
+  private async attach(): Promise<void> {
+    const { stream, store, group, committer } = this;
+    const { source, hasFeature } = this.parts;
+    const isStoreAhead = (): boolean => this.applier.isStoreAhead;
+    this.config = new OrderedConfig({ stream, store, group, source, hasFeature, isStoreAhead });
+    this.checks = this.makeChecks();
+    const wasServing = stream.leads;
+    stream.setLeads(false);
+    // What it has taken alone is answered, and no commit is under way, before the store changes its ways.
+    if (wasServing) await committer.settled().catch(() => {});
+    while (store.local.stagedCount > 0) await store.local.settled().catch(() => {});
+    stream.ingest.abandon();
+    committer.defer();
+    stream.store = store;
+    stream.replica = this;
+    stream.add(this.part);
+    stream.account.streams.set(stream.name, stream);
+    await this.config.open();
+    await Promise.all([this.repair.open(), this.applier.correction.open()]);
+    group.drain = () => this.drain();
+    stream.ingest.onCommitted();
+    stream.consumers.start();
+    group.start();
+    this.joinReadsSoon();
+  }
+
+  private makeChecks(): StreamChecks {
+    const { stream, store, group, parts, applier } = this;
+    const { clock, timers, logger } = stream.account.js.host;
+    return new StreamChecks(
+      { group, timers, logger, exchange: parts.checks, hasFeature: parts.hasFeature },
+      {
+        label: `stream ${stream.label}`,
+        clock,
+        store: () => store.local,
+        isComparable: () => this.lacks === 0 && !applier.isStoreAhead && !applier.correction.isDue,
+        onOutvoted: () => this.repair.onOutvoted(),
+      },
+    );
+  }
+
+  get differs(): boolean {
+    return this.repair.isOutvoted || this.checks.member.dispute !== undefined;
+  }
+
+  get problem(): string | undefined {
+    if (this.group.problem !== undefined) return `stream write error: ${this.group.problem}`;
+    if (this.differs) return 'stream differs from its other replicas';
+    return this.lacks > 0 ? 'stream catching up' : undefined;
+  }
+
+  /** Sequences that are still to be fetched; not 0 while the store is damaged. */
+  get lacks(): number {
+    return this.fetching?.lacks || (this.repair.isDamaged ? 1 : 0);
+  }
+
+  /** The same of a follower, as its leader knows it. */
+  lagOf(peer: string): number {
+    return this.server?.lagOf(peer) ?? 0;
+  }
+
+  // ---- the state machine ----
+
+  apply(entry: AppendEntry): Promise<void> | undefined {
+    if (this.committer.isCrowded) return this.awaitDisk().then(() => this.apply(entry));
+    const index = entry.previousIndex + 1;
+    const waiting = this.applier.apply(entry);
+    return waiting === undefined
+      ? this.onApplied(index)
+      : waiting.then(() => this.onApplied(index));
+  }
+
+  private async awaitDisk(): Promise<void> {
+    const { timers } = this.stream.account.js.host;
+    while (this.committer.isCrowded) {
+      if (this.isEnding) throw new Error('the stream was closed');
+      await this.committer.whenDurable().catch(() => new Wakeup(timers).within(diskRetryMs));
+    }
+  }
+
+  async encodeState(): Promise<Buffer | undefined> {
+    const state = await this.applier.encodeState();
+    return this.repair.isDamaged ? undefined : state;
+  }
+
+  whenDurable(): Promise<void> {
+    return this.committer.whenDurable();
+  }
+
+  encodeAnnex(): Buffer | undefined {
+    return this.config.encodeAnnex();
+  }
+
+  useState(state: Buffer, index: number, annex: Buffer): Promise<void> {
+    return this.applier.useState(state, index, annex);
+  }
+
+  onCurrent(): void {
+    void this.config.follow();
+    this.checks.member.onCurrent();
+  }
+
+  onClosed(): void {
+    this.config?.close();
+    this.checks?.close();
+  }
+
+  onLeader(leads: boolean): void {
+    if (!leads) {
+      this.follow();
+      return;
+    }
+    const { group, applier, store } = this;
+    const { term } = group.core;
+    applier.position = store.local.tailSequence;
+    const configured = this.config.lead();
+    if (configured === undefined) this.lead();
+    else void configured.then(() => group.leads && group.core.term === term && this.lead());
+  }
+
+  private lead(): void {
+    const { stream, store, group, parts } = this;
+    const lastSequence = store.local.tailSequence;
+    store.proposals = new Proposals(group, stream.name, {
+      lastSequence,
+      failed: this.applier.failed,
+    });
+    store.releaseSchedules();
+    this.checks.onLeader(true);
+    this.server = new MessageServer(stream, group, parts.system, parts.syncSubject);
+    stream.setLeads(true);
+    for (const subject of store.expiry.markersDue) stream.ingest.onMarkerDue(subject);
+    stream.ingest.onCommitted();
+    // Only a snapshot tells others of messages that are older than the group.
+    if (group.snapshots.index === 0 && lastSequence > 0) void group.snapshots.take();
+    if (!this.isEnding) parts.onLeader(true);
+  }
+
+  /** Every publisher gets an answer: an acknowledgement, or at once "no responders". */
+  private async drain(): Promise<void> {
+    const { stream } = this;
+    if (stream.leads && this.problem === undefined) {
+      stream.ingest.withdraw();
+      await this.parts.whenWithdrawn();
+    }
+    stream.setLeads(false);
+    await settledSoon(stream);
+  }
+
+  private follow(): void {
+    const { stream, store } = this;
+    store.proposals?.abandon();
+    store.proposals = undefined;
+    this.server?.close();
+    this.server = undefined;
+    stream.setLeads(false);
+    stream.ingest.abandon();
+    this.config.endChange();
+    this.checks.onLeader(false);
+    store.expiry.isProposed = false;
+    if (!this.isEnding) this.parts.onLeader(false);
+  }
+
+  /** Limits are against a message. If they are those of this server, another one may have room. */
+  onRefused({ errCode }: ApiError): void {
+    const { clock, scheduler } = this.stream.account.js.host;
+    const nowMs = clock.monotonicMs();
+    if (errCode !== noRoomHere || nowMs - this.handedOverMs < handOverEveryMs) return;
+    this.handedOverMs = nowMs;
+    // The publisher is told first.
+    scheduler.yieldThen(() => scheduler.endOfTurn(() => void this.group.stepDown()));
+  }
+
+  onChange(): void {
+    const { stream, group, parts } = this;
+    if (group.core.leader === '' && group.core.lastIndex > 0 && !this.isEnding) {
+      this.standIn ??= new MessageServer(
+        stream,
+        group,
+        parts.system,
+        leaderlessSubject(parts.syncSubject),
+      );
+    } else {
+      this.standIn?.close();
+      this.standIn = undefined;
+    }
+    if (!this.isEnding) this.parts.onChange();
+  }
+
+  /** Followers ask for removals only. An op that nobody understands would stop all members. */
+  onForwarded(op: Buffer): void {
+    try {
+      if (op[0] === streamOps.remove) this.store.stageRemove(decodeRemove(op).sequence, 'ack');
+    } catch {
+      this.stream.account.js.warnOfLimits(
+        `JetStream stream ${this.stream.label} was forwarded a removal that cannot be read`,
+      );
+    }
+  }
+
+  private onRemoved(sequence: number, reason: RemovalReason): void {
+    const { proposals, config } = this.store;
+    if ((reason !== 'age' && reason !== 'ttl') || config.subjectDeleteMarkerTtlNs <= 0n) return;
+    proposals?.remove({ sequence, erase: false, isAsked: false });
+  }
+
+  // ---- lacking messages ----
+
+  async fetch(through: number, index: number): Promise<void> {
+    if (this.isEnding) throw new Error('the stream was closed');
+    this.fetching = new MessageFetch(this, through, index);
+    this.onRepair();
+    await this.fetching.run();
+    this.fetching = undefined;
+    this.onRepair();
+  }
+
+  onRepair(): void {
+    const isLacking = this.lacks > 0;
+    void this.group.abstain('lacks messages', isLacking);
+    this.stream.consumers.onStoreChanged();
+    if (isLacking) this.stream.directGet.stop();
+    else {
+      this.joinReadsSoon();
+      this.checks.member.want();
+    }
+  }
+
+  // ---- reads on followers ----
+
+  private joinReadsSoon(): void {
+    const { stream, group } = this;
+    if (this.isEnding) return;
+    this.joinTimer?.clear();
+    this.joinTimer = stream.account.js.host.timers.after(joinReadsMs, () => {
+      const isNear = group.applied >= group.core.commit * 0.9;
+      if (group.isCurrent && isNear && this.lacks === 0) stream.directGet.start();
+      else this.joinReadsSoon();
+    });
+  }
+
+  /** A follower's log has more than its store: a client may have the leader's answer for that already. */
+  get isBehindLog(): boolean {
+    const { leads, applied, core } = this.group;
+    return !leads && applied < core.lastIndex;
+  }
+
+  /** Resolves when the store has what the log has now, or after a short time. */
+  async caughtUp(): Promise<void> {
+    const { reads, group, stream } = this;
+    const read = { index: group.core.lastIndex, wakeup: new Wakeup(stream.account.js.host.timers) };
+    reads.push(read);
+    if (!(await read.wakeup.within(readWaitMs))) reads.splice(0, reads.indexOf(read) + 1);
+  }
+
+  private onApplied(index: number): undefined {
+    const { reads } = this;
+    while (reads.length > 0 && reads[0]!.index <= index) reads.shift()!.wakeup.wake();
+  }
+
+  // ---- the end ----
+
+  private async stop(deleted: boolean): Promise<void> {
+    if (deleted) this.committer.discard();
+    await this.end(deleted);
+    if (deleted) await this.group.destroy();
+  }
+
+  async dissolve(): Promise<void> {
+    const { stream, store, group } = this;
+    await this.end(false);
+    // The log goes when the store needs it no more.
+    stream.sources.positions.writeFile();
+    await this.committer.pass();
+    stream.remove(this.part);
+    stream.replica = undefined;
+    stream.store = store.local;
+    stream.directGet.stop();
+    await group.destroy();
+  }
+
+  private async end(deleted: boolean): Promise<void> {
+    const { group, repair, committer } = this;
+    this.isEnding = true;
+    this.joinTimer?.clear();
+    this.standIn?.close();
+    repair.stop();
+    if (this.lacks > 0 || committer.isCrowded) void group.queue.stop();
+    this.fetching?.cancel();
+    await (deleted ? group.end() : group.close());
+    repair.close();
+  }
+}

@@ -1,0 +1,267 @@
+/**
+ * Atomic batches (`Nats-Batch-Id`, ADR-50): the messages of a batch wait in memory, bounded, until the one that
+ * commits it. Then all are judged, and staged in one go, so that they become durable in one group: all or none.
+ * nats-server keeps them in files meanwhile; but a batch that was not committed is gone with the server there as well.
+ *
+ * A check may need a message from disk (ColdRead) after the batch has taken its last message: `committing`
+ * remembers that, and the same message is looked at again later.
+ */
+import { goQuote } from '../../../base/go-quote.ts';
+import { rfc3339 } from '../../../base/rfc3339.ts';
+import { wireSubject } from '../../../subject/tokens.ts';
+import type { ApiError } from '../../errors/api-error.ts';
+import { requiresHigherApiLevel } from '../../context/required-api-level.ts';
+import { BatchTail, checkInBatch } from './batch-checks.ts';
+import { Candidate } from '../candidate.ts';
+import { withHeaderAdded, withoutRequiredLevel } from '../header-edit.ts';
+import { HeaderScan, headerNames, headers } from '../header-scan.ts';
+import type { StreamIngest } from '../ingest.ts';
+import { transformed } from '../ingest-rules.ts';
+import { atomicBytesMax, batchLimits, IdleTimer, openBatches } from './open-batches.ts';
+import { ColdRead } from '../publish-checks.ts';
+import { atomicTooLarge, atomicUnsupported, publishErrors } from '../publish-errors.ts';
+
+type AbandonReason = 'timeout' | 'large' | 'incomplete' | 'unsupported';
+
+interface BatchMsg {
+  readonly subject: string;
+  readonly header: Buffer;
+  readonly payload: Buffer;
+}
+
+interface Batch {
+  readonly id: string;
+  readonly msgs: BatchMsg[];
+  last: number;
+  bytes: number;
+  readonly idle: IdleTimer;
+  committing: boolean;
+}
+
+const idMax = 64;
+const advisorySubject = '$JS.EVENT.ADVISORY.STREAM.BATCH_ABANDONED';
+const advisoryType = 'io.nats.jetstream.advisory.v1.stream_batch_abandoned';
+
+export class AtomicBatches {
+  private readonly ingest: StreamIngest;
+  private readonly batches = new Map<string, Batch>();
+  /** One for all candidates: each is scanned again before it is staged. */
+  private readonly scan = new HeaderScan();
+
+  constructor(ingest: StreamIngest) {
+    this.ingest = ingest;
+  }
+
+  /** Takes a message of a batch, transform not yet applied. Throws ColdRead. */
+  process(c: Candidate): void {
+    const id = c.scan.text(headers.batchId);
+    const problem = this.checkFirst(c, id) ?? this.take(c, id);
+    if (problem !== undefined) this.ingest.answers.error(c.reply, problem);
+  }
+
+  private checkFirst(c: Candidate, id: string): ApiError | undefined {
+    const { ingest } = this;
+    const { rules } = ingest;
+    if (rules.sealed) return publishErrors.sealed;
+    const size = c.headerSize + c.payload.length;
+    const limits = ingest.accountProblem(c);
+    if (limits !== undefined) return limits;
+    if (rules.maxMsgSize >= 0 && size > rules.maxMsgSize) return publishErrors.tooLarge;
+    if (!rules.allowAtomic) return publishErrors.atomicDisabled;
+    if (id.length > idMax) return publishErrors.atomicBadId;
+    const sequence = c.scan.number(headers.batchSequence);
+    const isOne = sequence !== undefined && sequence >= 0 && !isBeyond64(c);
+    return isOne ? undefined : publishErrors.atomicNoSequence;
+  }
+
+  private take(c: Candidate, id: string): ApiError | undefined {
+    const known = this.batches.get(id);
+    if (known?.committing === true) return this.commit(known, c);
+    const sequence = c.scan.number(headers.batchSequence)!;
+    const commit = c.scan.has(headers.batchCommit) ? c.scan.text(headers.batchCommit) : undefined;
+    const problem = known === undefined ? this.checkBegin(sequence, commit) : undefined;
+    if (problem !== undefined) return problem;
+    const batch = known ?? this.begin(id);
+    if (commit !== undefined && commit !== '1' && commit !== 'eob') {
+      return this.end(batch, publishErrors.atomicBadCommit);
+    }
+    if (requiresHigherApiLevel(c.header)) {
+      return this.end(batch, publishErrors.requiredLevel, 'unsupported');
+    }
+    return this.append(batch, c, sequence, commit);
+  }
+
+  private checkBegin(sequence: number, commit: string | undefined): ApiError | undefined {
+    const { js } = this.ingest.stream.account;
+    const limits = batchLimits(js);
+    if (sequence !== 1) {
+      return sizeOf(sequence, commit) > limits.size
+        ? atomicTooLarge(limits.size)
+        : publishErrors.atomicIncomplete;
+    }
+    const full =
+      this.batches.size >= limits.atomicPerStream || openBatches(js).atomic >= limits.atomicTotal;
+    return full ? publishErrors.atomicInflight : undefined;
+  }
+
+  private begin(id: string): Batch {
+    const { js } = this.ingest.stream.account;
+    const batch: Batch = {
+      ...{ id, msgs: [], last: 0, bytes: 0, committing: false },
+      idle: new IdleTimer(js, () => {
+        this.drop(batch);
+        this.sayAbandoned(id, 'timeout');
+      }),
+    };
+    this.batches.set(id, batch);
+    openBatches(js).atomic++;
+    return batch;
+  }
+
+  private append(
+    batch: Batch,
+    c: Candidate,
+    sequence: number,
+    commit: string | undefined,
+  ): ApiError | undefined {
+    const { js } = this.ingest.stream.account;
+    const limits = batchLimits(js);
+    batch.idle.restart(limits.timeoutMs);
+    batch.last++;
+    if (batch.last !== sequence || (sequence === 1 && commit === 'eob')) {
+      return this.end(batch, publishErrors.atomicIncomplete, 'incomplete');
+    }
+    if (sizeOf(sequence, commit) > limits.size) {
+      return this.end(batch, atomicTooLarge(limits.size), 'large');
+    }
+    if (commit !== 'eob' && !this.keep(batch, c)) {
+      return this.end(batch, publishErrors.atomicIncomplete, 'incomplete');
+    }
+    if (commit === undefined) {
+      this.ingest.answers.empty(c.reply);
+      return undefined;
+    }
+    if (commit === 'eob') markCommit(batch);
+    batch.idle.clear();
+    batch.committing = true;
+    return this.commit(batch, c);
+  }
+
+  /** False: the messages of open batches fill the memory that is meant for them. */
+  private keep(batch: Batch, { subject, header, payload }: Candidate): boolean {
+    const open = openBatches(this.ingest.stream.account.js);
+    const kept = withoutRequiredLevel(header!)!;
+    const size = subject.length + kept.length + payload.length;
+    if (open.atomicBytes + size > atomicBytesMax) return false;
+    open.atomicBytes += size;
+    batch.bytes += size;
+    batch.msgs.push({ subject, header: kept, payload });
+    return true;
+  }
+
+  /** Judges everything, then stages everything. `c` is the message that commits; its reply gets the answer. */
+  private commit(batch: Batch, c: Candidate): ApiError | undefined {
+    if (this.ingest.mayMakeRoom) throw new ColdRead(0);
+    const { reply } = c;
+    const candidates = this.judge(batch);
+    if (!Array.isArray(candidates)) return this.end(batch, candidates);
+    const last = candidates.at(-1)!;
+    last.reply = reply;
+    const count = candidates.length;
+    last.ackTail = `,"batch":${goQuote(Buffer.from(batch.id, 'latin1'))},"count":${count}}`;
+    this.drop(batch);
+    let place = 0;
+    for (const candidate of candidates) {
+      candidate.batch = { id: batch.id, place: ++place, isLast: candidate === last };
+      candidate.rescan();
+      this.ingest.admitChecked(candidate);
+    }
+    return undefined;
+  }
+
+  private judge(batch: Batch): Candidate[] | ApiError {
+    const { ingest } = this;
+    const { rules } = ingest;
+    const tail = new BatchTail(ingest, ingest.batchRoom());
+    const candidates: Candidate[] = [];
+    for (const { subject, header, payload } of batch.msgs) {
+      const c = new Candidate(this.scan).use(subject, '', header, payload);
+      if (rules.transform !== undefined) {
+        c.subject = transformed(rules.transform, subject) ?? subject;
+      }
+      if (c.scan.length(headers.expectedLastMsgId) > 0) {
+        return atomicUnsupported(headerNames[headers.expectedLastMsgId]!);
+      }
+      const problem = checkInBatch(c, rules, tail) ?? ingest.checkLast(c);
+      if (problem !== undefined) return problem;
+      candidates.push(c);
+    }
+    return candidates;
+  }
+
+  private end(batch: Batch, problem: ApiError, reason?: AbandonReason): ApiError {
+    this.drop(batch);
+    if (reason !== undefined) this.sayAbandoned(batch.id, reason);
+    return problem;
+  }
+
+  private drop(batch: Batch): void {
+    if (!this.batches.delete(batch.id)) return;
+    batch.idle.clear();
+    const open = openBatches(this.ingest.stream.account.js);
+    open.atomic--;
+    open.atomicBytes -= batch.bytes;
+  }
+
+  /** The message that commits cannot be judged: its batch is over. */
+  onLost(): void {
+    for (const batch of [...this.batches.values()]) if (batch.committing) this.drop(batch);
+  }
+
+  /** Nobody hears of these: the stream ends or allows no batches any more. */
+  clear(): void {
+    for (const batch of [...this.batches.values()]) this.drop(batch);
+  }
+
+  private sayAbandoned(id: string, reason: AbandonReason): void {
+    const { account, name } = this.ingest.stream;
+    const { host, domain } = account.js;
+    const build = (inAccount: object): object => ({
+      type: advisoryType,
+      id: account.ids.next(),
+      timestamp: rfc3339(host.clock.nowNs()),
+      ...inAccount,
+      stream: name,
+      domain: domain === '' ? undefined : domain,
+      batch: id,
+      reason,
+    });
+    const subject = `${advisorySubject}.${wireSubject(name)}`;
+    // A message may be in the middle of its delivery: nothing is published there.
+    host.deliverer.afterwards(() => {
+      if (account.client.hasInterest(subject)) account.publishJson(subject, build({}));
+      host.publishSystem(subject, () => build({ account: account.name }));
+    });
+  }
+}
+
+/** Elsewhere numbers in headers begin anew there. */
+function isBeyond64({ scan }: Candidate): boolean {
+  return (
+    scan.length(headers.batchSequence) > 19 && BigInt(scan.text(headers.batchSequence)) >> 64n > 0n
+  );
+}
+
+/** The message that only ends a batch does not count; nats-server's count goes from zero to the greatest there is. */
+function sizeOf(sequence: number, commit: string | undefined): number {
+  if (commit !== 'eob') return sequence;
+  return sequence === 0 ? Number.MAX_SAFE_INTEGER : sequence - 1;
+}
+
+/** The last message that is stored says that it committed. */
+function markCommit(batch: Batch): void {
+  const last = batch.msgs.pop();
+  if (last === undefined) return;
+  const header = withHeaderAdded(last.header, headerNames[headers.batchCommit]!, '1');
+  batch.msgs.push({ ...last, header });
+}

@@ -1,0 +1,202 @@
+import type { ApiError } from '../../errors/api-error.ts';
+import type { Candidate } from '../candidate.ts';
+import { headers } from '../header-scan.ts';
+import { headerMax, type IngestRules, storedSize } from '../ingest-rules.ts';
+import {
+  checkCounter,
+  checkExpectedStream,
+  checkIncrement,
+  checkRecord,
+  checkRollup,
+  checkSchedule,
+  checkScheduler,
+  checkSource,
+  checkTtlGiven,
+  type LastMessage,
+  type Tail,
+} from '../publish-checks.ts';
+import {
+  publishErrors,
+  refusalTexts,
+  rollupFailed,
+  storeFailed,
+  wrongLastSequence,
+} from '../publish-errors.ts';
+
+/** What discard new needs to know of the store. */
+export interface BatchRoom {
+  readonly maxMsgs: number;
+  readonly maxBytes: number;
+  readonly maxMsgsPerSubject: number;
+  readonly perSubject: boolean;
+  /** Stored and staged. */
+  readonly msgs: number;
+  readonly bytes: number;
+  countOf(subject: string): number;
+}
+
+interface InBatch extends LastMessage {
+  count: number;
+}
+
+/** The end of the stream as the next message of the batch finds it. */
+export class BatchTail implements Tail {
+  private readonly tail: Tail;
+  private readonly room: BatchRoom | undefined;
+  readonly msgIds = new Set<string>();
+  /** Messages of this batch by subject: the last one, and how many. */
+  private readonly bySubject = new Map<string, InBatch>();
+  private readonly expected = new Map<string, number>();
+  private count = 0;
+  private bytes = 0;
+
+  /** `room`: of a stream that discards new messages. */
+  constructor(tail: Tail, room?: BatchRoom) {
+    this.tail = tail;
+    this.room = room;
+  }
+
+  get lastMsgId(): string {
+    return this.tail.lastMsgId;
+  }
+
+  get maxPayload(): number {
+    return this.tail.maxPayload;
+  }
+
+  get isEmpty(): boolean {
+    return this.count === 0;
+  }
+
+  has(subject: string): boolean {
+    return this.bySubject.has(subject);
+  }
+
+  lastSequence(): number {
+    return this.tail.lastSequence() + this.count;
+  }
+
+  /** The answer of the first question counts for the whole batch. */
+  subjectSequence(filter: string): number {
+    const known = this.expected.get(filter);
+    if (known !== undefined) return known;
+    const found = this.tail.subjectSequence(filter);
+    this.expected.set(filter, found);
+    return found;
+  }
+
+  lastMessage(subject: string): LastMessage | undefined {
+    return this.bySubject.get(subject) ?? this.tail.lastMessage(subject);
+  }
+
+  duplicateOf(msgId: string): number {
+    return this.tail.duplicateOf(msgId);
+  }
+
+  nowNs(): bigint {
+    return this.tail.nowNs();
+  }
+
+  /** The message belongs to the batch from now on, if there is room. */
+  add(c: Candidate, rules: IngestRules): ApiError | undefined {
+    const { header, payload } = c;
+    const before = this.bySubject.get(c.subject);
+    const count = (before?.count ?? 0) + 1;
+    this.bySubject.set(c.subject, { header, payload, count });
+    this.count++;
+    this.bytes += storedSize(rules.file, c.subject.length, c.headerSize, payload.length);
+    return this.room === undefined ? undefined : this.checkRoom(c, count, this.room);
+  }
+
+  private checkRoom(c: Candidate, count: number, room: BatchRoom): ApiError | undefined {
+    if (room.maxMsgs > 0 && room.msgs + this.count > room.maxMsgs) {
+      return storeFailed(refusalTexts.maxMsgs);
+    }
+    if (room.maxBytes > 0 && room.bytes + this.bytes > room.maxBytes) {
+      return storeFailed(refusalTexts.maxBytes);
+    }
+    if (!room.perSubject || room.maxMsgsPerSubject <= 0 || c.scan.length(headers.rollup) > 0) {
+      return undefined;
+    }
+    const full = room.countOf(c.subject) + count > room.maxMsgsPerSubject;
+    return full ? storeFailed(refusalTexts.maxMsgsPerSubject) : undefined;
+  }
+}
+
+/** Judges the next message and adds it to the tail. A duplicate is an error; `c.duplicateOf` says of what. */
+export function checkInBatch(
+  c: Candidate,
+  rules: IngestRules,
+  tail: BatchTail,
+): ApiError | undefined {
+  return (
+    checkRecord(c, rules) ??
+    (c.header === undefined ? undefined : checkFirst(c, rules, tail)) ??
+    checkCounter(c, rules, tail) ??
+    (c.header === undefined ? undefined : checkExpectations(c, rules, tail)) ??
+    tail.add(c, rules)
+  );
+}
+
+function checkFirst(c: Candidate, rules: IngestRules, tail: BatchTail): ApiError | undefined {
+  if (c.headerSize > headerMax) return publishErrors.headerTooLarge;
+  return (
+    checkIncrement(c, rules) ??
+    checkExpectedStream(c, rules) ??
+    checkTtlGiven(c, rules) ??
+    checkMsgId(c, tail) ??
+    checkSource(c)
+  );
+}
+
+function checkMsgId(c: Candidate, tail: BatchTail): ApiError | undefined {
+  c.msgId = c.scan.text(headers.msgId);
+  if (c.msgId === '') return undefined;
+  if (tail.msgIds.has(c.msgId)) return publishErrors.atomicDuplicate;
+  c.duplicateOf = tail.duplicateOf(c.msgId);
+  if (c.duplicateOf > 0) return publishErrors.atomicDuplicate;
+  tail.msgIds.add(c.msgId);
+  return undefined;
+}
+
+function checkExpectations(
+  c: Candidate,
+  rules: IngestRules,
+  tail: BatchTail,
+): ApiError | undefined {
+  return (
+    checkLastSequence(c, tail) ??
+    checkSubjectSequence(c, tail) ??
+    checkSchedule(c, rules, tail) ??
+    checkScheduler(c, rules, tail) ??
+    checkRollup(c, rules) ??
+    checkRollupPlace(c, tail)
+  );
+}
+
+/** Only the first message of a batch may expect a last sequence. */
+function checkLastSequence(c: Candidate, tail: BatchTail): ApiError | undefined {
+  const expected = c.scan.number(headers.expectedLastSeq);
+  if (expected === undefined) return undefined;
+  const last = tail.lastSequence();
+  if (expected !== last) return wrongLastSequence(last);
+  return tail.isEmpty ? undefined : publishErrors.wrongLastSequence;
+}
+
+/** What a batch writes to itself it cannot expect. */
+function checkSubjectSequence(c: Candidate, tail: BatchTail): ApiError | undefined {
+  const { scan } = c;
+  const other = scan.text(headers.expectedLastSubjectSeqSubject);
+  const expected = scan.number(headers.expectedLastSubjectSeq);
+  if (expected === undefined)
+    return other === '' ? undefined : publishErrors.subjectWithoutSequence;
+  const subject = other === '' ? c.subject : other;
+  if (tail.has(subject)) return publishErrors.wrongLastSequence;
+  const found = tail.subjectSequence(subject);
+  return found === expected ? undefined : wrongLastSequence(found);
+}
+
+function checkRollupPlace(c: Candidate, tail: BatchTail): ApiError | undefined {
+  if (c.rollup === 'sub' && tail.has(c.subject)) return rollupFailed('batch rollup sub invalid');
+  return c.rollup === 'all' && !tail.isEmpty ? rollupFailed('batch rollup all invalid') : undefined;
+}

@@ -1,0 +1,299 @@
+/**
+ * Fast batches (ADR-50, 2.14): the reply subject says what a message is to its batch (fast-reply.ts). Messages are
+ * stored as they come; every so many the publisher hears how far it got, and at the end it gets one acknowledgement for all.
+ *
+ * `stored` of a batch moves when a commit is durable: `pending` counts the messages that are staged.
+ */
+import { goJson } from '../../../base/go-json.ts';
+import { goQuote } from '../../../base/go-quote.ts';
+import type { ApiError } from '../../errors/api-error.ts';
+import { requiresHigherApiLevel } from '../../context/required-api-level.ts';
+import { BatchTail, checkInBatch } from './batch-checks.ts';
+import type { Candidate } from '../candidate.ts';
+import type { FastReply } from './fast-reply.ts';
+import { withoutRequiredLevel } from '../header-edit.ts';
+import { headers } from '../header-scan.ts';
+import type { StreamIngest } from '../ingest.ts';
+import { batchLimits, IdleTimer, openBatches } from './open-batches.ts';
+import { checkRecord } from '../publish-checks.ts';
+import { commitFailed, publishErrors, wrongLastMsgId } from '../publish-errors.ts';
+
+const idMax = 64;
+/** Messages per flow message at most, shared by all batches of a stream. */
+const flowShared = 500;
+
+interface Batch {
+  readonly id: string;
+  readonly gapOk: boolean;
+  readonly flowMax: number;
+  readonly idle: IdleTimer;
+  /** The highest sequence of the batch that was taken, and where that is in the stream. */
+  last: number;
+  streamSequence: number;
+  /** The highest that a flow message told of. */
+  told: number;
+  /** A flow message is due every so many. */
+  flow: number;
+  /** Where the last message came from. */
+  reply: string;
+  /** What is durable for certain, and a later point that will be. */
+  durable: Point;
+  next: Point;
+}
+
+/** A message of a batch and its place in the stream. */
+interface Point {
+  readonly last: number;
+  readonly streamSequence: number;
+}
+
+const nowhere: Point = { last: 0, streamSequence: 0 };
+
+export class FastBatches {
+  private readonly ingest: StreamIngest;
+  private readonly batches = new Map<string, Batch>();
+
+  constructor(ingest: StreamIngest) {
+    this.ingest = ingest;
+  }
+
+  /** Takes a message of a batch, transform applied. Throws ColdRead before it changes anything. */
+  process(c: Candidate, reply: FastReply | null): void {
+    const problem = this.checkFirst(c, reply) ?? this.take(c, reply!);
+    if (problem !== undefined) this.ingest.answers.error(c.reply, problem);
+  }
+
+  private checkFirst(c: Candidate, reply: FastReply | null): ApiError | undefined {
+    const { rules } = this.ingest;
+    if (rules.sealed) return publishErrors.sealed;
+    const limits = this.ingest.accountProblem(c);
+    if (limits !== undefined) return limits;
+    const size = c.headerSize + c.payload.length;
+    if (rules.maxMsgSize >= 0 && size > rules.maxMsgSize) return publishErrors.tooLarge;
+    if (!rules.allowFast) return publishErrors.fastDisabled;
+    if (reply === null) return publishErrors.fastBadPattern;
+    return reply.id.length > idMax ? publishErrors.fastBadId : undefined;
+  }
+
+  private take(c: Candidate, reply: FastReply): ApiError | undefined {
+    const known = this.batches.get(reply.id);
+    const problem = known === undefined ? this.checkBegin(reply) : undefined;
+    if (problem !== undefined) return problem;
+    if (requiresHigherApiLevel(c.header)) {
+      if (known !== undefined) this.drop(known);
+      return publishErrors.requiredLevel;
+    }
+    if (c.header !== undefined) {
+      c.useHeader(withoutRequiredLevel(c.header));
+    }
+    // A message that is to be stored is judged first: what the judgement needs may be on disk.
+    const verdict = reply.ping || reply.commitEob ? undefined : this.judge(c);
+    const batch = known ?? this.begin(reply);
+    batch.reply = c.reply;
+    batch.idle.restart(batchLimits(this.ingest.stream.account.js).timeoutMs);
+    if (reply.ping) this.onPing(batch, reply);
+    else this.onMessage(batch, reply, c, verdict);
+    return undefined;
+  }
+
+  /** What is against the message as one of a batch. */
+  private judge(c: Candidate): ApiError | undefined {
+    const { ingest } = this;
+    const { rules } = ingest;
+    if (c.header === undefined && !rules.allowCounter && !rules.discardNew) {
+      return checkRecord(c, rules);
+    }
+    return checkInBatch(c, rules, new BatchTail(ingest, ingest.batchRoom()));
+  }
+
+  /** What is against it as any message: told as to any publisher, and the batch goes on. */
+  private judgeLast(c: Candidate): ApiError | undefined {
+    const { ingest } = this;
+    const expected = c.scan.text(headers.expectedLastMsgId);
+    if (expected !== '' && expected !== ingest.lastMsgId) return wrongLastMsgId(ingest.lastMsgId);
+    return ingest.checkLast(c);
+  }
+
+  // ---- beginning and end ----
+
+  private checkBegin({ sequence, ping }: FastReply): ApiError | undefined {
+    if (sequence !== 1 || ping) return publishErrors.fastUnknown;
+    const { js } = this.ingest.stream.account;
+    const limits = batchLimits(js);
+    const full =
+      this.batches.size >= limits.fastPerStream || openBatches(js).fast >= limits.fastTotal;
+    return full ? publishErrors.fastInflight : undefined;
+  }
+
+  private begin({ id, gapOk, flow }: FastReply): Batch {
+    const batch: Batch = {
+      id,
+      gapOk,
+      flowMax: flow,
+      idle: new IdleTimer(this.ingest.stream.account.js, () => this.drop(batch)),
+      ...{ last: 0, streamSequence: 0, told: 0, reply: '' },
+      // Alone it may have what it asks for; others are to be found out slowly.
+      flow: this.batches.size > 0 ? 1 : Math.min(flowShared, flow),
+      durable: nowhere,
+      next: nowhere,
+    };
+    this.batches.set(id, batch);
+    openBatches(this.ingest.stream.account.js).fast++;
+    return batch;
+  }
+
+  private drop(batch: Batch): void {
+    if (!this.batches.delete(batch.id)) return;
+    batch.idle.clear();
+    openBatches(this.ingest.stream.account.js).fast--;
+  }
+
+  clear(): void {
+    for (const batch of [...this.batches.values()]) this.drop(batch);
+  }
+
+  // ---- messages ----
+
+  private onPing(batch: Batch, { sequence }: FastReply): void {
+    if (sequence > batch.last) {
+      this.sayGap(batch, batch.last + 1, sequence + 1);
+      if (!batch.gapOk) {
+        this.finish(batch);
+        return;
+      }
+      batch.last = sequence;
+      if (this.checkFlow(batch)) return;
+    }
+    this.sayFlow(batch);
+  }
+
+  private onMessage(
+    batch: Batch,
+    reply: FastReply,
+    c: Candidate,
+    verdict: ApiError | undefined,
+  ): void {
+    if (!this.countIn(batch, reply)) return;
+    if (reply.commitEob) {
+      batch.last--;
+      this.finish(batch);
+      return;
+    }
+    if (reply.sequence === 1 && !reply.commit) {
+      this.say(batch, 0, { type: 'ack', seq: 0, msgs: batch.flow });
+    }
+    if (verdict === undefined) this.store(batch, reply, c);
+    else this.refuse(batch, reply, c, verdict);
+  }
+
+  /** False: the message comes where it cannot be taken. */
+  private countIn(batch: Batch, { sequence }: FastReply): boolean {
+    const expected = batch.last + 1;
+    if (expected !== sequence) {
+      this.sayGap(batch, expected, sequence);
+      if (!batch.gapOk || sequence < expected) {
+        this.finish(batch);
+        return false;
+      }
+    }
+    batch.last = sequence;
+    return true;
+  }
+
+  private store(batch: Batch, reply: FastReply, c: Candidate): void {
+    const problem = this.judgeLast(c);
+    if (problem !== undefined) {
+      this.ingest.answers.error(c.reply, problem);
+      if (reply.commit) this.drop(batch);
+      return;
+    }
+    c.reply = '';
+    batch.streamSequence = this.ingest.admitChecked(c);
+    if (batch.next.streamSequence <= this.ingest.answers.durableSequence) {
+      const { last, streamSequence } = batch;
+      batch.durable = batch.next;
+      batch.next = { last, streamSequence };
+    }
+    if (reply.commit) this.finish(batch);
+    else this.checkFlow(batch);
+  }
+
+  /** Answers a message that is not stored; a duplicate counts as if it were. */
+  private refuse(batch: Batch, reply: FastReply, c: Candidate, problem: ApiError): void {
+    const duplicate = problem === publishErrors.atomicDuplicate;
+    if (duplicate && !reply.commit) {
+      this.checkFlow(batch);
+      return;
+    }
+    if (!batch.gapOk && batch.last === 1) {
+      if (duplicate && c.duplicateOf > 0) this.sayDuplicate(batch, reply, c);
+      else this.ingest.answers.error(c.reply, problem);
+      this.drop(batch);
+      return;
+    }
+    if (!duplicate) {
+      const error = problem.body();
+      this.say(batch, this.ingest.answers.waitFor(), { type: 'err', seq: reply.sequence, error });
+      if (batch.gapOk && !reply.commit) return;
+      batch.last--;
+    }
+    this.finish(batch);
+  }
+
+  private sayDuplicate(batch: Batch, reply: FastReply, c: Candidate): void {
+    const tail = `,"duplicate": true,"batch":${quoted(batch.id)},"count":${reply.sequence}}`;
+    this.ingest.answers.ackWith(c.reply, c.duplicateOf, tail);
+  }
+
+  /** The batch ends with what arrived so far. */
+  private finish(batch: Batch): void {
+    this.drop(batch);
+    const tail = `,"batch":${quoted(batch.id)},"count":${batch.last}}`;
+    this.ingest.answers.ackWith(batch.reply, batch.streamSequence, tail);
+  }
+
+  /** The disk did not take what was staged: batches that had a part in it end with what is durable for certain. */
+  onFailed(failure: Error, durable: number): void {
+    const error = commitFailed(failure).body();
+    for (const batch of [...this.batches.values()]) {
+      if (batch.streamSequence <= durable) continue;
+      const { last, streamSequence } =
+        batch.next.streamSequence <= durable ? batch.next : batch.durable;
+      batch.last = last;
+      batch.streamSequence = streamSequence;
+      this.say(batch, 0, { type: 'err', seq: last + 1, error });
+      this.finish(batch);
+    }
+  }
+
+  // ---- flow ----
+
+  /** Tells the publisher how far it got, when it is time for that, and how often it will be told. */
+  private checkFlow(batch: Batch): boolean {
+    if (batch.last < batch.told + batch.flow) return false;
+    batch.told += Math.floor((batch.last - batch.told) / batch.flow) * batch.flow;
+    const share = Math.max(1, Math.floor(flowShared / this.batches.size));
+    const max = Math.min(share, batch.flowMax);
+    if (batch.flow < max) batch.flow = Math.min(batch.flow * 2, max);
+    else if (batch.flow > max) batch.flow = Math.max(Math.floor(batch.flow / 2), max);
+    this.sayFlow(batch);
+    return true;
+  }
+
+  private sayFlow(batch: Batch): void {
+    const document = { type: 'ack', seq: batch.told, msgs: batch.flow };
+    this.say(batch, this.ingest.answers.waitFor(), document);
+  }
+
+  private sayGap(batch: Batch, expected: number, found: number): void {
+    this.say(batch, 0, { type: 'gap', last_seq: expected, seq: found });
+  }
+
+  private say(batch: Batch, waitFor: number, document: object): void {
+    this.ingest.answers.later(batch.reply, waitFor, goJson(document));
+  }
+}
+
+function quoted(id: string): string {
+  return goQuote(Buffer.from(id, 'latin1'));
+}

@@ -1,0 +1,82 @@
+/** What the batches of all streams of a server share: how many may be open, and what they hold in memory. */
+import type { Timer } from '../../../platform/clock.ts';
+import type { JetStream } from '../../local/jetstream.ts';
+
+export interface OpenBatches {
+  atomic: number;
+  /** Bytes of messages in atomic batches that are not committed. */
+  atomicBytes: number;
+  fast: number;
+}
+
+/** Above this an atomic batch cannot take another message. */
+export const atomicBytesMax = 256 * 1024 * 1024;
+
+const timeoutMs = 10_000;
+const perServer = new WeakMap<JetStream, OpenBatches>();
+
+export function openBatches(js: JetStream): OpenBatches {
+  let open = perServer.get(js);
+  if (open === undefined) perServer.set(js, (open = { atomic: 0, atomicBytes: 0, fast: 0 }));
+  return open;
+}
+
+/**
+ * Ends a batch that nobody goes on with. Every message puts the end off, so that only a time is noted then: the
+ * timer looks at it when it fires.
+ */
+export class IdleTimer {
+  private readonly js: JetStream;
+  private readonly onIdle: () => void;
+  private timer: Timer | undefined;
+  private dueMs = 0;
+
+  constructor(js: JetStream, onIdle: () => void) {
+    this.js = js;
+    this.onIdle = onIdle;
+  }
+
+  /** Idle time begins anew. */
+  restart(idleMs: number): void {
+    const { clock, timers } = this.js.host;
+    this.dueMs = clock.monotonicMs() + idleMs;
+    this.timer ??= timers.after(idleMs, () => this.look());
+  }
+
+  private look(): void {
+    const { clock, timers } = this.js.host;
+    this.timer = undefined;
+    const left = this.dueMs - clock.monotonicMs();
+    if (left > 0) this.timer = timers.after(Math.ceil(left), () => this.look());
+    else this.onIdle();
+  }
+
+  clear(): void {
+    this.timer?.clear();
+    this.timer = undefined;
+  }
+}
+
+export interface BatchLimits {
+  readonly atomicPerStream: number;
+  readonly atomicTotal: number;
+  readonly fastPerStream: number;
+  readonly fastTotal: number;
+  /** Messages in an atomic batch. */
+  readonly size: number;
+  readonly timeoutMs: number;
+}
+
+export function batchLimits(js: JetStream): BatchLimits {
+  const { limits } = js.host.options.jetstream;
+  const or = (value: number, byDefault: number): number => (value > 0 ? value : byDefault);
+  const timeout = limits.maxBatchTimeoutNs;
+  return {
+    atomicPerStream: or(limits.maxBatchInflightPerStream, 50),
+    atomicTotal: or(limits.maxBatchInflightTotal, 1000),
+    fastPerStream: or(limits.maxBatchInflightPerStream, 1000),
+    fastTotal: or(limits.maxBatchInflightTotal, 50_000),
+    size: or(limits.maxBatchSize, 1000),
+    timeoutMs: timeout > 0n ? Number(timeout) / 1e6 : timeoutMs,
+  };
+}

@@ -1,0 +1,167 @@
+/**
+ * Direct gets of many messages: a batch from a sequence or time on, or the last message of each of many
+ * subjects. They read piece by piece and yield, so that a large one delays nobody; the end is `204 EOB`.
+ */
+import { Buffer } from 'node:buffer';
+import { setNanosFromBigInt } from '../../../base/nanos.ts';
+import { StoredMsg } from '../../../store/stored-msg.ts';
+import { everything, type ReadResult, TooManySubjectsError } from '../../../store/stream-store.ts';
+import { type DirectGet, directStatus } from './direct-get.ts';
+import type { DirectGetRequest } from './direct-request.ts';
+
+/** Subjects that one request may name. */
+export const multiLastMax = 1024;
+/** Messages sent in a row. */
+const pieceMsgs = 256;
+
+export class DirectBatch {
+  private readonly direct: DirectGet;
+  private readonly request: DirectGetRequest;
+  private readonly reply: string;
+  private readonly msg = new StoredMsg();
+  private readonly bytesMax: number;
+  private sentBytes = 0;
+  private lastSequence = 0;
+  private inPiece = 0;
+
+  constructor(direct: DirectGet, request: DirectGetRequest, reply: string) {
+    this.direct = direct;
+    this.request = request;
+    this.reply = reply;
+    const { options } = direct.stream.account.js.host;
+    this.bytesMax = request.maxBytes === 0 ? Number(options.maxPending) : request.maxBytes;
+  }
+
+  run(): Promise<void> {
+    return this.request.multiLast.length > 0 ? this.runMulti() : this.runBatch();
+  }
+
+  // ---- a batch ----
+
+  private async runBatch(): Promise<void> {
+    const { request, store } = this;
+    const start = request.startTimeNs;
+    let from = start === undefined ? request.seq : await this.sequenceAt(start);
+    const filters = request.nextBySubject === '' ? everything : [request.nextBySubject];
+    const isBatch = request.batch !== 0;
+    const most = isBatch ? request.batch : 1;
+    let pending = 0;
+    let through = 0;
+    const count = (at: number): Promise<void> =>
+      store.numPending(at, filters, false, (counted) => {
+        pending = counted.total;
+        through = counted.through;
+      });
+    if (isBatch) await count(from);
+    for (let i = 0; i < most; i++) {
+      const plain = i === 0 && !isBatch && request.nextBySubject === '';
+      const found = await this.next(from, plain, filters);
+      if (this.direct.stream.closed) return this.direct.answer(this.reply, directStatus.gone);
+      if (found !== 'ok') {
+        if (most > 1 && i > 0) break;
+        return this.direct.answer(this.reply, directStatus.notFound);
+      }
+      // nats-server counts where it tells the count.
+      if (pending > 0 && !request.noHeaders) pending--;
+      from = this.msg.sequence + 1;
+      this.send(isBatch, pending);
+      if (this.sentBytes >= this.bytesMax) break;
+      await this.pause();
+    }
+    if (!isBatch) return;
+    if (store.state().lastSequence > through) await count(from);
+    this.end(`Nats-Num-Pending: ${pending}\r\nNats-Last-Sequence: ${this.lastSequence}\r\n`);
+  }
+
+  private async next(
+    from: number,
+    plain: boolean,
+    filters: readonly string[],
+  ): Promise<ReadResult> {
+    const { store, msg } = this;
+    for (;;) {
+      const result = plain ? store.read(from, msg) : store.readNext(from, filters, msg);
+      if (result !== 'cold') return result;
+      await (plain ? store.warm(from) : store.warmNext(from, filters));
+      if (this.direct.stream.closed) return 'none';
+    }
+  }
+
+  // ---- last of many ----
+
+  private async runMulti(): Promise<void> {
+    const { request, store, direct, reply } = this;
+    let upTo = request.upToSequence;
+    if (request.upToTimeNs !== undefined) {
+      upTo = await this.sequenceAt(request.upToTimeNs);
+      if (upTo <= store.state().firstSequence) return direct.answer(reply, directStatus.noResults);
+      upTo--;
+    }
+    if (upTo === 0) upTo = store.state().lastSequence;
+    let sequences: Float64Array;
+    try {
+      sequences = await store.multiLast(request.multiLast, upTo, multiLastMax);
+    } catch (error) {
+      if (!(error instanceof TooManySubjectsError)) throw error;
+      return direct.answer(reply, directStatus.tooMany);
+    }
+    if (sequences.length === 0) return direct.answer(reply, directStatus.noResults);
+    let pending = sequences.length;
+    let sent = 0;
+    for (const sequence of sequences) {
+      pending--;
+      if (sequence < request.seq) continue;
+      if ((await this.next(sequence, true, everything)) !== 'ok') {
+        return direct.answer(reply, directStatus.notFound);
+      }
+      this.send(true, pending);
+      sent++;
+      if (this.sentBytes >= this.bytesMax || (request.batch > 0 && sent >= request.batch)) break;
+      await this.pause();
+    }
+    this.end(
+      `Nats-Num-Pending: ${pending}\r\nNats-Last-Sequence: ${this.lastSequence}\r\n` +
+        `Nats-UpTo-Sequence: ${upTo}\r\n`,
+    );
+  }
+
+  // ---- both ----
+
+  private get store() {
+    return this.direct.stream.store;
+  }
+
+  private sequenceAt(ns: bigint): Promise<number> {
+    const time = { hi: 0, lo: 0 };
+    setNanosFromBigInt(time, ns < 0n ? 0n : ns);
+    return this.store.sequenceFromTime(time.hi, time.lo);
+  }
+
+  private send(counted: boolean, pending: number): void {
+    const { msg } = this;
+    const counts = `Nats-Num-Pending: ${pending}\r\nNats-Last-Sequence: ${this.lastSequence}\r\n`;
+    // A request for many subjects gets headers in any case, as in nats-server.
+    const without = this.request.noHeaders && this.request.multiLast.length === 0;
+    this.direct.answerWith(this.reply, msg, without, counted ? counts : '');
+    this.lastSequence = msg.sequence;
+    this.sentBytes += msg.subjectEnd - msg.subjectStart + msg.headerSize + msg.payloadSize;
+  }
+
+  private end(lines: string): void {
+    this.direct.answer(this.reply, Buffer.from(`NATS/1.0 204 EOB\r\n${lines}\r\n`, 'latin1'));
+  }
+
+  /** Others have their turn after so many messages, and a receiver that is behind has time. */
+  private async pause(): Promise<void> {
+    const { account } = this.direct.stream;
+    if (++this.inPiece < pieceMsgs && !account.delivery.crowded) return;
+    this.inPiece = 0;
+    const { scheduler, timers } = account.js.host;
+    await new Promise<void>((resolve) => {
+      if (account.delivery.crowded) timers.after(crowdedWaitMs, resolve);
+      else scheduler.yieldThen(resolve);
+    });
+  }
+}
+
+const crowdedWaitMs = 1;

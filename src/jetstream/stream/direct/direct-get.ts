@@ -1,0 +1,263 @@
+/**
+ * Direct get (ADR-31): reads answered by the stream itself, without the API's queue and its JSON.
+ *
+ *     $JS.API.DIRECT.GET.<stream>             body: DirectGetRequest
+ *     $JS.API.DIRECT.GET.<stream>.<subject>   no body: the last message of the subject
+ *
+ * Answers are messages to the reply subject with `Nats-Stream`, `Nats-Subject`, `Nats-Sequence` and
+ * `Nats-Time-Stamp` behind the stored header, or a status without payload. Replicas share the queue
+ * group. A mirror with mirror_direct answers for its origin as well.
+ *
+ * Requests are answered in the turn they came when nothing must be read from the disk; else each goes
+ * on by itself once its block is there, at most `waitingMax` of them. So does one that asks for what was staged before
+ * it: who put a value and looks at a mirror finds it there.
+ */
+import { Buffer } from 'node:buffer';
+import { nanosWithin, secondsOf } from '../../../base/nanos.ts';
+import { rfc3339Of } from '../../../base/rfc3339.ts';
+import type { Shown } from '../../../deliver/stored-delivery.ts';
+import { StoredMsg } from '../../../store/stored-msg.ts';
+import type { Subscription } from '../../../subject/subscription.ts';
+import { wireSubject } from '../../../subject/tokens.ts';
+import { requiresHigherApiLevel } from '../../context/required-api-level.ts';
+import { DirectBatch } from './direct-batch.ts';
+import {
+  type DirectGetRequest,
+  decodeDirectRequest,
+  isContradictory,
+  noRequest,
+} from './direct-request.ts';
+import { settledSoon } from '../settled-soon.ts';
+import type { Stream, StreamPart } from '../../local/stream.ts';
+import type { StreamConfig } from '../../config/stream-config.ts';
+
+export const directGroup = '_sys_';
+/** Requests of one stream that wait for the disk; beyond it they are dropped, as under a lost message. */
+export const waitingMax = 10_000;
+
+export const directStatus = {
+  empty: status('408 Empty Request'),
+  malformed: status('408 Malformed Request'),
+  bad: status('408 Bad Request'),
+  apiLevel: status('412 Required Api Level'),
+  tooMany: status('413 Too Many Results'),
+  notFound: status('404 Message Not Found'),
+  noResults: status('404 No Results'),
+  /** As from nobody: the stream is not there any more. */
+  gone: status('503'),
+};
+
+function status(text: string): Buffer {
+  return Buffer.from(`NATS/1.0 ${text}\r\n\r\n`, 'latin1');
+}
+
+const none = Buffer.alloc(0);
+
+export class DirectGet implements StreamPart {
+  readonly stream: Stream;
+  private readonly subs: Subscription[] = [];
+  private listening = '';
+  private readonly msg = new StoredMsg();
+  private waiting = 0;
+  private isStarted = false;
+
+  constructor(stream: Stream) {
+    this.stream = stream;
+  }
+
+  /** Who has led goes on answering. */
+  onLeader(leads: boolean): void {
+    if (leads) this.start();
+  }
+
+  start(): void {
+    this.isStarted = true;
+    this.onConfig();
+  }
+
+  onConfig(): void {
+    const names = this.isStarted ? directNames(this.stream.config) : [];
+    if (names.join(' ') === this.listening) return;
+    for (const sub of this.subs.splice(0)) this.stream.account.client.unsubscribe(sub);
+    this.listening = names.join(' ');
+    for (const name of names) this.listen(`$JS.API.DIRECT.GET.${wireSubject(name)}`);
+  }
+
+  stop(): void {
+    this.isStarted = false;
+    this.onConfig();
+  }
+
+  private listen(subject: string): void {
+    const { client } = this.stream.account;
+    const keyStart = subject.length + 1;
+    this.subs.push(
+      client.subscribe(
+        subject,
+        (_subject, reply, header, payload) => this.processRequest(reply, header, payload),
+        directGroup,
+      ),
+      client.subscribe(
+        `${subject}.>`,
+        (asked, reply, header, payload) =>
+          this.processSubject(asked.slice(keyStart), reply, header, payload),
+        directGroup,
+      ),
+    );
+  }
+
+  private processRequest(reply: string, header: Buffer | undefined, payload: Buffer): void {
+    if (reply === '') return;
+    const request = readRequest(header, payload);
+    if (Buffer.isBuffer(request)) this.answer(reply, request);
+    else if (isAboutMany(request)) this.runAside(() => new DirectBatch(this, request, reply).run());
+    else this.answerCaughtUp(request, reply);
+  }
+
+  private processSubject(
+    key: string,
+    reply: string,
+    header: Buffer | undefined,
+    payload: Buffer,
+  ): void {
+    if (reply === '') return;
+    const request = readSubjectRequest(header, payload);
+    if (Buffer.isBuffer(request)) this.answer(reply, request);
+    else this.answerCaughtUp({ ...request, lastBySubject: key }, reply);
+  }
+
+  private answerCaughtUp(request: DirectGetRequest, reply: string): void {
+    if (this.waiting >= waitingMax || !this.isStaged(request)) this.answerOne(request, reply);
+    else {
+      this.runAside(async () => {
+        await settledSoon(this.stream);
+        this.answerOne(request, reply);
+      });
+    }
+  }
+
+  private isStaged({ seq, lastBySubject }: DirectGetRequest): boolean {
+    const { store, replica } = this.stream;
+    if (replica?.isBehindLog) return true;
+    if (store.stagedCount === 0) return false;
+    const { lastSequence } = store.state();
+    const asked = lastBySubject === '' ? seq : store.stagedSubjectSequence(lastBySubject);
+    return asked > lastSequence;
+  }
+
+  /** One message: by sequence, the next or the last of a subject. */
+  private answerOne(request: DirectGetRequest, reply: string): void {
+    const { store } = this.stream;
+    const { seq, lastBySubject, nextBySubject } = request;
+    const { msg } = this;
+    const filters = [nextBySubject];
+    const result =
+      nextBySubject !== ''
+        ? store.readNext(seq, filters, msg)
+        : seq > 0
+          ? store.read(seq, msg)
+          : store.readLast(lastBySubject, msg);
+    if (result === 'ok') this.answerWith(reply, msg, request.noHeaders);
+    else if (result !== 'cold') this.answer(reply, directStatus.notFound);
+    else {
+      this.runAside(async () => {
+        if (nextBySubject !== '') await store.warmNext(seq, filters);
+        else if (seq > 0) await store.warm(seq);
+        else await store.warmLast(lastBySubject);
+        this.answerOne(request, reply);
+      });
+    }
+  }
+
+  private runAside(work: () => Promise<void>): void {
+    if (this.waiting >= waitingMax) return;
+    this.waiting++;
+    work()
+      .catch((error: Error) => {
+        this.stream.account.js.host.logger.error(
+          `JetStream direct get on '${this.stream.name}' failed: ${error.message}`,
+        );
+      })
+      .finally(() => {
+        this.waiting--;
+      });
+  }
+
+  // ---- answers ----
+
+  answer(reply: string, header: Buffer): void {
+    const { closed, account } = this.stream;
+    account.publish(reply, none, closed ? directStatus.gone : header);
+  }
+
+  /** `extra`: more header lines, each with its line end. */
+  answerWith(reply: string, msg: StoredMsg, noHeaders: boolean, extra = ''): void {
+    if (this.stream.closed) {
+      this.answer(reply, directStatus.gone);
+      return;
+    }
+    const header = noHeaders ? none : this.headerOf(msg, extra);
+    const shown: Shown = { subject: reply, header };
+    this.stream.account.delivery.deliver(reply, msg, '', shown);
+  }
+
+  private headerOf(msg: StoredMsg, extra: string): Buffer {
+    const { timeHi: hi, timeLo: lo } = msg;
+    const time = rfc3339Of(secondsOf(hi, lo), nanosWithin(hi, lo));
+    const lines =
+      `Nats-Stream: ${wireSubject(this.stream.name)}\r\nNats-Subject: ${msg.subject()}\r\n` +
+      `Nats-Sequence: ${msg.sequence}\r\nNats-Time-Stamp: ${time}\r\n${extra}\r\n`;
+    const stored = msg.header();
+    // The block's last line end makes room for more lines.
+    const before = stored === undefined ? 'NATS/1.0\r\n' : stored.latin1Slice(0, stored.length - 2);
+    return Buffer.from(before + lines, 'latin1');
+  }
+}
+
+/** The request, or the status that refuses it. */
+function readRequest(header: Buffer | undefined, payload: Buffer): DirectGetRequest | Buffer {
+  if (requiresHigherApiLevel(header)) return directStatus.apiLevel;
+  if (payload.length === 0) return directStatus.empty;
+  const request = decodeDirectRequest(payload);
+  if (request === undefined) return directStatus.malformed;
+  const { seq, lastBySubject, nextBySubject, multiLast, startTimeNs } = request;
+  const named = seq !== 0 || lastBySubject !== '' || nextBySubject !== '';
+  if (!named && multiLast.length === 0 && startTimeNs === undefined) return directStatus.empty;
+  return isContradictory(request) ? directStatus.bad : request;
+}
+
+function readSubjectRequest(
+  header: Buffer | undefined,
+  payload: Buffer,
+): DirectGetRequest | Buffer {
+  if (requiresHigherApiLevel(header)) return directStatus.apiLevel;
+  if (payload.length === 0) return noRequest;
+  const request = decodeDirectRequest(payload);
+  if (request === undefined) return directStatus.malformed;
+  return hasMoreThanHeaderChoice(request) ? directStatus.bad : request;
+}
+
+function isAboutMany({ batch, multiLast, startTimeNs }: DirectGetRequest): boolean {
+  return batch !== 0 || multiLast.length > 0 || startTimeNs !== undefined;
+}
+
+function hasMoreThanHeaderChoice(request: DirectGetRequest): boolean {
+  const { seq, lastBySubject, nextBySubject, batch, multiLast } = request;
+  return (
+    `${lastBySubject}${nextBySubject}` !== '' ||
+    multiLast.length > 0 ||
+    seq !== 0 ||
+    batch !== 0 ||
+    request.startTimeNs !== undefined ||
+    request.upToSequence !== 0 ||
+    request.upToTimeNs !== undefined
+  );
+}
+
+/** Streams whose direct subjects this one answers. */
+function directNames(config: StreamConfig): string[] {
+  const names: string[] = [];
+  if (config.allow_direct) names.push(config.name);
+  if (config.mirror_direct && config.mirror !== undefined) names.push(config.mirror.name);
+  return names;
+}

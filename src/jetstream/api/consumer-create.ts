@@ -8,7 +8,7 @@ import type { GoStructValue } from '../../base/go-struct-decode.ts';
 import { setConsumerLevel } from '../config/asset-metadata.ts';
 import { consumerRequestShape } from '../config/config-shapes.ts';
 import { consumerConfigOf } from '../config/decode-config.ts';
-import { addConsumer, type ConsumerAction, type ConsumerWish } from '../consumer/add-consumer.ts';
+import { addConsumer, type ConsumerAction, type ConsumerWish } from '../local/add-consumer.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
 import { toldInfo } from '../consumer/told-info.ts';
 import { apiError } from '../errors/error-table.ts';

@@ -6,7 +6,7 @@
 import { parseRfc3339, rfc3339, zeroTimeText } from '../../base/rfc3339.ts';
 import { setConsumerLevel } from '../config/asset-metadata.ts';
 import { consumerConfigOf } from '../config/decode-config.ts';
-import { updateConsumer } from '../consumer/add-consumer.ts';
+import { updateConsumer } from '../local/add-consumer.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
 import { apiError } from '../errors/error-table.ts';
 import type { ApiAnswer, ApiCall, ApiHandler } from './api-call.ts';

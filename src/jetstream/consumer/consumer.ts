@@ -23,7 +23,7 @@ import type { JsAccount } from '../local/js-account.ts';
 import type { Stream } from '../local/stream.ts';
 import { AckInbox } from './leader/ack-inbox.ts';
 import { AckWait } from './leader/ack-wait.ts';
-import { Acknowledgements } from './acknowledgements.ts';
+import { Acknowledgements } from './local-commit-log.ts';
 import type { ConsumerLeadership, Outlet } from './consumer-cluster.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
 import { toldConfig, toldUpdate } from '../config/consumer-definition.ts';

@@ -20,7 +20,7 @@ import { configuredKeys } from './configured-keys.ts';
 import type { ConsumerCluster } from '../consumer/consumer-cluster.ts';
 import type { JetStreamHost } from '../context/jetstream-host.ts';
 import { JsAccount } from './js-account.ts';
-import { Upstreams } from '../sourcing/upstreams.ts';
+import { Upstreams } from '../context/upstreams.ts';
 import { StreamTurns } from './stream-turns.ts';
 
 const warningsEveryMs = 10_000;

@@ -14,7 +14,7 @@ import { type FoundStore, findStreams } from '../../store/consumer/find-stores.t
 import { supportsRequiredLevel } from '../config/asset-metadata.ts';
 import { streamConfigShape } from '../config/config-shapes.ts';
 import { streamConfigOf } from '../config/decode-config.ts';
-import { recoverConsumers } from '../consumer/recover-consumers.ts';
+import { recoverConsumers } from './recover-consumers.ts';
 import { HeldReplicas } from './held-replicas.ts';
 import type { JsAccount } from './js-account.ts';
 import type { Stream } from './stream.ts';

@@ -14,7 +14,7 @@ import { consumerPause, pauseAnswer, pausedConfig } from '../../api/consumer-pau
 import { setConsumerLevel } from '../../config/asset-metadata.ts';
 import { sameConsumerConfig } from '../../config/check-consumer-update.ts';
 import { consumerRules } from '../../config/consumer-rules.ts';
-import { type ConsumerWish, checkConsumerWish } from '../../consumer/add-consumer.ts';
+import { type ConsumerWish, checkConsumerWish } from '../../local/add-consumer.ts';
 import type { ConsumerConfig } from '../../config/consumer-config.ts';
 import { apiError } from '../../errors/error-table.ts';
 import type { JsAccount } from '../../local/js-account.ts';

@@ -3,7 +3,7 @@ import { storeNames } from '../../../store/format/meta-files.ts';
 import { consumerStateOf } from '../../backup/restored-consumer.ts';
 import { sameConsumerConfig } from '../../config/check-consumer-update.ts';
 import { consumerConfigOf } from '../../config/decode-config.ts';
-import { updateConsumer } from '../../consumer/add-consumer.ts';
+import { updateConsumer } from '../../local/add-consumer.ts';
 import type { Consumer } from '../../consumer/consumer.ts';
 import { toldConfig } from '../../config/consumer-definition.ts';
 import type { Stream } from '../../local/stream.ts';

@@ -18,8 +18,8 @@ import { setConsumerDefaults } from '../config/consumer-defaults.ts';
 import { type ConsumerRules, consumerRules } from '../config/consumer-rules.ts';
 import { consumerConfigOf } from '../config/decode-config.ts';
 import { apiError } from '../errors/error-table.ts';
-import type { Stream } from '../local/stream.ts';
-import type { Consumer } from './consumer.ts';
+import type { Stream } from './stream.ts';
+import type { Consumer } from '../consumer/consumer.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
 
 /** '' makes what is not there and changes what is. */

@@ -27,7 +27,7 @@ import { consumerConfigShape } from '../config/config-shapes.ts';
 import { setConsumerDefaults } from '../config/consumer-defaults.ts';
 import { type ConsumerRules, consumerRules } from '../config/consumer-rules.ts';
 import { consumerConfigOf } from '../config/decode-config.ts';
-import type { Stream } from '../local/stream.ts';
+import type { Stream } from './stream.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
 
 const definitionShape: GoShape = {

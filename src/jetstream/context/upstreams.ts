@@ -3,7 +3,7 @@
  * a deleted one of that name, are woken and need not ask again and again.
  */
 import type { Stream } from '../local/stream.ts';
-import type { Upstream } from './upstream.ts';
+import type { Upstream } from '../sourcing/upstream.ts';
 
 export class Upstreams {
   private readonly byName = new Map<string, Set<Upstream>>();

@@ -6,8 +6,10 @@
  * As in nats-server some endpoints count a request before they look at its arguments and some only
  * when those are good; stacks, queues, Raft groups and expvar are not counted.
  */
+
 import { goJson } from '../base/go-json.ts';
 import { jsonBody } from '../base/json-pieces.ts';
+import { clusterOf } from '../jetstream/meta/cluster-of.ts';
 import type { HttpAnswer } from '../transport/http-listener.ts';
 import { buildAccountz } from './accountz.ts';
 import { buildAccstatz } from './accstatz.ts';
@@ -78,7 +80,7 @@ export const endpoints: readonly Endpoint[] = [
     return documentAnswer('{}');
   }),
   endpoint('/raftz', (context, query) => {
-    const status = context.jetstream?.()?.cluster?.peers.status;
+    const status = clusterOf(context.jetstream?.())?.peers.status;
     if (status === undefined) return textAnswer(404, 'No Raft nodes registered');
     return jsonAnswer(status.buildRaftz(query.text('acc'), query.text('group')));
   }),

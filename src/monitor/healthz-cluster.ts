@@ -1,6 +1,7 @@
 /** The part of /healthz that is about JetStream in a cluster: the meta group, then all that is assigned to this server. */
-import type { JetStreamCluster } from '../jetstream/meta/jetstream-cluster.ts';
+
 import { type Assignment, accountOf, labelOf } from '../jetstream/meta/group/assignment.ts';
+import type { JetStreamCluster } from '../jetstream/meta/jetstream-cluster.ts';
 import type { HealthzOptions } from './healthz.ts';
 import {
   accountError,

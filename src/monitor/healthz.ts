@@ -1,5 +1,6 @@
 /** /healthz: whether the server can be used. The status code tells as much as the document. */
 
+import { clusterOf } from '../jetstream/meta/cluster-of.ts';
 import type { MonitorContext } from './context.ts';
 import { clusterFindings } from './healthz-cluster.ts';
 import { type Finding, jetStreamFindings, serverFinding } from './healthz-jetstream.ts';
@@ -63,9 +64,8 @@ export function buildHealthz(context: MonitorContext, options: HealthzOptions): 
   if (options.jsServerOnly || !context.options.jetstream.enabled) return good;
   if (js === undefined) return unavailable(options, [notEnabled]);
   if (options.jsEnabledOnly || options.jsEnabled) return good;
-  const findings = js.cluster
-    ? clusterFindings(js.cluster, options)
-    : jetStreamFindings(js, options);
+  const cluster = clusterOf(js);
+  const findings = cluster ? clusterFindings(cluster, options) : jetStreamFindings(js, options);
   return findings.length === 0 ? good : unavailable(options, findings);
 }
 

@@ -5,11 +5,12 @@
  * in the order in which they were made: a scrape must stay small.
  */
 
-import { consumerInfo } from '../jetstream/consumer/consumer-info.ts';
-import type { Replica } from '../jetstream/replication/replica.ts';
+import type { consumerInfo } from '../jetstream/consumer/consumer-info.ts';
+import type { GroupMembership, GroupView } from '../jetstream/context/membership.ts';
 import type { JetStream } from '../jetstream/local/jetstream.ts';
 import type { JsAccount } from '../jetstream/local/js-account.ts';
 import type { Stream } from '../jetstream/local/stream.ts';
+import { clusterOf } from '../jetstream/meta/cluster-of.ts';
 import type { MonitorContext } from './context.ts';
 import { accountStats, jetStreamTotals } from './jetstream-numbers.ts';
 import type { Labels, MetricsText } from './metrics-text.ts';
@@ -24,7 +25,7 @@ type Add = (name: string, help: string, value: number | bigint, labels?: Labels)
 /** Yields nothing now and then, so that others have their turn. */
 export function* addJetStream(text: MetricsText, context: MonitorContext): Generator<string> {
   const js = context.jetstream?.();
-  const cluster = js?.cluster;
+  const cluster = clusterOf(js);
   const info = context.info();
   const labels: Labels = [
     ...([['server_id', info.server_id]] as const),
@@ -132,7 +133,7 @@ function* addAccount(
         ['is_consumer_leader', String(consumer.leads)],
         ['consumer_desc', consumer.config.description ?? ''],
       ];
-      addConsumer(add, consumerInfo(consumer), own);
+      addConsumer(add, consumer.info(), own);
       if (consumer.replica !== undefined) addDiffers(add, 'consumer', consumer.replica, own);
       if (room.consumers % perPiece === 0) yield '';
     }
@@ -140,19 +141,15 @@ function* addAccount(
 }
 
 /** Empty: there is none. */
-function leaderOf({ cluster, host }: JetStream, replica: Replica | undefined): string {
+function leaderOf(js: JetStream, replica: GroupMembership | undefined): string {
+  const cluster = clusterOf(js);
   return cluster && replica
     ? cluster.peers.table.nameOf(replica.group.core.leader)
-    : host.serverName;
+    : js.host.serverName;
 }
 
 /** Ours: the exporter has nothing about Raft. */
-function addGroup(
-  add: Add,
-  kind: 'meta' | 'stream',
-  group: Replica['group'],
-  labels: Labels,
-): void {
+function addGroup(add: Add, kind: 'meta' | 'stream', group: GroupView, labels: Labels): void {
   const { core, isCurrent, applied } = group;
   add(
     `${kind}_raft_current`,
@@ -170,7 +167,7 @@ function addGroup(
   );
 }
 
-function addDiffers(add: Add, kind: string, { differs }: Replica, labels: Labels): void {
+function addDiffers(add: Add, kind: string, { differs }: GroupMembership, labels: Labels): void {
   add(
     `${kind}_replica_differs`,
     'Whether this replica differs from its peers',

@@ -1,9 +1,11 @@
 /** What several documents say of JetStream: its configuration, its use, its limits. Keys and order of nats-server. */
+
 import { omitEmpty } from '../base/omit-empty.ts';
 import { apiLevel } from '../base/version.ts';
 import type { JetStream } from '../jetstream/local/jetstream.ts';
 import type { JsAccount } from '../jetstream/local/js-account.ts';
 import { reservedOfServer } from '../jetstream/local/reserved-of-server.ts';
+import { clusterOf } from '../jetstream/meta/cluster-of.ts';
 
 export interface JetStreamConfigDocument {
   max_memory: number;
@@ -49,7 +51,7 @@ export function jetStreamStats(js: JetStream): JetStreamStats {
     reserved_memory: reservedOfServer(js, 'memory'),
     reserved_storage: reservedOfServer(js, 'file'),
     accounts: js.accounts.size,
-    ha_assets: js.cluster?.groups.all.size ?? 0,
+    ha_assets: clusterOf(js)?.groups.all.size ?? 0,
     api: {
       level: apiLevel,
       total: js.apiTotal,
@@ -144,7 +146,7 @@ export function buildJetStreamVarz(js: JetStream | undefined): JetStreamVarz {
   return {
     config: jetStreamConfig(js),
     stats: jetStreamStats(js),
-    meta: js.cluster?.peers.status.buildMeta(),
+    meta: clusterOf(js)?.peers.status.buildMeta(),
     limits: jetStreamLimits(js),
     durability: {
       acknowledged: syncsAlways ? 'after sync' : 'before sync',
@@ -159,7 +161,7 @@ export function buildJetStreamStatsz(js: JetStream | undefined): JetStreamVarz |
   return {
     config: { ...jetStreamConfig(js), store_dir: undefined },
     stats: jetStreamStats(js),
-    meta: js.cluster?.peers.status.buildMeta({ forStatsz: true }),
+    meta: clusterOf(js)?.peers.status.buildMeta({ forStatsz: true }),
     limits: jetStreamLimits(js),
   };
 }

@@ -1,17 +1,19 @@
 /** /jsz: JetStream with its accounts, streams and consumers, as much of it as is asked for. */
+
 import type { JsonList } from '../base/go-json.ts';
 import { goQuote } from '../base/go-quote.ts';
 import { jsonList } from '../base/json-pieces.ts';
 import { omitEmpty } from '../base/omit-empty.ts';
 import { rfc3339 } from '../base/rfc3339.ts';
+import type { StreamConfig } from '../jetstream/config/stream-config.ts';
 import type { Consumer } from '../jetstream/consumer/consumer.ts';
-import { type ConsumerInfo, consumerInfo } from '../jetstream/consumer/consumer-info.ts';
+import type { ConsumerInfo } from '../jetstream/consumer/consumer-info.ts';
 import type { JetStream } from '../jetstream/local/jetstream.ts';
 import type { JsAccount } from '../jetstream/local/js-account.ts';
-import type { StreamSourceInfo } from '../jetstream/sourcing/source-info.ts';
 import type { Stream } from '../jetstream/local/stream.ts';
-import type { StreamConfig } from '../jetstream/config/stream-config.ts';
 import { type StreamStateInfo, streamState } from '../jetstream/local/stream-info.ts';
+import { clusterOf } from '../jetstream/meta/cluster-of.ts';
+import type { StreamSourceInfo } from '../jetstream/sourcing/source-info.ts';
 import type { MonitorContext } from './context.ts';
 import {
   accountStats,
@@ -80,7 +82,7 @@ export function jszOptions(query: Query): JszOptions {
 
 /** A single server leads itself, and one without JetStream nothing. */
 export function isMetaLeader(js: JetStream | undefined): boolean {
-  return js !== undefined && (js.cluster?.meta.leads ?? true);
+  return js !== undefined && (clusterOf(js)?.meta.leads ?? true);
 }
 
 export const notLeader = 'filtered response: not leader';
@@ -119,7 +121,7 @@ function enabledDocument(context: MonitorContext, js: JetStream, options: JszOpt
     consumers_leader: options.raft ? omitEmpty(totals.consumersLed) : undefined,
     messages: totals.messages,
     bytes: totals.bytes,
-    meta_cluster: js.cluster?.peers.status.buildMeta(),
+    meta_cluster: clusterOf(js)?.peers.status.buildMeta(),
     account_details: jsonList(accounts, (account) => accountDetail(account, options)),
     total: js.accounts.size,
   };
@@ -170,7 +172,8 @@ export function jszOfAccount(context: MonitorContext, options: JszOptions): obje
 
 function streamDetail(stream: Stream, options: JszOptions): StreamDetail {
   const { config, consumers, account } = stream;
-  const { cluster, host } = account.js;
+  const { host } = account;
+  const cluster = clusterOf(account.js);
   const assignment = cluster?.meta.applied.stream(account.name, stream.name);
   const direct = options.directConsumers ? [...consumers].filter((one) => one.config.direct) : [];
   return {
@@ -192,14 +195,14 @@ function streamDetail(stream: Stream, options: JszOptions): StreamDetail {
 }
 
 function consumerGroups({ account, name: stream, consumers }: Stream): object[] {
-  return [...(account.js.cluster?.meta.applied.consumers(account.name, stream) ?? [])]
+  return [...(clusterOf(account.js)?.meta.applied.consumers(account.name, stream) ?? [])]
     .filter(({ name }) => consumers.get(name) !== undefined)
     .map(({ name, group }) => ({ name, raft_group: group.name }));
 }
 
 function consumerDetails(consumers: Consumer[], options: JszOptions): JsonList | undefined {
   if (!options.consumers) return undefined;
-  return jsonList(consumers, (consumer) => withoutConfig(consumerInfo(consumer), options));
+  return jsonList(consumers, (consumer) => withoutConfig(consumer.info(), options));
 }
 
 function withoutConfig(info: ConsumerInfo, options: JszOptions): object {

@@ -1,4 +1,5 @@
 /** What system events see of a server, and monitoring's documents for their requests. */
+
 import type { Account } from '../account/account.ts';
 import type { KnownAccounts } from '../account/resolver.ts';
 import type { GoRecord } from '../base/go-json-decode.ts';
@@ -15,6 +16,7 @@ import {
   noAnswer,
   RefusedDocument,
 } from '../events/events-host.ts';
+import { clusterOf } from '../jetstream/meta/cluster-of.ts';
 import { buildAccountDetail, buildAccountz } from '../monitor/accountz.ts';
 import { buildAccstatz } from '../monitor/accstatz.ts';
 import { buildConnz } from '../monitor/connz.ts';
@@ -104,7 +106,7 @@ export class ServerEventsHost implements EventsHost {
   }
 
   isReplicating(): boolean {
-    return this.server.jetstream?.current?.cluster !== undefined;
+    return clusterOf(this.server.jetstream?.current) !== undefined;
   }
 
   hasStreams(account: Account): boolean {
@@ -234,9 +236,10 @@ const documents: Record<DocumentName, Build> = {
   EXPVARZ: (context) => expvarDocument(context.process),
   IPQUEUESZ: () => ({}),
   RAFTZ: (context, options) =>
-    context
-      .jetstream?.()
-      ?.cluster?.peers.status.buildRaftz(options.text('account'), options.text('group')) ?? {},
+    clusterOf(context.jetstream?.())?.peers.status.buildRaftz(
+      options.text('account'),
+      options.text('group'),
+    ) ?? {},
 };
 
 function jszOptionsOf(options: GoRecord): JszOptions {

@@ -7,16 +7,18 @@
  * not open yet, or are refused. Opening and stopping streams takes time, which each account does by itself, so that
  * none waits for another. If an account comes back under its name, it waits for the files of the earlier one.
  */
+
 import { Buffer } from 'node:buffer';
 import { type Account, globalAccountName } from '../account/account.ts';
 import { errorText } from '../base/error-text.ts';
 import { friendlyBytes } from '../base/friendly-bytes.ts';
 import { goQuote } from '../base/go-quote.ts';
-import { checkAccountRoom, hasPromises } from '../jetstream/local/account-room.ts';
 import { ApiError } from '../jetstream/errors/api-error.ts';
+import { checkAccountRoom, hasPromises } from '../jetstream/local/account-room.ts';
 import type { JetStream } from '../jetstream/local/jetstream.ts';
 import type { JsAccount } from '../jetstream/local/js-account.ts';
 import { recoverAccount } from '../jetstream/local/recover-account.ts';
+import { clusterOf } from '../jetstream/meta/cluster-of.ts';
 import { unlimitedAccountJetStream } from '../options/account-jetstream-block.ts';
 import type { Disk } from '../platform/disk.ts';
 import { hasJetStream } from './jetstream-domains.ts';
@@ -131,7 +133,7 @@ export class JetStreamAccounts {
   private async recover(shown: JsAccount): Promise<string | undefined> {
     const { logger } = this.server;
     const { name, account, life } = shown;
-    void life.settled.then(() => life.isClosed || shown.js.cluster?.onAccount(name));
+    void life.settled.then(() => life.isClosed || clusterOf(shown.js)?.onAccount(name));
     if (life.isBegun || life.isClosed) return life.settled.then(() => undefined);
     const { spec } = account;
     logger.debug(`Enabled JetStream for account ${goQuote(name)}`);

@@ -15,9 +15,10 @@ import { clientInfoOf } from '../connection/client-info.ts';
 import type { Connection } from '../connection/connection.ts';
 import { ApiDispatch } from '../jetstream/api/dispatch.ts';
 import { SystemApi } from '../jetstream/api/system-api.ts';
-import type { JetStreamClusterHost } from '../jetstream/meta/cluster-host.ts';
-import { JetStream } from '../jetstream/local/jetstream.ts';
 import type { JetStreamHost } from '../jetstream/context/jetstream-host.ts';
+import { JetStream } from '../jetstream/local/jetstream.ts';
+import type { JetStreamClusterHost } from '../jetstream/meta/cluster-host.ts';
+import { clusterOf } from '../jetstream/meta/cluster-of.ts';
 import { formatDuration } from '../options/duration.ts';
 import { joinHostPort } from '../options/go-url.ts';
 import type { Disk } from '../platform/disk.ts';
@@ -154,7 +155,7 @@ export class ServerJetStream {
       throw new Error(accountsProblem(problem));
     }
     jetstream.dynamicStore = false;
-    jetstream.cluster?.start();
+    clusterOf(jetstream)?.start();
     if (!dynamicStore) return;
     const ofUsed = () => Math.floor(jetstream.usedStore / 4) * 3;
     jetstream.maxStore += ofUsed();

@@ -40,6 +40,7 @@ import { Deliverer } from '../deliver/deliver.ts';
 import { ServiceImports } from '../deliver/service-imports.ts';
 import { ServiceLatencies } from '../deliver/service-latency.ts';
 import type { SystemEvents } from '../events/system-events.ts';
+import { clusterOf } from '../jetstream/meta/cluster-of.ts';
 import { joinHostPort } from '../options/go-url.ts';
 import type { Options, TlsOptions } from '../options/types.ts';
 import type { Clock, Random, Scheduler, Timers } from '../platform/clock.ts';
@@ -394,7 +395,7 @@ export class Server implements ClusterHost, ClientListenerHost {
     this.events?.onLameDuck();
     this.mqtt?.service.others.ask();
     // Long before the first client is closed; without clients the shutdown waits for it.
-    void this.jetstream?.current?.cluster?.groups.handOver();
+    void clusterOf(this.jetstream?.current)?.groups.handOver();
     const { routes, gateways } = this.links;
     this.listeners.close([routes?.listener, gateways?.listener]);
     this.websocketListener?.close();
@@ -546,7 +547,7 @@ export class Server implements ClusterHost, ClientListenerHost {
   }
 
   onRoutesLost(serverName: string, isGone: () => Promise<boolean>): void {
-    void this.jetstream?.current?.cluster?.crashes.onRoutesLost(serverName, isGone);
+    void clusterOf(this.jetstream?.current)?.crashes.onRoutesLost(serverName, isGone);
   }
 
   onLeafNode(connection: Connection): void {

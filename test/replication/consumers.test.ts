@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { heldMax } from '../../src/jetstream/replication/consumer/held-deliveries.ts';
 import { ConsumedStream, seconds, shown } from './consumed-stream.ts';
 import { consumerStories } from './consumer-stories.ts';
+import { raftGroupOf } from './harness/replica-of.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
 import type { SimJsNode } from './harness/sim-js-node.ts';
 
@@ -18,12 +19,12 @@ const streamOn = (node: SimJsNode) => node.jetstream!.accounts.get('A')!.streams
 
 /** The group applies nothing on this server until the function returned is called. */
 function stall(node: SimJsNode, consumer = ''): () => void {
-  const { replica } = consumer === '' ? streamOn(node) : streamOn(node).consumers.get(consumer)!;
+  const member = consumer === '' ? streamOn(node) : streamOn(node).consumers.get(consumer)!;
   let resume = (): void => {};
   const resumed = new Promise<void>((resolve) => {
     resume = resolve;
   });
-  void replica!.group.queue.pause(() => resumed);
+  void raftGroupOf(member).queue.pause(() => resumed);
   return resume;
 }
 
@@ -184,7 +185,7 @@ test('the next leader of a stream removes what was acknowledged while it had non
 test('nothing is removed or refused for lack of interest while a consumer may be unknown', async (t) => {
   const { cluster, s } = await begin({ filter_subject: 'S.a' }, { retention: 'interest' });
   const node = await s.leader('');
-  const doubt = t.mock.method(node.jetstream!.consumerCluster!, 'knowsAll', () => false);
+  const doubt = t.mock.method(node.jetstream!.cluster!, 'knowsAll', () => false);
   await s.store(2);
   await s.store(1, 'b');
   await s.ack(...(await s.fetch(1)));

@@ -1,11 +1,13 @@
 /** How long a group is without a leader, and what does not cost it one. In simulated time. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
 import type { SimJsNode } from './harness/sim-js-node.ts';
 import { addConsumer, addStream } from './meta-steps.ts';
 
-const groupsOf = (node: SimJsNode) => [...node.jetstream!.cluster!.groups.all.values()];
+const groupsOf = (node: SimJsNode) => [...clusterOf(node.jetstream)!.groups.all.values()];
 const termsOf = (cluster: SimJsCluster) =>
   cluster.nodes.map((node) => groupsOf(node).map(({ core }) => core.term));
 
@@ -116,7 +118,7 @@ test('a leader that falls silent is waited for as long as by nats-server', async
 test('what a stranger says of a leader that is there changes nothing', async () => {
   const { cluster, leader, followers } = await start();
   const before = termsOf(cluster);
-  const idOf = (node: SimJsNode) => node.jetstream!.cluster!.self;
+  const idOf = (node: SimJsNode) => clusterOf(node.jetstream)!.self;
   const client = cluster.client(leader, 'SYS');
   for (const node of followers) client.publish('$JSC.TNATSD.GONE', idOf(node) + idOf(leader));
   client.publish('$JSC.TNATSD.GONE', 'short');

@@ -1,6 +1,8 @@
 /** For tests in which replicas lag, differ and are repaired. */
+
 import type { TestContext } from 'node:test';
 import type { Stream } from '../../src/jetstream/local/stream.ts';
+import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
 import { Patches } from '../sim/replication/patches.ts';
 import { SimJsCluster, type SimJsClusterOptions } from './harness/sim-js-cluster.ts';
 import type { SimJsNode } from './harness/sim-js-node.ts';
@@ -28,7 +30,7 @@ export const logged = ({ log }: SimJsNode, pattern: RegExp): string[] =>
 
 /** What /healthz holds against it. */
 export function ailmentOf({ jetstream }: SimJsNode): string | undefined {
-  const { peers, meta, self } = jetstream!.cluster!;
+  const { peers, meta, self } = clusterOf(jetstream)!;
   const own = [...meta.applied.all()].filter(({ group }) => group.peers.includes(self));
   return peers.status.metaProblem ?? own.map((one) => peers.status.problemOf(one)).find(Boolean);
 }

@@ -1,12 +1,14 @@
 /** Servers that were away, slow or emptied get everything again, in bounded time and memory, and say when they do not. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MessageRun } from '../../src/jetstream/replication/stream/message-run.ts';
-import { MessageServer } from '../../src/jetstream/replication/stream/serve-messages.ts';
 import { ByteBudget } from '../../src/jetstream/replication/driver/byte-budget.ts';
 import { CatchUpSender } from '../../src/jetstream/replication/driver/catch-up-sender.ts';
 import { groupBudgetBytes } from '../../src/jetstream/replication/driver/group-budgets.ts';
+import { MessageRun } from '../../src/jetstream/replication/stream/message-run.ts';
+import { MessageServer } from '../../src/jetstream/replication/stream/serve-messages.ts';
 import { RaftLog } from '../../src/store/raft/raft-log.ts';
+import { streamReplicaOf } from './harness/replica-of.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
 import { ailmentOf, logged, patchesOf, untilHealthy, withStream } from './healing-steps.ts';
 import { rollRestarts } from './rolling-restart.ts';
@@ -160,7 +162,7 @@ test('a leader that hands over answers the messages that are on their way to it'
 test('a broken assertion stops its group on that server, and nothing else', async (t) => {
   const { cluster, client, n1 } = await withStream();
   await create(client, 'OTHER');
-  const { group } = n1.jetstream!.account('A')!.streams.get('S')!.replica!;
+  const { group } = streamReplicaOf(n1.jetstream!.account('A')!.streams.get('S')!);
   const patches = patchesOf(t);
   patches.around(RaftLog, 'append', (log, append, index, entry) =>
     append(log === group['files'].log ? index + 1 : index, entry),

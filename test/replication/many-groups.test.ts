@@ -1,13 +1,16 @@
 /** What a server does differently when it has many groups. In simulated time. */
+
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
 import { sharedHeartbeatLimits } from '../../src/jetstream/replication/driver/shared-heartbeats.ts';
+import { streamReplicaOf } from './harness/replica-of.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
 import type { SimJsNode } from './harness/sim-js-node.ts';
 import { addConsumer, addStream, backUp, restore } from './meta-steps.ts';
 
 const streams = 6;
-const groupsOf = (node: SimJsNode) => [...node.jetstream!.cluster!.groups.all.values()];
+const groupsOf = (node: SimJsNode) => [...clusterOf(node.jetstream)!.groups.all.values()];
 const termsOf = (nodes: readonly SimJsNode[]) =>
   nodes.map((node) => groupsOf(node).map(({ core }) => core.term));
 
@@ -49,7 +52,7 @@ test('groups at rest send next to no heartbeats of their own, and stay led and c
 test('a peer that does not know shared heartbeats gets real ones, and starts no election', async (t) => {
   const { cluster, leader } = await start(t);
   const before = termsOf(cluster.nodes);
-  const { system } = cluster.others(leader)[0]!.jetstream!.cluster!;
+  const { system } = clusterOf(cluster.others(leader)[0]!.jetstream)!;
   for (const sub of system.subs)
     if (sub.subject.startsWith('$JSC.TNATSD.REST')) system.unsubscribe(sub);
   assert.ok((await realHeartbeats(cluster, 30)) > 20 * streams);
@@ -69,7 +72,7 @@ test('a leader at rest that falls silent is replaced, and gives up', async (t) =
 
 test('a group whose leader has stopped elects, though that server tells of its other groups', async (t) => {
   const { cluster, leader } = await start(t);
-  const { group } = leader.jetstream!.account('A')!.streams.get('S0')!.replica!;
+  const { group } = streamReplicaOf(leader.jetstream!.account('A')!.streams.get('S0')!);
   await cluster.time.drive(group.end());
   const leadsIt = (node: SimJsNode) =>
     groupsOf(node).some(({ name, leads }) => leads && name === group.name);
@@ -113,7 +116,7 @@ test('to create again what is there proposes nothing, and is answered like the f
   ];
   const first = await create();
   await cluster.sleep(1000);
-  const { core } = cluster.nodes[0]!.jetstream!.cluster!.meta.group;
+  const { core } = clusterOf(cluster.nodes[0]!.jetstream)!.meta.group;
   const { lastIndex } = core;
   const again = await create();
   await cluster.sleep(100);

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
 import { tieredConfig } from '../conformance/jetstream/random/tiers.ts';
 import type { JsClient } from './harness/js-client.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
@@ -13,7 +14,7 @@ test('three servers have a meta leader within two seconds', async () => {
     await cluster.startAll();
     await cluster.until(
       'a leader',
-      () => cluster.nodes.some((node) => node.jetstream?.cluster?.meta.leads),
+      () => cluster.nodes.some((node) => clusterOf(node.jetstream)?.meta.leads),
       2000,
     );
   }

@@ -3,8 +3,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { firstSeed, times } from '../../src/base/seeds.ts';
-import { isReplicated, labelOf } from '../../src/jetstream/meta/group/assignment.ts';
 import { consumerConfigOf } from '../../src/jetstream/config/decode-config.ts';
+import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
+import { isReplicated, labelOf } from '../../src/jetstream/meta/group/assignment.ts';
 import { namesIn } from '../../src/platform/read-if-there.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
 import type { SimJsNode } from './harness/sim-js-node.ts';
@@ -45,7 +46,7 @@ async function churn(cluster: SimJsCluster, steps: number): Promise<void> {
 }
 
 async function compare(cluster: SimJsCluster, node: SimJsNode): Promise<void> {
-  const { meta, assets, self, js } = node.jetstream!.cluster!;
+  const { meta, assets, self, js } = clusterOf(node.jetstream)!;
   const assigned = [...meta.applied.all()].filter(({ group }) => group.peers.includes(self));
   const streams = [...js.account('A')!.streams.values()];
   assert.deepEqual(

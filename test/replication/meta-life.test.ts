@@ -1,6 +1,8 @@
 /** Servers that stop, miss changes and come back: what they have follows the assignments, and nothing is deleted on doubt. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
 import { decodeMetaOp, encodeMetaOp } from '../../src/jetstream/meta/group/meta-codec.ts';
 import { namesIn, removeTree } from '../../src/platform/read-if-there.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
@@ -8,7 +10,7 @@ import type { SimJsNode } from './harness/sim-js-node.ts';
 import { addConsumer, addStream, backUp, codeOf, restore } from './meta-steps.ts';
 
 const store = '/data/jetstream';
-const metaOf = (node: SimJsNode) => node.jetstream!.cluster!.meta;
+const metaOf = (node: SimJsNode) => clusterOf(node.jetstream)!.meta;
 const streamOf = (node: SimJsNode, name: string) => node.jetstream!.account('A')?.streams.get(name);
 const messagesOf = (node: SimJsNode, name: string) => streamOf(node, name)?.store.state().msgs;
 const keptIn = ({ log }: SimJsNode): string[] =>

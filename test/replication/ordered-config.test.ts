@@ -1,10 +1,12 @@
 /** Each operation is applied under the configuration under which its leader accepted it. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
 import { MetaGroup } from '../../src/jetstream/meta/group/meta-group.ts';
+import { RaftGroup } from '../../src/jetstream/replication/driver/raft-group.ts';
 import { LoggedExpiry } from '../../src/jetstream/replication/stream/logged-expiry.ts';
 import { OrderedConfig } from '../../src/jetstream/replication/stream/ordered-config.ts';
-import { RaftGroup } from '../../src/jetstream/replication/driver/raft-group.ts';
 import { StreamIngest } from '../../src/jetstream/stream/ingest.ts';
 import type { Patches } from '../sim/replication/patches.ts';
 import { copiesOf, differenceOf } from '../sim/replication/replicas.ts';
@@ -40,7 +42,7 @@ async function leadMeta(cluster: SimJsCluster, node: SimJsNode): Promise<void> {
 
 /** Nothing of the meta group reaches it any more but heartbeats without news. */
 function freezeMeta(patches: Patches, node: SimJsNode): void {
-  const { meta } = node.jetstream!.cluster!;
+  const { meta } = clusterOf(node.jetstream)!;
   patches.around(RaftGroup, 'receive', (group, receive) => group === meta.group || receive());
   patches.around(MetaGroup, 'apply', (group, apply) => group === meta || apply());
 }
@@ -162,7 +164,7 @@ test('a change that its leader never proposed is made by the next one, also if t
   );
   const { config } = await client.api('STREAM.INFO.S');
   await client.tryApi('STREAM.UPDATE.S', { ...config, max_msgs: 100 });
-  const { meta } = n2.jetstream!.cluster!;
+  const { meta } = clusterOf(n2.jetstream)!;
   meta.isRecovered = false;
   await client.api('STREAM.LEADER.STEPDOWN.S', { placement: { preferred: 'n2' } });
   await cluster.until('n2 leads', () => streamOn(n2).leads);
@@ -280,6 +282,6 @@ test('a STATSZ of a cluster names the features of tnatsd in a header', async () 
   const answer = await cluster.client(n1, 'SYS').request('$SYS.REQ.SERVER.PING.STATSZ');
   assert.match(answer!.header, /Tnatsd-Features: ordered_config,replica_check\r\n/);
   assert.ok(
-    n1.jetstream!.cluster!.peers.table.hasFeature(n2.jetstream!.cluster!.self, 'replica_check'),
+    clusterOf(n1.jetstream)!.peers.table.hasFeature(clusterOf(n2.jetstream)!.self, 'replica_check'),
   );
 });

@@ -58,7 +58,7 @@ test('acknowledgements linger for 5 ms at most, and not at all when one wants an
   }
   assert.equal(core.lastIndex, before);
   await cluster.sleep(6);
-  assert.deepEqual([core.lastIndex, consumer.kept.floorStream], [before + 1, 2]);
+  assert.deepEqual([core.lastIndex, consumer.committed.floorStream], [before + 1, 2]);
   const beganMs = cluster.time.nowMs();
   assert.ok(await reader.ack(third!));
   assert.ok(cluster.time.nowMs() - beganMs < 4);

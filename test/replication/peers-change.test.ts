@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { firstSeed as seed, times } from '../../src/base/seeds.ts';
+import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
 import {
   addConsumer,
@@ -33,7 +34,7 @@ for (const storage of ['file', 'memory']) {
     }
     await check();
     await cluster.sleep(1000);
-    const groups = cluster.nodes.map((node) => node.jetstream?.cluster?.groups.all.size);
+    const groups = cluster.nodes.map((node) => clusterOf(node.jetstream)?.groups.all.size);
     assert.deepEqual(groups, [1, 1, 1, 1, 1]);
   });
 }

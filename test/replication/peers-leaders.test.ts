@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { nameHash } from '../../src/base/name-hash.ts';
 import { firstSeed as seed } from '../../src/base/seeds.ts';
+import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
 import { peersMax } from '../../src/jetstream/meta/place/peer-table.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
 import { errorOf, filled, monitor, tagged } from './peers-world.ts';
@@ -58,7 +59,7 @@ test('lame duck mode hands over all leaders before a client is closed', async ()
   const client = await cluster.connect(duck);
   duck.program!.server.enterLameDuck();
   await cluster.sleep(500);
-  assert.ok([...duck.jetstream!.cluster!.groups.all.values()].every(({ leads }) => !leads));
+  assert.ok([...clusterOf(duck.jetstream)!.groups.all.values()].every(({ leads }) => !leads));
   for (let at = 0; at < 4; at++) await client.store(`S${at}`);
   const pinned = { name: 'NEW', placement: { tags: [duck.name] } };
   assert.match(await errorOf(client, 'STREAM.CREATE.NEW', pinned), /^10005 .*peer offline/);
@@ -104,7 +105,7 @@ test('health follows the meta group and each group of the server', async () => {
 test('what is no STATSZ or no report changes nothing, and the table of servers has a limit', async () => {
   const { cluster, client } = await started(1);
   const system = cluster.client(undefined, 'SYS');
-  const { meta, peers } = cluster.node('n1').jetstream!.cluster!;
+  const { meta, peers } = clusterOf(cluster.node('n1').jetstream)!;
   const before = meta.group.applied;
   const report = { account: 'A', stream: 'S0', term: 9 };
   const bodies = [

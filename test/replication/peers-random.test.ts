@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { firstSeed, times } from '../../src/base/seeds.ts';
+import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
 import { addConsumer, assertWhole, filled, settled, underLoad } from './peers-world.ts';
 
@@ -48,7 +49,7 @@ for (let seed = firstSeed; seed < firstSeed + times; seed++) {
     const check = underLoad(cluster, 'S', 150);
     const done: string[] = [];
     await changeAtRandom(cluster, done);
-    const { applied } = (await cluster.metaLeader()).jetstream!.cluster!.meta;
+    const { applied } = clusterOf((await cluster.metaLeader()).jetstream)!.meta;
     try {
       await assertWhole(cluster, 'S', applied.stream('A', 'S')!.config.num_replicas);
       assert.equal((await settled(cluster, 'S.ONE', 1)).ack_floor.stream_seq, 2);
@@ -56,7 +57,7 @@ for (let seed = firstSeed; seed < firstSeed + times; seed++) {
     } catch (error) {
       const groups = [...applied.all()].map(({ group }) => JSON.stringify(group));
       const members = cluster.nodes.flatMap(({ name, jetstream }) =>
-        [...jetstream!.cluster!.groups.all.values()].slice(1).map(({ name: group, core }) => {
+        [...clusterOf(jetstream)!.groups.all.values()].slice(1).map(({ name: group, core }) => {
           const { role, term, lastIndex, commit, isJoining, isInDoubt, isObserver } = core;
           return `${name} ${group} ${JSON.stringify({ role, term, lastIndex, commit, isJoining, isInDoubt, isObserver })} ${core.members.peers.join()}`;
         }),

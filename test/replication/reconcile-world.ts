@@ -1,6 +1,7 @@
 /** What the tests of files and their owners share. */
 
 import { StoreFolder } from '../../src/cli/store-folder.ts';
+import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import { namesIn, removeTree } from '../../src/platform/read-if-there.ts';
 import type { JsClient } from './harness/js-client.ts';
@@ -9,7 +10,7 @@ import type { SimJsNode } from './harness/sim-js-node.ts';
 import { addConsumer, addStream } from './meta-steps.ts';
 
 export const store = '/data/jetstream';
-export const metaOf = (node: SimJsNode) => node.jetstream!.cluster!.meta;
+export const metaOf = (node: SimJsNode) => clusterOf(node.jetstream)!.meta;
 export const streamOf = (node: SimJsNode, name: string) =>
   node.jetstream!.account('A')?.streams.get(name);
 export const messagesOf = (node: SimJsNode, name: string) =>

@@ -1,6 +1,8 @@
 /** Replicas compare their data. One that differs says so, does not lead, and is repaired from the majority. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
 import { encodeCheck } from '../../src/jetstream/replication/check/check-entry.ts';
 import { CheckPace } from '../../src/jetstream/replication/check/check-pace.ts';
 import { judge } from '../../src/jetstream/replication/check/verdict.ts';
@@ -11,6 +13,7 @@ import { StreamApplier } from '../../src/jetstream/replication/stream/stream-app
 import { entryTypes } from '../../src/raft/entry-list.ts';
 import { copiesOf, differenceOf } from '../sim/replication/replicas.ts';
 import type { JsClient } from './harness/js-client.ts';
+import { streamReplicaOf } from './harness/replica-of.ts';
 import type { SimJsCluster } from './harness/sim-js-cluster.ts';
 import { type SimJsNode, simStoreDir } from './harness/sim-js-node.ts';
 import {
@@ -79,7 +82,7 @@ for (const storage of ['file', 'memory']) {
       await fill(client, 20);
       await assertRepaired(cluster, node);
       assert.equal(streamOn(node).leads, false);
-      assert.equal(node.jetstream!.cluster!.checks.counts.differences, 1);
+      assert.equal(clusterOf(node.jetstream)!.checks.counts.differences, 1);
     });
   }
 }
@@ -88,14 +91,14 @@ test('a missing message and an extra one are noticed, however old, and what the 
   const { cluster, client, n2, n3 } = await withStream();
   await fill(client, 5000);
   await cluster.sleep(120_000);
-  streamOn(n3).replica!.store.local.stageRemove(3, 'delete');
+  streamReplicaOf(streamOn(n3)).store.local.stageRemove(3, 'delete');
   await client.store('S.x');
   await assertRepaired(cluster, n3);
   const [, kept] = /what it had is kept in (\S+)/.exec(logged(n3, / was repaired /)[0]!)!;
   assert.ok(n3.disk.filesBelow(kept!).some((path) => n3.disk.readFileSync(path).includes('right')));
   assert.deepEqual(await quarantined(cluster, n3), ['stream S']);
   for (const node of cluster.others(n2))
-    streamOn(node).replica!.store.local.stageRemove(4, 'delete');
+    streamReplicaOf(streamOn(node)).store.local.stageRemove(4, 'delete');
   n3.log.length = 0;
   await client.store('S.x');
   await assertRepaired(cluster, n2);
@@ -109,7 +112,7 @@ test('a message that was altered long ago is found by the pass after a restart',
   await fill(client, 8000);
   await cluster.sleep(60_000);
   for (const node of cluster.nodes)
-    Object.assign(streamOn(node).replica!.checks['plan']['from'], { recent: 8001 });
+    Object.assign(streamReplicaOf(streamOn(node)).checks['plan']['from'], { recent: 8001 });
   blind.undo();
   await n3.stop();
   await n3.start();
@@ -167,9 +170,9 @@ for (const role of ['leader', 'follower']) {
     await cluster.sleep(100);
     const leader = await cluster.leaderOf('S', 'C1');
     const node = role === 'leader' ? leader : cluster.others(leader)[0]!;
-    streamOn(node).consumers.get('C1')!.kept.ack(3);
+    streamOn(node).consumers.get('C1')!.committed.ack(3);
     await assertRepaired(cluster, node);
-    assert.equal(streamOn(node).consumers.get('C1')!.kept.pending.count, 5);
+    assert.equal(streamOn(node).consumers.get('C1')!.committed.pending.count, 5);
     assert.equal(node.disk.filesBelow(`${simStoreDir}/jetstream.quarantine`).length, 1);
   });
 }
@@ -179,7 +182,7 @@ test('groups at rest are checked once, and then write nothing', async () => {
   await client.api('CONSUMER.CREATE.S.C', { stream_name: 'S', config: { durable_name: 'C' } });
   await fill(client, 10);
   await cluster.sleep(60_000);
-  const { groups, checks } = n1.jetstream!.cluster!;
+  const { groups, checks } = clusterOf(n1.jetstream)!;
   const ends = (): number[] => [...groups.all.values()].map(({ core }) => core.lastIndex);
   const before = ends();
   assert.ok(checks.counts.checks >= 2);
@@ -190,7 +193,7 @@ test('groups at rest are checked once, and then write nothing', async () => {
 test('checks that share an entry of the log are judged one by one', async () => {
   const { cluster, client, n1 } = await withStream();
   await fill(client, 10);
-  const { group } = streamOn(n1).replica!;
+  const { group } = streamReplicaOf(streamOn(n1));
   for (const last of [5, 10, 10]) {
     group.propose(
       encodeCheck({ first: 1, last, passNext: undefined, isRepeat: false }),
@@ -199,7 +202,7 @@ test('checks that share an entry of the log are judged one by one', async () => 
   }
   await cluster.sleep(10_000);
   for (const node of cluster.nodes) {
-    assert.equal(node.jetstream!.cluster!.checks.counts.checks, 3);
+    assert.equal(clusterOf(node.jetstream)!.checks.counts.checks, 3);
     assert.deepEqual(logged(node, /differs/), []);
   }
 });

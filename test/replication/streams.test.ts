@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encodeCorrection } from '../../src/jetstream/replication/stream/correction.ts';
+import type { StreamReplica } from '../../src/jetstream/replication/stream/stream-replica.ts';
+import { streamReplicaOf } from './harness/replica-of.ts';
 import type { SimJsCluster } from './harness/sim-js-cluster.ts';
 import { withStream } from './healing-steps.ts';
 import { create, everyOp, everyOption, lead, messagesOf, sameEverywhere } from './stream-works.ts';
@@ -187,7 +189,7 @@ test('max_outstanding_catchup bounds what a leader sends ahead', async () => {
     { jetstream: 'max_outstanding_catchup: 50000' },
   );
   await times(20, () => client.store('S.x', Buffer.alloc(10_000)));
-  const { syncSubject } = n1.jetstream!.account('A')!.streams.get('S')!.replica!.parts;
+  const { syncSubject } = streamReplicaOf(n1.jetstream!.account('A')!.streams.get('S')!).parts;
   const request = { peer: 'somebody', first_seq: 1, last_seq: 20 };
   const sent = await cluster.client(n1, 'SYS').requestMany(syncSubject, request, () => false);
   assert.equal(sent.length, 5);
@@ -267,7 +269,7 @@ for (const how of ['stop', 'powerCut'] as const) {
     const { cluster, n3 } = await withFetchingMember();
     const replica = await cluster.until(
       'its replica',
-      () => n3.jetstream?.account('A')?.streams.get('S')?.replica,
+      () => n3.jetstream?.account('A')?.streams.get('S')?.replica as StreamReplica | undefined,
     );
     const { fetch } = replica;
     const fetched = new Promise<void>((resolve) => {
@@ -287,7 +289,8 @@ for (const how of ['stop', 'powerCut'] as const) {
 
 test('what a sender had removed in entries that are lost takes no later messages', async () => {
   const { cluster, client, n3 } = await withStream();
-  const replicaOf = (name: string) => n3.jetstream!.account('A')!.streams.get(name)!.replica!;
+  const replicaOf = (name: string) =>
+    streamReplicaOf(n3.jetstream!.account('A')!.streams.get(name)!);
   await create(client, 'LOST', {});
   await times(6, () => client.store('LOST.k'));
   await client.api('STREAM.PURGE.LOST', { seq: 3 });
@@ -309,7 +312,7 @@ test('a group elects when its best log is on a member that still lacks messages'
   await client.store('S.early');
   await cluster.sleep(130_000);
   // The leader goes before it has served the messages.
-  n1.jetstream!.account('A')!.streams.get('S')!.replica!['server']!.close();
+  streamReplicaOf(n1.jetstream!.account('A')!.streams.get('S')!)['server']!.close();
   await n3.start();
   await cluster.sleep(5000);
   await n2.kill();

@@ -1,5 +1,5 @@
-import { settledSoon } from '../stream/settled-soon.ts';
 import type { Stream } from '../local/stream.ts';
+import { settledSoon } from '../stream/settled-soon.ts';
 import type { ApiCall } from './api-call.ts';
 
 /** The stream of that name, caught up with all that it was sent. Throws JSStreamNotFound. */

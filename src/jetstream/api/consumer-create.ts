@@ -7,11 +7,11 @@
 import type { GoStructValue } from '../../base/go-struct-decode.ts';
 import { setConsumerLevel } from '../config/asset-metadata.ts';
 import { consumerRequestShape } from '../config/config-shapes.ts';
-import { consumerConfigOf } from '../config/decode-config.ts';
-import { addConsumer, type ConsumerAction, type ConsumerWish } from '../local/add-consumer.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
+import { consumerConfigOf } from '../config/decode-config.ts';
 import { toldInfo } from '../consumer/told-info.ts';
 import { apiError } from '../errors/error-table.ts';
+import { addConsumer, type ConsumerAction, type ConsumerWish } from '../local/add-consumer.ts';
 import type { Stream } from '../local/stream.ts';
 import { identityBlock, identityHeader, streamIdentity } from '../stream/stream-identity.ts';
 import type { ApiCall, ApiHandler } from './api-call.ts';

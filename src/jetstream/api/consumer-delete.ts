@@ -10,7 +10,7 @@ export const consumerDelete: ApiHandler = {
   async handle(call) {
     if (!call.isEmpty) throw apiError('JSNotEmptyRequest');
     const consumer = askedConsumer(call);
-    await consumer.stream.consumers.delete(consumer);
+    await call.stream(call.token(2)).consumers.delete(consumer);
     return { success: true };
   },
 };

@@ -5,10 +5,10 @@
 
 import { parseRfc3339, rfc3339, zeroTimeText } from '../../base/rfc3339.ts';
 import { setConsumerLevel } from '../config/asset-metadata.ts';
-import { consumerConfigOf } from '../config/decode-config.ts';
-import { updateConsumer } from '../local/add-consumer.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
+import { consumerConfigOf } from '../config/decode-config.ts';
 import { apiError } from '../errors/error-table.ts';
+import { updateConsumer } from '../local/add-consumer.ts';
 import type { ApiAnswer, ApiCall, ApiHandler } from './api-call.ts';
 import { askedConsumer, besideOthers } from './consumer-info.ts';
 import { shapes } from './request-shapes.ts';
@@ -23,7 +23,7 @@ export const consumerPause: ApiHandler = {
     const consumer = askedConsumer(call);
     const config = pausedConfig(call, consumer.config);
     try {
-      await updateConsumer(consumer, config);
+      await updateConsumer(call.stream(call.token(2)), consumer, config);
     } catch (error) {
       throw apiError('JSConsumerStoreFailed', (error as Error).message);
     }

@@ -23,7 +23,7 @@ export const consumerUnpin: ApiHandler = {
     if (!(consumer.config.priority_groups ?? []).includes(group)) {
       throw apiError('JSConsumerInvalidPriorityGroup');
     }
-    consumer.pull?.pin.unpin(group, 'admin');
+    consumer.leader?.pull?.pin.unpin(group, 'admin');
     return {};
   },
 };

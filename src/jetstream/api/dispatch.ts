@@ -13,13 +13,13 @@ import { goJson, utf8FromLatin1 } from '../../base/go-json.ts';
 import { matchesSubject } from '../../subject/match.ts';
 import { isValidLiteralSubject } from '../../subject/validate.ts';
 import { Advisories, advisoryTypes } from '../context/advisories.ts';
+import { requiresHigherApiLevel } from '../context/required-api-level.ts';
 import { ApiError } from '../errors/api-error.ts';
-import { type ApiRequest, apiPrefix } from '../local/api-listener.ts';
 import { apiError } from '../errors/error-table.ts';
 import { LeadershipLost } from '../errors/leadership-lost.ts';
+import { type ApiRequest, apiPrefix } from '../local/api-listener.ts';
 import type { JetStream } from '../local/jetstream.ts';
 import type { JsAccount } from '../local/js-account.ts';
-import { requiresHigherApiLevel } from '../context/required-api-level.ts';
 import { ApiCall, type ApiHandler, advisedClient } from './api-call.ts';
 import { apiHandlers } from './api-table.ts';
 

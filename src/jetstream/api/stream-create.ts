@@ -3,17 +3,17 @@
  * the stream and `"did_create":true`, also when a stream of this configuration is there already.
  */
 import type { GoStructValue } from '../../base/go-struct-decode.ts';
-import { checkNewStreamLimits } from '../local/account-limits.ts';
-import { Advisories } from '../context/advisories.ts';
 import { setStreamLevel, told } from '../config/asset-metadata.ts';
 import { invalidConfig } from '../config/check-stream-config.ts';
 import { streamConfigRequestShape } from '../config/config-shapes.ts';
 import { streamConfigOf } from '../config/decode-config.ts';
+import type { Placement, StreamConfig } from '../config/stream-config.ts';
+import { Advisories } from '../context/advisories.ts';
 import { apiError } from '../errors/error-table.ts';
+import { checkNewStreamLimits } from '../local/account-limits.ts';
 import type { JsAccount } from '../local/js-account.ts';
 import { Stream } from '../local/stream.ts';
 import { checkStreamCreate } from '../local/stream-changes.ts';
-import type { Placement, StreamConfig } from '../config/stream-config.ts';
 import { streamInfo } from '../local/stream-info.ts';
 import { createStream } from '../local/stream-life.ts';
 import type { ApiAnswer, ApiCall, ApiHandler } from './api-call.ts';

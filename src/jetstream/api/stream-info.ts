@@ -37,8 +37,7 @@ export const streamInfoApi: ApiHandler = {
     // It may be gone meanwhile.
     call.stream(call.token(2));
     const { cluster, host } = call.js;
-    const assignment = cluster?.meta.applied.stream(call.account.name, stream.name);
-    info.alternates = assignment && cluster?.peers.alternates(assignment, call.requester.client);
+    info.alternates = cluster?.alternates(stream, call.requester.client);
     info.cluster ??= { leader: host.serverName };
     return { ...page, ...info };
   },

@@ -5,9 +5,9 @@
 
 import { subjectsCollide } from '../../subject/match.ts';
 import { wireSubject } from '../../subject/tokens.ts';
+import type { StreamConfig } from '../config/stream-config.ts';
 import type { JsAccount } from '../local/js-account.ts';
 import type { Stream } from '../local/stream.ts';
-import type { StreamConfig } from '../config/stream-config.ts';
 import type { ApiHandler } from './api-call.ts';
 import { byName, namesLimit, namesRequest, pageOf } from './paged.ts';
 

@@ -28,7 +28,7 @@ export const streamPurge: ApiHandler = {
     }
     const purged = await stream.purge({ filter, below, keep });
     const whole = (filter === '' || filter === '>') && below === 0 && keep === 0;
-    if (whole) stream.beginsGiven = true;
+    if (whole) stream.onEmptied();
     return { success: true, purged };
   },
 };

@@ -1,12 +1,12 @@
 /** STREAM.UPDATE.<stream>: a StreamConfig → the info of the changed stream. */
 
-import { Advisories } from '../context/advisories.ts';
 import { setStreamLevel, told } from '../config/asset-metadata.ts';
 import { checkStreamConfig } from '../config/check-stream-config.ts';
 import { streamConfigRequestShape } from '../config/config-shapes.ts';
+import type { StreamConfig } from '../config/stream-config.ts';
+import { Advisories } from '../context/advisories.ts';
 import { apiError } from '../errors/error-table.ts';
 import { checkStreamUpdate } from '../local/stream-changes.ts';
-import type { StreamConfig } from '../config/stream-config.ts';
 import { streamInfo } from '../local/stream-info.ts';
 import { updateStream } from '../local/stream-life.ts';
 import type { ApiCall, ApiHandler } from './api-call.ts';

@@ -4,11 +4,11 @@
  */
 import { utf8FromLatin1 } from '../../base/go-json.ts';
 import { removeTree } from '../../platform/read-if-there.ts';
-import { type ApiRequest, apiPrefix } from '../local/api-listener.ts';
 import { apiError } from '../errors/error-table.ts';
+import { type ApiRequest, apiPrefix } from '../local/api-listener.ts';
+import { deleteStream } from '../local/delete-stream.ts';
 import type { JetStream } from '../local/jetstream.ts';
 import type { JsAccount } from '../local/js-account.ts';
-import { deleteStream } from '../local/delete-stream.ts';
 import type { ApiDispatch } from './dispatch.ts';
 
 const purgePrefix = 'ACCOUNT.PURGE.';

@@ -117,7 +117,7 @@ export class ChunkSender {
   /** False: nothing happened for so long. */
   private wait(ms: number): Promise<boolean> {
     return new Promise((resolve) => {
-      const timer = this.account.js.host.timers.after(ms, () => resolve(false));
+      const timer = this.account.host.timers.after(ms, () => resolve(false));
       this.wake = () => {
         timer.clear();
         this.wake = () => {};

@@ -72,7 +72,7 @@ export class RestoreSession {
   }
 
   private watch(): Timer {
-    const { timers } = this.account.js.host;
+    const { timers } = this.account.host;
     return timers.after(silenceMs, () => void this.fail(new Error('restore stalled')));
   }
 

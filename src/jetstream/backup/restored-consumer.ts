@@ -3,8 +3,8 @@ import { countOf, isObject, type Json, objectOf } from '../../base/foreign-json.
 import { decodeLeniently, type GoStructValue } from '../../base/go-struct-decode.ts';
 import type { ConsumerState } from '../../store/format/consumer-state.ts';
 import { consumerConfigShape } from '../config/config-shapes.ts';
-import { consumerConfigOf } from '../config/decode-config.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
+import { consumerConfigOf } from '../config/decode-config.ts';
 
 const shape = {
   name: 'SnapshotConsumerState',

@@ -2,6 +2,7 @@
  * A backup of a stream (`nats stream backup`): an archive of version 2 with the state, the consumers and the
  * messages up to where the stream was when it was asked for. What is removed meanwhile is missing in it.
  */
+
 import { Buffer } from 'node:buffer';
 import { goJson } from '../../base/go-json.ts';
 import { setNanosFromBigInt } from '../../base/nanos.ts';
@@ -9,7 +10,7 @@ import type { ConsumerState } from '../../store/format/consumer-state.ts';
 import { archiveNames, SnapshotWriter } from '../../store/format/snapshot-archive.ts';
 import { StoredMsg } from '../../store/stored-msg.ts';
 import { everything } from '../../store/stream-store.ts';
-import type { Consumer } from '../consumer/consumer.ts';
+import type { BackedUpConsumer } from '../local/cluster-hooks.ts';
 import type { Stream } from '../local/stream.ts';
 import type { StreamStateInfo } from '../local/stream-info.ts';
 import { ChunkError, type ChunkRules, ChunkSender } from './chunk-sender.ts';
@@ -54,7 +55,7 @@ async function sendEntries(
   const lastSequence = state.last_seq;
   const writer = new SnapshotWriter();
   const consumers = withConsumers ? await consumerEntries(stream, lastSequence) : [];
-  const nowNs = account.js.host.clock.nowNs();
+  const nowNs = account.host.clock.nowNs();
   addJson(writer, archiveNames.state, { ...state, consumer_count: consumers.length }, nowNs);
   for (const [name, entry] of consumers) {
     addJson(writer, archiveNames.consumers + Buffer.from(name).latin1Slice(), entry, nowNs);
@@ -79,7 +80,7 @@ async function sendEntries(
     const bytes = writer.take();
     if (bytes.length > 0) await sender.send(bytes);
     if (count % pieceMsgs === 0) {
-      await new Promise<void>((resolve) => account.js.host.scheduler.yieldThen(resolve));
+      await new Promise<void>((resolve) => account.host.scheduler.yieldThen(resolve));
     }
     if (stream.closed) throw new Error('stream closed');
   }
@@ -111,11 +112,9 @@ function addJson(writer: SnapshotWriter, name: string, document: object, timeNs:
 /** By name. */
 async function consumerEntries(stream: Stream, lastSequence: number): Promise<[string, object][]> {
   const { cluster } = stream.account.js;
-  const all = cluster ? await cluster.infos.consumersOf(stream) : [...stream.consumers];
+  const all = cluster ? await cluster.consumersOf(stream) : [...stream.consumers];
   return all.map((consumer) => [consumer.name, consumerEntry(consumer, lastSequence)]);
 }
-
-export type BackedUpConsumer = Pick<Consumer, 'name' | 'config' | 'encodeState'>;
 
 /** As nats-server's SnapshotConsumerState; stream sequences do not pass the end of the backup. */
 export function consumerEntry(consumer: BackedUpConsumer, lastSequence: number): object {

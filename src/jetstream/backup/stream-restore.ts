@@ -19,17 +19,17 @@ import { directoryPermissions, filePermissions } from '../../store/file/store-pa
 import { storeNames } from '../../store/format/meta-files.ts';
 import { convertFolder } from '../../store/keys/folder-conversion.ts';
 import { streamFolder } from '../../store/keys/keyed-folder.ts';
-import { noRoomFor } from '../local/account-limits.ts';
-import { Advisories } from '../context/advisories.ts';
 import { told } from '../config/asset-metadata.ts';
 import { streamConfigShape } from '../config/config-shapes.ts';
-import { addConsumer } from '../local/add-consumer.ts';
-import { recoverConsumers } from '../local/recover-consumers.ts';
+import type { StreamConfig } from '../config/stream-config.ts';
+import { Advisories } from '../context/advisories.ts';
 import { apiError } from '../errors/error-table.ts';
+import { noRoomFor } from '../local/account-limits.ts';
+import { addConsumer } from '../local/add-consumer.ts';
 import type { JsAccount } from '../local/js-account.ts';
+import { recoverConsumers } from '../local/recover-consumers.ts';
 import type { Stream } from '../local/stream.ts';
 import { checkStreamCreate } from '../local/stream-changes.ts';
-import type { StreamConfig } from '../config/stream-config.ts';
 import { streamInfo } from '../local/stream-info.ts';
 import {
   begin,
@@ -113,7 +113,7 @@ export class StreamRestore implements RestorePlan {
     try {
       await clearPlace(account, config);
       if (config.storage === 'file') await markUnfinished(account, config.name);
-      const createdNs = inCluster?.createdNs ?? account.js.host.clock.nowNs();
+      const createdNs = inCluster?.createdNs ?? account.host.clock.nowNs();
       return new StreamRestore(account, await openStream(account, config, createdNs), inCluster);
     } catch (error) {
       restoring.delete(config.name);
@@ -194,7 +194,7 @@ export class StreamRestore implements RestorePlan {
 
   private writeDefinition(): Promise<void> {
     const { account, config, stream } = this;
-    return writeStreamMeta(account.js.storeParts(account, config.name), definitionOf(stream));
+    return writeStreamMeta(account.storeParts(config.name), definitionOf(stream));
   }
 
   /** Version 1. */
@@ -232,7 +232,7 @@ export class StreamRestore implements RestorePlan {
       else await stream.stop(true);
     } catch (failure) {
       const { message } = failure as Error;
-      account.js.host.logger.error(
+      account.host.logger.error(
         `Could not remove what was restored of stream ${label}: ${message}`,
       );
     }
@@ -242,24 +242,24 @@ export class StreamRestore implements RestorePlan {
 
 /** The files of a backup are plain. */
 async function encryptRestored(account: JsAccount, stream: string): Promise<void> {
-  const { disk, random, directory, encryption: keys } = account.js.storeParts(account, stream);
+  const { disk, random, directory, encryption: keys } = account.storeParts(stream);
   if (keys === undefined) return;
   await convertFolder({ disk, random, keys }, streamFolder(keys.account, stream, directory));
 }
 
 function unfinishedFile(account: JsAccount, stream: string): string {
-  return `${account.js.storeParts(account, stream).directory}/${storeNames.unfinished}`;
+  return `${account.storeParts(stream).directory}/${storeNames.unfinished}`;
 }
 
 async function markUnfinished(account: JsAccount, stream: string): Promise<void> {
-  const { disk, directory } = account.js.storeParts(account, stream);
+  const { disk, directory } = account.storeParts(stream);
   await makeDirectory(disk, directory, directoryPermissions);
   const file = unfinishedFile(account, stream);
   await replaceFile(disk, file, unfinished, filePermissions);
 }
 
 async function markFinished(account: JsAccount, stream: string): Promise<void> {
-  const { disk, directory } = account.js.storeParts(account, stream);
+  const { disk, directory } = account.storeParts(stream);
   await disk.unlink(unfinishedFile(account, stream));
   await disk.syncDirectory(directory);
 }

@@ -4,14 +4,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { GoInt } from '../../base/go-struct-decode.ts';
 import { ApiError } from '../errors/api-error.ts';
-import type { ConsumerConfig } from './consumer-config.ts';
-import type { StreamConfig } from './stream-config.ts';
 import { checkConsumerConfig } from './check-consumer-config.ts';
 import { checkConsumerRoom, type Neighbour } from './check-consumer-room.ts';
 import { checkConsumerUpdate, sameConsumerConfig } from './check-consumer-update.ts';
+import type { ConsumerConfig } from './consumer-config.ts';
 import { setConsumerDefaults } from './consumer-defaults.ts';
 import type { ConsumerRules } from './consumer-rules.ts';
 import { consumerConfigOf, streamConfigOf } from './decode-config.ts';
+import type { StreamConfig } from './stream-config.ts';
 
 interface Given {
   readonly stream?: Partial<StreamConfig>;

@@ -8,7 +8,6 @@ import { isSubsetMatch } from '../../subject/match.ts';
 import { isLiteral } from '../../subject/tokens.ts';
 import { isValidSubject } from '../../subject/validate.ts';
 import type { ApiError } from '../errors/api-error.ts';
-import type { ConsumerConfig } from './consumer-config.ts';
 import { apiError } from '../errors/error-table.ts';
 import {
   byteLength,
@@ -17,6 +16,7 @@ import {
   metadataMax,
   metadataSize,
 } from './asset-names.ts';
+import type { ConsumerConfig } from './consumer-config.ts';
 import { flowControlHeartbeatNs } from './consumer-defaults.ts';
 import type { ConsumerRules } from './consumer-rules.ts';
 

@@ -1,8 +1,8 @@
 /** Whether a stream has room for one more consumer: limits of their number, and the rules of work queues. */
 import { subjectsCollide } from '../../subject/match.ts';
-import type { ConsumerConfig } from './consumer-config.ts';
 import { apiError } from '../errors/error-table.ts';
 import { filtersOfConfig } from './check-consumer-config.ts';
+import type { ConsumerConfig } from './consumer-config.ts';
 import type { ConsumerRules } from './consumer-rules.ts';
 
 /** A consumer that is there. */

@@ -1,10 +1,10 @@
 /** What may change of a consumer that is there; order and texts of nats-server. */
 import { parseRfc3339 } from '../../base/rfc3339.ts';
 import type { ApiError } from '../errors/api-error.ts';
-import type { ConsumerConfig } from './consumer-config.ts';
 import { apiError } from '../errors/error-table.ts';
 import { copyLevel } from './asset-metadata.ts';
 import { checkBackoff } from './check-consumer-config.ts';
+import type { ConsumerConfig } from './consumer-config.ts';
 import { consumerConfigOf } from './decode-config.ts';
 
 /**

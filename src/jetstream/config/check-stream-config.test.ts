@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decodeStrictly } from '../../base/go-struct-decode.ts';
 import { ApiError } from '../errors/api-error.ts';
-import type { StreamConfig } from './stream-config.ts';
 import {
   checkFirstSequence,
   checkStreamConfig,
@@ -10,6 +9,7 @@ import {
 } from './check-stream-config.ts';
 import { streamConfigShape } from './config-shapes.ts';
 import { streamConfigOf } from './decode-config.ts';
+import type { StreamConfig } from './stream-config.ts';
 
 const decoded = (json: string): StreamConfig =>
   streamConfigOf(decodeStrictly(Buffer.from(json), streamConfigShape));

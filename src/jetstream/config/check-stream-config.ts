@@ -11,7 +11,6 @@ import { SubjectTransform, TransformError, validateMapping } from '../../subject
 import { isValidSubject } from '../../subject/validate.ts';
 import type { ApiError } from '../errors/api-error.ts';
 import { type ApiErrorName, apiError } from '../errors/error-table.ts';
-import type { StreamConfig } from './stream-config.ts';
 import {
   byteLength,
   descriptionMax,
@@ -22,6 +21,7 @@ import {
 } from './asset-names.ts';
 import { checkStreamLinks } from './check-stream-links.ts';
 import { streamConfigOf } from './decode-config.ts';
+import type { StreamConfig } from './stream-config.ts';
 
 /** What the rules look at besides the configuration itself. */
 export interface StreamCheckContext {

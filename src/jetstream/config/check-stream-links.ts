@@ -6,10 +6,10 @@ import { isSubsetMatch, subjectsCollide } from '../../subject/match.ts';
 import { isLiteral, wireSubject } from '../../subject/tokens.ts';
 import { isValidPublishSubject, isValidSubject } from '../../subject/validate.ts';
 import { type ApiErrorName, apiError } from '../errors/error-table.ts';
-import { sourceName } from './source-name.ts';
-import type { ExternalStream, StreamConfig, StreamSource } from './stream-config.ts';
 import { isAssetName } from './asset-names.ts';
 import { checkMapping, invalidConfig, type StreamCheckContext } from './check-stream-config.ts';
+import { sourceName } from './source-name.ts';
+import type { ExternalStream, StreamConfig, StreamSource } from './stream-config.ts';
 
 /** Subjects of streams that are followed, and prefixes of those in other accounts and domains. */
 interface Followed {

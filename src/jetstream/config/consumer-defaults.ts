@@ -4,8 +4,8 @@
  */
 import { minute, second } from '../../base/duration.ts';
 import type { ApiError } from '../errors/api-error.ts';
-import type { ConsumerConfig } from './consumer-config.ts';
 import { apiError } from '../errors/error-table.ts';
+import type { ConsumerConfig } from './consumer-config.ts';
 import type { ConsumerRules } from './consumer-rules.ts';
 
 const maxWaitingDefault = 512;

@@ -1,7 +1,5 @@
 /** What the rules about consumers look at besides the configuration itself. */
-import { limitsFor } from '../local/account-limits.ts';
 import type { ConsumerConfig } from './consumer-config.ts';
-import type { Stream } from '../local/stream.ts';
 import type { StreamConfig } from './stream-config.ts';
 
 /** 0 and less: no limit. */
@@ -15,23 +13,6 @@ export interface ConsumerRules {
   readonly account: { readonly maxAckPending: number; readonly maxConsumers: number };
   /** The consumer was there before: what older servers allowed stays allowed. */
   readonly recovering?: boolean | undefined;
-}
-
-/** Throws JSNoLimits. */
-export function consumerRules(
-  stream: Pick<Stream, 'account' | 'config'>,
-  config: ConsumerConfig,
-): ConsumerRules {
-  const { account } = stream;
-  const { limits } = limitsFor(account, replicasOf(config, stream.config));
-  const server = account.js.host.options.jetstream.limits;
-  return {
-    stream: stream.config,
-    maxRequestBatch: server.maxRequestBatch,
-    maxAckPending: server.maxAckPending,
-    defaultMaxConsumers: server.defaultMaxConsumers,
-    account: limits,
-  };
 }
 
 /** As many as the stream has, unless it says otherwise; an ephemeral of old has one. */

@@ -6,8 +6,8 @@
  * ack subject, or stream and sequence alone.
  */
 import { nameHash } from '../../base/name-hash.ts';
-import type { StreamSource } from './stream-config.ts';
 import { parseAckReply } from '../sourcing/ack-reply.ts';
+import type { StreamSource } from './stream-config.ts';
 
 export const sourceHeaderName = 'Nats-Stream-Source';
 

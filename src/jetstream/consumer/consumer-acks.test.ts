@@ -254,10 +254,10 @@ test('a stream that was emptied at once, without telling of each message, leaves
   w.pull(consumer, '3');
   await w.store('a', 'b', 'c');
   assert.equal(consumer.info().num_ack_pending, 3);
-  consumer.onPurged(3);
+  consumer.leader!.onPurged(3);
   const { num_ack_pending, ack_floor } = consumer.info();
   assert.deepEqual([num_ack_pending, ack_floor.stream_seq, ack_floor.consumer_seq], [1, 2, 2]);
-  consumer.onPurged(4);
+  consumer.leader!.onPurged(4);
   const info = consumer.info();
   assert.deepEqual([info.num_ack_pending, info.ack_floor.stream_seq], [0, 3]);
 });

@@ -6,7 +6,7 @@
 import { omitEmpty } from '../../base/omit-empty.ts';
 import { rfc3339 } from '../../base/rfc3339.ts';
 import { wireSubject } from '../../subject/tokens.ts';
-import type { Consumer } from './consumer.ts';
+import type { ConsumerContext } from './consumer-context.ts';
 
 const advisory = '$JS.EVENT.ADVISORY.CONSUMER';
 const advisoryType = 'io.nats.jetstream.advisory.v1.';
@@ -19,9 +19,9 @@ interface Delivered {
 }
 
 export class ConsumerEvents {
-  private readonly consumer: Consumer;
+  private readonly consumer: ConsumerContext;
 
-  constructor(consumer: Consumer) {
+  constructor(consumer: ConsumerContext) {
     this.consumer = consumer;
   }
 
@@ -117,7 +117,7 @@ export class ConsumerEvents {
     const { host } = account.js;
     const isHeard =
       account.client.hasInterest(subject) || host.deliverer.beyond?.wants(account.account, subject);
-    if (!this.consumer.decides || !isHeard) return;
+    if (!this.consumer.isLeader || !isHeard) return;
     const timestamp = rfc3339(host.clock.nowNs());
     const document = { type, id: account.ids.next(), timestamp, ...build() };
     const domain = withDomain ? {} : { domain: omitEmpty(this.domain) };

@@ -1,9 +1,10 @@
 /** What CONSUMER.INFO tells, with nats-server's keys in nats-server's order. */
+
 import { omitEmpty } from '../../base/omit-empty.ts';
 import { rfc3339 } from '../../base/rfc3339.ts';
 import { MemoryConsumerStore } from '../../store/consumer/memory-consumer-store.ts';
-import type { Consumer } from './consumer.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
+import type { ConsumerContext } from './consumer-context.ts';
 
 export interface SequenceInfo {
   consumer_seq: number;
@@ -36,10 +37,23 @@ export interface ConsumerInfo {
   priority_groups?: PriorityGroupState[] | undefined;
 }
 
-export function consumerInfo(consumer: Consumer): ConsumerInfo {
-  const { state, config, settings, pull, push } = consumer;
-  const { clock } = consumer.account.js.host;
-  pull?.sweep(false);
+/** What only its leader knows. */
+export interface ConsumerClients {
+  /** Pull requests. */
+  readonly waiting: number;
+  /** Somebody listens on the deliver subject. */
+  readonly isBound: boolean;
+  readonly pin: { readonly id: string; readonly sinceNs: bigint } | undefined;
+}
+
+export function consumerInfo(
+  consumer: ConsumerContext,
+  clients: ConsumerClients | undefined,
+  cluster: object | undefined,
+): ConsumerInfo {
+  const { state, config, settings } = consumer;
+  const { clock } = consumer.host;
+
   const leftMs = settings.pauseUntilMs - clock.nowMs();
   const paused = consumer.isPaused;
   return {
@@ -50,42 +64,44 @@ export function consumerInfo(consumer: Consumer): ConsumerInfo {
     delivered: {
       consumer_seq: state.deliveredConsumer,
       stream_seq: toldSequence(consumer, deliveredOf(consumer)),
-      last_active: timeOf(consumer.lastDeliveredMs),
+      last_active: timeOf(consumer.marks.lastDeliveredMs),
     },
     ack_floor: {
       consumer_seq: state.floorConsumer,
       stream_seq:
-        state.floorStream === consumer.groupFloor ? 0 : toldSequence(consumer, state.floorStream),
-      last_active: timeOf(consumer.lastAckedMs),
+        state.floorStream === consumer.marks.groupFloor
+          ? 0
+          : toldSequence(consumer, state.floorStream),
+      last_active: timeOf(consumer.marks.lastAckedMs),
     },
     num_ack_pending: state.pending.count,
     // With one delivery there are no redeliveries to tell of.
     num_redelivered: settings.maxDeliver === 1 ? 0 : state.redeliveries.size,
-    num_waiting: pull?.waiting.size ?? 0,
-    num_pending: consumer.decides ? pendingOf(consumer) : 0,
-    cluster: consumer.clusterInfo?.(),
-    push_bound: omitEmpty(push?.active ?? false),
+    num_waiting: clients?.waiting ?? 0,
+    num_pending: consumer.isLeader ? pendingOf(consumer) : 0,
+    cluster,
+    push_bound: omitEmpty(clients?.isBound ?? false),
     paused: omitEmpty(paused),
     pause_remaining: paused ? BigInt(Math.max(0, Math.round(leftMs * 1e6))) : undefined,
     ts: rfc3339(clock.nowNs()),
-    priority_groups: omitEmpty(groupsOf(consumer)),
+    priority_groups: omitEmpty(groupsOf(config, clients)),
   };
 }
 
 /** Before a start that no number holds. */
-function toldSequence({ askedStart }: Consumer, sequence: number): number | bigint {
-  return sequence === Number.MAX_SAFE_INTEGER - 1 ? askedStart - 1n : sequence;
+function toldSequence({ marks }: ConsumerContext, sequence: number): number | bigint {
+  return sequence === Number.MAX_SAFE_INTEGER - 1 ? marks.askedStart - 1n : sequence;
 }
 
 /** What was passed over counts only while nothing of the consumer was ever written. */
-function deliveredOf({ state, store }: Consumer): number {
+function deliveredOf({ state, store }: ConsumerContext): number {
   const { deliveredConsumer, deliveredStream, nextSequence } = state;
   const written = deliveredConsumer > 0 || deliveredStream > 0;
   return written || !(store instanceof MemoryConsumerStore) ? deliveredStream : nextSequence - 1;
 }
 
 /** Never more than there can be; from then on that counts, as in nats-server. */
-function pendingOf({ count, state, stream }: Consumer): number {
+function pendingOf({ count, state, stream }: ConsumerContext): number {
   const { msgs, lastSequence } = stream.store.state();
   const left = lastSequence - state.nextSequence + 1;
   if (left <= 0) count.value = 0;
@@ -93,10 +109,13 @@ function pendingOf({ count, state, stream }: Consumer): number {
   return count.told;
 }
 
-function groupsOf({ config, pull }: Consumer): PriorityGroupState[] {
+function groupsOf(
+  config: ConsumerConfig,
+  clients: ConsumerClients | undefined,
+): PriorityGroupState[] {
   const group = config.priority_groups?.[0];
   if (group === undefined) return [];
-  const pin = pull?.pin;
+  const pin = clients?.pin;
   const pinned = pin !== undefined && pin.id !== '';
   return [
     {

@@ -16,13 +16,13 @@ import type { ConsumerState } from '../../store/format/consumer-state.ts';
 import { MemoryCommitter } from '../../store/memory/memory-committer.ts';
 import { openMemoryStore } from '../../store/memory/memory-store.ts';
 import type { Subscription } from '../../subject/subscription.ts';
-import { JetStream } from '../local/jetstream.ts';
+import type { ConsumerConfig } from '../config/consumer-config.ts';
+import type { StreamConfig } from '../config/stream-config.ts';
 import type { JetStreamHost } from '../context/jetstream-host.ts';
+import { JetStream } from '../local/jetstream.ts';
 import type { JsAccount } from '../local/js-account.ts';
 import { Stream, storeConfigOf } from '../local/stream.ts';
-import type { StreamConfig } from '../config/stream-config.ts';
 import type { Consumer } from './consumer.ts';
-import type { ConsumerConfig } from '../config/consumer-config.ts';
 import { StreamConsumers } from './stream-consumers.ts';
 
 const noPayload = Buffer.alloc(0);

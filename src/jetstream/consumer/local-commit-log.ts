@@ -1,48 +1,60 @@
 /**
- * Hot: what an acknowledgement does: it changes the state at once, and is answered when it is durable. Budget: 2 µs,
- * no object for one that is not answered. Guarded by the bench rows of consumers with acks.
+ * Hot: the commit log of a consumer without a Raft group. A change counts at once, and is answered when it is on disk.
+ * Budget: 2 µs, no object for an acknowledgement that is not answered. Guarded by the bench rows of consumers with acks.
  */
+
 import type { ConsumerDelta } from '../../store/consumer-store.ts';
-import type { Consumer } from './consumer.ts';
+import type { ConsumerState } from '../../store/format/consumer-state.ts';
+import type { CommitLog, Outlet } from './commit-log.ts';
+import type { ConsumerContext } from './consumer-context.ts';
+import { DeliveryState } from './state/delivery-state.ts';
+import { encodedState } from './state/recovered-state.ts';
 
 const noPayload = Buffer.alloc(0);
 
-export class Acknowledgements {
-  private readonly consumer: Consumer;
+export class LocalCommitLog implements CommitLog {
+  readonly state: DeliveryState;
+  readonly outlet: Outlet;
+  readonly isFull = false;
+  private readonly consumer: ConsumerContext;
+  /** Where a reset leads to that is not durable yet. */
+  private afterReset: DeliveryState | undefined = undefined;
 
-  constructor(consumer: Consumer) {
+  constructor(consumer: ConsumerContext) {
     this.consumer = consumer;
+    this.state = consumer.committed;
+    this.outlet = consumer.account.delivery;
   }
 
-  /** One message is acknowledged; `reply` is answered once that is durable. */
-  one(sequence: number, reply: string): void {
-    this.consumer.state.ack(sequence);
+  /** What the consumer's store is to write. */
+  encodeState(): ConsumerState {
+    return encodedState(this.afterReset ?? this.state);
+  }
+
+  ack(sequence: number, reply: string): void {
+    this.state.ack(sequence);
     if (reply === '' && !this.consumer.retention.active) this.consumer.changed();
     else this.commit('ack', sequence, reply);
   }
 
-  /** A message and all before it are acknowledged. */
-  all(sequence: number, delivery: number, reply: string): void {
+  ackAll(sequence: number, delivery: number, reply: string): void {
     const before: number[] = [];
-    const { retention, leadership } = this.consumer;
-    const removes = retention.active && leadership === undefined;
-    const onAcked = removes ? (acked: number) => before.push(acked) : undefined;
-    if (!this.consumer.state.ackAll(sequence, delivery, onAcked) || !removes) {
-      if (reply === '') this.consumer.changed();
-      else this.commit('ackAll', sequence, reply);
-      return;
-    }
-    this.commit('ackAll', sequence, reply);
+    const { retention } = this.consumer;
+    const onAcked = retention.active ? (acked: number) => before.push(acked) : undefined;
+    const removes = this.state.ackAll(sequence, delivery, onAcked) && retention.active;
+    if (reply === '' && !removes) this.consumer.changed();
+    else this.commit('ackAll', sequence, reply);
     for (const acked of before) if (acked !== sequence) retention.onAcked(acked);
   }
 
+  ackByDelivery(sequence: number): void {
+    this.commit('delivered', sequence, '');
+  }
+
   /** Makes a change durable, answers then, and removes what nobody needs any more. */
-  commit(kind: ConsumerDelta['kind'], sequence: number, reply: string): void {
-    const { store, account, state, retention, leadership } = this.consumer;
-    if (leadership !== undefined) {
-      leadership.onDone(sequence, reply);
-      return;
-    }
+  private commit(kind: ConsumerDelta['kind'], sequence: number, reply: string): void {
+    const { state } = this;
+    const { store, account, retention } = this.consumer;
     if (store === undefined) this.answerSoon(reply);
     else {
       const answer = (error?: Error): void => {
@@ -64,7 +76,31 @@ export class Acknowledgements {
   /** Without a store nothing has to become durable. */
   private answerSoon(reply: string): void {
     if (reply === '') return;
-    const { deliverer } = this.consumer.account.js.host;
-    deliverer.afterwards(() => this.consumer.account.publish(reply, noPayload));
+    const { account, host } = this.consumer;
+    host.deliverer.afterwards(() => account.publish(reply, noPayload));
   }
+
+  /** What is written is where the consumer will begin; it does so in the moment when that is durable. */
+  async reset(first: number, begin: () => void): Promise<void> {
+    const { store } = this.consumer;
+    if (store === undefined) return begin();
+    this.afterReset = new DeliveryState(this.state.policy);
+    this.afterReset.start(first);
+    await store.flush((error) => {
+      this.afterReset = undefined;
+      if (error === undefined) begin();
+    });
+  }
+
+  sendStatus(to: string, header: Buffer): void {
+    this.consumer.account.publish(to, noPayload, header);
+  }
+
+  // No other server has to know of these.
+
+  onWaiting(): void {}
+
+  onIdle(): void {}
+
+  onSettings(): void {}
 }

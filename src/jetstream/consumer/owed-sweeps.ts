@@ -3,15 +3,23 @@
  * fails, which takes its removals with it while consumers keep their acknowledgements. And it happens in a cluster, where only
  * the leader of a stream removes, and only while it knows all consumers and where they stand.
  */
+
 import { errorText } from '../../base/error-text.ts';
 import type { Timer } from '../../platform/clock.ts';
+import type { ConsumerSettings } from '../config/consumer-settings.ts';
 import { LeadershipLost } from '../errors/leadership-lost.ts';
-import type { Stream } from '../local/stream.ts';
-import type { Consumer } from './consumer.ts';
+import type { StreamContext } from '../stream/stream-context.ts';
 import type { ConsumerCluster } from './consumer-cluster.ts';
+import type { DeliveryState } from './state/delivery-state.ts';
 
 /** `acked`: what consumers have passed. `unwanted`: also what is for none of them. */
 export type SweepKind = 'acked' | 'unwanted';
+
+/** A consumer, as far as it keeps messages in its stream. */
+export interface Retaining {
+  readonly committed: DeliveryState;
+  readonly settings: ConsumerSettings;
+}
 
 /** Looks at the messages from a sequence on; resolves when their removal is durable. */
 type Sweep = (kind: SweepKind, from: number) => Promise<void>;
@@ -35,9 +43,10 @@ class Debt {
 
 export class OwedSweeps {
   /** Those whose state here is a guess: they neither serve alone, nor have they heard from their group. */
-  readonly unsettled = new Set<Consumer>();
-  private readonly stream: Stream;
+  readonly unsettled = new Set<Retaining>();
+  private readonly stream: StreamContext;
   private readonly cluster: ConsumerCluster | undefined;
+  private readonly consumers: ReadonlySet<Retaining>;
   private readonly sweep: Sweep;
   private readonly owed = new Debt();
   /** Removals that may not be on disk yet. */
@@ -50,9 +59,15 @@ export class OwedSweeps {
   /** An acknowledgement has overtaken this message; 0: none has. */
   private awaited = 0;
 
-  constructor(stream: Stream, sweep: Sweep) {
+  constructor(
+    stream: StreamContext,
+    consumers: ReadonlySet<Retaining>,
+    cluster: ConsumerCluster | undefined,
+    sweep: Sweep,
+  ) {
+    this.consumers = consumers;
     this.stream = stream;
-    this.cluster = stream.account.js.consumerCluster;
+    this.cluster = cluster;
     this.sweep = sweep;
     if (this.cluster !== undefined) this.owed.add('acked', 1);
   }
@@ -110,7 +125,7 @@ export class OwedSweeps {
     const { account, name, closed } = this.stream;
     if (closed || this.hasComplained || error instanceof LeadershipLost) return;
     this.hasComplained = true;
-    account.js.host.logger.warn(
+    account.host.logger.warn(
       `JetStream stream '${account.name} > ${name}' keeps messages that no consumer needs: ${errorText(error)}`,
     );
   }
@@ -123,7 +138,7 @@ export class OwedSweeps {
   private askLater(kind: SweepKind, from: number): void {
     this.owed.add(kind, from);
     if (this.stream.closed) return;
-    this.retry ??= this.stream.account.js.host.timers.after(retryMs, () => {
+    this.retry ??= this.stream.host.timers.after(retryMs, () => {
       this.retry = undefined;
       this.resume();
     });
@@ -134,7 +149,7 @@ export class OwedSweeps {
     const { config, account } = this.stream;
     if (this.owed.kind === undefined || this.isRunning || config.retention === 'limits') return;
     this.isRunning = true;
-    account.js.host.scheduler.yieldThen(() => void this.run());
+    account.host.scheduler.yieldThen(() => void this.run());
   }
 
   stop(): void {
@@ -155,7 +170,7 @@ export class OwedSweeps {
       this.hasComplained = false;
       // It may have been cut short.
       if (owed.kind !== undefined) owed.add(kind, from);
-      for (const { kept } of this.stream.consumers.all) this.awaits(kept.deliveredStream);
+      for (const { committed } of this.consumers) this.awaits(committed.deliveredStream);
     }
     this.isRunning = false;
   }

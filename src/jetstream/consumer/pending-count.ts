@@ -2,18 +2,21 @@
  * num_pending: how many messages are still to come. Counted from the store once, then it follows what is
  * stored, removed and delivered; so it is exact at every moment.
  */
-import type { Consumer } from './consumer.ts';
+import type { ConsumerContext } from './consumer-context.ts';
 
 /** What goes while it is counted may be counted or not: then it is counted once more, so often. */
 const triesMax = 3;
 
 export class PendingCount {
-  private readonly consumer: Consumer;
+  private readonly consumer: ConsumerContext;
+  private readonly stream: { readonly removals: number };
   value = 0;
   /** Stored messages up to this sequence are counted. */
   private through = 0;
 
-  constructor(consumer: Consumer) {
+  /** `stream.removals`: how many messages were removed, ever. */
+  constructor(consumer: ConsumerContext, stream: { readonly removals: number }) {
+    this.stream = stream;
     this.consumer = consumer;
   }
 
@@ -35,14 +38,13 @@ export class PendingCount {
 
   /** Counts from the store. Nothing is delivered meanwhile. */
   async recount(): Promise<void> {
-    const { consumer } = this;
-    const { consumers } = consumer.retention;
+    const { consumer, stream } = this;
     const release = consumer.hold();
     try {
       for (let tries = 0; tries < triesMax; tries++) {
-        const before = consumers.removals;
+        const before = stream.removals;
         const isExact = await this.countOnce();
-        if (isExact || consumers.removals === before) return;
+        if (isExact || stream.removals === before) return;
       }
     } finally {
       release();

@@ -5,26 +5,39 @@
  */
 
 import { StoredMsg } from '../../store/stored-msg.ts';
-import type { Stream } from '../local/stream.ts';
-import type { Consumer } from './consumer.ts';
+import type { StreamContext } from '../stream/stream-context.ts';
+import type { ConsumerCluster } from './consumer-cluster.ts';
+import type { Retaining } from './owed-sweeps.ts';
 import { OwedSweeps, type SweepKind } from './owed-sweeps.ts';
-import type { StreamConsumers } from './stream-consumers.ts';
 
 /** Up to so many consumers are asked before the subject of a message is looked up. */
 const askedMax = 8;
 /** Messages looked at before the loop has its turn. */
 const sliceMax = 256;
 
+/** Those of the stream. */
+interface RetainingConsumers {
+  readonly all: ReadonlySet<Retaining>;
+  /** Does one that gets this subject still need the message? */
+  anyNeeds(msg: StoredMsg): boolean;
+}
+
 export class Retention {
-  readonly consumers: StreamConsumers;
+  private readonly consumers: RetainingConsumers;
   readonly sweeps: OwedSweeps;
-  private readonly stream: Stream;
+  private readonly stream: StreamContext;
   private readonly msg = new StoredMsg();
 
-  constructor(stream: Stream, consumers: StreamConsumers) {
+  constructor(
+    stream: StreamContext,
+    consumers: RetainingConsumers,
+    cluster: ConsumerCluster | undefined,
+  ) {
     this.stream = stream;
     this.consumers = consumers;
-    this.sweeps = new OwedSweeps(stream, (kind, from) => this.makeUpFor(kind, from));
+    this.sweeps = new OwedSweeps(stream, consumers.all, cluster, (kind, from) =>
+      this.makeUpFor(kind, from),
+    );
   }
 
   /** Acknowledgements remove messages. */
@@ -39,7 +52,7 @@ export class Retention {
     if (all.size <= askedMax) {
       let perhaps = false;
       for (const consumer of all) {
-        if (!consumer.kept.needs(sequence)) continue;
+        if (!consumer.committed.needs(sequence)) continue;
         if (!consumer.settings.filtered) return;
         perhaps = true;
       }
@@ -101,7 +114,7 @@ export class Retention {
   }
 
   private yield(): Promise<void> {
-    const { scheduler } = this.stream.account.js.host;
+    const { scheduler } = this.stream.host;
     return new Promise((resolve) => scheduler.yieldThen(resolve));
   }
 
@@ -123,11 +136,11 @@ export class Retention {
     if (kind === 'acked' || stream.config.retention !== 'interest') await this.onRecovered(from);
     else if (all.size === 0) {
       if (lastSequence > 0) await stream.purge({ filter: '', below: lastSequence + 1, keep: 0 });
-      stream.beginsGiven = true;
+      stream.onEmptied();
     } else {
       let through = lastSequence;
-      for (const { settings, kept } of all) {
-        if (!settings.filtered) through = Math.min(through, kept.deliveredStream);
+      for (const { settings, committed } of all) {
+        if (!settings.filtered) through = Math.min(through, committed.deliveredStream);
       }
       await this.sweep(kind, Math.max(from, firstSequence), ['>'], through);
     }
@@ -135,36 +148,36 @@ export class Retention {
   }
 
   /** Where a consumer of a cluster stands is no guess any more, or does not matter. */
-  onSettled(consumer: Consumer): void {
+  onSettled(consumer: Retaining): void {
     if (this.sweeps.unsettled.delete(consumer)) this.sweeps.resume();
   }
 
   /** A consumer was deleted: messages that only it needed go. */
-  onDeleted(consumer: Consumer): Promise<void> {
+  onDeleted(consumer: Retaining): Promise<void> {
     return this.follow('unwanted', async () => {
       if (this.consumers.all.size > 0) return this.sweepFor(consumer, consumer.settings.filters);
       await this.stream.purge({ filter: '', below: 0, keep: 0 });
-      this.stream.beginsGiven = true;
+      this.stream.onEmptied();
     });
   }
 
   /** A consumer has other filters now; `old` are those before. */
-  onFilters(consumer: Consumer, old: readonly string[]): Promise<void> {
+  onFilters(consumer: Retaining, old: readonly string[]): Promise<void> {
     return this.follow('unwanted', () => this.sweepFor(consumer, old));
   }
 
-  private async sweepFor(consumer: Consumer, filters: readonly string[]): Promise<void> {
+  private async sweepFor(consumer: Retaining, filters: readonly string[]): Promise<void> {
     const { firstSequence, lastSequence } = this.stream.store.state();
-    const from = Math.max(1, firstSequence, consumer.kept.floorStream);
+    const from = Math.max(1, firstSequence, consumer.committed.floorStream);
     await this.sweep('unwanted', from, filters, lastSequence);
     await this.stream.store.settled();
   }
 
   /** The consumer begins elsewhere: what it passed over is done with. */
-  onReset(consumer: Consumer): Promise<void> {
+  onReset(consumer: Retaining): Promise<void> {
     return this.follow('acked', () => {
       const from = Math.max(1, this.stream.store.state().firstSequence);
-      return this.sweep('acked', from, consumer.settings.filters, consumer.kept.floorStream);
+      return this.sweep('acked', from, consumer.settings.filters, consumer.committed.floorStream);
     });
   }
 
@@ -180,9 +193,10 @@ export class Retention {
   async onRecovered(from = 1): Promise<void> {
     if (!this.active) return;
     for (const consumer of [...this.consumers.all]) {
-      const { kept, settings } = consumer;
+      const { committed, settings } = consumer;
       const { firstSequence } = this.stream.store.state();
-      const through = kept.pending.count > 0 ? kept.deliveredStream : kept.floorStream;
+      const through =
+        committed.pending.count > 0 ? committed.deliveredStream : committed.floorStream;
       await this.sweep('acked', Math.max(from, firstSequence), settings.filters, through);
     }
   }

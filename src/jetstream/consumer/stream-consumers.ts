@@ -18,14 +18,15 @@ import type { PurgeRequest, RemovalReason } from '../../store/stream-store.ts';
 import { isSubsetMatch } from '../../subject/match.ts';
 import { Sublist } from '../../subject/sublist.ts';
 import { Subscription } from '../../subject/subscription.ts';
-import type { Stream, StreamPart } from '../local/stream.ts';
-import { Consumer } from './consumer.ts';
-import { abstainWhileLacking, streamCaughtUp } from './consumer-cluster.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
 import { definitionJson } from '../config/consumer-definition.ts';
+import type { StreamContext, StreamPart } from '../stream/stream-context.ts';
+import { Consumer } from './consumer.ts';
+import type { ConsumerCluster } from './consumer-cluster.ts';
+import { abstainWhileLacking, streamCaughtUp } from './consumer-cluster.ts';
 import { deliveryTurns } from './leader/delivery-turns.ts';
-import { recoveredStart, useState } from './state/recovered-state.ts';
 import { Retention } from './retention.ts';
+import { recoveredStart, useState } from './state/recovered-state.ts';
 import { firstMatch, startPosition } from './state/start-position.ts';
 
 export interface ConsumerOptions {
@@ -33,7 +34,7 @@ export interface ConsumerOptions {
   readonly name?: string | undefined;
   /** Nanoseconds since 1970; default: now. */
   readonly createdNs?: bigint | undefined;
-  /** Where the state is kept, instead of what the configuration asks for. */
+  /** Where the state is committed, instead of what the configuration asks for. */
   readonly store?: ConsumerStore | undefined;
   /** Where it stands, of a consumer that is restored from a backup. */
   readonly state?: ConsumerState | undefined;
@@ -42,7 +43,8 @@ export interface ConsumerOptions {
 }
 
 export class StreamConsumers implements StreamPart {
-  private readonly stream: Stream;
+  private readonly stream: StreamContext;
+  private readonly cluster: ConsumerCluster | undefined;
   private readonly byName = new Map<string, Consumer>();
   /** Every consumer, those of mirrors and sources and those being made included. */
   readonly all = new Set<Consumer>();
@@ -61,16 +63,17 @@ export class StreamConsumers implements StreamPart {
   /** The stream takes messages: before it nobody is given any. */
   started = false;
 
-  constructor(stream: Stream) {
+  constructor(stream: StreamContext, cluster?: ConsumerCluster) {
+    this.cluster = cluster;
     this.stream = stream;
-    this.filtered = new Sublist(stream.account.js.host.random.below(2 ** 32));
-    this.retention = new Retention(stream, this);
+    this.filtered = new Sublist(stream.host.random.below(2 ** 32));
+    this.retention = new Retention(stream, this, cluster);
   }
 
   /** The stream begins, and with it the consumers that it has. */
   start(): void {
     this.started = true;
-    for (const consumer of this.all) if (consumer.leadership === undefined) consumer.start();
+    for (const consumer of this.all) consumer.serveIfAlone();
     this.onKnown();
   }
 
@@ -85,7 +88,7 @@ export class StreamConsumers implements StreamPart {
     this.retention.sweeps.ask('acked');
     for (const consumer of this.all) {
       abstainWhileLacking(consumer);
-      if (consumer.replica !== undefined && !consumer.decides) continue;
+      if (consumer.replica !== undefined && !consumer.isLeader) continue;
       consumer.count.recount().catch((error) => consumer.complain(error));
     }
   }
@@ -138,7 +141,7 @@ export class StreamConsumers implements StreamPart {
     const named = options.name ?? config.durable_name ?? '';
     const name = named !== '' ? named : (config.name ?? '') || this.newName();
     if (this.byName.has(name) || this.making.has(name)) throw new Error(`consumer ${name} exists`);
-    const createdNs = options.createdNs ?? this.stream.account.js.host.clock.nowNs();
+    const createdNs = options.createdNs ?? this.stream.host.clock.nowNs();
     this.making.set(name, config);
     try {
       await this.ending.get(name);
@@ -159,7 +162,7 @@ export class StreamConsumers implements StreamPart {
       ...parts,
       store,
       retention: this.retention,
-      onUnused: (unused) => this.onUnused(unused),
+      consumers: this,
     });
     if (store !== undefined) store.encode = () => consumer.encodeState();
     const release = consumer.hold();
@@ -172,15 +175,16 @@ export class StreamConsumers implements StreamPart {
       if (options.recovering !== true) await store?.destroy();
       throw error;
     }
-    if (this.started) consumer.start();
+    consumer.serveIfAlone();
     release();
     const isNew = options.recovering !== true && options.state === undefined;
     if (isNew) consumer.events.created();
     return consumer;
   }
 
-  private onUnused(consumer: Consumer): void {
-    if (consumer.isAssigned) consumer.account.js.consumerCluster?.onUnused(consumer);
+  /** Nobody used it for its inactive threshold. */
+  onUnused(consumer: Consumer): void {
+    if (consumer.isAssigned) this.cluster?.onUnused(consumer);
     else void this.delete(consumer).catch(() => {});
   }
 
@@ -197,7 +201,7 @@ export class StreamConsumers implements StreamPart {
     if (config.mem_storage === true || stream.storage === 'memory') {
       return new MemoryConsumerStore(js.committer);
     }
-    return openConsumerStore(js.storeParts(account, stream.name), {
+    return openConsumerStore(account.storeParts(stream.name), {
       consumer: name,
       definition: recovering === true ? undefined : definitionJson(name, createdNs, config),
       onDamage: (report) => this.stream.onDamage(report),
@@ -209,7 +213,7 @@ export class StreamConsumers implements StreamPart {
     const recovered = options.state ?? kept?.recovered;
     if (recovered !== undefined && !startsAnew(consumer.config, recovered)) {
       useState(consumer.state, recovered);
-      if (consumer.decides) await this.fit(consumer, options);
+      if (consumer.isLeader) await this.fit(consumer, options);
     } else {
       if (this.stream.replica !== undefined) await streamCaughtUp(this.stream);
       const { store } = this.stream;
@@ -281,7 +285,7 @@ export class StreamConsumers implements StreamPart {
   private add(consumer: Consumer): void {
     this.byName.set(consumer.name, consumer);
     this.all.add(consumer);
-    if (!consumer.decides) this.retention.sweeps.unsettled.add(consumer);
+    if (!consumer.isLeader) this.retention.sweeps.unsettled.add(consumer);
     this.enterIndex(consumer);
   }
 
@@ -320,10 +324,10 @@ export class StreamConsumers implements StreamPart {
 
   /** Does a consumer that gets this subject still need the message? */
   anyNeeds({ sequence, buffer, subjectStart, subjectEnd }: StoredMsg): boolean {
-    for (const consumer of this.unfiltered) if (consumer.kept.needs(sequence)) return true;
+    for (const consumer of this.unfiltered) if (consumer.committed.needs(sequence)) return true;
     if (this.filtered.count === 0) return false;
     for (const { owner } of this.filtered.match(buffer, subjectStart, subjectEnd).plain.subs) {
-      if ((owner as Consumer).kept.needs(sequence)) return true;
+      if ((owner as Consumer).committed.needs(sequence)) return true;
     }
     return false;
   }
@@ -360,13 +364,12 @@ export class StreamConsumers implements StreamPart {
   }
 
   onLeader(leads: boolean): void {
-    const isClustered = this.stream.account.js.consumerCluster !== undefined;
-    if (leads && isClustered) this.retention.sweeps.ask('acked');
+    if (leads && this.cluster !== undefined) this.retention.sweeps.ask('acked');
   }
 
   onCommitted(): void {
     this.retention.sweeps.onCommitted();
-    deliveryTurns(this.stream.account.js.host).run();
+    deliveryTurns(this.stream.host).run();
   }
 
   onFailed(): void {
@@ -386,17 +389,17 @@ export class StreamConsumers implements StreamPart {
     const { firstSequence, lastSequence } = this.stream.store.state();
     for (const consumer of this.all) {
       const { filters } = consumer.settings;
-      if (filter === '') consumer.onPurged(firstSequence);
+      if (filter === '') consumer.leader?.onPurged(firstSequence);
       else if (isInside(consumer)) {
-        consumer.onPurged(left === 0 ? lastSequence + 1 : left);
+        consumer.leader?.onPurged(left === 0 ? lastSequence + 1 : left);
       } else if (filters.some((one) => isSubsetMatch(one, filter) || isSubsetMatch(filter, one))) {
-        consumer.onPurged(firstSequence);
+        consumer.leader?.onPurged(firstSequence);
       }
     }
   }
 
   onConfig(): void {
-    for (const consumer of this.all) consumer.signal();
+    for (const consumer of this.all) consumer.leader?.signal();
   }
 
   async stop(deleted: boolean): Promise<void> {
@@ -409,7 +412,7 @@ export class StreamConsumers implements StreamPart {
     for (const consumer of consumers) {
       this.forget(consumer);
       if (deleted) consumer.events.deleted();
-      else if (this.stream.account.life.isClosed) consumer.pull?.sayShutdown();
+      else if (this.stream.account.life.isClosed) consumer.leader?.pull?.sayShutdown();
       consumer.stop(deleted);
     }
     if (deleted) await Promise.allSettled(groups.map((group) => group.destroy()));

@@ -7,8 +7,9 @@
  * - **closed**: changes that have begun come to their end, waiting ones are refused, and no others begin. Then the
  *   streams stop. Only after that the files are free for the next account of that name.
  */
-import { ChangeLane } from './change-lane.ts';
+
 import { apiError } from '../errors/error-table.ts';
+import { ChangeLane } from './change-lane.ts';
 
 /** Requests that wait for the streams of one account, and what they hold. */
 export const waitingMax = 1000;

@@ -1,12 +1,13 @@
 /**
  * What JetStream tells about itself in an account, under `$JS.EVENT.`: built only when somebody listens.
  */
+
 import { Buffer } from 'node:buffer';
 import type { Account } from '../../account/account.ts';
 import { goJson } from '../../base/go-json.ts';
 import { InternalClient } from '../../deliver/internal-client.ts';
 import { wireSubject } from '../../subject/tokens.ts';
-import type { JetStream } from '../local/jetstream.ts';
+import type { JetStreamContext } from './jetstream-context.ts';
 
 const prefix = 'io.nats.jetstream.advisory.v1.';
 
@@ -21,10 +22,10 @@ export const advisoryTypes = {
 } as const;
 
 export class Advisories {
-  private readonly js: JetStream;
+  private readonly js: JetStreamContext;
   private readonly client: InternalClient;
 
-  constructor(js: JetStream, account: Account) {
+  constructor(js: JetStreamContext, account: Account) {
     this.js = js;
     this.client = new InternalClient(js.host.deliverer, account);
   }

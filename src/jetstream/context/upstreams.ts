@@ -2,8 +2,21 @@
  * All mirrors and sources of this server. When a stream is created, those that wait for one of its name, or read from
  * a deleted one of that name, are woken and need not ask again and again.
  */
-import type { Stream } from '../local/stream.ts';
-import type { Upstream } from '../sourcing/upstream.ts';
+import type { StreamSource } from '../config/stream-config.ts';
+
+/** A mirror or a source (sourcing/upstream.ts). */
+interface Upstream {
+  readonly rules: { readonly source: StreamSource };
+  readonly stream: Named;
+  /** Asks for its consumer now. */
+  hurry(): void;
+}
+
+/** The account is only compared. */
+interface Named {
+  readonly name: string;
+  readonly account: object;
+}
 
 export class Upstreams {
   private readonly byName = new Map<string, Set<Upstream>>();
@@ -23,7 +36,7 @@ export class Upstreams {
   }
 
   /** The stream is there, perhaps anew. An external API may lead to any account. */
-  onStream({ name, account }: Pick<Stream, 'name' | 'account'>): void {
+  onStream({ name, account }: Named): void {
     for (const upstream of this.byName.get(name) ?? []) {
       const { external } = upstream.rules.source;
       if (external !== undefined || upstream.stream.account === account) upstream.hurry();

@@ -3,44 +3,14 @@
  * max_bytes of streams reserve of them.
  */
 
-import { unlimitedAccountJetStream } from '../../options/account-jetstream-block.ts';
-import type { AccountJetStreamOptions } from '../../options/types.ts';
+import type { StreamConfig } from '../config/stream-config.ts';
+import type { SelectedLimits } from '../context/account-tiers.ts';
+import { limitsFor, selectLimits } from '../context/account-tiers.ts';
 import type { ApiError } from '../errors/api-error.ts';
 import { apiError } from '../errors/error-table.ts';
 import type { JetStream } from './jetstream.ts';
 import type { JsAccount } from './js-account.ts';
 import { reservedOfServer } from './reserved-of-server.ts';
-import type { StreamConfig } from '../config/stream-config.ts';
-
-export interface SelectedLimits {
-  readonly limits: AccountJetStreamOptions;
-  /** '' when the account has no tiers. */
-  readonly tier: string;
-}
-
-const unlimited = unlimitedAccountJetStream();
-
-export function tierName(replicas: number): string {
-  return `R${replicas === 0 ? 1 : replicas}`;
-}
-
-/** Undefined: the account has tiers, and none for this number of replicas. */
-export function selectLimits({ account }: JsAccount, replicas: number): SelectedLimits | undefined {
-  const { spec } = account;
-  if (spec?.jetstreamTiers === undefined) {
-    return { limits: spec?.jetstream ?? unlimited, tier: '' };
-  }
-  const tier = tierName(replicas);
-  const limits = spec.jetstreamTiers.get(tier);
-  return limits && { limits, tier };
-}
-
-/** Throws JSNoLimits. */
-export function limitsFor(account: JsAccount, replicas: number): SelectedLimits {
-  const selected = selectLimits(account, replicas);
-  if (selected === undefined) throw apiError('JSNoLimits');
-  return selected;
-}
 
 /** What `max_bytes` of a stream counts: without tiers each replica counts. */
 export function reservationOf(tier: string, replicas: number, bytes: bigint): bigint {
@@ -118,7 +88,7 @@ export function checkLimits(
   const counted = reservationOf(tier, config.num_replicas, wantedBytes(config));
   if (ofAccount >= 0n && reserved + counted > ofAccount) throw noRoomFor(config);
   // In a cluster the servers that get the stream look for themselves.
-  if (account.js.cluster === undefined) checkServerRoom(account.js, config);
+  if (!account.js.isClustered) checkServerRoom(account.js, config);
 }
 
 /** Whether this server can reserve max_bytes for one more stream. Throws ApiError. */

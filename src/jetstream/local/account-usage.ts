@@ -1,12 +1,13 @@
 /** What an account uses of JetStream, and whether its next message still fits. */
+
 import type { AccountSpec } from '../../account/account-spec.ts';
-import { selectLimits, tierName } from './account-limits.ts';
+import type { StorageType, StreamConfig } from '../config/stream-config.ts';
+import type { StoringStream } from '../context/account-context.ts';
+import { selectLimits, tierName } from '../context/account-tiers.ts';
 import type { ApiError } from '../errors/api-error.ts';
 import { apiError } from '../errors/error-table.ts';
-import type { JsAccount } from './js-account.ts';
 import { commitFailed } from '../stream/publish-errors.ts';
-import type { Stream } from './stream.ts';
-import type { StorageType, StreamConfig } from '../config/stream-config.ts';
+import type { JsAccount } from './js-account.ts';
 
 /** Bytes and counts of streams and consumers. */
 export interface Usage {
@@ -56,17 +57,17 @@ export class AccountUsage {
    * Hot. Why a message of so many bytes may not be stored; undefined: it may. What waits for the disk counts. As in
    * nats-server the message that goes over the limit of the server is the last one that is taken.
    */
-  mayStore(stream: Stream, bytes: number): ApiError | undefined {
+  mayStore(stream: StoringStream, bytes: number): ApiError | undefined {
     return this.problem(stream, stream.store.stagedBytes, bytes, 0);
   }
 
   /** The same for all that a backup brings, which must fit as a whole. */
-  mayRestore(stream: Stream, bytes: number): ApiError | undefined {
+  mayRestore(stream: StoringStream, bytes: number): ApiError | undefined {
     return this.problem(stream, stream.store.stagedBytes, bytes, bytes);
   }
 
   private problem(
-    { config }: Stream,
+    { config }: StoringStream,
     staged: number,
     ofAccount: number,
     ofServer: number,

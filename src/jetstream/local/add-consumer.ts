@@ -2,10 +2,10 @@
  * Makes or changes a consumer as a request asks: the defaults, every rule, and then the consumer itself. Nothing
  * is awaited between the checks and the moment from which the consumer is among the stream's.
  */
+
 import { parseRfc3339, rfc3339 } from '../../base/rfc3339.ts';
 import type { ConsumerState } from '../../store/format/consumer-state.ts';
 import { wireSubject } from '../../subject/tokens.ts';
-import { ApiError } from '../errors/api-error.ts';
 import { byteLength, nameMax } from '../config/asset-names.ts';
 import { checkConsumerConfig } from '../config/check-consumer-config.ts';
 import {
@@ -14,13 +14,15 @@ import {
   type Neighbour,
 } from '../config/check-consumer-room.ts';
 import { checkConsumerUpdate, sameConsumerConfig } from '../config/check-consumer-update.ts';
+import type { ConsumerConfig } from '../config/consumer-config.ts';
 import { setConsumerDefaults } from '../config/consumer-defaults.ts';
-import { type ConsumerRules, consumerRules } from '../config/consumer-rules.ts';
+import type { ConsumerRules } from '../config/consumer-rules.ts';
 import { consumerConfigOf } from '../config/decode-config.ts';
+import type { Consumer } from '../consumer/consumer.ts';
+import { consumerRules } from '../context/account-tiers.ts';
+import { ApiError } from '../errors/api-error.ts';
 import { apiError } from '../errors/error-table.ts';
 import type { Stream } from './stream.ts';
-import type { Consumer } from '../consumer/consumer.ts';
-import type { ConsumerConfig } from '../config/consumer-config.ts';
 
 /** '' makes what is not there and changes what is. */
 export type ConsumerAction = 'create' | 'update' | '';
@@ -94,19 +96,23 @@ export async function addConsumer(stream: Stream, wish: ConsumerWish): Promise<C
   });
   const consumer = consumers.get(config.durable_name ?? config.name ?? '');
   if (consumer === undefined) return makeConsumer(stream, config, wish.restored);
-  await updateConsumer(consumer, config);
+  await updateConsumer(stream, consumer, config);
   if (config.sourcing) await consumer.reset(0n);
   return consumer;
 }
 
 /** The configuration takes effect, durably. The time of a pause is kept in UTC. */
-export async function updateConsumer(consumer: Consumer, config: ConsumerConfig): Promise<void> {
+export async function updateConsumer(
+  stream: Stream,
+  consumer: Consumer,
+  config: ConsumerConfig,
+): Promise<void> {
   const { pause_until } = config;
   const ns = pause_until === undefined ? undefined : parseRfc3339(pause_until);
   const utc = ns === undefined ? pause_until : rfc3339(ns);
   const next = consumerConfigOf({ ...config, pause_until: utc });
   if (consumer.closed) throw apiError('JSConsumerDoesNotExist');
-  await consumer.stream.consumers.update(consumer, next);
+  await stream.consumers.update(consumer, next);
 }
 
 async function makeConsumer(
@@ -116,14 +122,14 @@ async function makeConsumer(
 ): Promise<Consumer> {
   try {
     const consumer = await stream.consumers.create(config, restored);
-    if (config.sourcing && consumer.decides) await consumer.reset(0n);
+    if (config.sourcing && consumer.isLeader) await consumer.reset(0n);
     return consumer;
   } catch (error) {
     if (error instanceof ApiError) throw error;
     const { account } = stream;
     const { message } = error as Error;
     const named = `${account.name} > ${stream.name} > ${config.durable_name ?? ''}`;
-    account.js.host.logger.warn(`Consumer create failed for '${named}': ${message}`);
+    account.host.logger.warn(`Consumer create failed for '${named}': ${message}`);
     throw apiError('JSConsumerCreate', 'error creating store for consumer');
   }
 }

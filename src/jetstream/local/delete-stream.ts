@@ -1,7 +1,7 @@
 /** How a stream ends for good. */
 import { errorText } from '../../base/error-text.ts';
-import { reopenStream } from './recover-account.ts';
 import { prepareCleanup } from '../sourcing/consumer-cleanup.ts';
+import { reopenStream } from './recover-account.ts';
 import type { Stream } from './stream.ts';
 
 /**
@@ -10,7 +10,7 @@ import type { Stream } from './stream.ts';
  */
 export async function deleteStream(stream: Stream): Promise<void> {
   const { account, name } = stream;
-  const { disk, directory } = account.js.storeParts(account, name);
+  const { disk, directory } = account.storeParts(name);
   const cleanUp = prepareCleanup(stream);
   account.streams.delete(name);
   try {
@@ -22,7 +22,7 @@ export async function deleteStream(stream: Stream): Promise<void> {
     }
     // It is gone; a start removes the rest of its files.
     const label = `'${account.name} > ${name}'`;
-    account.js.host.logger.warn(`Files of stream ${label} are left: ${errorText(error)}`);
+    account.host.logger.warn(`Files of stream ${label} are left: ${errorText(error)}`);
   }
   cleanUp();
 }

@@ -4,11 +4,11 @@
  * Streams with one replica are served: their server is the only one that knows them.
  */
 import { namesIn } from '../../platform/read-if-there.ts';
+import type { StreamConfig } from '../config/stream-config.ts';
 import { commitFile } from '../context/commit-file.ts';
+import { decodeOwner, encodeOwner, ownerFileName } from '../context/owner-file.ts';
 import type { JetStream } from './jetstream.ts';
 import type { JsAccount } from './js-account.ts';
-import { decodeOwner, encodeOwner, ownerFileName } from '../context/owner-file.ts';
-import type { StreamConfig } from '../config/stream-config.ts';
 
 /** The system account of the cluster may have had any name. */
 async function hasRaftGroups({ host: { disk }, storeDir }: JetStream): Promise<boolean> {
@@ -43,7 +43,7 @@ export class HeldReplicas {
       );
     }
     // Somebody has copied it here. If it goes back, the cluster must know that it may have changed.
-    const path = `${js.storeParts(account, name).path}/${ownerFileName}`;
+    const path = `${account.storeParts(name).path}/${ownerFileName}`;
     if (!(await commitFile(js.committer, path, encodeOwner('detached'))))
       throw new Error('it is a replica of a cluster, and could not be detached from it');
   }

@@ -14,13 +14,13 @@ import type { Timer } from '../../platform/clock.ts';
 import type { Committer } from '../../store/committer.ts';
 import { BlockCache } from '../../store/file/block-cache.ts';
 import type { FileStoreParts, StoreEncryption } from '../../store/file/store-parts.ts';
-import { ApiListener, type ApiRequest } from './api-listener.ts';
-import type { JetStreamCluster } from '../meta/jetstream-cluster.ts';
-import { configuredKeys } from './configured-keys.ts';
-import type { ConsumerCluster } from '../consumer/consumer-cluster.ts';
+import type { JetStreamContext } from '../context/jetstream-context.ts';
 import type { JetStreamHost } from '../context/jetstream-host.ts';
-import { JsAccount } from './js-account.ts';
 import { Upstreams } from '../context/upstreams.ts';
+import { ApiListener, type ApiRequest } from './api-listener.ts';
+import type { ClusterHooks } from './cluster-hooks.ts';
+import { configuredKeys } from './configured-keys.ts';
+import { JsAccount } from './js-account.ts';
 import { StreamTurns } from './stream-turns.ts';
 
 const warningsEveryMs = 10_000;
@@ -37,7 +37,7 @@ export interface UnservedStream {
 
 const measureEveryMs = 1000;
 
-export class JetStream {
+export class JetStream implements JetStreamContext {
   readonly host: JetStreamHost;
   readonly committer: Committer;
   /** `<store_dir>/jetstream`. */
@@ -46,9 +46,8 @@ export class JetStream {
   /** By name: what was there before, or was removed, still has files. Never rejects. */
   private readonly leaving = new Map<string, Promise<void>>();
   readonly turns = new StreamTurns();
-  /** These two in a cluster; set before streams are recovered. */
-  cluster: JetStreamCluster | undefined;
-  consumerCluster: ConsumerCluster | undefined;
+  /** Set before streams are recovered. */
+  cluster: ClusterHooks | undefined;
   readonly upstreams = new Upstreams();
   /** What lies in the store directory of accounts without JetStream. */
   unserved: readonly UnservedStream[] = [];
@@ -122,6 +121,10 @@ export class JetStream {
     return true;
   }
 
+  get isClustered(): boolean {
+    return this.cluster !== undefined;
+  }
+
   get domain(): string {
     return this.host.options.jetstream.domain;
   }
@@ -143,7 +146,7 @@ export class JetStream {
     if (this.closing) throw new Error('JetStream is being closed');
     const added = new JsAccount(this, account);
     this.accounts.set(account.name, added);
-    this.cluster?.usage.follow(account.name);
+    this.cluster?.onAccountChange(account.name);
     return added;
   }
 
@@ -153,7 +156,7 @@ export class JetStream {
     if (account === undefined) return this.left(name);
     this.accounts.delete(name);
     const closed = account.close();
-    this.cluster?.usage.follow(name);
+    this.cluster?.onAccountChange(name);
     return this.afterLeft(name, () => closed);
   }
 
@@ -201,7 +204,7 @@ export class JetStream {
   }
 
   /** What the file store of a stream is given. */
-  storeParts(account: JsAccount, stream: string): FileStoreParts {
+  storePartsOf(account: JsAccount, stream: string): FileStoreParts {
     const { disk, clock, timers, scheduler, random } = this.host;
     const path = `${account.directory}/streams/${stream}`;
     return {

@@ -2,29 +2,32 @@
  * JetStream in one account: its streams, its limits and usage, and its voice: what streams and consumers
  * publish goes out in the account they belong to.
  */
+
 import type { Account } from '../../account/account.ts';
 import { errorText } from '../../base/error-text.ts';
 import { goJson } from '../../base/go-json.ts';
 import { Nuid } from '../../base/nuid.ts';
 import { InternalClient } from '../../deliver/internal-client.ts';
 import { StoredDelivery } from '../../deliver/stored-delivery.ts';
-import type { StoreEncryption } from '../../store/file/store-parts.ts';
+import type { FileStoreParts, StoreEncryption } from '../../store/file/store-parts.ts';
 import type { DamageReport } from '../../store/stream-store.ts';
 import { isValidLiteralSubject } from '../../subject/validate.ts';
+import type { StreamCheckContext } from '../config/check-stream-config.ts';
+import type { StreamConfig } from '../config/stream-config.ts';
+import type { AccountContext, StoringStream } from '../context/account-context.ts';
 import { AccountLife } from '../context/account-life.ts';
+import { InterestWatch } from '../context/interest-watch.ts';
+import type { JetStreamHost } from '../context/jetstream-host.ts';
+import type { ApiError } from '../errors/api-error.ts';
+import { ConsumerCleanups } from '../sourcing/consumer-cleanup.ts';
 import { maxBytesOf } from './account-limits.ts';
 import { AccountUsage } from './account-usage.ts';
-import type { ApiError } from '../errors/api-error.ts';
-import type { RestoreSession } from '../backup/restore-session.ts';
-import type { StreamCheckContext } from '../config/check-stream-config.ts';
-import { InterestWatch } from '../context/interest-watch.ts';
 import type { JetStream } from './jetstream.ts';
-import { ConsumerCleanups } from '../sourcing/consumer-cleanup.ts';
 import type { Stream } from './stream.ts';
-import type { StreamConfig } from '../config/stream-config.ts';
 
-export class JsAccount {
+export class JsAccount implements AccountContext {
   readonly js: JetStream;
+  readonly host: JetStreamHost;
   readonly account: Account;
   readonly life = new AccountLife();
   /** What its limits promise is taken from what the server has. */
@@ -43,7 +46,7 @@ export class JsAccount {
   /** Streams that passed every check and are not there yet: their names, subjects and bytes are taken. */
   readonly making = new Map<string, StreamConfig>();
   readonly cleanups = new ConsumerCleanups();
-  readonly restores = new Set<RestoreSession>();
+  readonly restores = new Set<{ cancel(): Promise<void> }>();
   /** Names of streams of which something has come in a restore. */
   readonly restoring = new Set<string>();
   /** Backups under way. */
@@ -56,6 +59,7 @@ export class JsAccount {
 
   constructor(js: JetStream, account: Account) {
     this.js = js;
+    this.host = js.host;
     this.account = account;
     this.client = new InternalClient(js.host.deliverer, account, true);
     this.delivery = new StoredDelivery(js.host.deliverer, account);
@@ -73,16 +77,20 @@ export class JsAccount {
     return this.js.encryptionOf(this);
   }
 
+  storeParts(stream: string): FileStoreParts {
+    return this.js.storePartsOf(this, stream);
+  }
+
   /** Why a record of so many bytes may not be stored; undefined: it may. */
-  mayStore(stream: Stream, bytes: number): ApiError | undefined {
+  mayStore(stream: StoringStream, bytes: number): ApiError | undefined {
     return this.usage.mayStore(stream, bytes);
   }
 
   /** What checks of configurations ask about. */
   checkContext(): StreamCheckContext {
     return {
-      random: this.js.host.random,
-      duplicatesMaxNs: this.js.host.options.jetstream.limits.duplicatesNs,
+      random: this.host.random,
+      duplicatesMaxNs: this.host.options.jetstream.limits.duplicatesNs,
       stream: (name) => this.configOf(name),
       maxBytes: (config) => maxBytesOf(this, config),
     };
@@ -91,7 +99,7 @@ export class JsAccount {
   /** As it is, or is about to be, on whatever server. */
   configOf(name: string): StreamConfig | undefined {
     const { cluster } = this.js;
-    if (cluster !== undefined) return cluster.meta.proposed.stream(this.name, name)?.config;
+    if (cluster !== undefined) return cluster.streamConfig(this.name, name);
     return this.making.get(name) ?? this.streams.get(name)?.config;
   }
 
@@ -99,7 +107,7 @@ export class JsAccount {
   *configs(): Generator<StreamConfig> {
     const { cluster } = this.js;
     if (cluster === undefined) yield* this.configsHere();
-    else for (const { config } of cluster.meta.proposed.streams(this.name)) yield config;
+    else yield* cluster.streamConfigs(this.name);
   }
 
   *configsHere(): Generator<StreamConfig> {
@@ -129,7 +137,7 @@ export class JsAccount {
 
   /** A small file beside a stream's definition, such as sources.db; undefined when it is not there. */
   async readSideFile(stream: string, name: string): Promise<Buffer | undefined> {
-    const { directory, disk } = this.js.storeParts(this, stream);
+    const { directory, disk } = this.storeParts(stream);
     try {
       return await disk.readFile(`${directory}/${name}`);
     } catch (error) {
@@ -140,7 +148,7 @@ export class JsAccount {
 
   /** Replaces it by a temporary file; rejects with the disk's error. */
   async writeSideFile(stream: string, name: string, bytes: Buffer): Promise<void> {
-    const { directory, disk } = this.js.storeParts(this, stream);
+    const { directory, disk } = this.storeParts(stream);
     const path = `${directory}/${name}`;
     await disk.writeFile(`${path}.tmp`, bytes, 0o600);
     await disk.rename(`${path}.tmp`, path);
@@ -149,7 +157,7 @@ export class JsAccount {
   onDamage(stream: Stream, report: DamageReport): void {
     const { file, what, quarantine } = report;
     const aside = quarantine === undefined ? '' : `, kept in ${quarantine}`;
-    this.js.host.logger.error(
+    this.host.logger.error(
       `JetStream stream '${this.name} > ${stream.name}': ${what} in ${file}${aside}`,
     );
   }

@@ -14,11 +14,11 @@ import { type FoundStore, findStreams } from '../../store/consumer/find-stores.t
 import { supportsRequiredLevel } from '../config/asset-metadata.ts';
 import { streamConfigShape } from '../config/config-shapes.ts';
 import { streamConfigOf } from '../config/decode-config.ts';
-import { recoverConsumers } from './recover-consumers.ts';
+import type { StreamConfig } from '../config/stream-config.ts';
 import { HeldReplicas } from './held-replicas.ts';
 import type { JsAccount } from './js-account.ts';
+import { recoverConsumers } from './recover-consumers.ts';
 import type { Stream } from './stream.ts';
-import type { StreamConfig } from '../config/stream-config.ts';
 import { begin, openStream, prepareStream } from './stream-life.ts';
 
 const definitionShape: GoShape = {
@@ -82,7 +82,7 @@ async function recoverStream(
   held?: HeldReplicas,
 ): Promise<Stream | undefined> {
   if (account.life.isClosed) return undefined;
-  const { logger, clock } = account.js.host;
+  const { logger, clock } = account.host;
   const label = `'${account.name} > ${name}'`;
   let stream: Stream | undefined;
   try {
@@ -116,7 +116,7 @@ export async function reopenStream({ account, config, createdNs, name }: Stream)
 }
 
 function setOffline(account: JsAccount, stream: string, { message }: Error): void {
-  account.js.host.logger.warn(`Stream '${account.name} > ${stream}' is offline: ${message}`);
+  account.host.logger.warn(`Stream '${account.name} > ${stream}' is offline: ${message}`);
   account.offline.set(stream, message);
 }
 

@@ -24,11 +24,12 @@ import { type FoundStore, findConsumers } from '../../store/consumer/find-stores
 import { supportsRequiredLevel } from '../config/asset-metadata.ts';
 import { checkConsumerConfig } from '../config/check-consumer-config.ts';
 import { consumerConfigShape } from '../config/config-shapes.ts';
-import { setConsumerDefaults } from '../config/consumer-defaults.ts';
-import { type ConsumerRules, consumerRules } from '../config/consumer-rules.ts';
-import { consumerConfigOf } from '../config/decode-config.ts';
-import type { Stream } from './stream.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
+import { setConsumerDefaults } from '../config/consumer-defaults.ts';
+import type { ConsumerRules } from '../config/consumer-rules.ts';
+import { consumerConfigOf } from '../config/decode-config.ts';
+import { consumerRules } from '../context/account-tiers.ts';
+import type { Stream } from './stream.ts';
 
 const definitionShape: GoShape = {
   name: 'FileConsumerInfo',
@@ -50,7 +51,7 @@ export async function recoverConsumers(stream: Stream): Promise<void> {
   const { account, config, consumers } = stream;
   const { host } = account.js;
   if (config.storage !== 'file') return;
-  const { directory } = account.js.storeParts(account, stream.name);
+  const { directory } = account.storeParts(stream.name);
   const parts = { disk: host.disk, random: host.random, encryption: account.encryption };
   const found = await findConsumers(parts, directory, stream.name);
   if (found.length > 0) {
@@ -73,7 +74,7 @@ async function stopStream(stream: Stream, reason: string): Promise<never> {
 /** Why the stream must not start. */
 async function recoverOne(stream: Stream, found: FoundStore): Promise<string | undefined> {
   const label = `'${stream.account.name} > ${stream.name} > ${found.name}'`;
-  const { logger } = stream.account.js.host;
+  const { logger } = stream.host;
   const offline = (reason: string): void => {
     logger.warn(`Consumer ${label} is offline: ${reason}`);
     stream.consumers.offline.set(found.name, reason);
@@ -134,6 +135,6 @@ function warnOfRules(stream: Stream, config: ConsumerConfig, label: string): voi
     checkConsumerConfig(config, rules);
   } catch (error) {
     const { message } = error as Error;
-    stream.account.js.host.logger.warn(`Consumer ${label} would be refused now: ${message}`);
+    stream.host.logger.warn(`Consumer ${label} would be refused now: ${message}`);
   }
 }

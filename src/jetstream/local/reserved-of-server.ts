@@ -1,5 +1,5 @@
-import type { JetStream } from './jetstream.ts';
 import type { StorageType, StreamConfig } from '../config/stream-config.ts';
+import type { JetStream } from './jetstream.ts';
 
 /** What max_bytes of all streams reserve of the server. */
 export function reservedOfServer(js: JetStream, storage: StorageType): bigint {

@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { unlimitedAccountJetStream } from '../../options/account-jetstream-block.ts';
 import type { AccountJetStreamOptions } from '../../options/types.ts';
-import { checkNewStreamLimits } from './account-limits.ts';
 import { ApiWorld } from '../api/api-world.ts';
-import { ApiError } from '../errors/api-error.ts';
 import { streamConfigOf } from '../config/decode-config.ts';
-import { checkStreamCreate, checkStreamUpdate } from './stream-changes.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
+import { ApiError } from '../errors/api-error.ts';
+import { checkNewStreamLimits } from './account-limits.ts';
+import { checkStreamCreate, checkStreamUpdate } from './stream-changes.ts';
 import { createStream } from './stream-life.ts';
 
 type Given = Partial<StreamConfig>;

@@ -8,13 +8,6 @@ import { subjectsCollide } from '../../subject/match.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import { SubjectTransform, TransformError } from '../../subject/transform.ts';
 import { isValidSubject } from '../../subject/validate.ts';
-import {
-  checkLimits,
-  limitsFor,
-  reservationOf,
-  reservedByOthers,
-  selectLimits,
-} from './account-limits.ts';
 import { copyLevel } from '../config/asset-metadata.ts';
 import type { Neighbour } from '../config/check-consumer-room.ts';
 import {
@@ -24,10 +17,12 @@ import {
   invalidConfig,
 } from '../config/check-stream-config.ts';
 import { streamConfigOf } from '../config/decode-config.ts';
+import type { StreamConfig, StreamSource } from '../config/stream-config.ts';
+import { limitsFor, selectLimits } from '../context/account-tiers.ts';
 import { apiError } from '../errors/error-table.ts';
+import { checkLimits, reservationOf, reservedByOthers } from './account-limits.ts';
 import type { JsAccount } from './js-account.ts';
 import type { Stream } from './stream.ts';
-import type { StreamConfig, StreamSource } from '../config/stream-config.ts';
 
 /** The configuration to create the stream with, or the stream that is there and has the same. Throws ApiError. */
 export function checkStreamCreate(
@@ -84,7 +79,7 @@ function checkFilter(account: JsAccount, source: StreamSource, kind: 'mirror' | 
   for (const { src, dest } of transforms) {
     try {
       SubjectTransform.create(wireSubject(src), wireSubject(dest), {
-        random: account.js.host.random,
+        random: account.host.random,
       });
     } catch (error) {
       if (!(error instanceof TransformError)) throw error;
@@ -138,7 +133,7 @@ function checkWhatMayChange({ account, config: old }: KnownStream, config: Strea
   if (config.name !== old.name) {
     throw invalidConfig('stream configuration name must match original');
   }
-  if (config.num_replicas > 1 && account.js.cluster === undefined)
+  if (config.num_replicas > 1 && !account.js.isClustered)
     throw apiError('JSStreamReplicasNotSupported');
   if (config.storage !== old.storage) throw no('change storage type');
   const ofQueue = config.retention === 'workqueue' || old.retention === 'workqueue';

@@ -49,7 +49,7 @@ export async function addDeleted(stream: Stream, state: StreamStateInfo): Promis
 }
 
 async function deletedJson(stream: Stream): Promise<JsonText | undefined> {
-  const turns = workTurns(stream.account.js.host.scheduler);
+  const turns = workTurns(stream.host.scheduler);
   const pieces: string[] = [];
   let next = 1;
   for (let count = 0; count < deletedMax; ) {

@@ -3,9 +3,9 @@ import type { JsonText } from '../../base/go-json.ts';
 import { nanosWithin, secondsOf } from '../../base/nanos.ts';
 import { omitEmpty } from '../../base/omit-empty.ts';
 import { rfc3339, rfc3339Of, zeroTimeText } from '../../base/rfc3339.ts';
+import type { StreamConfig } from '../config/stream-config.ts';
 import type { StreamSourceInfo } from '../sourcing/source-info.ts';
 import type { Stream } from './stream.ts';
-import type { StreamConfig } from '../config/stream-config.ts';
 
 export interface StreamStateInfo {
   messages: number;
@@ -64,9 +64,9 @@ export function streamInfo(stream: Stream, config: StreamConfig): StreamInfo {
     mirror: stream.mirror?.info(),
     sources: omitEmpty(stream.sources.infos()),
     alternates: undefined,
-    ts: rfc3339(stream.account.js.host.clock.nowNs()),
+    ts: rfc3339(stream.host.clock.nowNs()),
   };
-  return stream.account.js.cluster?.infos.complete(stream, info) ?? info;
+  return stream.account.js.cluster?.completeInfo(stream, info) ?? info;
 }
 
 function timeOf(hi: number, lo: number): string {

@@ -12,9 +12,9 @@ import { encodeStreamMeta, openFileStore, writeStreamMeta } from '../../store/fi
 import type { WriteMeta } from '../../store/file/stream-meta.ts';
 import { openMemoryStore } from '../../store/memory/memory-store.ts';
 import type { StreamStore } from '../../store/stream-store.ts';
+import type { StreamConfig } from '../config/stream-config.ts';
 import { StreamConsumers } from '../consumer/stream-consumers.ts';
 import { apiError } from '../errors/error-table.ts';
-import type { JsAccount } from './js-account.ts';
 import { prepareCleanup } from '../sourcing/consumer-cleanup.ts';
 import { Mirror } from '../sourcing/mirror.ts';
 import { SourceTransforms } from '../sourcing/source-transforms.ts';
@@ -23,8 +23,8 @@ import { markDamaged } from '../stream/damage-mark.ts';
 import { DirectGet } from '../stream/direct/direct-get.ts';
 import { StreamIngest } from '../stream/ingest.ts';
 import { IngestRules } from '../stream/ingest-rules.ts';
+import type { JsAccount } from './js-account.ts';
 import { Stream, storeConfigOf } from './stream.ts';
-import type { StreamConfig } from '../config/stream-config.ts';
 
 /** Of a stream that a cluster has assigned. */
 export interface StreamBirth {
@@ -52,7 +52,7 @@ async function makeStream(
   config: StreamConfig,
   birth: StreamBirth,
 ): Promise<Stream> {
-  const { createdNs = account.js.host.clock.nowNs(), begins = true } = birth;
+  const { createdNs = account.host.clock.nowNs(), begins = true } = birth;
   const clear = () => clearPlace(account, config);
   const stream = await openStream(account, config, createdNs, clear).catch(
     async (error: unknown) => {
@@ -64,7 +64,7 @@ async function makeStream(
   try {
     await prepareStream(stream);
     if (config.storage === 'file') {
-      await writeStreamMeta(account.js.storeParts(account, config.name), definitionOf(stream));
+      await writeStreamMeta(account.storeParts(config.name), definitionOf(stream));
     }
     account.making.delete(config.name);
     if (begins) begin(stream);
@@ -81,7 +81,7 @@ async function makeStream(
  */
 export async function clearPlace(account: JsAccount, config: StreamConfig): Promise<void> {
   const { name, storage } = config;
-  const { disk, directory } = account.js.storeParts(account, name);
+  const { disk, directory } = account.storeParts(name);
   if (storage !== 'file' || (await disk.stat(directory)) === undefined) return;
   const names = await disk.readdir(dirname(directory));
   if (!names.includes(name)) {
@@ -97,7 +97,7 @@ async function discard(stream: Stream): Promise<void> {
   if (account.streams.get(name) === stream) account.streams.delete(name);
   await stream.stop(true).catch((error: unknown) => {
     const label = `'${account.name} > ${name}'`;
-    account.js.host.logger.error(
+    account.host.logger.error(
       `Could not remove what was made of stream ${label}: ${errorText(error)}`,
     );
   });
@@ -115,7 +115,7 @@ export async function openStream(
   try {
     stream.countUsage();
     stream.ingest = stream.add(new StreamIngest(stream));
-    stream.consumers = stream.add(new StreamConsumers(stream));
+    stream.consumers = stream.add(new StreamConsumers(stream, account.js.cluster));
     stream.directGet = stream.add(new DirectGet(stream));
     stream.sources = stream.add(new Sources(stream));
     followMirror(stream);
@@ -159,10 +159,10 @@ export function openStore(stream: Stream, clear?: () => Promise<void>): Promise<
     return openMemoryStore({ committer, clock, scheduler }, storeConfigOf(config), stream);
   }
   const parts = {
-    ...account.js.storeParts(account, config.name),
+    ...account.storeParts(config.name),
     committer,
     beforeMending: () => markDamaged(stream),
-    keepsExpired: account.js.cluster !== undefined && config.num_replicas > 1,
+    keepsExpired: account.js.isClustered && config.num_replicas > 1,
   };
   return openFileStore(parts, storeConfigOf(config), stream, clear);
 }
@@ -195,7 +195,7 @@ export async function changeConfig(
   checkParts(stream, config);
   let collect: WriteMeta = () => {};
   if (config.storage === 'file') {
-    const parts = account.js.storeParts(account, config.name);
+    const parts = account.storeParts(config.name);
     collect = await encodeStreamMeta(parts, definitionOf(stream, config));
   }
   // A follower may be passing through configurations of the past.
@@ -220,7 +220,7 @@ export async function changeConfig(
 
 /** Throws for what a part would choke on: once the change is durable it is too late. */
 function checkParts(stream: Stream, config: StreamConfig): void {
-  const { random } = stream.account.js.host;
+  const { random } = stream.host;
   new IngestRules(config, random);
   for (const source of config.sources ?? []) new SourceTransforms(source, random);
 }

@@ -7,7 +7,7 @@
  * (`onStored`), which passes it on: to ingest (acknowledgement, duplicates, republish) and to the consumers
  * (pending counts, delivery). Nothing is told before it is durable.
  *
- * Parts that are made elsewhere hang on the stream by small interfaces (StreamPart), told in the order in
+ * Its parts see it as a StreamContext, and hang on it as StreamParts. They are told in the order in
  * which they were added: ingest first, consumers, then mirrors, sources and direct get.
  */
 
@@ -23,36 +23,21 @@ import type {
   StoreListener,
   StreamStore,
 } from '../../store/stream-store.ts';
-import type { StreamReplica } from '../replication/stream/stream-replica.ts';
+import type { StreamConfig } from '../config/stream-config.ts';
 import type { StreamConsumers } from '../consumer/stream-consumers.ts';
-import type { JsAccount } from './js-account.ts';
+import type { JetStreamHost } from '../context/jetstream-host.ts';
 import type { Mirror } from '../sourcing/mirror.ts';
 import type { Sources } from '../sourcing/sources.ts';
 import { isOfMessages, markDamaged } from '../stream/damage-mark.ts';
 import type { DirectGet } from '../stream/direct/direct-get.ts';
 import type { StreamIngest } from '../stream/ingest.ts';
-import type { StreamConfig } from '../config/stream-config.ts';
+import type { InternalMsg } from '../stream/internal-msg.ts';
+import type { StreamContext, StreamMembership, StreamPart } from '../stream/stream-context.ts';
+import type { JsAccount } from './js-account.ts';
 
-/** What hangs on a stream hears what its store applied. All optional; never called from inside `stage`. */
-export interface StreamPart {
-  onStored?(sequence: number, subject: string, size: number): void;
-  onRemoved?(sequence: number, subject: string, size: number, reason: RemovalReason): void;
-  onMarkerDue?(subject: string, reason: 'MaxAge'): void;
-  /** Everything of a commit was applied: replies may go out, deliveries may begin. */
-  onCommitted?(): void;
-  onFailed?(error: Error): void;
-  /** The configuration changed; `stream.config` is the new one. */
-  onConfig?(old: StreamConfig): void;
-  /** It begins to serve on this server, or ends to. */
-  onLeader?(leads: boolean): void;
-  /** A file of its messages is damaged. */
-  onSuspect?(): void;
-  /** The stream ends: stop timers and subscriptions. `deleted`: for good. */
-  stop?(deleted: boolean): void | Promise<void>;
-}
-
-export class Stream implements StoreListener {
+export class Stream implements StreamContext, StoreListener {
   readonly account: JsAccount;
+  readonly host: JetStreamHost;
   config: StreamConfig;
   /** Nanoseconds since 1970. */
   readonly createdNs: bigint;
@@ -66,7 +51,7 @@ export class Stream implements StoreListener {
   /** What its store writes through. */
   readonly committer: Committer;
   /** While it is a member of a Raft group. */
-  replica: StreamReplica | undefined;
+  replica: StreamMembership | undefined;
   /** It takes messages here: it is alone, or leads its group. */
   leads = false;
   /** Closed or deleted: whoever awaited something looks here before going on. */
@@ -81,6 +66,7 @@ export class Stream implements StoreListener {
 
   constructor(account: JsAccount, config: StreamConfig, createdNs: bigint) {
     this.account = account;
+    this.host = account.host;
     this.config = config;
     this.createdNs = createdNs;
     const { committer, host } = account.js;
@@ -121,6 +107,18 @@ export class Stream implements StoreListener {
     const old = this.config;
     this.config = config;
     for (const part of this.parts) part.onConfig?.(old);
+  }
+
+  publishInternal(msg: InternalMsg): void {
+    this.ingest.publishInternal(msg);
+  }
+
+  hasInterest(subject: string): boolean {
+    return this.consumers.isInterested(subject);
+  }
+
+  onEmptied(): void {
+    this.beginsGiven = true;
   }
 
   /** Removes messages, durably, and moves consumers over them. Resolves with how many. */

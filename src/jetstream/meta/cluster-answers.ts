@@ -1,19 +1,31 @@
 /** Answers to requests that another server may have taken: an assignment says who has asked. */
+
 import { Buffer } from 'node:buffer';
 import { wireSubject } from '../../subject/tokens.ts';
+import type { ApiDispatch } from '../api/dispatch.ts';
+import type { Requester } from '../context/requester.ts';
+import type { ApiRequest } from '../local/api-listener.ts';
+import type { JetStream } from '../local/jetstream.ts';
+import type { JetStreamClusterHost } from './cluster-host.ts';
 import { Delays } from './delays.ts';
-import type { JetStreamCluster } from './jetstream-cluster.ts';
-import { accountOf, type Requester } from './group/assignment.ts';
+import { accountOf } from './group/assignment.ts';
 
 const noPayload = Buffer.alloc(0);
 /** How long an answer waits for a server that hangs: that of the client, and any other. */
 const announcedMs = { own: 1000, others: 100 } as const;
 const withdrawnMs = 500;
 
-export class ClusterAnswers {
-  private readonly cluster: JetStreamCluster;
+interface AnswerParts {
+  readonly js: JetStream;
+  readonly host: Pick<JetStreamClusterHost, 'routesOf'>;
+  readonly delays: Delays;
+  readonly api: { readonly dispatch: Pick<ApiDispatch, 'count' | 'reply'> };
+}
 
-  constructor(cluster: JetStreamCluster) {
+export class ClusterAnswers {
+  private readonly cluster: AnswerParts;
+
+  constructor(cluster: AnswerParts) {
     this.cluster = cluster;
   }
 
@@ -29,6 +41,11 @@ export class ClusterAnswers {
     };
     api.dispatch.count(js.of(account), 'error' in members);
     api.dispatch.reply(request, type, members, header);
+  }
+
+  /** To a request that no handler of the API takes: audited, and not counted. */
+  reply(request: ApiRequest, type: string, members: object): void {
+    this.cluster.api.dispatch.reply(request, type, members);
   }
 
   /**

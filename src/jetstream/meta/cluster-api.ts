@@ -16,12 +16,12 @@ import { msgGet } from '../api/msg-get.ts';
 import { streamInfoApi } from '../api/stream-info.ts';
 import { SystemApi } from '../api/system-api.ts';
 import { ApiError } from '../errors/api-error.ts';
-import { type ApiRequest, apiPrefix } from '../local/api-listener.ts';
 import { apiError } from '../errors/error-table.ts';
+import { type ApiRequest, apiPrefix } from '../local/api-listener.ts';
 import { consumerChanges } from './assign/assign-consumers.ts';
 import { streamChanges } from './assign/assign-streams.ts';
 import { assignedLists } from './assign/assigned-lists.ts';
-import type { JetStreamCluster } from './jetstream-cluster.ts';
+import type { ClusterContext } from './cluster-context.ts';
 import { accountOf } from './group/assignment.ts';
 import { type Addressee, type Duty, dutyFor, suspicionMs } from './who-answers.ts';
 
@@ -39,18 +39,15 @@ const waitingMax = { count: 10_000, bytes: 16 << 20 } as const;
 
 export class ClusterApi {
   readonly dispatch: ApiDispatch;
-  private readonly cluster: JetStreamCluster;
+  private readonly cluster: ClusterContext;
   private readonly system: SystemApi;
   private readonly waiting = { count: 0, bytes: 0 };
 
-  constructor(cluster: JetStreamCluster) {
+  /** `peerApis` take the place of those with which a single server refuses. */
+  constructor(cluster: ClusterContext, peerApis: readonly ApiHandler[]) {
     this.cluster = cluster;
     const own = [streamChanges, consumerChanges, assignedLists].flatMap((of) => of(cluster));
-    this.dispatch = new ApiDispatch(cluster.js, [
-      ...own,
-      ...cluster.peers.handlers,
-      ...apiHandlers,
-    ]);
+    this.dispatch = new ApiDispatch(cluster.js, [...own, ...peerApis, ...apiHandlers]);
     this.system = new SystemApi(cluster.js, this.dispatch);
   }
 

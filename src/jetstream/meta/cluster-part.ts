@@ -1,7 +1,7 @@
 /** How the parts of clustered JetStream hear of what happens. */
 import type { Consumer } from '../consumer/consumer.ts';
-import type { Replica } from '../replication/replica.ts';
 import type { Stream } from '../local/stream.ts';
+import type { Replica } from '../replication/replica.ts';
 import type { Assignment, MetaOp } from './group/assignment.ts';
 
 /** A stream or consumer that runs on this server: the same object for as long as it does. */

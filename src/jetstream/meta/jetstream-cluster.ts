@@ -10,33 +10,36 @@
 import { errorText } from '../../base/error-text.ts';
 import { nameHash } from '../../base/name-hash.ts';
 import { InternalClient } from '../../deliver/internal-client.ts';
+import type { ClusterHooks } from '../local/cluster-hooks.ts';
+import type { JetStream } from '../local/jetstream.ts';
+import { CheckExchange } from '../replication/check/check-exchange.ts';
+import { AccountTransports } from '../replication/driver/account-transports.ts';
 import { RaftGroups } from '../replication/driver/raft-groups.ts';
 import { SubjectTransport } from '../replication/driver/raft-transport.ts';
-import type { JetStream } from '../local/jetstream.ts';
-import { AccountTransports } from '../replication/driver/account-transports.ts';
 import { AssetInfos } from './assets/asset-infos.ts';
 import { LocalAssets } from './assets/local-assets.ts';
 import { MemberRequests } from './assign/member-requests.ts';
-import { CheckExchange } from '../replication/check/check-exchange.ts';
 import { ClusterAnswers } from './cluster-answers.ts';
 import { ClusterApi } from './cluster-api.ts';
+import type { ClusterContext } from './cluster-context.ts';
 import type { JetStreamClusterHost } from './cluster-host.ts';
+import { clusters } from './cluster-of.ts';
 import type { ClusterPart } from './cluster-part.ts';
 import { CrashWatch } from './crash-watch.ts';
 import { Delays } from './delays.ts';
-import { LeaderLog } from './leader-log.ts';
 import { expectedServers, listedServers } from './group/census.ts';
 import { FirstElection } from './group/first-election.ts';
 import { LeaderWait } from './group/leader-wait.ts';
 import { MetaGroup } from './group/meta-group.ts';
+import { LeaderLog } from './leader-log.ts';
 import { ClusterPeers } from './peers/cluster-peers.ts';
 import { Questions } from './questions.ts';
 import { SharedUsage } from './shared-usage.ts';
 
-export class JetStreamCluster {
+export class JetStreamCluster implements ClusterContext {
   readonly js: JetStream;
   readonly host: JetStreamClusterHost;
-  /** The id of this server in all groups. */
+
   readonly self: string;
   readonly system: InternalClient;
   readonly groups: RaftGroups;
@@ -104,9 +107,9 @@ export class JetStreamCluster {
       throw error;
     }
     cluster.peers = new ClusterPeers(cluster);
-    cluster.api = new ClusterApi(cluster);
-    js.cluster = cluster;
-    js.consumerCluster = cluster.assets;
+    cluster.api = new ClusterApi(cluster, cluster.peers.handlers);
+    js.cluster = hooksOf(cluster);
+    clusters.set(js, cluster);
     js.processRequest = (request) => cluster.api.process(request);
     return cluster;
   }
@@ -115,7 +118,6 @@ export class JetStreamCluster {
     return this.host.clusterName;
   }
 
-  /** The folder of all Raft groups, below the store directory. */
   get groupsPath(): string {
     return `${this.js.host.systemAccount.name}/_js_`;
   }
@@ -177,4 +179,25 @@ export class JetStreamCluster {
     this.transports.close();
     this.system.close();
   }
+}
+
+function hooksOf(cluster: JetStreamCluster): ClusterHooks {
+  const { meta, assets, infos, peers, usage } = cluster;
+  return {
+    knowsAll: (stream) => assets.knowsAll(stream),
+    onUnused: (consumer) => assets.onUnused(consumer),
+    streamConfig: (account, stream) => meta.proposed.stream(account, stream)?.config,
+    *streamConfigs(account) {
+      for (const { config } of meta.proposed.streams(account)) yield config;
+    },
+    completeInfo: (stream, info) => infos.complete(stream, info),
+    alternates({ account, name }, client) {
+      const assignment = meta.applied.stream(account.name, name);
+      return assignment && peers.alternates(assignment, client);
+    },
+    consumersOf: (stream) => infos.consumersOf(stream),
+    onAccountChange: (name) => usage.follow(name),
+    stop: () => cluster.stop(),
+    close: () => cluster.close(),
+  };
 }

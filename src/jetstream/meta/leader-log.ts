@@ -1,13 +1,13 @@
 /** Who leads, in the log lines of nats-server. */
+import type { ClusterContext } from './cluster-context.ts';
 import type { ClusterPart, LocalAsset } from './cluster-part.ts';
-import type { JetStreamCluster } from './jetstream-cluster.ts';
 import { labelOf } from './group/assignment.ts';
 
 export class LeaderLog implements ClusterPart {
-  private readonly cluster: JetStreamCluster;
+  private readonly cluster: ClusterContext;
   private metaLeader = '';
 
-  constructor(cluster: JetStreamCluster) {
+  constructor(cluster: ClusterContext) {
     this.cluster = cluster;
   }
 

@@ -2,15 +2,16 @@
  * What accounts use of the whole cluster. Every server tells what it holds: soon after a change, and every few seconds
  * for servers that have started since. So a limit can be passed by what comes in a quarter of a second.
  */
+
 import type { Timer } from '../../platform/clock.ts';
 import type { Subscription } from '../../subject/subscription.ts';
-import { selectLimits, tierName } from '../local/account-limits.ts';
-import { emptyUsage, type Usage, type UsageOfCluster } from '../local/account-usage.ts';
 import { replicasOf } from '../config/consumer-rules.ts';
-import type { JsAccount } from '../local/js-account.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
+import { selectLimits, tierName } from '../context/account-tiers.ts';
+import { emptyUsage, type Usage, type UsageOfCluster } from '../local/account-usage.ts';
+import type { JsAccount } from '../local/js-account.ts';
+import type { ClusterContext } from './cluster-context.ts';
 import type { ClusterPart } from './cluster-part.ts';
-import type { JetStreamCluster } from './jetstream-cluster.ts';
 import {
   decodeUsageReport,
   encodeUsageReport,
@@ -27,12 +28,12 @@ class AccountShares implements UsageOfCluster {
   readonly sub: Subscription;
   /** By the id of the server. */
   readonly reports = new Map<string, UsageReport>();
-  private readonly cluster: JetStreamCluster;
+  private readonly cluster: ClusterContext;
   /** By tier: how much more it held in the cluster than all tiers here, when that was last counted. */
   private readonly beyond = new Map<string, HeldBytes>();
   private told = '';
 
-  constructor(cluster: JetStreamCluster, account: JsAccount) {
+  constructor(cluster: ClusterContext, account: JsAccount) {
     this.cluster = cluster;
     this.account = account;
     this.sub = cluster.system.subscribe(this.subjectOf('*'), (subject, _reply, _header, bytes) => {
@@ -130,11 +131,11 @@ class AccountShares implements UsageOfCluster {
 }
 
 export class SharedUsage implements ClusterPart {
-  private readonly cluster: JetStreamCluster;
+  private readonly cluster: ClusterContext;
   private readonly accounts = new Map<string, AccountShares>();
   private readonly timer: Timer;
 
-  constructor(cluster: JetStreamCluster) {
+  constructor(cluster: ClusterContext) {
     this.cluster = cluster;
     let looks = 0;
     this.timer = cluster.js.host.timers.every(lookEveryMs, () => {

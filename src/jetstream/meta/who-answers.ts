@@ -1,9 +1,10 @@
 /** Every server hears every API request. These rules say what this one does with it. */
+
 import { raftTimes } from '../../raft/rules.ts';
 import type { ApiError } from '../errors/api-error.ts';
 import { apiError } from '../errors/error-table.ts';
 import type { RaftGroup } from '../replication/driver/raft-group.ts';
-import type { JetStreamCluster } from './jetstream-cluster.ts';
+import type { ClusterContext } from './cluster-context.ts';
 import type { Assignment } from './group/assignment.ts';
 
 /** Of a request: whose leader answers. Without a stream the meta leader does. */
@@ -26,7 +27,7 @@ export type Duty =
 
 export const suspicionMs = 500;
 
-export function dutyFor(cluster: JetStreamCluster, { account, stream, consumer }: Addressee): Duty {
+export function dutyFor(cluster: ClusterContext, { account, stream, consumer }: Addressee): Duty {
   const { meta } = cluster;
   if (stream === undefined) return meta.leads ? 'handle' : withoutMetaLeader(cluster);
   const ofStream = meta.proposed.stream(account, stream);
@@ -46,11 +47,11 @@ export function dutyFor(cluster: JetStreamCluster, { account, stream, consumer }
   return withoutMetaLeader(cluster);
 }
 
-function withoutMetaLeader({ meta }: JetStreamCluster): Duty {
+function withoutMetaLeader({ meta }: ClusterContext): Duty {
   return meta.isLeaderless ? { error: apiError('JSClusterNotAvail'), isSuspected: true } : 'none';
 }
 
-function dutyOfMember(cluster: JetStreamCluster, assignment: Assignment): Duty {
+function dutyOfMember(cluster: ClusterContext, assignment: Assignment): Duty {
   const asset = cluster.assets.of(assignment);
   if (asset?.leads) return 'handle';
   const group = asset?.replica?.group;
@@ -66,13 +67,13 @@ function dutyOfMember(cluster: JetStreamCluster, assignment: Assignment): Duty {
   return { error: apiError(name, reason), isSuspected: true };
 }
 
-function isLeaderless({ js, meta }: JetStreamCluster, group: RaftGroup): boolean {
+function isLeaderless({ js, meta }: ClusterContext, group: RaftGroup): boolean {
   const sinceMs = group.hadLeader ? meta.group.openedMs : group.openedMs;
   return group.core.leader === '' && js.host.clock.monotonicMs() - sinceMs > raftTimes.lostQuorum;
 }
 
 /** None of its servers is there. */
-export function isOffline({ peers }: JetStreamCluster, { group }: Assignment): boolean {
+export function isOffline({ peers }: ClusterContext, { group }: Assignment): boolean {
   return group.peers.every((peer) => peers.isOffline(peer));
 }
 

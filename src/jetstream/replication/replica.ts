@@ -1,7 +1,9 @@
 /** A stream or consumer that is a member of a Raft group, as the cluster layer sees it. */
+
 import type { Feature } from '../../base/features.ts';
 import type { InternalClient } from '../../deliver/internal-client.ts';
 import type { PeerId } from '../../raft/words.ts';
+import type { GroupMembership } from '../context/membership.ts';
 import type { RaftGroup, RaftGroupRules } from './driver/raft-group.ts';
 import type { RaftGroups } from './driver/raft-groups.ts';
 
@@ -34,12 +36,9 @@ export interface ReplicaParts {
 }
 
 /** It ends with its stream or consumer: the group is closed when that stops, and destroyed when that is deleted. */
-export interface Replica {
+export interface Replica extends GroupMembership {
   readonly group: RaftGroup;
-  /** Why its data cannot be relied on now, in the words of /healthz. */
-  readonly problem: string | undefined;
-  /** It has other data than the majority of its group, or no majority has the same. */
-  readonly differs: boolean;
+
   /** Destroys the group and keeps the data. Nobody is served until it begins alone, or joins another group. */
   dissolve(): Promise<void>;
 }

@@ -4,14 +4,16 @@
  *
  * The origin may be out of reach for a while, so the request is repeated, unless the stream wants that consumer again.
  */
+
 import { parseObject } from '../../base/foreign-json.ts';
 import { utf8FromLatin1 } from '../../base/go-json.ts';
 import type { Timer } from '../../platform/clock.ts';
 import type { Subscription } from '../../subject/subscription.ts';
+import type { StreamConfig, StreamSource } from '../config/stream-config.ts';
+import type { AccountContext } from '../context/account-context.ts';
 import { decodeApiError } from '../errors/api-error.ts';
 import { emptyPayload } from '../stream/candidate.ts';
-import type { Stream } from '../local/stream.ts';
-import type { StreamConfig, StreamSource } from '../config/stream-config.ts';
+import type { StreamContext } from '../stream/stream-context.ts';
 import { mirrorConsumerName, type Reader, sourceConsumerName } from './consumer-names.ts';
 import { apiSubject, randomLetters } from './consumer-request.ts';
 
@@ -45,11 +47,16 @@ function consumersOf(reader: Reader, config: StreamConfig | undefined): Consumer
   return found;
 }
 
+interface CleanedStream extends Pick<StreamContext, 'name' | 'config' | 'replica' | 'closed'> {
+  readonly account: AccountContext & { readonly cleanups: ConsumerCleanups };
+  readonly sources: { whenReading(source: StreamSource, then: () => void): boolean };
+}
+
 /**
  * Call it before a stream is changed or deleted, and what it returns afterwards. Of a group only the leader cleans up,
  * or everybody who has none.
  */
-export function prepareCleanup(stream: Stream): () => void {
+export function prepareCleanup(stream: CleanedStream): () => void {
   const { account, config, replica } = stream;
   if (replica?.group.leads === false && replica.group.isCurrent) return () => {};
   return () => {
@@ -104,7 +111,7 @@ class Cleanup {
       this.end();
       return;
     }
-    this.timer = account.js.host.timers.after(waitMs ?? waitsMs[0]!, () =>
+    this.timer = account.host.timers.after(waitMs ?? waitsMs[0]!, () =>
       waitMs === undefined ? this.giveUp() : this.ask(later),
     );
     account.publish(this.subject, emptyPayload, undefined, this.sub.subject);

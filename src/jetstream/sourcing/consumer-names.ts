@@ -1,11 +1,12 @@
 /** The names of the consumers that a stream's mirror and sources make on their origins, as nats-server has them. */
+
 import { nameHash } from '../../base/name-hash.ts';
-import type { Stream } from '../local/stream.ts';
-import type { StreamSource } from '../config/stream-config.ts';
 import { sourceName } from '../config/source-name.ts';
+import type { StreamSource } from '../config/stream-config.ts';
+import type { StreamContext } from '../stream/stream-context.ts';
 
 /** The stream that has the mirror or the sources. */
-export type Reader = Pick<Stream, 'name' | 'account'>;
+export type Reader = Pick<StreamContext, 'name' | 'account'>;
 
 /** Names a stream among all that may read from the same one. */
 function stableId({ name, account }: Reader): string {

@@ -5,14 +5,15 @@
  * Behaviour matched: setupMirrorConsumer, trySetupSourceConsumer of 2.15.2. The request says which API level it needs;
  * an older server is asked again with less.
  */
+
 import { Buffer } from 'node:buffer';
 import { base62Digits } from '../../base/base62.ts';
 import { goJson } from '../../base/go-json.ts';
 import type { Random } from '../../platform/clock.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
-import type { Stream } from '../local/stream.ts';
 import type { StreamSource } from '../config/stream-config.ts';
+import type { StreamContext } from '../stream/stream-context.ts';
 import type { UpstreamRules } from './upstream.ts';
 
 const heartbeatNs = 1_000_000_000n;
@@ -32,7 +33,7 @@ export function randomLetters(random: Random): string {
 
 /** `level`: the API level that the other server is asked to have; 0: any. */
 export function consumerRequest(
-  stream: Stream,
+  stream: StreamContext,
   rules: UpstreamRules,
   level: number,
 ): ConsumerRequest {
@@ -65,7 +66,11 @@ export function apiSubject({ external }: StreamSource, rest: string): string {
   return wireSubject(`${prefix}.${rest}`.replaceAll('..', '.'));
 }
 
-function consumerConfig(stream: Stream, rules: UpstreamRules, sourcing: boolean): ConsumerConfig {
+function consumerConfig(
+  stream: StreamContext,
+  rules: UpstreamRules,
+  sourcing: boolean,
+): ConsumerConfig {
   const { kind, source, consumerName } = rules;
   const { name, account } = stream;
   const { domain, host } = account.js;

@@ -2,10 +2,11 @@
  * A mirror: a stream that is the copy of another one, with its sequences and times. What is missing there
  * is skipped here. Its position is the end of its store: what a failed commit lost is asked for again.
  */
+
 import { setNanosFromBigInt } from '../../base/nanos.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
-import type { Stream, StreamPart } from '../local/stream.ts';
 import type { StreamSource } from '../config/stream-config.ts';
+import type { StreamContext, StreamPart } from '../stream/stream-context.ts';
 import { mirrorConsumerName } from './consumer-names.ts';
 import { withoutForeignHeaders } from './foreign-headers.ts';
 import type { SourcedMsg, SourceInflow } from './source-inflow.ts';
@@ -18,17 +19,17 @@ export class Mirror implements StreamPart, UpstreamRules {
   readonly identity = '';
   readonly source: StreamSource;
   readonly consumerName: string;
-  private readonly stream: Stream;
+  private readonly stream: StreamContext;
   private upstream: Upstream;
   private readonly transforms: SourceTransforms;
   private readonly time = { hi: 0, lo: 0 };
 
   /** The stream's configuration has a mirror. */
-  constructor(stream: Stream, source: StreamSource) {
+  constructor(stream: StreamContext, source: StreamSource) {
     this.stream = stream;
     this.source = source;
     this.consumerName = mirrorConsumerName(stream);
-    this.transforms = new SourceTransforms(source, stream.account.js.host.random);
+    this.transforms = new SourceTransforms(source, stream.host.random);
     this.upstream = new Upstream(stream, this);
   }
 

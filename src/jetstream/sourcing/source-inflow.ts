@@ -2,8 +2,8 @@
  * What one consumer delivers, on its way into the stream. Messages may have to wait (late-msgs.ts). If one is refused,
  * or the consumer is given up, those behind it are discarded and requested again.
  */
-import type { Inflow, InternalMsg } from '../stream/ingest.ts';
-import type { Stream } from '../local/stream.ts';
+import type { Inflow, InternalMsg } from '../stream/internal-msg.ts';
+import type { StreamContext } from '../stream/stream-context.ts';
 
 /** A message as the stream is to store it. */
 export type SourcedMsg = InternalMsg & { readonly inflow: SourceInflow; readonly origin: number };
@@ -16,14 +16,14 @@ interface InflowEvents {
 
 export class SourceInflow implements Inflow {
   open = true;
-  private readonly stream: Stream;
+  private readonly stream: StreamContext;
   private readonly events: InflowEvents;
   private handed = 0;
   private judged = 0;
   /** Who wants to know when the first `after` messages are durable. */
   private readonly waiting: { readonly after: number; readonly then: () => void }[] = [];
 
-  constructor(stream: Stream, events: InflowEvents) {
+  constructor(stream: StreamContext, events: InflowEvents) {
     this.stream = stream;
     this.events = events;
   }
@@ -35,7 +35,7 @@ export class SourceInflow implements Inflow {
 
   hand(msg: SourcedMsg): void {
     this.handed++;
-    this.stream.ingest.publishInternal(msg);
+    this.stream.publishInternal(msg);
   }
 
   onTaken({ origin }: InternalMsg, sequence: number): void {

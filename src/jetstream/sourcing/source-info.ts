@@ -1,10 +1,11 @@
 /** How mirrors and sources show in stream info. */
-import type { ApiErrorBody } from '../errors/api-error.ts';
+
 import type {
   ExternalStream,
   StreamSource,
   SubjectTransformConfig,
 } from '../config/stream-config.ts';
+import type { ApiErrorBody } from '../errors/api-error.ts';
 import type { Upstream } from './upstream.ts';
 
 export interface StreamSourceInfo {
@@ -21,7 +22,7 @@ export interface StreamSourceInfo {
 /** `sequence`: the last one that is stored; 0 when unknown. */
 export function sourceInfoOf(
   source: StreamSource,
-  upstream: Upstream,
+  upstream: Pick<Upstream, 'lag' | 'activeNs' | 'error'>,
   sequence: number,
 ): StreamSourceInfo {
   const { external, filter_subject, subject_transforms } = source;

@@ -6,13 +6,14 @@
  *
  * `noted` has positions whose messages are staged, `collected` those of the group that is being written.
  */
+
 import { headerValue } from '../../deliver/message-header.ts';
 import type { CommitGroup, CommitParticipant, Committer } from '../../store/committer.ts';
 import { decodeSourcesDb, encodeSourcesDb } from '../../store/format/sources-db.ts';
 import { StoredMsg } from '../../store/stored-msg.ts';
 import { everything } from '../../store/stream-store.ts';
-import type { Stream } from '../local/stream.ts';
 import { parseSourceHeader, sourceHeaderName } from '../config/source-name.ts';
+import type { StreamContext } from '../stream/stream-context.ts';
 
 export interface Position {
   readonly sequence: number;
@@ -30,7 +31,7 @@ export const positionLimits = { notes: 100, behind: 100_000 };
 const stretch = 4096;
 
 export class SourcePositions implements CommitParticipant {
-  private readonly stream: Stream;
+  private readonly stream: StreamContext;
   /** A replicated stream fills it from its snapshot and its log, and needs no notes. */
   readonly durable: Positions = new Map();
   private noted: Positions = new Map();
@@ -47,7 +48,7 @@ export class SourcePositions implements CommitParticipant {
   /** Nothing is written before all that is stored was looked at, nor after the end. */
   private state: 'unknown' | 'known' | 'closed' = 'unknown';
 
-  constructor(stream: Stream) {
+  constructor(stream: StreamContext) {
     this.stream = stream;
   }
 
@@ -58,7 +59,7 @@ export class SourcePositions implements CommitParticipant {
   /** Of the file, relative to the store directory, and the key of the notes. */
   private get path(): string {
     const { account, name } = this.stream;
-    return `${account.js.storeParts(account, name).path}/sources.db`;
+    return `${account.storeParts(name).path}/sources.db`;
   }
 
   /** What is durable. */
@@ -183,7 +184,7 @@ export class SourcePositions implements CommitParticipant {
     for (let sequence = from; !this.stream.closed; sequence = msg.sequence + 1) {
       if (--left === 0) {
         left = stretch;
-        await new Promise<void>((resolve) => account.js.host.scheduler.yieldThen(resolve));
+        await new Promise<void>((resolve) => account.host.scheduler.yieldThen(resolve));
       }
       let result = store.readNext(sequence, everything, msg);
       while (result === 'cold') {
@@ -211,7 +212,7 @@ export class SourcePositions implements CommitParticipant {
     } catch (error) {
       // The notes, or the messages' headers, have it still.
       const { message } = error as Error;
-      stream.account.js.host.logger.warn(`JetStream could not write sources.db: ${message}`);
+      stream.host.logger.warn(`JetStream could not write sources.db: ${message}`);
     } finally {
       this.state = 'closed';
     }

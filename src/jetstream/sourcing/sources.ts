@@ -4,18 +4,19 @@
  *
  * A source begins behind its durable position (source-positions.ts), also after a commit that failed.
  */
+
 import { nanosWithin, secondsOf } from '../../base/nanos.ts';
 import { parseRfc3339, rfc3339Of } from '../../base/rfc3339.ts';
 import type { Timer } from '../../platform/clock.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
-import { withHeaderAdded, withoutHeader } from '../stream/header-edit.ts';
-import type { Stream, StreamPart } from '../local/stream.ts';
+import { sourceHeader, sourceHeaderName, sourceName } from '../config/source-name.ts';
 import type { StreamConfig, StreamSource } from '../config/stream-config.ts';
+import { withHeaderAdded, withoutHeader } from '../stream/header-edit.ts';
+import type { StreamContext, StreamPart } from '../stream/stream-context.ts';
 import { sourceConsumerName } from './consumer-names.ts';
 import { withoutForeignHeaders } from './foreign-headers.ts';
 import type { SourcedMsg, SourceInflow } from './source-inflow.ts';
 import { type StreamSourceInfo, sourceInfoOf } from './source-info.ts';
-import { sourceHeader, sourceHeaderName, sourceName } from '../config/source-name.ts';
 import { SourcePositions } from './source-positions.ts';
 import { SourceTransforms, sourceFilters } from './source-transforms.ts';
 import { Upstream, type UpstreamMsg, type UpstreamRules } from './upstream.ts';
@@ -45,7 +46,7 @@ class Source implements UpstreamRules {
     this.source = source;
     this.name = sourceName(source);
     this.consumerName = sourceConsumerName(stream, source, all);
-    this.transforms = new SourceTransforms(source, stream.account.js.host.random);
+    this.transforms = new SourceTransforms(source, stream.host.random);
     this.upstream = new Upstream(stream, this);
     this.identity = owner.positions.get(this.name)?.identity ?? '';
   }
@@ -90,7 +91,7 @@ class Source implements UpstreamRules {
   onOpen(delivered: number, identity: string): number {
     const { stream } = this.owner;
     if (this.recreated || this.isOther(identity)) {
-      stream.account.js.host.logger.warn(
+      stream.host.logger.warn(
         `JetStream source stream "${this.source.name}" for stream ` +
           `'${stream.account.name} > ${stream.name}' was recreated, resetting source state`,
       );
@@ -135,13 +136,13 @@ class Source implements UpstreamRules {
 }
 
 export class Sources implements StreamPart {
-  readonly stream: Stream;
+  readonly stream: StreamContext;
   readonly positions: SourcePositions;
   private readonly sources = new Map<string, Source>();
   private recovered: Promise<void> | undefined;
   private timer: Timer | undefined;
 
-  constructor(stream: Stream) {
+  constructor(stream: StreamContext) {
     this.stream = stream;
     this.positions = new SourcePositions(stream);
   }
@@ -155,7 +156,7 @@ export class Sources implements StreamPart {
       await this.recovered;
     } catch (error) {
       this.recovered = undefined;
-      const { logger } = account.js.host;
+      const { logger } = account.host;
       const label = `'${account.name} > ${name}'`;
       logger.error(`JetStream positions of sources of ${label}: ${(error as Error).message}`);
     }
@@ -219,7 +220,7 @@ export class Sources implements StreamPart {
     if (isKnown) this.followNow();
     else {
       this.timer?.clear();
-      this.timer = account.js.host.timers.after(recoverAgainMs, () => void this.follow());
+      this.timer = account.host.timers.after(recoverAgainMs, () => void this.follow());
     }
   }
 

@@ -11,6 +11,7 @@
  * - Messages are staged in order and without a gap: the inflow of a consumer (source-inflow.ts) ends with it.
  * - The origin gets an acknowledgement when the messages are on disk here.
  */
+
 import type { Buffer } from 'node:buffer';
 import { utf8FromLatin1 } from '../../base/go-json.ts';
 import { headerValue } from '../../deliver/message-header.ts';
@@ -18,11 +19,11 @@ import type { Timer } from '../../platform/clock.ts';
 import type { Subscription } from '../../subject/subscription.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import { isValidPublishSubject, isValidSubject } from '../../subject/validate.ts';
-import { type ApiErrorBody, decodeApiError } from '../errors/api-error.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
-import { apiError } from '../errors/error-table.ts';
-import type { Stream } from '../local/stream.ts';
 import type { StreamSource } from '../config/stream-config.ts';
+import { type ApiErrorBody, decodeApiError } from '../errors/api-error.ts';
+import { apiError } from '../errors/error-table.ts';
+import type { StreamContext } from '../stream/stream-context.ts';
 import { type AckReply, parseAckReply } from './ack-reply.ts';
 import { consumerRequest, randomLetters } from './consumer-request.ts';
 import { FlowControl } from './flow-control.ts';
@@ -90,7 +91,7 @@ function isUsable({ deliverSubject, delivered, identity }: OpenedConsumer): bool
 }
 
 export class Upstream {
-  readonly stream: Stream;
+  readonly stream: StreamContext;
   readonly rules: UpstreamRules;
   lag = 0;
   error: ApiErrorBody | undefined;
@@ -118,7 +119,7 @@ export class Upstream {
   /** What the other server is asked to know; lowered for older ones. */
   private askedLevel = 0;
 
-  constructor(stream: Stream, rules: UpstreamRules) {
+  constructor(stream: StreamContext, rules: UpstreamRules) {
     this.stream = stream;
     this.rules = rules;
     const { clock, random } = this.host;
@@ -177,7 +178,7 @@ export class Upstream {
   }
 
   private get host() {
-    return this.stream.account.js.host;
+    return this.stream.host;
   }
 
   private get client() {
@@ -233,7 +234,7 @@ export class Upstream {
   }
 
   private get createWaitMs(): number {
-    if (this.stream.account.js.cluster === undefined) return createWaitMs;
+    if (!this.stream.account.js.isClustered) return createWaitMs;
     return Math.min(createWaitMs, clusterWaitMs * 2 ** this.pace.fails);
   }
 

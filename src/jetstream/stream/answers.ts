@@ -3,14 +3,15 @@
  * messages. An entry leaves when the sequence that it depends on is on disk. After a rollup, entries also wait until
  * the old messages are removed.
  */
+
 import { goJson } from '../../base/go-json.ts';
 import { goQuote } from '../../base/go-quote.ts';
-import type { ApiError } from '../errors/api-error.ts';
 import { Piece, ReplyWriter } from '../context/reply-writer.ts';
+import type { ApiError } from '../errors/api-error.ts';
 import { type Candidate, emptyPayload } from './candidate.ts';
 import { commitFailed, publishErrors } from './publish-errors.ts';
 import { type ReplyKind, ReplyQueue, replyKinds } from './reply-queue.ts';
-import type { Stream } from '../local/stream.ts';
+import type { StreamContext } from './stream-context.ts';
 
 const tooManyHeader = Buffer.from('NATS/1.0 429 Too Many Requests\r\n\r\n', 'latin1');
 
@@ -18,7 +19,7 @@ export class Answers {
   readonly queue = new ReplyQueue();
   /** The stream acknowledges. */
   on = true;
-  private readonly stream: Stream;
+  private readonly stream: StreamContext;
   private readonly writer: ReplyWriter;
   /** The highest sequence that is durable or will never be. */
   private applied = 0;
@@ -29,7 +30,7 @@ export class Answers {
   private flushAsked = false;
   private stopped = false;
 
-  constructor(stream: Stream) {
+  constructor(stream: StreamContext) {
     this.stream = stream;
     const { js, account } = stream.account;
     this.writer = new ReplyWriter(js.host.deliverer, account);
@@ -120,7 +121,7 @@ export class Answers {
   askFlush(): void {
     if (this.flushAsked) return;
     this.flushAsked = true;
-    this.stream.account.js.host.scheduler.endOfTurn(() => {
+    this.stream.host.scheduler.endOfTurn(() => {
       this.flushAsked = false;
       if (!this.stopped) this.flush();
     });

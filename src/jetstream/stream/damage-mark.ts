@@ -2,8 +2,9 @@
  * A store mends itself by forgetting what it cannot read. A replica must not take that for its state: a file beside
  * the stream's definition says that it is to be repaired from its peers, however often the server starts before that.
  */
+
 import { storeNames } from '../../store/format/meta-files.ts';
-import type { Stream } from '../local/stream.ts';
+import type { StreamContext } from './stream-context.ts';
 
 export const damageMarkName = 'damaged.tnatsd';
 /** The same of a replica that can be read, and has other messages than its peers. */
@@ -16,12 +17,12 @@ export function isOfMessages({ file }: { readonly file: string }): boolean {
 
 /** Resolves when the mark is durable, or the disk has refused it. */
 export async function markDamaged(
-  { account, config, replica }: Stream,
+  { account, config, replica }: StreamContext,
   name = damageMarkName,
 ): Promise<void> {
   if (config.storage !== 'file') return;
   if (config.num_replicas <= 1 && replica === undefined) return;
-  const { committer, path } = account.js.storeParts(account, config.name);
+  const { committer, path } = account.storeParts(config.name);
   await new Promise<void>((done) =>
     committer.enlist({
       collect: (group) => group.replace(`${path}/${name}`, Buffer.from('to be repaired\n')),

@@ -11,12 +11,12 @@ import { SimTrace } from '../../platform/sim-trace.ts';
 import { MemoryCommitter } from '../../store/memory/memory-committer.ts';
 import { openMemoryStore } from '../../store/memory/memory-store.ts';
 import { StoredMsg } from '../../store/stored-msg.ts';
-import { StreamConsumers } from '../consumer/stream-consumers.ts';
-import { JetStream } from '../local/jetstream.ts';
-import type { JetStreamHost } from '../context/jetstream-host.ts';
-import { StreamIngest } from './ingest.ts';
-import { Stream, storeConfigOf } from '../local/stream.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
+import { StreamConsumers } from '../consumer/stream-consumers.ts';
+import type { JetStreamHost } from '../context/jetstream-host.ts';
+import { JetStream } from '../local/jetstream.ts';
+import { Stream, storeConfigOf } from '../local/stream.ts';
+import { StreamIngest } from './ingest.ts';
 
 export interface Reply {
   readonly subject: string;

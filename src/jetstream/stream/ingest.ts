@@ -23,6 +23,7 @@ import type { StreamStore } from '../../store/stream-store.ts';
 import { type Subscription, type SubscriptionScope, scopes } from '../../subject/subscription.ts';
 import { isLiteral } from '../../subject/tokens.ts';
 import type { InboundMsg } from '../../wire/inbound-msg.ts';
+import type { StreamConfig } from '../config/stream-config.ts';
 import type { ApiError } from '../errors/api-error.ts';
 import { Answers } from './answers.ts';
 import { BackPressure } from './back-pressure.ts';
@@ -32,51 +33,26 @@ import { DedupeWindow } from './dedupe-window.ts';
 import { withHeaderSet } from './header-edit.ts';
 import { HeaderScan, headers } from './header-scan.ts';
 import { IngestClock, nextPlace } from './ingest-clock.ts';
+import type { IngestContext } from './ingest-context.ts';
 import { headerMax, IngestRules, recordMax, recordSize } from './ingest-rules.ts';
+import type { InternalMsg } from './internal-msg.ts';
 import { headerOf, Judge } from './judge.ts';
 import { LastSubject } from './last-subject.ts';
 import { LateMsgs } from './late-msgs.ts';
-import { ColdRead, checkTtl, type LastMessage, type Tail } from './publish-checks.ts';
+import { ColdRead, checkTtl, type LastMessage } from './publish-checks.ts';
 import { commitFailed, publishErrors, refusalTexts, storeFailed } from './publish-errors.ts';
 import { recoverMsgIds, saveMsgIds } from './recover-msg-ids.ts';
 import { replyKinds } from './reply-queue.ts';
 import { Stager } from './stager.ts';
-import type { Stream, StreamPart } from '../local/stream.ts';
 import { StreamClockwork } from './stream-clockwork.ts';
-import type { StreamConfig } from '../config/stream-config.ts';
-
-/** Where messages of another stream come from, in an order in which none may be missing. */
-export interface Inflow {
-  /** False: what still waits of it is void. */
-  readonly open: boolean;
-  /** The message is staged under this sequence, or there is no need for it: 0. Durable with the next commit. */
-  onTaken(msg: InternalMsg, sequence: number): void;
-  /** Checks, limits or the disk are against it. */
-  onRefused(msg: InternalMsg, problem: Error): void;
-}
-
-/** A message of the server's own: from another stream, a schedule, a marker. */
-export interface InternalMsg {
-  readonly subject: string;
-  readonly header: Buffer | undefined;
-  readonly payload: Buffer;
-  /** Of mirrors: the sequence and time it must get; 0: the next, now. */
-  readonly sequence: number;
-  readonly timeHi: number;
-  readonly timeLo: number;
-  /** Of a message from another stream, with its sequence there. */
-  readonly inflow?: Inflow | undefined;
-  readonly origin?: number | undefined;
-  /** It says that its subject is empty, and would roll up a message that has come meanwhile. */
-  readonly isMarker?: boolean | undefined;
-}
+import type { StreamContext, StreamPart } from './stream-context.ts';
 
 const msgIdOnly = 1 << headers.msgId;
 /** Old message ids forgotten per commit. */
 const dedupeSweep = 256;
 
-export class StreamIngest implements StreamPart, Tail {
-  readonly stream: Stream;
+export class StreamIngest implements StreamPart, IngestContext {
+  readonly stream: StreamContext;
   rules: IngestRules;
   readonly dedupe: DedupeWindow;
   readonly answers: Answers;
@@ -95,7 +71,7 @@ export class StreamIngest implements StreamPart, Tail {
   private scope: SubscriptionScope = scopes.everybody;
   private readonly subs = new Map<string, Subscription>();
 
-  constructor(stream: Stream) {
+  constructor(stream: StreamContext) {
     this.stream = stream;
     const { host } = stream.account.js;
     this.rules = new IngestRules(stream.config, host.random);
@@ -103,7 +79,7 @@ export class StreamIngest implements StreamPart, Tail {
     this.answers = new Answers(stream);
     this.answers.on = this.rules.ack;
     this.clock = new IngestClock(host.clock, host.scheduler);
-    this.clockwork = new StreamClockwork(stream);
+    this.clockwork = new StreamClockwork(stream, this);
     this.stager = new Stager(this);
     this.judge = new Judge(this);
     this.late = new LateMsgs(this.judge);
@@ -194,7 +170,7 @@ export class StreamIngest implements StreamPart, Tail {
   }
 
   onConfig(_old: StreamConfig): void {
-    const rules = new IngestRules(this.stream.config, this.stream.account.js.host.random);
+    const rules = new IngestRules(this.stream.config, this.stream.host.random);
     this.rules = rules;
     this.answers.on = rules.ack;
     this.dedupe.windowMs = rules.windowMs;
@@ -393,7 +369,7 @@ export class StreamIngest implements StreamPart, Tail {
 
   /** Retention by interest stores nothing that nobody wants. */
   isWanted(subject: string): boolean {
-    return !this.rules.interest || this.stream.consumers.isInterested(subject);
+    return !this.rules.interest || this.stream.hasInterest(subject);
   }
 
   // ---- for batches ----
@@ -434,7 +410,7 @@ export class StreamIngest implements StreamPart, Tail {
   // ---- Tail ----
 
   get maxPayload(): number {
-    return this.stream.account.js.host.options.maxPayload;
+    return this.stream.host.options.maxPayload;
   }
 
   lastSequence(): number {

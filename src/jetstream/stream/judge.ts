@@ -2,6 +2,7 @@
  * Decides about every message that is not plain, in the order of arrival: passes it to its batch, or checks it
  * (publish-checks.ts) and has it staged. Nothing is changed before all checks have passed.
  */
+
 import { utf8FromLatin1 } from '../../base/go-json.ts';
 import { decodeClientInfo } from '../../connection/client-info.ts';
 import type { JetStreamEvent } from '../../deliver/message-trace.ts';
@@ -10,12 +11,12 @@ import { wireSubject } from '../../subject/tokens.ts';
 import type { InboundMsg } from '../../wire/inbound-msg.ts';
 import type { ApiError } from '../errors/api-error.ts';
 import { AtomicBatches } from './batches/atomic-batches.ts';
-import { Candidate } from './candidate.ts';
 import { FastBatches } from './batches/fast-batches.ts';
 import { FastReplies } from './batches/fast-reply.ts';
+import { Candidate } from './candidate.ts';
 import { withoutHeader, withoutStatus } from './header-edit.ts';
 import { headerNames, headers } from './header-scan.ts';
-import type { StreamIngest } from './ingest.ts';
+import type { IngestContext } from './ingest-context.ts';
 import { transformed } from './ingest-rules.ts';
 import type { LateHost, LateMsg } from './late-msgs.ts';
 import { ColdRead, checkReplicated, checkSingle } from './publish-checks.ts';
@@ -26,11 +27,11 @@ import { traceError } from './trace-error.ts';
 export class Judge implements LateHost {
   readonly atomic: AtomicBatches;
   readonly fast: FastBatches;
-  private readonly ingest: StreamIngest;
+  private readonly ingest: IngestContext;
   private readonly fastReplies = new FastReplies();
   private readonly candidate = new Candidate();
 
-  constructor(ingest: StreamIngest) {
+  constructor(ingest: IngestContext) {
     this.ingest = ingest;
     this.atomic = new AtomicBatches(ingest);
     this.fast = new FastBatches(ingest);
@@ -164,7 +165,7 @@ export class Judge implements LateHost {
 
   tellBroken({ stack }: Error): void {
     const { account, name } = this.ingest.stream;
-    account.js.host.logger.error(
+    account.host.logger.error(
       `JetStream stream '${account.name} > ${name}' could not judge a message: ${stack}`,
     );
   }

@@ -3,9 +3,10 @@
  * continue in order when it is there. Keeps copies. If checking a message throws an error, only that message is lost,
  * and the server continues.
  */
+
 import type { JetStreamEvent } from '../../deliver/message-trace.ts';
 import type { StreamStore } from '../../store/stream-store.ts';
-import type { InternalMsg } from './ingest.ts';
+import type { InternalMsg } from './internal-msg.ts';
 import { ColdRead } from './publish-checks.ts';
 
 export interface LateMsg extends InternalMsg {

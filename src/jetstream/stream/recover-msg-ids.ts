@@ -3,6 +3,7 @@
  * message. After a clean stop they stand in a file; otherwise messages are read, in slices, so that others get their turn, at most
  * those of one window.
  */
+
 import { millisOf, setNanosFromBigInt } from '../../base/nanos.ts';
 import {
   decodeMsgIds,
@@ -13,14 +14,14 @@ import {
 import { StoredMsg } from '../../store/stored-msg.ts';
 import { everything } from '../../store/stream-store.ts';
 import { HeaderScan, headers } from './header-scan.ts';
-import type { StreamIngest } from './ingest.ts';
+import type { IngestContext } from './ingest-context.ts';
 
 /** Messages read before the loop has its turn. */
 const sliceMax = 2000;
 /** More ids are not written by a stop. */
 const savedMax = 1_000_000;
 
-export async function recoverMsgIds(ingest: StreamIngest): Promise<void> {
+export async function recoverMsgIds(ingest: IngestContext): Promise<void> {
   const { stream, dedupe } = ingest;
   const { store, account } = stream;
   const { msgs, lastSequence } = store.state();
@@ -29,7 +30,7 @@ export async function recoverMsgIds(ingest: StreamIngest): Promise<void> {
   if (dedupe.windowMs <= 0) return;
   const since = { hi: 0, lo: 0 };
   const windowNs = stream.config.duplicate_window ?? 0n;
-  setNanosFromBigInt(since, account.js.host.clock.nowNs() - windowNs);
+  setNanosFromBigInt(since, account.host.clock.nowNs() - windowNs);
   const known = await readSaved(ingest, lastSequence);
   if (known > lastSequence) return;
   const first = await store.sequenceFromTime(since.hi, since.lo);
@@ -37,13 +38,13 @@ export async function recoverMsgIds(ingest: StreamIngest): Promise<void> {
 }
 
 /** Takes the ids of the file. Returns the first sequence that it does not speak of. */
-async function readSaved({ stream, dedupe }: StreamIngest, last: number): Promise<number> {
+async function readSaved({ stream, dedupe }: IngestContext, last: number): Promise<number> {
   const { account, config, name } = stream;
   if (config.storage !== 'file') return 0;
   const file = await account.readSideFile(name, msgIdsName);
   const saved = file && decodeMsgIds(file);
   if (saved === undefined || saved.stamp > last + 1) return 0;
-  const endedMs = account.js.host.clock.nowMs() - dedupe.windowMs;
+  const endedMs = account.host.clock.nowMs() - dedupe.windowMs;
   for (const { id, sequence, timeMs } of saved.entries) {
     if (timeMs > endedMs) dedupe.add(id, sequence, timeMs);
   }
@@ -51,7 +52,7 @@ async function readSaved({ stream, dedupe }: StreamIngest, last: number): Promis
 }
 
 /** For the next start. Ids are the clients' data: where the store is encrypted they are not written in plain text. */
-export async function saveMsgIds({ stream, dedupe }: StreamIngest): Promise<void> {
+export async function saveMsgIds({ stream, dedupe }: IngestContext): Promise<void> {
   const { account, config, name, store } = stream;
   if (config.storage !== 'file' || dedupe.windowMs <= 0 || dedupe.size > savedMax) return;
   if (dedupe.size > 0 && account.encryption !== undefined) return;
@@ -68,7 +69,7 @@ export async function saveMsgIds({ stream, dedupe }: StreamIngest): Promise<void
   await account.writeSideFile(name, msgIdsName, encodeMsgIds(stamp, entries)).catch(() => {});
 }
 
-async function findLastId(ingest: StreamIngest, sequence: number): Promise<void> {
+async function findLastId(ingest: IngestContext, sequence: number): Promise<void> {
   const { store } = ingest.stream;
   const msg = new StoredMsg();
   let result = store.read(sequence, msg);
@@ -79,10 +80,10 @@ async function findLastId(ingest: StreamIngest, sequence: number): Promise<void>
   if (result === 'ok') ingest.lastMsgId = msgIdOf(msg);
 }
 
-async function readIds(ingest: StreamIngest, first: number, last: number): Promise<void> {
+async function readIds(ingest: IngestContext, first: number, last: number): Promise<void> {
   const { stream, dedupe } = ingest;
   const { store } = stream;
-  const { scheduler } = stream.account.js.host;
+  const { scheduler } = stream.host;
   const msg = new StoredMsg();
   let next = first;
   for (let left = sliceMax; next <= last && !stream.closed; left--) {

@@ -4,15 +4,15 @@
  * for the state wait for everything that was staged before them. If the disk hangs, they answer after a short time
  * with what is there.
  */
-import type { Stream } from '../local/stream.ts';
+import type { StreamContext } from './stream-context.ts';
 
 /** Longer than a healthy disk needs for two groups, shorter than clients wait for an answer. */
 const waitMaxMs = 500;
 
-export function settledSoon({ store, account, replica }: Stream): Promise<void> {
+export function settledSoon({ store, account, replica }: StreamContext): Promise<void> {
   if (replica?.isBehindLog) return replica.caughtUp();
   return new Promise((resolve) => {
-    const timer = account.js.host.timers.after(waitMaxMs, resolve);
+    const timer = account.host.timers.after(waitMaxMs, resolve);
     const done = (): void => {
       timer.clear();
       resolve();

@@ -11,8 +11,8 @@ import { isValidPublishSubject } from '../../subject/validate.ts';
 import { type Candidate, emptyPayload } from './candidate.ts';
 import type { HeaderScan } from './header-scan.ts';
 import { headers } from './header-scan.ts';
-import type { StreamIngest } from './ingest.ts';
 import type { Place } from './ingest-clock.ts';
+import type { IngestContext } from './ingest-context.ts';
 import { type IngestRules, transformed } from './ingest-rules.ts';
 import { ColdRead, type LastMessage, scheduleOf } from './publish-checks.ts';
 import { replyKinds } from './reply-queue.ts';
@@ -51,7 +51,7 @@ export class StagedMsg implements NewMsg {
   }
 
   /** When it expires, and when it is due as a schedule. */
-  useTimes(ttl: number, scan: HeaderScan, { rules, clock }: StreamIngest): void {
+  useTimes(ttl: number, scan: HeaderScan, { rules, clock }: IngestContext): void {
     this.expiresSeconds = expiryOf(ttl, this.timeHi, this.timeLo);
     if (!rules.allowSchedules || !scan.has(headers.schedule)) return;
     const next = scheduleOf(scan, nanosToBigInt(this.timeHi, this.timeLo), clock.nowNs());
@@ -74,12 +74,12 @@ const scheduleHalves = { hi: 0, lo: 0 };
 
 export class Stager {
   readonly msg = new StagedMsg();
-  private readonly ingest: StreamIngest;
+  private readonly ingest: IngestContext;
   private readonly read = new StoredMsg();
   /** Last messages by subject that are staged, where counters or schedules need their content. */
   private readonly staged = new Map<string, RememberedMsg>();
 
-  constructor(ingest: StreamIngest) {
+  constructor(ingest: IngestContext) {
     this.ingest = ingest;
   }
 

@@ -171,8 +171,8 @@ test('counters', async () => {
     payload: Buffer.from(`{"val":"${value}"}`),
     ...{ sequence: 0, timeHi: 0, timeLo: 0 },
   });
-  f.stream.ingest.publishInternal(origin(1, '100'));
-  f.stream.ingest.publishInternal(origin(2, '90'));
+  f.stream.publishInternal(origin(1, '100'));
+  f.stream.publishInternal(origin(2, '90'));
   await f.settle();
   assert.deepEqual(f.stored(4)?.slice(1), [
     'NATS/1.0\r\nNats-Incr: -10\r\nNats-Stream-Source: O 2 > > o.c\r\nNats-Counter-Sources: {"O":{"o.c":"90"}}\r\n\r\n',

@@ -3,13 +3,15 @@
  * schedules produce messages. The store says when something is due; here are the timers. Work is done in
  * pieces: what one call leaves is done after the commit of what it staged.
  */
+
 import { formatDuration } from '../../base/duration.ts';
 import { setNanosFromBigInt } from '../../base/nanos.ts';
 import type { Timer } from '../../platform/clock.ts';
 import { StoredMsg } from '../../store/stored-msg.ts';
 import type { DueSchedule } from '../../store/stream-store.ts';
+import type { IngestContext } from './ingest-context.ts';
 import { produce, readSchedule } from './scheduled-msg.ts';
-import type { Stream, StreamPart } from '../local/stream.ts';
+import type { StreamContext, StreamPart } from './stream-context.ts';
 
 /** Timers fire no more often, so that a stream whose messages end one by one commits in groups. */
 const expiryGapMs = 100;
@@ -24,7 +26,7 @@ const schedulesPerRun = 256;
 
 /** A timer that is moved only when something is due earlier. */
 class Alarm {
-  private readonly stream: Stream;
+  private readonly stream: StreamContext;
   private readonly gapMs: number;
   private readonly delayMs: number;
   private readonly run: () => void;
@@ -33,7 +35,7 @@ class Alarm {
   private lastRunMs = 0;
 
   /** `gapMs` from one run to the next, `delayMs` from now, at least. */
-  constructor(stream: Stream, gapMs: number, delayMs: number, run: () => void) {
+  constructor(stream: StreamContext, gapMs: number, delayMs: number, run: () => void) {
     this.stream = stream;
     this.gapMs = gapMs;
     this.delayMs = delayMs;
@@ -46,7 +48,7 @@ class Alarm {
     if (dueMs >= this.dueMs) return;
     this.timer?.clear();
     this.dueMs = dueMs;
-    const { clock, timers } = this.stream.account.js.host;
+    const { clock, timers } = this.stream.host;
     const nowMs = clock.nowMs();
     // The clock may have been put back since.
     const earliest = Math.max(dueMs, Math.min(this.lastRunMs, nowMs) + this.gapMs);
@@ -67,7 +69,8 @@ class Alarm {
 }
 
 export class StreamClockwork implements StreamPart {
-  private readonly stream: Stream;
+  private readonly ingest: IngestContext;
+  private readonly stream: StreamContext;
   private readonly expiry: Alarm;
   private readonly schedules: Alarm;
   private readonly msgIds: Alarm;
@@ -78,7 +81,8 @@ export class StreamClockwork implements StreamPart {
   private readonly time = { hi: 0, lo: 0 };
   private readonly read = new StoredMsg();
 
-  constructor(stream: Stream) {
+  constructor(stream: StreamContext, ingest: IngestContext) {
+    this.ingest = ingest;
     this.stream = stream;
     this.expiry = new Alarm(stream, expiryGapMs, 1, () => this.expire());
     this.schedules = new Alarm(
@@ -120,7 +124,8 @@ export class StreamClockwork implements StreamPart {
   }
 
   private arm(): void {
-    const { store, ingest, closed } = this.stream;
+    const { ingest } = this;
+    const { store, closed } = this.stream;
     if (closed) return;
     this.expiry.set(store.nextExpiryMs());
     this.msgIds.set(ingest.dedupe.nextExpiryMs);
@@ -128,23 +133,22 @@ export class StreamClockwork implements StreamPart {
   }
 
   private readTime(): bigint {
-    const ns = this.stream.account.js.host.clock.nowNs();
+    const ns = this.stream.host.clock.nowNs();
     setNanosFromBigInt(this.time, ns);
     return ns;
   }
 
   private forgetMsgIds(): void {
-    const { ingest, account } = this.stream;
-    this.msgIds.set(ingest.dedupe.expire(account.js.host.clock.nowMs()));
+    this.msgIds.set(this.ingest.dedupe.expire(this.stream.host.clock.nowMs()));
   }
 
   private expire(): void {
     const { store, closed, replica, leads, account } = this.stream;
     if (closed) return;
     // In a cluster a stream that has not joined its group yet may have an old configuration.
-    if (!(replica?.config.expiresByClock ?? (leads || account.js.cluster === undefined))) {
+    if (!(replica?.config.expiresByClock ?? (leads || !account.js.isClustered))) {
       this.expiring = false;
-      this.expiry.set(account.js.host.clock.nowMs() + expiryRetryMs);
+      this.expiry.set(account.host.clock.nowMs() + expiryRetryMs);
       return;
     }
     this.readTime();
@@ -157,14 +161,20 @@ export class StreamClockwork implements StreamPart {
 
   /** A subject whose last message went by itself gets a message that says so. */
   private publishMarkers(): void {
-    const { ingest } = this.stream;
+    const { ingest } = this;
     const ttl = formatDuration((ingest.rules.markerTtlNs / 1_000_000_000n) * 1_000_000_000n);
     const lines = `Nats-Marker-Reason: MaxAge\r\nNats-TTL: ${ttl}\r\nNats-Rollup: sub\r\n\r\n`;
     const header = Buffer.from(`NATS/1.0\r\n${lines}`, 'latin1');
     const { markers } = this;
     this.markers = [];
     for (const subject of markers) {
-      ingest.publishInternal({ subject, header, payload: nothing, isMarker: true, ...anywhere });
+      this.stream.publishInternal({
+        subject,
+        header,
+        payload: nothing,
+        isMarker: true,
+        ...anywhere,
+      });
     }
   }
 
@@ -180,7 +190,7 @@ export class StreamClockwork implements StreamPart {
       const ordered = [...due].sort((a, b) => a.sequence - b.sequence);
       for (const schedule of ordered) await this.runSchedule(schedule);
     } catch (error) {
-      this.stream.account.js.host.logger.error(
+      this.stream.host.logger.error(
         `JetStream schedules of stream '${this.stream.account.name} > ${this.stream.name}': ${(error as Error).message}`,
       );
     }
@@ -203,7 +213,7 @@ export class StreamClockwork implements StreamPart {
       if (there) content = copyOf(read);
     }
     const made = produce(spec, subject, content.header, content.payload);
-    stream.ingest.publishInternal({ ...made, ...anywhere });
+    stream.publishInternal({ ...made, ...anywhere });
   }
 
   private async load(look: () => string, sequence: number, subject = ''): Promise<boolean> {

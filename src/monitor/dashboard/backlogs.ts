@@ -39,7 +39,7 @@ export class Backlogs {
     const { msgs, lastSequence } = consumer.stream.store.state();
     const most = Math.min(msgs, lastSequence - nextOf(consumer) + 1);
     if (most <= 0) return 0;
-    return consumer.decides ? Math.min(most, consumer.count.told) : this.findingOf(consumer)?.lag;
+    return consumer.isLeader ? Math.min(most, consumer.count.told) : this.findingOf(consumer)?.lag;
   }
 
   sinceMsOf(consumer: Consumer): number | undefined {
@@ -96,7 +96,7 @@ function oldestOf(consumer: Consumer): number {
 
 function positionOf(consumer: Consumer): string {
   const { firstSequence, lastSequence, numDeleted } = consumer.stream.store.state();
-  const counted = consumer.decides
+  const counted = consumer.isLeader
     ? [consumer.count.told + consumer.state.pending.count > 0]
     : [nextOf(consumer), lastSequence];
   return [
@@ -109,11 +109,11 @@ function positionOf(consumer: Consumer): string {
 }
 
 async function lookAt(consumer: Consumer): Promise<Omit<Finding, 'validAtMs'>> {
-  const { stream, settings, config, decides } = consumer;
+  const { stream, settings, config, isLeader } = consumer;
   const position = positionOf(consumer);
   const lastOnly = config.deliver_policy === 'last_per_subject';
   let lag: number | undefined;
-  if (!decides) {
+  if (!isLeader) {
     await stream.store.numPending(nextOf(consumer), settings.filters, lastOnly, ({ total }) => {
       lag = total;
     });

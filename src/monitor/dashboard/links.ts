@@ -1,6 +1,8 @@
 /** /ui/links: the servers and clusters that this one is connected to, or should be. */
+
 import { joinHostPort } from '../../base/go-url.ts';
 import type { Connection } from '../../connection/connection.ts';
+import { clusterOf } from '../../jetstream/meta/cluster-of.ts';
 import type { MonitorContext } from '../context.ts';
 import type { Query } from '../query.ts';
 import type { Dashboard } from './dashboard.ts';
@@ -41,7 +43,7 @@ export function buildLinks(from: Dashboard, query: Query): Steps<Links> {
 }
 
 function metaOf(context: MonitorContext): Group | undefined {
-  return context.jetstream?.()?.cluster?.peers.status.buildMeta();
+  return clusterOf(context.jetstream?.())?.peers.status.buildMeta();
 }
 
 /** Members of the JetStream cluster that are offline, and known clusters without a connection. */

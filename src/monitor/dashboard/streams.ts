@@ -1,8 +1,9 @@
 /** /ui/streams and /ui/consumers: those on this server, or with `account` and `stream` those of one stream. */
+
 import { millisOf } from '../../base/nanos.ts';
 import type { Consumer } from '../../jetstream/consumer/consumer.ts';
-import { consumerInfo } from '../../jetstream/consumer/consumer-info.ts';
 import type { Stream } from '../../jetstream/local/stream.ts';
+import { clusterOf } from '../../jetstream/meta/cluster-of.ts';
 import type { Query } from '../query.ts';
 import type { Dashboard } from './dashboard.ts';
 import type { ConsumerRow, Rate, StreamRow } from './documents.ts';
@@ -72,7 +73,7 @@ function largestLag({ backlogs }: Dashboard, { consumers }: Stream): number {
 
 function streamRow(from: Dashboard, stream: Stream): StreamRow {
   const { account, name, config, mirror } = stream;
-  const { cluster } = account.js;
+  const cluster = clusterOf(account.js);
   const assignment = cluster?.meta.applied.stream(account.name, name);
   const { msgs, bytes, firstSequence, lastSequence, lastTimeHi, lastTimeLo } = stream.store.state();
   const upstreams = mirror ? [mirror.info()] : stream.sources.infos().slice(0, listedMax);
@@ -96,7 +97,7 @@ function streamRow(from: Dashboard, stream: Stream): StreamRow {
 }
 
 function consumerRow(from: Dashboard, consumer: Consumer): ConsumerRow {
-  const info = consumerInfo(consumer);
+  const info = consumer.info();
   const rate = deliveryRate(from, consumer);
   return {
     account: consumer.account.name,
@@ -112,8 +113,8 @@ function consumerRow(from: Dashboard, consumer: Consumer): ConsumerRow {
   };
 }
 
-function stateOf({ isPaused, decides }: Consumer, isUsed: boolean): ConsumerRow['state'] {
+function stateOf({ isPaused, isLeader }: Consumer, isUsed: boolean): ConsumerRow['state'] {
   if (isPaused) return 'paused';
-  if (!decides) return 'follower';
+  if (!isLeader) return 'follower';
   return isUsed ? 'active' : 'idle';
 }

@@ -180,7 +180,7 @@ export class SimGround implements LivingGround {
     const perSecond = Math.round(((time.askedCount - before) * 1000) / restMs);
     const jetstream = server!.program.server.jetstream!.current!;
     const { committer } = jetstream;
-    const cached = jetstream.storeParts(jetstream.account('A')!, 'S0').cache?.bytes ?? 0;
+    const cached = jetstream.account('A')!.storeParts('S0').cache?.bytes ?? 0;
     // Consumers of mirrors and sources write a few bytes now and then.
     for (let i = 0; i < 10 && committer.pendingBytes > 0; i++) await time.run(100);
     const { pendingBytes, problem } = committer;

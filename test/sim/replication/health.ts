@@ -1,4 +1,5 @@
 /** Whether a cluster has healed: every assignment runs where it should and nowhere else, with a leader and current members. */
+import { clusterOf } from '../../../src/jetstream/meta/cluster-of.ts';
 import { type Assignment, labelOf } from '../../../src/jetstream/meta/group/assignment.ts';
 import type { RaftGroup } from '../../../src/jetstream/replication/driver/raft-group.ts';
 import type { SimJsCluster } from '../../replication/harness/sim-js-cluster.ts';
@@ -6,7 +7,7 @@ import type { SimJsNode } from '../../replication/harness/sim-js-node.ts';
 
 function membersOf({ nodes }: SimJsCluster) {
   return nodes.flatMap(({ name, jetstream }) =>
-    jetstream?.cluster ? [{ name, js: jetstream.cluster }] : [],
+    clusterOf(jetstream) ? [{ name, js: clusterOf(jetstream)! }] : [],
   );
 }
 
@@ -66,9 +67,9 @@ export function ailmentOf(cluster: SimJsCluster): string | undefined {
 
 /** Under load: what keeps this server from being healthy. */
 export function lagOf(cluster: SimJsCluster, { name, jetstream }: SimJsNode): string | undefined {
-  const { status } = jetstream!.cluster!.peers;
+  const { status } = clusterOf(jetstream)!.peers;
   const problems = assignmentsOf(membersOf(cluster))
-    .filter(({ group }) => group.peers.includes(jetstream!.cluster!.self))
+    .filter(({ group }) => group.peers.includes(clusterOf(jetstream)!.self))
     .flatMap((one) => (status.problemOf(one) ? [`${labelOf(one)}: ${status.problemOf(one)}`] : []));
   const problem = leaderlessOf(cluster) ?? status.metaProblem ?? problems[0];
   return problem && `${name} has not caught up: ${problem}`;

@@ -2,7 +2,10 @@
  * Raft's promises in whole servers, checked after every step of every group: one leader per term, who has all that was
  * committed; the same entry at the same index; no vote or confirmation before what it stands for is durable.
  */
-import { RaftGroup, type RaftGroupHost } from '../../../src/jetstream/replication/driver/raft-group.ts';
+import {
+  RaftGroup,
+  type RaftGroupHost,
+} from '../../../src/jetstream/replication/driver/raft-group.ts';
 import { RaftGroups } from '../../../src/jetstream/replication/driver/raft-groups.ts';
 import type { GroupLink } from '../../../src/jetstream/replication/driver/raft-transport.ts';
 import type { StateMachine } from '../../../src/jetstream/replication/driver/state-machine.ts';

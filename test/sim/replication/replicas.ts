@@ -1,8 +1,10 @@
 /** A look into the stores of all members: they are equal. */
+
 import type { Consumer } from '../../../src/jetstream/consumer/consumer.ts';
 import type { Stream } from '../../../src/jetstream/local/stream.ts';
 import { StoredMsg } from '../../../src/store/stored-msg.ts';
 import { everything } from '../../../src/store/stream-store.ts';
+import { raftGroupOf } from '../../replication/harness/replica-of.ts';
 import type { SimJsCluster } from '../../replication/harness/sim-js-cluster.ts';
 import type { SimJsNode } from '../../replication/harness/sim-js-node.ts';
 import { type Held, idOf } from './stream-history.ts';
@@ -85,11 +87,13 @@ export async function differenceOf(copies: readonly Copy[]): Promise<string | un
 /** Under load, before limits take away what differs: members that have done the whole log have the same state. */
 export function driftOf(cluster: SimJsCluster, name: string): string | undefined {
   const copies = copiesOf(cluster, name);
-  const lead = copies.find(({ stream }) => stream.leads)?.stream.replica?.group;
+  const leader = copies.find(({ stream }) => stream.leads)?.stream;
+  const lead = leader?.replica === undefined ? undefined : raftGroupOf(leader);
   if (lead === undefined) return undefined;
-  const done = copies.filter(({ node, stream: { replica } }) => {
+  const done = copies.filter(({ node, stream }) => {
+    const { replica } = stream;
     if (replica === undefined || replica.problem !== undefined || replica.lacks) return false;
-    const { name, applied, core, queue } = replica.group;
+    const { name, applied, core, queue } = raftGroupOf(stream);
     const isLevel =
       name === lead.name && applied === lead.core.lastIndex && applied === core.lastIndex;
     return (

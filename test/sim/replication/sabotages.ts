@@ -1,13 +1,14 @@
 /** For each checker a safeguard to take out of the server, and a trial in which the checker must notice. */
+
+import { MetaGroup } from '../../../src/jetstream/meta/group/meta-group.ts';
 import { ConsumerMachine } from '../../../src/jetstream/replication/consumer/consumer-machine.ts';
 import { consumerOps } from '../../../src/jetstream/replication/consumer/consumer-ops.ts';
-import { MetaGroup } from '../../../src/jetstream/meta/group/meta-group.ts';
+import { RaftGroup } from '../../../src/jetstream/replication/driver/raft-group.ts';
 import { OrderedConfig } from '../../../src/jetstream/replication/stream/ordered-config.ts';
 import { ReplicatedStore } from '../../../src/jetstream/replication/stream/replicated-store.ts';
 import { MessageServer } from '../../../src/jetstream/replication/stream/serve-messages.ts';
 import { StoreRepair } from '../../../src/jetstream/replication/stream/store-repair.ts';
 import { StreamApplier } from '../../../src/jetstream/replication/stream/stream-applier.ts';
-import { RaftGroup } from '../../../src/jetstream/replication/driver/raft-group.ts';
 import { RaftCore } from '../../../src/raft/raft-core.ts';
 import { RaftLog } from '../../../src/store/raft/raft-log.ts';
 import type { Checker } from './findings.ts';

@@ -6,12 +6,14 @@
  * advisory, another pull) waits until the delivery in progress is over. A reply says that the
  * acknowledgement is durable. Out-of-range ones are ignored as nats-server ignores them.
  */
+
 import type { Connection } from '../../../connection/connection.ts';
 import type { Subscription } from '../../../subject/subscription.ts';
 import type { InboundMsg } from '../../../wire/inbound-msg.ts';
+import type { ConsumerContext } from '../consumer-context.ts';
 import { AckSubject } from './ack-subject.ts';
 import { ackVerbOf, ackVerbs, nakDelay } from './ack-verb.ts';
-import type { Consumer } from '../consumer.ts';
+import type { LeaderContext } from './leader-context.ts';
 import { newNames, oldNames } from './subject-names.ts';
 
 const noPayload = Buffer.alloc(0);
@@ -19,12 +21,14 @@ const noPayload = Buffer.alloc(0);
 const lookAgainMs = 10;
 
 export class AckInbox {
-  private readonly consumer: Consumer;
+  private readonly consumer: ConsumerContext;
+  private readonly leader: LeaderContext;
   private readonly subs: Subscription[] = [];
   private readonly subject = new AckSubject();
 
-  constructor(consumer: Consumer) {
+  constructor(consumer: ConsumerContext, leader: LeaderContext) {
     this.consumer = consumer;
+    this.leader = leader;
   }
 
   open(): void {
@@ -46,7 +50,7 @@ export class AckInbox {
   private take(msg: InboundMsg): boolean {
     const { consumer, subject } = this;
     if (consumer.closed || consumer.stream.closed) return true;
-    consumer.life.onActivity();
+    this.leader.life.onActivity();
     const known = subject.parse(msg.buffer, msg.subjectStart, msg.subjectEnd);
     const start = msg.payloadStart + Math.max(0, msg.headerSize);
     switch (ackVerbOf(msg.buffer, start, msg.end - 2)) {
@@ -57,7 +61,7 @@ export class AckInbox {
         this.acknowledge('', '');
         const body = Buffer.from(msg.payload().subarray(4));
         const reply = msg.reply();
-        if (reply !== '') this.afterwards(() => consumer.onPull(reply, body));
+        if (reply !== '') this.afterwards(() => this.leader.onPull(reply, body));
         break;
       }
       case ackVerbs.nak:
@@ -85,8 +89,8 @@ export class AckInbox {
   }
 
   private afterwards(action: () => void): void {
-    this.consumer.account.js.host.deliverer.afterwards(() => {
-      if (this.consumer.leads) action();
+    this.consumer.host.deliverer.afterwards(() => {
+      if (this.leader.isServing) action();
     });
   }
 
@@ -100,10 +104,10 @@ export class AckInbox {
     if (mode === '' && consumer.settings.sampling > 0) this.sample();
     const { maxAckPending } = consumer.settings;
     const wasFull = maxAckPending > 0 && state.pending.count >= maxAckPending;
-    if (state.policy === 'explicit') consumer.acks.one(sequence, reply);
-    else consumer.acks.all(sequence, subject.delivery, reply);
-    consumer.lastAckedMs = consumer.nowMs;
-    if (wasFull) consumer.signal();
+    if (state.policy === 'explicit') this.leader.log.ack(sequence, reply);
+    else this.leader.log.ackAll(sequence, subject.delivery, reply);
+    consumer.marks.lastAckedMs = consumer.nowMs;
+    if (wasFull) this.leader.signal();
     return true;
   }
 
@@ -113,7 +117,7 @@ export class AckInbox {
     const { sequence, delivery, deliveries } = subject;
     const slot = consumer.state.pending.find(sequence);
     if (slot < 0 || consumer.state.policy !== 'explicit') return;
-    if (sampling < 100 && consumer.account.js.host.random.below(100) > sampling) return;
+    if (sampling < 100 && consumer.host.random.below(100) > sampling) return;
     const ackMs = consumer.nowMs - consumer.state.pending.stamp(slot);
     consumer.events.acknowledged({ sequence, delivery, deliveries }, ackMs);
   }
@@ -131,24 +135,24 @@ export class AckInbox {
       state.queue.delete(sequence);
       const { nowMs } = consumer;
       state.touch(sequence, nowMs - consumer.settings.ackWaitMs + Number(delayNs) / 1e6);
-      consumer.lastDeliveredMs = nowMs;
-      consumer.ackWait.arm(lookAgainMs);
+      consumer.marks.lastDeliveredMs = nowMs;
+      this.leader.ackWait.arm(lookAgainMs);
     }
     consumer.changed();
-    consumer.signal();
+    this.leader.signal();
   }
 
   private progress(): void {
     const { consumer, subject } = this;
     const { nowMs } = consumer;
     if (!consumer.state.touch(subject.sequence, nowMs)) return;
-    consumer.lastDeliveredMs = nowMs;
+    consumer.marks.lastDeliveredMs = nowMs;
     consumer.changed();
   }
 
   private complain(text: string): void {
     const { account, stream, name } = this.consumer;
-    account.js.host.logger.warn(
+    account.host.logger.warn(
       `JetStream consumer '${account.name} > ${stream.name} > ${name}' bad NAK delay value: ${JSON.stringify(text)}`,
     );
   }

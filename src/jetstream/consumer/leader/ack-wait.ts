@@ -1,15 +1,19 @@
 /** The one timer of a consumer for acknowledgements that are due: their messages are delivered again, or given up. */
+
 import type { Timer } from '../../../platform/clock.ts';
-import type { Consumer } from '../consumer.ts';
+import type { ConsumerContext } from '../consumer-context.ts';
 import { ackWaitDelayMs, type ExpiryRules } from '../state/delivery-state.ts';
+import type { LeaderContext } from './leader-context.ts';
 
 export class AckWait implements ExpiryRules {
-  private readonly consumer: Consumer;
+  private readonly consumer: ConsumerContext;
+  private readonly leader: LeaderContext;
   private timer: Timer | null = null;
   private timerAtMs = 0;
 
-  constructor(consumer: Consumer) {
+  constructor(consumer: ConsumerContext, leader: LeaderContext) {
     this.consumer = consumer;
+    this.leader = leader;
   }
 
   open(): void {
@@ -18,7 +22,7 @@ export class AckWait implements ExpiryRules {
 
   /** After a restart pending messages are looked at soon. */
   private firstLookMs(): number {
-    const spread = 500 + this.consumer.account.js.host.random.below(1000);
+    const spread = 500 + this.consumer.host.random.below(1000);
     return Math.min(spread, this.consumer.settings.ackWaitMs + ackWaitDelayMs);
   }
 
@@ -54,7 +58,7 @@ export class AckWait implements ExpiryRules {
 
   onExceeded(sequence: number, deliveries: number): void {
     this.consumer.events.exceeded(sequence, deliveries);
-    this.consumer.signalIfRoom();
+    this.leader.signalIfRoom();
   }
 
   private waitFor(sequence: number): number {
@@ -64,10 +68,9 @@ export class AckWait implements ExpiryRules {
     return backoffMs[Math.min(done, backoffMs.length - 1)]! + ackWaitDelayMs;
   }
 
-  /** Looks at what is pending at the latest after `ms`. */
   arm(ms: number): void {
-    if (this.consumer.settings.ackWaitMs === 0 || !this.consumer.leads) return;
-    const { clock, timers } = this.consumer.account.js.host;
+    if (this.consumer.settings.ackWaitMs === 0 || !this.leader.isServing) return;
+    const { clock, timers } = this.consumer.host;
     const atMs = clock.monotonicMs() + ms;
     if (this.timer !== null) {
       if (this.timerAtMs <= atMs) return;
@@ -83,15 +86,14 @@ export class AckWait implements ExpiryRules {
     const queued = this.consumer.state.queue.size;
     const nextMs = this.consumer.state.expire(this.consumer.nowMs, this);
     this.consumer.changed();
-    if (this.consumer.state.queue.size > queued) this.consumer.signal();
+    if (this.consumer.state.queue.size > queued) this.leader.signal();
     if (nextMs > 0) this.arm(nextMs);
   };
 
-  /** Deliveries of what is pending begin anew: the receiver is another one. */
   redeliverAll(): void {
     if (this.consumer.state.pending.count === 0) return;
     this.consumer.state.expireAll(this.consumer.nowMs, this);
     this.arm(this.consumer.settings.ackWaitMs + ackWaitDelayMs);
-    this.consumer.signal();
+    this.leader.signal();
   }
 }

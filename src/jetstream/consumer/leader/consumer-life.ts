@@ -4,9 +4,12 @@
  * delivery or acknowledgement, and after what is pending came due. Behaviour of nats-server's
  * deleteNotActive.
  */
+
 import type { Timer } from '../../../platform/clock.ts';
-import type { Consumer } from '../consumer.ts';
 import type { ConsumerConfig } from '../../config/consumer-config.ts';
+import type { ConsumerContext } from '../consumer-context.ts';
+import type { LeaderContext } from './leader-context.ts';
+import type { Target } from './target.ts';
 
 const ephemeralMs = 5000;
 /** Pull consumers and those with the default live this much longer, by lot. */
@@ -15,22 +18,24 @@ const spreadMs = 900;
 const askAgainMs = { first: 30_000, most: 300_000 };
 
 export class ConsumerLife {
-  private readonly consumer: Consumer;
-  private readonly onUnused: () => void;
+  private readonly consumer: ConsumerContext;
+  private readonly leader: LeaderContext;
+  private readonly target: Target;
   /** 0: for ever. */
   private thresholdMs = 0;
   private askAgainMs = askAgainMs.first;
   private timer: Timer | null = null;
   private pauseTimer: Timer | null = null;
 
-  constructor(consumer: Consumer, onUnused: () => void) {
+  constructor(consumer: ConsumerContext, leader: LeaderContext, target: Target) {
     this.consumer = consumer;
-    this.onUnused = onUnused;
+    this.leader = leader;
+    this.target = target;
   }
 
   open(): void {
     this.useThreshold();
-    const { pull, push } = this.consumer;
+    const { pull, push } = this.target;
     if (pull !== null || push?.active === false) this.arm(this.thresholdMs);
     this.armPause();
   }
@@ -54,11 +59,12 @@ export class ConsumerLife {
 
   private useThreshold(): void {
     const { consumer } = this;
-    const { random } = consumer.account.js.host;
+    const { random } = consumer.host;
     const spread = spreadFromMs + random.below(spreadMs);
     const threshold = Number(consumer.config.inactive_threshold ?? 0n) / 1e6;
     // nats-server spreads those of its own default as well; they are told as five seconds all the same.
-    const spreads = consumer.pull !== null || (threshold === ephemeralMs && !consumer.isDurable);
+    const spreads =
+      this.target.pull !== null || (threshold === ephemeralMs && !consumer.config.durable_name);
     this.thresholdMs = threshold > 0 ? threshold + (spreads ? spread : 0) : 0;
   }
 
@@ -70,7 +76,7 @@ export class ConsumerLife {
     const { consumer } = this;
     if (!consumer.isPaused) return;
     const ms = Math.max(1, consumer.settings.pauseUntilMs - consumer.nowMs);
-    this.pauseTimer = consumer.account.js.host.timers.after(ms, () => {
+    this.pauseTimer = consumer.host.timers.after(ms, () => {
       this.pauseTimer = null;
       if (consumer.closed) return;
       if (consumer.isPaused) {
@@ -78,13 +84,12 @@ export class ConsumerLife {
         return;
       }
       consumer.events.paused(false, consumer.config.pause_until);
-      consumer.signal();
+      this.leader.signal();
     });
   }
 
   // ---- inactivity ----
 
-  /** Somebody began to listen on the deliver subject, or nobody does any more. */
   onInterest(interest: boolean): void {
     if (!interest && this.timer !== null) return;
     this.timer?.clear();
@@ -92,11 +97,10 @@ export class ConsumerLife {
     if (!interest) this.arm(this.thresholdMs);
   }
 
-  /** An acknowledgement of any kind came. */
   onActivity(): void {
     if (this.thresholdMs === 0) return;
-    const { pull, steadyMs } = this.consumer;
-    if (pull !== null) pull.lastActivityMs = steadyMs;
+    const { pull } = this.target;
+    if (pull !== null) pull.lastActivityMs = this.consumer.steadyMs;
     else if (this.timer !== null) this.arm(this.thresholdMs);
   }
 
@@ -104,7 +108,7 @@ export class ConsumerLife {
     this.timer?.clear();
     this.timer = null;
     if (ms <= 0 || this.consumer.closed) return;
-    this.timer = this.consumer.account.js.host.timers.after(ms, () => {
+    this.timer = this.consumer.host.timers.after(ms, () => {
       this.timer = null;
       this.check();
     });
@@ -113,8 +117,8 @@ export class ConsumerLife {
   private check(): void {
     const { consumer } = this;
     if (consumer.closed || this.thresholdMs === 0) return;
-    if (consumer.push?.active === true) return;
-    const moreMs = consumer.pull === null ? 0 : this.pullMoreMs();
+    if (this.target.push?.active === true) return;
+    const moreMs = this.target.pull === null ? 0 : this.pullMoreMs();
     if (moreMs > 0) this.arm(moreMs);
     else this.end();
   }
@@ -125,13 +129,13 @@ export class ConsumerLife {
       this.arm(this.askAgainMs);
       this.askAgainMs = Math.min(2 * this.askAgainMs, askAgainMs.most);
     }
-    this.onUnused();
+    this.consumer.onUnused();
   }
 
   /** How much longer a pull consumer lives; 0: it ends. */
   private pullMoreMs(): number {
     const { consumer, thresholdMs } = this;
-    const pull = consumer.pull!;
+    const pull = this.target.pull!;
     pull.sweep(true);
     if (pull.waiting.size > 0) return thresholdMs;
     const idleMs = consumer.steadyMs - pull.lastActivityMs;

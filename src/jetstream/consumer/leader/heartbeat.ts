@@ -1,8 +1,8 @@
 /** Statuses of code 100: what tells a client that a consumer lives, and what asks it to keep up. */
-import type { Consumer } from '../consumer.ts';
+import type { ConsumerContext } from '../consumer-context.ts';
 
 /** `stalled`: the flow control request that was not answered; '' without. */
-export function heartbeatHeader({ state }: Consumer, stalled: string): Buffer {
+export function heartbeatHeader({ state }: ConsumerContext, stalled: string): Buffer {
   const lines =
     `Nats-Last-Consumer: ${state.deliveredConsumer}\r\n` +
     `Nats-Last-Stream: ${state.nextSequence - 1}\r\n`;

@@ -5,9 +5,10 @@
  *
  * The same message is found again until `passed` is called.
  */
+
 import { StoredMsg } from '../../../store/stored-msg.ts';
-import type { Consumer } from '../consumer.ts';
-import type { StartPosition } from '../state/start-position.ts';
+import type { ConsumerContext } from '../consumer-context.ts';
+import type { LeaderContext } from './leader-context.ts';
 
 /**
  * `end`: there is none. `full`: too much awaits acknowledgement. `cold`: it is being read, and the consumer is
@@ -19,33 +20,20 @@ export type Found = 'ok' | 'end' | 'full' | 'cold';
 const retryReadMs = 250;
 
 export class MessageFinder {
-  private readonly consumer: Consumer;
+  private readonly consumer: ConsumerContext;
+  private readonly leader: LeaderContext;
   /** What was found. */
   readonly msg = new StoredMsg();
   /** It was delivered before. */
   again = false;
-  /** deliver_policy last_per_subject: what comes first, ascending, from `skipAt`. */
-  private skipList: Float64Array | null = null;
-  private skipAt = 0;
-  private skipResume = 0;
 
-  constructor(consumer: Consumer) {
+  constructor(consumer: ConsumerContext, leader: LeaderContext) {
     this.consumer = consumer;
-  }
-
-  startAt({ skipList, resume }: StartPosition): void {
-    this.skipList = skipList;
-    this.skipAt = 0;
-    this.skipResume = resume;
-  }
-
-  /** Begins elsewhere: nothing comes first any more. */
-  restart(): void {
-    this.skipList = null;
+    this.leader = leader;
   }
 
   next(): Found {
-    const { state, settings } = this.consumer;
+    const { state, settings, skipList } = this.consumer;
     if (state.queue.size > 0) {
       const found = this.nextAgain();
       if (found !== 'end') return found;
@@ -53,7 +41,7 @@ export class MessageFinder {
     const { maxAckPending } = settings;
     if (maxAckPending > 0 && state.pending.count >= maxAckPending) return 'full';
     this.again = false;
-    return this.skipList === null ? this.nextOfStream() : this.nextOfSkipList();
+    return skipList.first === 0 ? this.nextOfStream() : this.nextOfSkipList();
   }
 
   private nextAgain(): Found {
@@ -89,9 +77,8 @@ export class MessageFinder {
   }
 
   private nextOfSkipList(): Found {
-    const { state, stream } = this.consumer;
-    while (this.skipList !== null) {
-      const sequence = this.skipList[this.skipAt]!;
+    const { state, stream, skipList } = this.consumer;
+    for (let sequence = skipList.first; sequence > 0; sequence = skipList.first) {
       state.nextSequence = sequence;
       const read = stream.store.read(sequence, this.msg);
       if (read === 'cold') return this.warm(stream.store.warm(sequence));
@@ -123,7 +110,7 @@ export class MessageFinder {
     const { consumer } = this;
     const release = consumer.hold();
     warming.then(release, () => {
-      consumer.signalAfter(retryReadMs);
+      this.leader.signalAfter(retryReadMs);
       release();
     });
     return 'cold';
@@ -131,27 +118,7 @@ export class MessageFinder {
 
   /** The new message that was found is done with. */
   passed(sequence: number): void {
-    const { state } = this.consumer;
-    state.nextSequence = sequence + 1;
-    if (this.skipList === null || ++this.skipAt < this.skipList.length) return;
-    this.skipList = null;
-    state.nextSequence = this.skipResume + 1;
-  }
-
-  /** Will the message be found one day, as far as filters do not matter? */
-  isToCome(sequence: number): boolean {
-    const { skipList } = this;
-    if (skipList === null) return sequence >= this.consumer.state.nextSequence;
-    if (sequence > this.skipResume) return true;
-    let low = this.skipAt;
-    let high = skipList.length - 1;
-    while (low <= high) {
-      const middle = (low + high) >>> 1;
-      const here = skipList[middle]!;
-      if (here === sequence) return true;
-      if (here < sequence) low = middle + 1;
-      else high = middle - 1;
-    }
-    return false;
+    const { state, skipList } = this.consumer;
+    state.nextSequence = skipList.pass(sequence);
   }
 }

@@ -3,8 +3,10 @@
  * gave it with its first message (`Nats-Pin-Id`) and that it says in each request. It loses the pin when it
  * stays away for the priority timeout, or by order of an administrator. ADR-42.
  */
+
 import type { Timer } from '../../../platform/clock.ts';
-import type { Consumer } from '../consumer.ts';
+import type { ConsumerContext } from '../consumer-context.ts';
+import type { LeaderContext } from './leader-context.ts';
 import type { PullBody, Status } from './pull-request.ts';
 import type { WaitingRequest } from './wait-queue.ts';
 
@@ -12,15 +14,17 @@ import type { WaitingRequest } from './wait-queue.ts';
 export type PinVerdict = 'yes' | 'new' | 'other' | 'wrong';
 
 export class PinnedClient {
-  private readonly consumer: Consumer;
+  private readonly consumer: ConsumerContext;
+  private readonly leader: LeaderContext;
   /** '' while nobody is pinned. */
   id = '';
   /** Nanoseconds since 1970; 0 while nobody is pinned. */
   sinceNs = 0n;
   private timer: Timer | null = null;
 
-  constructor(consumer: Consumer) {
+  constructor(consumer: ConsumerContext, leader: LeaderContext) {
     this.consumer = consumer;
+    this.leader = leader;
   }
 
   /** Refuses a request that names another pin; the pinned one's begins its timeout anew. */
@@ -46,7 +50,7 @@ export class PinnedClient {
   private pin(request: WaitingRequest): void {
     const { account, events } = this.consumer;
     this.id = account.ids.next();
-    this.sinceNs = account.js.host.clock.nowNs();
+    this.sinceNs = account.host.clock.nowNs();
     request.pinId = this.id;
     this.armTimer(request.group);
     events.pinned(request.group, this.id);
@@ -54,7 +58,7 @@ export class PinnedClient {
 
   private armTimer(group: string): void {
     this.timer?.clear();
-    const { timers } = this.consumer.account.js.host;
+    const { timers } = this.consumer.host;
     this.timer = timers.after(this.consumer.settings.pinnedMs, () => {
       this.timer = null;
       if (this.id !== '') this.unpin(group, 'timeout');
@@ -65,7 +69,7 @@ export class PinnedClient {
   unpin(group: string, reason: 'admin' | 'timeout'): void {
     this.release();
     this.consumer.events.unpinned(group, reason);
-    this.consumer.signal();
+    this.leader.signal();
   }
 
   /** Without telling anybody. */

@@ -10,6 +10,7 @@
  * One timer, for the earliest expiry or heartbeat; it is set anew only when something earlier comes. All times here are of the
  * monotonic clock: when somebody sets the clock of the machine, no request ends early or stays.
  */
+
 import type { NumberedReply } from '../../../deliver/numbered-reply.ts';
 import type { Shown } from '../../../deliver/stored-delivery.ts';
 import type { Timer } from '../../../platform/clock.ts';
@@ -17,9 +18,10 @@ import type { StoredMsg } from '../../../store/stored-msg.ts';
 import type { Subscription } from '../../../subject/subscription.ts';
 import { wireSubject } from '../../../subject/tokens.ts';
 import { requiresHigherApiLevel } from '../../context/required-api-level.ts';
-import type { Consumer } from '../consumer.ts';
+import type { ConsumerContext } from '../consumer-context.ts';
 import { crowdedMs } from './crowded.ts';
 import { heartbeatHeader } from './heartbeat.ts';
+import type { LeaderContext } from './leader-context.ts';
 import { PinnedClient } from './pinned-client.ts';
 import {
   decodePull,
@@ -30,7 +32,7 @@ import {
   statusHeader,
 } from './pull-request.ts';
 import { hasReplyInterest } from './reply-interest.ts';
-import { shownSize } from './shown-header.ts';
+import { shownSize, withPinId } from './shown-header.ts';
 import { WaitingRequest, WaitQueue } from './wait-queue.ts';
 
 const defaultMaxWaiting = 512;
@@ -38,7 +40,8 @@ const defaultMaxWaiting = 512;
 const sweepMs = 1000;
 
 export class PullTarget {
-  private readonly consumer: Consumer;
+  private readonly consumer: ConsumerContext;
+  private readonly leader: LeaderContext;
   readonly waiting: WaitQueue;
   readonly pin: PinnedClient;
   /** The last sign of somebody who uses the consumer. */
@@ -48,13 +51,14 @@ export class PullTarget {
   private timerAtMs = 0;
   private sweptMs = Number.NEGATIVE_INFINITY;
 
-  constructor(consumer: Consumer) {
+  constructor(consumer: ConsumerContext, leader: LeaderContext) {
     this.consumer = consumer;
+    this.leader = leader;
     this.waiting = new WaitQueue(
       Number(consumer.config.max_waiting ?? defaultMaxWaiting),
-      (reply, by) => consumer.leadership?.onWaiting(reply, by),
+      (reply, by) => leader.log.onWaiting(reply, by),
     );
-    this.pin = new PinnedClient(consumer);
+    this.pin = new PinnedClient(consumer, leader);
     this.lastActivityMs = consumer.steadyMs;
   }
 
@@ -63,7 +67,7 @@ export class PullTarget {
     const { account, stream, name } = this.consumer;
     const subject = `$JS.API.CONSUMER.MSG.NEXT.${wireSubject(stream.name)}.${wireSubject(name)}`;
     this.sub = account.client.subscribe(subject, (_subject, reply, header, payload) => {
-      if (reply === '' || !this.consumer.leads) return;
+      if (reply === '' || !this.leader.isServing) return;
       if (requiresHigherApiLevel(header)) this.status(reply, 412, 'Required Api Level');
       else this.request(reply, payload);
     });
@@ -91,12 +95,12 @@ export class PullTarget {
   }
 
   private status(reply: string, code: number, text: string): void {
-    this.consumer.tell(reply, statusHeader(code, text));
+    this.leader.sendStatus(reply, statusHeader(code, text));
   }
 
   private tellLeft(request: WaitingRequest, code: number, text: string): void {
     const left = { messages: request.left, bytes: request.bytesLeft };
-    this.consumer.tell(request.reply, pendingStatus(code, text, left));
+    this.leader.sendStatus(request.reply, pendingStatus(code, text, left));
   }
 
   // ---- requests ----
@@ -156,7 +160,7 @@ export class PullTarget {
     else this.waiting.add(request);
     this.lastActivityMs = nowMs;
     this.armTimer(dueMs(request), nowMs);
-    this.consumer.signal();
+    this.leader.signal();
   }
 
   // ---- delivery ----
@@ -164,13 +168,13 @@ export class PullTarget {
   /** Gives the message to whose turn it is. False: to nobody. */
   deliver(msg: StoredMsg, reply: NumberedReply, shown: Shown | undefined, nowMs: number): boolean {
     const { consumer } = this;
-    const { outlet } = consumer;
+    const { outlet } = this.leader.log;
     const pinned = consumer.settings.priority === 'pinned_client';
     const size = shownSize(msg, shown) + reply.size;
     for (;;) {
       const request = this.choose(size, nowMs);
       if (request === null) return false;
-      const seen = pinned ? consumer.deliveries.shownTo(shown, this.pin.id) : shown;
+      const seen = pinned ? shownWithPin(msg, shown, this.pin.id) : shown;
       const listened = this.isListened(request);
       const receivers = listened ? outlet.deliver(request.reply, msg, reply, seen) : 0;
       if (receivers > 0) {
@@ -204,7 +208,7 @@ export class PullTarget {
         continue;
       }
       if (pin === 'other' || !this.overflows(request) || request.crowdedUntilMs > nowMs) {
-        if (request.crowdedUntilMs > nowMs) this.consumer.signalAfter(crowdedMs);
+        if (request.crowdedUntilMs > nowMs) this.leader.signalAfter(crowdedMs);
         waiting.cycle();
         if (++passed >= waiting.size) return null;
         continue;
@@ -295,7 +299,7 @@ export class PullTarget {
       request = next;
     }
     if (dueAtMs < Number.POSITIVE_INFINITY) this.armTimer(dueAtMs, nowMs);
-    consumer.leadership?.proposeWaiting();
+    this.leader.log.onIdle();
     return wanted;
   }
 
@@ -308,7 +312,7 @@ export class PullTarget {
     if (atEnd && request.noWait && (request.expiresMs === 0 || request.delivered > 0)) {
       // So nats-server ends a request whose messages wait for a quorum.
       const isHeld =
-        request.delivered > 0 && this.consumer.outlet !== this.consumer.account.delivery;
+        request.delivered > 0 && this.leader.log.outlet !== this.consumer.account.delivery;
       if (isHeld) this.tellLeft(request, 408, 'Request Timeout');
       else this.status(request.reply, 404, 'No Messages');
       this.lastActivityMs = Math.max(this.lastActivityMs, nowMs);
@@ -319,7 +323,7 @@ export class PullTarget {
 
   private beat(request: WaitingRequest, nowMs: number): void {
     const header = heartbeatHeader(this.consumer, '');
-    this.consumer.tell(request.reply, header);
+    this.leader.sendStatus(request.reply, header);
     request.nextHeartbeatMs = nowMs + request.heartbeatMs;
   }
 
@@ -330,7 +334,7 @@ export class PullTarget {
       this.timer.clear();
     }
     this.timerAtMs = atMs;
-    const { timers } = this.consumer.account.js.host;
+    const { timers } = this.consumer.host;
     this.timer = timers.after(Math.max(1, atMs - nowMs), this.onTimer);
   }
 
@@ -338,6 +342,11 @@ export class PullTarget {
     this.timer = null;
     if (!this.consumer.closed) this.sweep(true);
   };
+}
+
+/** What the receiver gets to see instead of the header, when the consumer pins clients. */
+function shownWithPin(msg: StoredMsg, shown: Shown | undefined, pinId: string): Shown {
+  return { ...shown, header: withPinId(shown?.header ?? msg.header(), pinId) };
 }
 
 /** When the request has to be looked at. */

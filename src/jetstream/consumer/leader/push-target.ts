@@ -18,10 +18,11 @@ import type { Shown } from '../../../deliver/stored-delivery.ts';
 import type { Timer } from '../../../platform/clock.ts';
 import type { StoredMsg } from '../../../store/stored-msg.ts';
 import type { Subscription } from '../../../subject/subscription.ts';
-import type { Consumer } from '../consumer.ts';
 import type { ConsumerSettings } from '../../config/consumer-settings.ts';
+import type { ConsumerContext } from '../consumer-context.ts';
 import { crowdedMs } from './crowded.ts';
 import { flowControlHeader, heartbeatHeader } from './heartbeat.ts';
+import type { LeaderContext } from './leader-context.ts';
 import { RateLimit } from './rate-limit.ts';
 import { shownSize } from './shown-header.ts';
 import { newNames, oldNames, subjectNames } from './subject-names.ts';
@@ -34,7 +35,8 @@ const windowStart = windowMax / 16;
 const lookBeyondMs = 1000;
 
 export class PushTarget {
-  private readonly consumer: Consumer;
+  private readonly consumer: ConsumerContext;
+  private readonly leader: LeaderContext;
   /** Somebody listens. */
   active = false;
   /** In this cluster, or on its leaf nodes. */
@@ -60,8 +62,9 @@ export class PushTarget {
   private beatTimer: Timer | null = null;
   private lastSentMs = 0;
 
-  constructor(consumer: Consumer) {
+  constructor(consumer: ConsumerContext, leader: LeaderContext) {
     this.consumer = consumer;
+    this.leader = leader;
     this.subject = consumer.settings.deliverSubject;
     this.group = consumer.settings.deliverGroup;
     this.rate = new RateLimit();
@@ -81,7 +84,7 @@ export class PushTarget {
     this.listen(`$JS.API.CONSUMER.MSG.NEXT.${oldNames(consumer)}`);
     this.isHeardHere = account.interest.watch(this.subject, this.onInterest, this.group);
     this.active = this.isHeard;
-    const { deliverer, timers } = account.js.host;
+    const { deliverer, timers } = account.host;
     if (deliverer.beyond !== null) {
       this.beyondTimer = timers.every(lookBeyondMs, () => {
         if (this.isHeard !== this.active) this.onInterest(this.isHeardHere);
@@ -132,8 +135,8 @@ export class PushTarget {
     this.isHeardHere = here;
     const interest = this.isHeard;
     this.active = interest;
-    this.consumer.life.onInterest(interest);
-    if (interest) this.consumer.signal();
+    this.leader.life.onInterest(interest);
+    if (interest) this.leader.signal();
   };
 
   /** After a change of configuration; `old` is what was before. */
@@ -141,7 +144,7 @@ export class PushTarget {
     const { settings, account } = this.consumer;
     if (old.bytesPerSecond !== settings.bytesPerSecond) this.useRate(settings);
     if (old.deliverSubject === settings.deliverSubject) return;
-    this.consumer.ackWait.redeliverAll();
+    this.leader.ackWait.redeliverAll();
     account.interest.unwatch(this.subject, this.onInterest, this.group);
     this.subject = settings.deliverSubject;
     this.onInterest(account.interest.watch(this.subject, this.onInterest, this.group));
@@ -150,7 +153,7 @@ export class PushTarget {
   private useRate({ bytesPerSecond }: ConsumerSettings): void {
     const { stream, account } = this.consumer;
     const most = stream.config.max_msg_size ?? -1;
-    const burst = most > 0 ? most : account.js.host.options.maxPayload;
+    const burst = most > 0 ? most : account.host.options.maxPayload;
     this.rate.use(bytesPerSecond, burst);
   }
 
@@ -162,11 +165,11 @@ export class PushTarget {
 
   /** False: nobody is there, or it is not yet time. */
   deliver(msg: StoredMsg, reply: NumberedReply, shown: Shown | undefined, nowMs: number): boolean {
-    const { outlet } = this.consumer;
+    const { outlet } = this.leader.log;
     const size = shownSize(msg, shown) + reply.size;
     const pauseMs = this.pauseBefore(msg, size, nowMs);
     if (pauseMs > 0) {
-      this.consumer.signalAfter(pauseMs);
+      this.leader.signalAfter(pauseMs);
       return false;
     }
     if (outlet.deliver(this.subject, msg, reply, shown) === 0) {
@@ -175,7 +178,7 @@ export class PushTarget {
     }
     this.crowded = outlet.crowded;
     this.lastSentMs = nowMs;
-    if (this.crowded) this.consumer.signalAfter(crowdedMs);
+    if (this.crowded) this.leader.signalAfter(crowdedMs);
     if (this.window > 0) {
       // nats-server counts the deliver subject, not the stored one.
       const subject = msg.subjectEnd - msg.subjectStart;
@@ -230,7 +233,7 @@ export class PushTarget {
 
   private askForAnswer(): void {
     const { account } = this.consumer;
-    const { random } = account.js.host;
+    const { random } = account.host;
     let letters = '';
     for (let i = 0; i < 4; i++) letters += base62Digits[random.below(62)]!;
     this.asked = `$JS.FC.${subjectNames(this.consumer)}.${letters}`;
@@ -249,18 +252,18 @@ export class PushTarget {
       const sequence = countOf(Number(headerValue(header, 'Nats-Last-Stream')));
       const delivery = countOf(Number(headerValue(header, 'Nats-Last-Consumer')));
       if (sequence > 0) {
-        consumer.acks.all(sequence, delivery, '');
-        consumer.lastAckedMs = consumer.nowMs;
+        this.leader.log.ackAll(sequence, delivery, '');
+        consumer.marks.lastAckedMs = consumer.nowMs;
       }
     }
-    consumer.signal();
+    this.leader.signal();
   }
 
   // ---- heartbeats ----
 
   private armBeat(ms: number): void {
     if (ms <= 0 || this.consumer.closed) return;
-    this.beatTimer = this.consumer.account.js.host.timers.after(ms, this.onBeat);
+    this.beatTimer = this.consumer.host.timers.after(ms, this.onBeat);
   }
 
   private readonly onBeat = (): void => {
@@ -276,7 +279,7 @@ export class PushTarget {
     this.lastSentMs = nowMs;
     if (this.active) {
       const header = heartbeatHeader(consumer, this.asked);
-      consumer.tell(this.subject, header);
+      this.leader.sendStatus(this.subject, header);
       const { policy, pending } = consumer.state;
       if (policy === 'flow_control' && pending.count > 0 && this.asked === '') this.askForAnswer();
     }

@@ -1,9 +1,13 @@
 /** Does anybody still listen on a reply subject, also when it belongs to a requester in another account? */
-import type { JsAccount } from '../../local/js-account.ts';
+import type { AccountContext } from '../../context/account-context.ts';
 
 const hopsMax = 10;
 
-export function hasReplyInterest({ account, js }: JsAccount, reply: string, queue = ''): boolean {
+export function hasReplyInterest(
+  { account, js }: AccountContext,
+  reply: string,
+  queue = '',
+): boolean {
   let where = account;
   let subject = reply;
   for (let hops = 0; subject.startsWith('_R_.') && hops < hopsMax; hops++) {

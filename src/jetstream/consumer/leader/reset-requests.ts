@@ -10,12 +10,12 @@ import { decodeLeniently, field } from '../../../base/go-struct-decode.ts';
 import { headerValue } from '../../../deliver/message-header.ts';
 import type { Subscription } from '../../../subject/subscription.ts';
 import { wireSubject } from '../../../subject/tokens.ts';
+import { requiresHigherApiLevel } from '../../context/required-api-level.ts';
 import { ApiError } from '../../errors/api-error.ts';
 import { apiError } from '../../errors/error-table.ts';
 import { LeadershipLost } from '../../errors/leadership-lost.ts';
-import { requiresHigherApiLevel } from '../../context/required-api-level.ts';
 import { identityBlock, identityHeader } from '../../stream/stream-identity.ts';
-import type { Consumer } from '../consumer.ts';
+import type { ConsumerContext } from '../consumer-context.ts';
 import { toldInfo } from '../told-info.ts';
 
 const type = 'io.nats.jetstream.api.v1.consumer_reset_response';
@@ -24,11 +24,11 @@ const waitingMax = 10_000;
 const shape = { name: 'JSApiConsumerResetRequest', fields: [field('seq', 'uint64')] };
 
 export class ResetRequests {
-  private readonly consumer: Consumer;
+  private readonly consumer: ConsumerContext;
   private proposed = 0;
   private sub: Subscription | undefined;
 
-  constructor(consumer: Consumer) {
+  constructor(consumer: ConsumerContext) {
     this.consumer = consumer;
   }
 

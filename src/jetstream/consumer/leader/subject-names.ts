@@ -2,18 +2,19 @@
  * What names a consumer in the subjects it hands out (`$JS.ACK.…`, `$JS.FC.…`): stream and consumer, and with the
  * feature flag `js_ack_fc_v2` domain and hash of the account in front. It listens on both forms always.
  */
+
 import { nameHash } from '../../../base/name-hash.ts';
 import { wireSubject } from '../../../subject/tokens.ts';
-import type { JsAccount } from '../../local/js-account.ts';
+import type { AccountContext } from '../../context/account-context.ts';
 
 interface Named {
-  readonly account: JsAccount;
+  readonly account: AccountContext;
   readonly stream: { readonly name: string };
   readonly name: string;
 }
 
 export function subjectNames(consumer: Named): string {
-  const { js_ack_fc_v2: newForm } = consumer.account.js.host.options.featureFlags;
+  const { js_ack_fc_v2: newForm } = consumer.account.host.options.featureFlags;
   return newForm === true ? newNames(consumer) : oldNames(consumer);
 }
 

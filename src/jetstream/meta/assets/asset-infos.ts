@@ -9,12 +9,12 @@ import type { Subscription } from '../../../subject/subscription.ts';
 import { wireSubject } from '../../../subject/tokens.ts';
 import { isValidLiteralSubject } from '../../../subject/validate.ts';
 import { consumerStateOf } from '../../backup/restored-consumer.ts';
-import type { BackedUpConsumer } from '../../backup/send-snapshot.ts';
 import { streamConfigOf } from '../../config/decode-config.ts';
 import { listedInfo } from '../../consumer/told-info.ts';
-import type { Stream } from '../../local/stream.ts';
+import type { BackedUpConsumer } from '../../local/cluster-hooks.ts';
 import { type StreamInfo, streamInfo, streamState } from '../../local/stream-info.ts';
-import type { JetStreamCluster } from '../jetstream-cluster.ts';
+import type { StreamContext } from '../../stream/stream-context.ts';
+import type { ClusterContext } from '../cluster-context.ts';
 import { type Assignment, accountOf } from '../group/assignment.ts';
 import { holdersOf, without } from '../place/peer-sets.ts';
 import { decodeStoreEnd, storeEndQuestion } from '../store-end.ts';
@@ -37,15 +37,15 @@ function subjectOf(assignment: Assignment): string {
 }
 
 export class AssetInfos {
-  private readonly cluster: JetStreamCluster;
+  private readonly cluster: ClusterContext;
   private waiting = 0;
 
-  constructor(cluster: JetStreamCluster) {
+  constructor(cluster: ClusterContext) {
     this.cluster = cluster;
   }
 
   /** Adds what the assignments know: the group, consumers on other servers, and changes that are not complete. */
-  complete({ account, name }: Stream, info: StreamInfo): StreamInfo {
+  complete({ account, name }: StreamContext, info: StreamInfo): StreamInfo {
     const { meta, peers } = this.cluster;
     const assignment = meta.applied.stream(account.name, name);
     if (assignment === undefined) return info;
@@ -140,7 +140,7 @@ export class AssetInfos {
    * For a backup. Of one that another server leads only its info is known: it will deliver again what is above its
    * floor of acknowledgements, as with nats-server. Rejects when one does not answer.
    */
-  consumersOf({ account, name: stream }: Stream): Promise<BackedUpConsumer[]> {
+  consumersOf({ account, name: stream }: StreamContext): Promise<BackedUpConsumer[]> {
     const { meta, assets } = this.cluster;
     return inLanes(
       [...meta.applied.consumers(account.name, stream)],

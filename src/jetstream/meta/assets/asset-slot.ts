@@ -1,9 +1,10 @@
 /** One name of a stream or consumer on this server: what runs under it, who waits for an answer, and why it failed. */
+
 import { errorText } from '../../../base/error-text.ts';
 import type { Subscription } from '../../../subject/subscription.ts';
-import type { JetStreamCluster } from '../jetstream-cluster.ts';
+import type { ClusterContext } from '../cluster-context.ts';
 import type { Assignment, MetaOp } from '../group/assignment.ts';
-import type { OpOrigin } from '../group/meta-group.ts';
+import type { OpOrigin } from '../group/assignment-follower.ts';
 import { History } from '../reconcile/history.ts';
 import { OwedAnswers } from './owed-answers.ts';
 import type { RunningAsset } from './running-asset.ts';
@@ -18,7 +19,7 @@ export interface SlotParts<A extends Assignment> {
 }
 
 export class AssetSlot<A extends Assignment = Assignment> {
-  readonly cluster: JetStreamCluster;
+  readonly cluster: ClusterContext;
   readonly answers: OwedAnswers;
   readonly history: History;
   running: RunningAsset | undefined;
@@ -28,7 +29,7 @@ export class AssetSlot<A extends Assignment = Assignment> {
   private readonly parts: SlotParts<A>;
   private infoSub: Subscription | undefined;
 
-  constructor(cluster: JetStreamCluster, parts: SlotParts<A>) {
+  constructor(cluster: ClusterContext, parts: SlotParts<A>) {
     this.cluster = cluster;
     this.parts = parts;
     this.answers = new OwedAnswers(cluster);

@@ -1,12 +1,13 @@
 /** What the meta group wants of a stream or consumer, read at the moment at which its replica asks. */
-import { streamConfigOf } from '../../config/decode-config.ts';
+
 import type { ConsumerConfig } from '../../config/consumer-config.ts';
-import type { Assigned } from '../../replication/replica.ts';
+import { streamConfigOf } from '../../config/decode-config.ts';
 import type { StreamConfig } from '../../config/stream-config.ts';
+import type { Assigned } from '../../replication/replica.ts';
+import type { ConfigSource } from '../../replication/stream/ordered-config.ts';
 import type { Assignment, StreamAssignment } from '../group/assignment.ts';
 import { isSameAsset } from '../group/assignments.ts';
 import type { MetaGroup } from '../group/meta-group.ts';
-import type { ConfigSource } from '../../replication/stream/ordered-config.ts';
 
 type Meta = Pick<MetaGroup, 'applied' | 'group' | 'isSteady' | 'isUpToDate'>;
 

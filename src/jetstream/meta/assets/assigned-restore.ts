@@ -3,18 +3,19 @@
  * assignment, with this server as the first member, and the meta leader is asked to assign its consumers. The last
  * chunk is answered when all that is done.
  */
+
 import { utf8FromLatin1 } from '../../../base/go-json.ts';
 import { rfc3339 } from '../../../base/rfc3339.ts';
-import { checkServerRoom } from '../../local/account-limits.ts';
 import { beginRestore } from '../../api/stream-restore.ts';
-import { ApiError } from '../../errors/api-error.ts';
 import type { RestoreSession } from '../../backup/restore-session.ts';
 import { consumerEntry } from '../../backup/send-snapshot.ts';
+import { ApiError } from '../../errors/api-error.ts';
 import { apiError } from '../../errors/error-table.ts';
+import { checkServerRoom } from '../../local/account-limits.ts';
 import type { JsAccount } from '../../local/js-account.ts';
 import type { Stream } from '../../local/stream.ts';
 import { reportFailure, reportRestored } from '../assign/member-requests.ts';
-import type { JetStreamCluster } from '../jetstream-cluster.ts';
+import type { ClusterContext } from '../cluster-context.ts';
 import { createdNsOf } from '../group/asset-id.ts';
 import type { StreamAssignment } from '../group/assignment.ts';
 
@@ -26,11 +27,11 @@ const askAgainMs = 2000;
 export class AssignedRestore {
   readonly assignment: StreamAssignment;
   state: 'taking' | 'spreading' | 'done' | 'failed' = 'taking';
-  private readonly cluster: JetStreamCluster;
+  private readonly cluster: ClusterContext;
   private readonly account: JsAccount;
   private readonly session: RestoreSession | undefined;
 
-  constructor(cluster: JetStreamCluster, account: JsAccount, assignment: StreamAssignment) {
+  constructor(cluster: ClusterContext, account: JsAccount, assignment: StreamAssignment) {
     const { config, client } = assignment;
     const { answers } = cluster;
     this.cluster = cluster;

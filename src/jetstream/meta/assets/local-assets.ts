@@ -3,17 +3,18 @@
  * the work compares what is there with what is assigned by then (reconcile/). So a start, a catch-up, a snapshot,
  * an account that comes late and a second try after a failure all take the same way.
  */
+
 import { namesIn } from '../../../platform/read-if-there.ts';
 import { storeNames } from '../../../store/format/meta-files.ts';
 import type { Consumer } from '../../consumer/consumer.ts';
 import type { ConsumerCluster } from '../../consumer/consumer-cluster.ts';
-import type { Stream } from '../../local/stream.ts';
+import type { StreamContext } from '../../stream/stream-context.ts';
 import { reportUnused } from '../assign/member-requests.ts';
+import type { AssetDirectory, ClusterContext } from '../cluster-context.ts';
 import type { LocalAsset } from '../cluster-part.ts';
-import type { JetStreamCluster } from '../jetstream-cluster.ts';
 import { type Assignment, accountOf, isReplicated, type MetaOp } from '../group/assignment.ts';
+import type { AssignmentFollower, OpOrigin } from '../group/assignment-follower.ts';
 import type { Assignments } from '../group/assignments.ts';
-import type { OpOrigin } from '../group/meta-group.ts';
 import { GroupFolders } from '../reconcile/group-folders.ts';
 import { Quarantine } from '../reconcile/quarantine.ts';
 import type { ClusterView } from '../reconcile/run.ts';
@@ -25,16 +26,16 @@ import { answerRemoval } from './owed-answers.ts';
 /** The name of a stream has no dot. */
 const keyOf = (account: string, stream: string): string => `${stream}.${account}`;
 
-export class LocalAssets implements ConsumerCluster {
+export class LocalAssets implements AssetDirectory, ConsumerCluster, AssignmentFollower {
   readonly groupFolders: GroupFolders;
   private readonly parts: ReconcilerParts;
-  private readonly cluster: JetStreamCluster;
+  private readonly cluster: ClusterContext;
   private readonly reconcilers = new Map<string, StreamReconciler>();
   private readonly due = new Set<StreamReconciler>();
   /** Those that were told to wait for the meta group. */
-  private readonly doubting = new Set<Stream>();
+  private readonly doubting = new Set<StreamContext>();
 
-  constructor(cluster: JetStreamCluster) {
+  constructor(cluster: ClusterContext) {
     const { committer, storeDir, host } = cluster.js;
     const { disk, clock, logger } = host;
     const view = viewOf(cluster);
@@ -69,23 +70,19 @@ export class LocalAssets implements ConsumerCluster {
     }
   }
 
-  /** Why this server has failed to follow the assignment. */
   problemOf(assignment: Assignment): string | undefined {
     return this.slotOf(assignment)?.problem;
   }
 
-  /** Why it does not run here, and will not in a moment. */
   offlineReasonOf(assignment: Assignment): string | undefined {
     const ofStream = this.cluster.js.account(accountOf(assignment))?.offline.get(assignment.stream);
     return assignment.unsupported ?? ofStream ?? this.problemOf(assignment);
   }
 
-  /** This server is taking the backup from which its stream is made. */
   awaitsBackup(assignment: Assignment): boolean {
     return this.reconcilerOf(assignment)?.restore?.state === 'taking';
   }
 
-  /** Its newest assignment is not followed yet. */
   isChanging(assignment: Assignment): boolean {
     const slot = this.slotOf(assignment);
     return (
@@ -179,7 +176,6 @@ export class LocalAssets implements ConsumerCluster {
     this.proceed();
   }
 
-  /** Has a stream and its consumers looked at again. */
   revisit(account: string, stream: string): void {
     this.reconciler(account, stream).markStream();
     this.proceed();
@@ -199,7 +195,8 @@ export class LocalAssets implements ConsumerCluster {
     }
     this.groupFolders.sweepIfDue();
     if (!meta.isUpToDate) return;
-    for (const stream of this.doubting) if (!stream.closed) stream.consumers.onKnown();
+    for (const { account, name, closed } of this.doubting)
+      if (!closed) this.cluster.js.account(account.name)?.streams.get(name)?.consumers.onKnown();
     this.doubting.clear();
   }
 
@@ -215,20 +212,20 @@ export class LocalAssets implements ConsumerCluster {
 
   // ---- ConsumerCluster ----
 
-  knowsAll(stream: Stream): boolean {
+  knowsAll(stream: StreamContext): boolean {
     if (this.cluster.meta.isUpToDate) return this.parts.complete.has(stream);
     this.doubting.add(stream);
     return false;
   }
 
-  onUnused({ account, stream, name }: Consumer): void {
-    const assignment = this.cluster.meta.applied.consumer(account.name, stream.name, name);
+  onUnused({ stream, name }: Pick<Consumer, 'stream' | 'name'>): void {
+    const assignment = this.cluster.meta.applied.consumer(stream.account.name, stream.name, name);
     const asset = assignment && this.of(assignment);
     if (asset !== undefined) reportUnused(this.cluster, asset.assignment);
   }
 }
 
-function viewOf(cluster: JetStreamCluster): ClusterView {
+function viewOf(cluster: ClusterContext): ClusterView {
   const { meta, self } = cluster;
   return {
     self,
@@ -241,7 +238,7 @@ function viewOf(cluster: JetStreamCluster): ClusterView {
   };
 }
 
-function groupsInUse({ meta, groups, self }: JetStreamCluster): Set<string> {
+function groupsInUse({ meta, groups, self }: ClusterContext): Set<string> {
   const names = new Set(groups.all.keys());
   for (const { group } of meta.applied.all())
     if (isReplicated(group) && group.peers.includes(self)) names.add(group.name);

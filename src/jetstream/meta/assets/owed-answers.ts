@@ -2,20 +2,21 @@
  * Clients that wait for a change of one stream or consumer. Every member notes them. Whoever leads when the change is
  * made, or is the first to lead afterwards, answers and sends the advisory; the others forget them.
  */
+
 import { errorText } from '../../../base/error-text.ts';
-import { Advisories } from '../../context/advisories.ts';
-import { ApiError } from '../../errors/api-error.ts';
 import { told } from '../../config/asset-metadata.ts';
 import type { Consumer } from '../../consumer/consumer.ts';
 import { toldInfo } from '../../consumer/told-info.ts';
+import { Advisories } from '../../context/advisories.ts';
+import { ApiError } from '../../errors/api-error.ts';
 import { apiError } from '../../errors/error-table.ts';
 import { LeadershipLost } from '../../errors/leadership-lost.ts';
 import type { Stream } from '../../local/stream.ts';
-import { identityBlock } from '../../stream/stream-identity.ts';
 import { streamInfo } from '../../local/stream-info.ts';
+import { identityBlock } from '../../stream/stream-identity.ts';
 import { reportFailure } from '../assign/member-requests.ts';
+import type { ClusterContext } from '../cluster-context.ts';
 import type { LocalAsset } from '../cluster-part.ts';
-import type { JetStreamCluster } from '../jetstream-cluster.ts';
 import { type Assignment, accountOf, type MetaOp } from '../group/assignment.ts';
 
 interface Owed {
@@ -32,10 +33,10 @@ interface Owed {
 const owedMax = 10_000;
 
 export class OwedAnswers {
-  private readonly cluster: JetStreamCluster;
+  private readonly cluster: ClusterContext;
   private waiting: Owed[] = [];
 
-  constructor(cluster: JetStreamCluster) {
+  constructor(cluster: ClusterContext) {
     this.cluster = cluster;
   }
 
@@ -154,7 +155,7 @@ function isAsked(assignment: Assignment, before: Assignment | undefined): boolea
 
 /** `tells`: with the advisory of a stream; consumers send their own. */
 export function answerRemoval(
-  { js, answers }: JetStreamCluster,
+  { js, answers }: ClusterContext,
   assignment: Assignment,
   tells: boolean,
 ): void {

@@ -1,21 +1,21 @@
 /** A stream or consumer that follows its assignment: alone, or as a member of the group that it names. */
 
 import type { Consumer } from '../../consumer/consumer.ts';
+import type { Stream } from '../../local/stream.ts';
+import { begin, updateStream } from '../../local/stream-life.ts';
+import { ConsumerReplica } from '../../replication/consumer/consumer-replica.ts';
 import type { RaftGroupRules } from '../../replication/driver/raft-group.ts';
 import type { RaftTransport } from '../../replication/driver/raft-transport.ts';
 import type { Replica, ReplicaParts } from '../../replication/replica.ts';
-import type { Stream } from '../../local/stream.ts';
-import { begin, updateStream } from '../../local/stream-life.ts';
+import { configText } from '../../replication/stream/config-store.ts';
+import { StreamReplica } from '../../replication/stream/stream-replica.ts';
 import type { LocalAsset } from '../cluster-part.ts';
-import { ConsumerReplica } from '../../replication/consumer/consumer-replica.ts';
 import {
   type Assignment,
   accountOf,
   isReplicated,
   type StreamAssignment,
 } from '../group/assignment.ts';
-import { configText } from '../../replication/stream/config-store.ts';
-import { StreamReplica } from '../../replication/stream/stream-replica.ts';
 import type { AssetSlot } from './asset-slot.ts';
 import { assignedConsumerConfig, runningConfig, streamConfigSource } from './assigned-config.ts';
 
@@ -40,7 +40,10 @@ export class RunningAsset implements LocalAsset {
   }
 
   get replica(): Replica | undefined {
-    return (this.consumer ?? this.stream).replica;
+    const { replica } = this.consumer ?? this.stream;
+    return replica instanceof StreamReplica || replica instanceof ConsumerReplica
+      ? replica
+      : undefined;
   }
 
   get leads(): boolean {
@@ -57,7 +60,7 @@ export class RunningAsset implements LocalAsset {
     if (isAlone && assignment.kind === 'stream') await this.configureAlone(assignment);
     if (name === undefined) this.beginAlone();
     else if (this.replica === undefined) await this.join();
-    if (this.consumer === undefined) await this.stream.replica?.config.follow();
+    if (this.replica instanceof StreamReplica) await this.replica.config.follow();
     if (this.slot.newGroup === group.name) this.slot.newGroup = undefined;
     this.onChange();
   }

@@ -1,4 +1,5 @@
 /** Changes of consumers on the meta leader: it checks, places and proposes. Their leaders answer, except to a pause. */
+
 import { nameHash } from '../../../base/name-hash.ts';
 import { parseRfc3339, rfc3339 } from '../../../base/rfc3339.ts';
 import type { ApiAnswer, ApiCall, ApiHandler } from '../../api/api-call.ts';
@@ -13,12 +14,12 @@ import { consumerDelete } from '../../api/consumer-delete.ts';
 import { consumerPause, pauseAnswer, pausedConfig } from '../../api/consumer-pause.ts';
 import { setConsumerLevel } from '../../config/asset-metadata.ts';
 import { sameConsumerConfig } from '../../config/check-consumer-update.ts';
-import { consumerRules } from '../../config/consumer-rules.ts';
-import { type ConsumerWish, checkConsumerWish } from '../../local/add-consumer.ts';
 import type { ConsumerConfig } from '../../config/consumer-config.ts';
+import { consumerRules } from '../../context/account-tiers.ts';
 import { apiError } from '../../errors/error-table.ts';
+import { type ConsumerWish, checkConsumerWish } from '../../local/add-consumer.ts';
 import type { JsAccount } from '../../local/js-account.ts';
-import type { JetStreamCluster } from '../jetstream-cluster.ts';
+import type { ClusterContext } from '../cluster-context.ts';
 import type { ConsumerAssignment, StreamAssignment } from '../group/assignment.ts';
 import { isOffline, offlineError } from '../who-answers.ts';
 import { assignedStream } from './assign-streams.ts';
@@ -27,7 +28,7 @@ import { answerUnchanged, isSettled } from './unchanged.ts';
 /** How long the answer to a pause waits for the quorum, and then for the consumer's leader. */
 const pauseWaitMs = { applied: 10_000, followed: 1000 } as const;
 
-export function consumerChanges(cluster: JetStreamCluster): ApiHandler[] {
+export function consumerChanges(cluster: ClusterContext): ApiHandler[] {
   return [
     { ...consumerCreate, handle: (call) => proposeCreate(cluster, call) },
     { ...consumerDelete, handle: (call) => proposeDelete(cluster, call) },
@@ -36,7 +37,7 @@ export function consumerChanges(cluster: JetStreamCluster): ApiHandler[] {
 }
 
 function proposeCreate(
-  cluster: JetStreamCluster,
+  cluster: ClusterContext,
   call: ApiCall,
   maySkip = true,
 ): Promise<ApiAnswer | undefined> | undefined {
@@ -85,7 +86,7 @@ function proposeCreate(
 }
 
 function checkWish(
-  { meta }: JetStreamCluster,
+  { meta }: ClusterContext,
   account: JsAccount,
   { stream, config }: StreamAssignment,
   wish: ConsumerWish,
@@ -104,14 +105,14 @@ function refuseUnsupported(known: ConsumerAssignment | undefined): void {
     throw apiError('JSConsumerOfflineReason', known.unsupported);
 }
 
-function assignedConsumer(cluster: JetStreamCluster, call: ApiCall): ConsumerAssignment {
+function assignedConsumer(cluster: ClusterContext, call: ApiCall): ConsumerAssignment {
   const { stream } = assignedStream(cluster, call);
   const assignment = cluster.meta.proposed.consumer(call.account.name, stream, call.token(3));
   if (assignment === undefined) throw apiError('JSConsumerNotFound');
   return assignment;
 }
 
-function proposeDelete(cluster: JetStreamCluster, call: ApiCall): undefined {
+function proposeDelete(cluster: ClusterContext, call: ApiCall): undefined {
   if (!call.isEmpty) throw apiError('JSNotEmptyRequest');
   cluster.meta.propose({
     op: 'remove',
@@ -121,7 +122,7 @@ function proposeDelete(cluster: JetStreamCluster, call: ApiCall): undefined {
 
 /** Answered when it holds, so that nothing is delivered after the answer. */
 async function proposePause(
-  cluster: JetStreamCluster,
+  cluster: ClusterContext,
   call: ApiCall,
 ): Promise<ApiAnswer | undefined> {
   const { meta, delays, infos } = cluster;

@@ -1,23 +1,25 @@
 /** Changes of streams on the meta leader: it checks, places and proposes. Only errors are answered from here. */
+
 import { goJson, JsonText } from '../../../base/go-json.ts';
 import { nameHash } from '../../../base/name-hash.ts';
 import { rfc3339 } from '../../../base/rfc3339.ts';
-import { checkNewStreamLimits, limitsFor, noRoomFor } from '../../local/account-limits.ts';
 import type { ApiAnswer, ApiCall, ApiHandler } from '../../api/api-call.ts';
 import { askedStream, streamCreate } from '../../api/stream-create.ts';
 import { streamDelete } from '../../api/stream-delete.ts';
 import { askedRestore, streamRestore } from '../../api/stream-restore.ts';
 import { askedUpdate, streamUpdate } from '../../api/stream-update.ts';
 import { checkStreamConfig } from '../../config/check-stream-config.ts';
-import { apiError } from '../../errors/error-table.ts';
-import { checkAmongStreams, checkStreamUpdate, isSameConfig } from '../../local/stream-changes.ts';
 import type { StreamConfig } from '../../config/stream-config.ts';
-import type { JetStreamCluster } from '../jetstream-cluster.ts';
+import { limitsFor } from '../../context/account-tiers.ts';
+import { apiError } from '../../errors/error-table.ts';
+import { checkNewStreamLimits, noRoomFor } from '../../local/account-limits.ts';
+import { checkAmongStreams, checkStreamUpdate, isSameConfig } from '../../local/stream-changes.ts';
+import type { ClusterContext } from '../cluster-context.ts';
 import type { StreamAssignment } from '../group/assignment.ts';
 import { isOffline, offlineError } from '../who-answers.ts';
 import { answerUnchanged, isSettled } from './unchanged.ts';
 
-export function streamChanges(cluster: JetStreamCluster): ApiHandler[] {
+export function streamChanges(cluster: ClusterContext): ApiHandler[] {
   return [
     { ...streamCreate, handle: (call) => proposeCreate(cluster, call) },
     { ...streamUpdate, handle: (call) => proposeUpdate(cluster, call) },
@@ -28,7 +30,7 @@ export function streamChanges(cluster: JetStreamCluster): ApiHandler[] {
 
 /** Throws JSStreamNotFound. */
 export function assignedStream(
-  { meta }: JetStreamCluster,
+  { meta }: ClusterContext,
   call: ApiCall,
   name = call.token(2),
 ): StreamAssignment {
@@ -38,7 +40,7 @@ export function assignedStream(
 }
 
 function proposeCreate(
-  cluster: JetStreamCluster,
+  cluster: ClusterContext,
   call: ApiCall,
   maySkip = true,
 ): Promise<ApiAnswer | undefined> | undefined {
@@ -62,7 +64,7 @@ function proposeCreate(
 }
 
 function newAssignment(
-  { peers, js }: JetStreamCluster,
+  { peers, js }: ClusterContext,
   { account, requester }: ApiCall,
   config: StreamConfig,
 ): StreamAssignment {
@@ -79,12 +81,12 @@ function newAssignment(
   };
 }
 
-function checkChangeable(cluster: JetStreamCluster, known: StreamAssignment): void {
+function checkChangeable(cluster: ClusterContext, known: StreamAssignment): void {
   if (known.unsupported !== undefined) throw apiError('JSStreamOfflineReason', known.unsupported);
   if (isOffline(cluster, known)) throw offlineError(known);
 }
 
-function proposeUpdate(cluster: JetStreamCluster, call: ApiCall): undefined {
+function proposeUpdate(cluster: ClusterContext, call: ApiCall): undefined {
   const { account, requester } = call;
   const { config: given, pedantic } = askedUpdate(call);
   const known = assignedStream(cluster, call);
@@ -99,7 +101,7 @@ function proposeUpdate(cluster: JetStreamCluster, call: ApiCall): undefined {
 }
 
 function checkRoomToGrow(
-  { peers }: JetStreamCluster,
+  { peers }: ClusterContext,
   known: StreamAssignment,
   config: StreamConfig,
 ): void {
@@ -108,14 +110,14 @@ function checkRoomToGrow(
   if (known.group.peers.some((peer) => freeOn(peer) < more)) throw noRoomFor(config);
 }
 
-function proposeDelete(cluster: JetStreamCluster, call: ApiCall): undefined {
+function proposeDelete(cluster: ClusterContext, call: ApiCall): undefined {
   if (!call.isEmpty) throw apiError('JSNotEmptyRequest');
   const assignment = { ...assignedStream(cluster, call), ...call.requester, sync: '' };
   cluster.meta.propose({ op: 'remove', assignment });
 }
 
 /** The preferred server takes the backup; the others get the messages from it. */
-function proposeRestore(cluster: JetStreamCluster, call: ApiCall): undefined {
+function proposeRestore(cluster: ClusterContext, call: ApiCall): undefined {
   const { account } = call;
   const { config: given, state } = askedRestore(call);
   const config = checkStreamConfig(given, account.checkContext());

@@ -10,7 +10,7 @@ import { listLimit, namesLimit, namesRequest, type Page, pageOf } from '../../ap
 import { shapes } from '../../api/request-shapes.ts';
 import { streamList } from '../../api/stream-list.ts';
 import { captures, streamNames } from '../../api/stream-names.ts';
-import type { JetStreamCluster } from '../jetstream-cluster.ts';
+import type { ClusterContext } from '../cluster-context.ts';
 import { type Assignment, accountOf } from '../group/assignment.ts';
 import { isOffline } from '../who-answers.ts';
 import { assignedStream } from './assign-streams.ts';
@@ -21,7 +21,7 @@ const nameOf = (one: Assignment): string => (one.kind === 'stream' ? one.stream 
 const sorted = (all: Iterable<Assignment>): Assignment[] =>
   [...all].sort((a, b) => (nameOf(a) < nameOf(b) ? -1 : 1));
 
-export function assignedLists(cluster: JetStreamCluster): ApiHandler[] {
+export function assignedLists(cluster: ClusterContext): ApiHandler[] {
   const streams = (call: ApiCall, limit: number, shape = shapes.names): Page<Assignment> => {
     const { offset = 0, subject = '' } = namesRequest(call, shape);
     const all = [...cluster.meta.applied.streams(call.account.name)];
@@ -67,7 +67,7 @@ interface Gathered {
 }
 
 async function gather(
-  cluster: JetStreamCluster,
+  cluster: ClusterContext,
   key: string,
   { items, ...page }: Page<Assignment>,
 ): Promise<ApiAnswer> {
@@ -84,7 +84,7 @@ async function gather(
   };
 }
 
-async function gatherOne(cluster: JetStreamCluster, assignment: Assignment): Promise<Gathered> {
+async function gatherOne(cluster: ClusterContext, assignment: Assignment): Promise<Gathered> {
   const { infos, meta } = cluster;
   const name = nameOf(assignment);
   if (isOffline(cluster, assignment))

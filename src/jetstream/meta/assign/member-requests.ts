@@ -1,4 +1,5 @@
 /** What servers tell the meta leader: that they could not follow an assignment, and consumers that are unused or restored. */
+
 import { Buffer } from 'node:buffer';
 import { errorText } from '../../../base/error-text.ts';
 import { parseObject } from '../../../base/foreign-json.ts';
@@ -8,10 +9,10 @@ import { parseRfc3339 } from '../../../base/rfc3339.ts';
 import { decodeS2Stream, encodeS2Stream } from '../../../codec/s2-stream.ts';
 import type { Subscription } from '../../../subject/subscription.ts';
 import { typePrefix } from '../../api/dispatch.ts';
-import { type ApiError, decodeApiError } from '../../errors/api-error.ts';
 import { isAssetName } from '../../config/asset-names.ts';
+import { type ApiError, decodeApiError } from '../../errors/api-error.ts';
+import type { ClusterContext } from '../cluster-context.ts';
 import type { ClusterPart } from '../cluster-part.ts';
-import type { JetStreamCluster } from '../jetstream-cluster.ts';
 import { type AssignedGroup, type Assignment, accountOf, labelOf } from '../group/assignment.ts';
 import { decodeConsumerConfig, rawJson } from '../group/assignment-json.ts';
 import { metaJsonBytesMax } from '../group/meta-codec.ts';
@@ -59,7 +60,7 @@ function namesOf(assignment: Assignment): object {
 const jsonOf = (value: object): Buffer => Buffer.from(goJson(value), 'utf8');
 
 export function reportFailure(
-  { system }: JetStreamCluster,
+  { system }: ClusterContext,
   assignment: Assignment,
   what: 'create' | 'update' | 'restore',
   error: ApiError,
@@ -74,13 +75,13 @@ export function reportFailure(
   system.publish(subjects[kind], jsonOf({ ...namesOf(assignment), ...result }));
 }
 
-export function reportUnused({ system }: JetStreamCluster, consumer: Assignment): void {
+export function reportUnused({ system }: ClusterContext, consumer: Assignment): void {
   system.publish(subjects.delete, jsonOf({ ...namesOf(consumer), created: consumer.created }));
 }
 
 /** `consumer`: its `consumer`, `created`, `config` and `state`. */
 export function reportRestored(
-  { system }: JetStreamCluster,
+  { system }: ClusterContext,
   stream: Assignment,
   consumer: object,
 ): void {
@@ -89,14 +90,14 @@ export function reportRestored(
 }
 
 export class MemberRequests implements ClusterPart {
-  private readonly cluster: JetStreamCluster;
+  private readonly cluster: ClusterContext;
   private subs: Subscription[] = [];
   /** Every member reports; the client hears the first. */
   private readonly answered = new WeakSet<Assignment>();
   /** Members that could not make a stream. */
   private readonly failures = new WeakMap<AssignedGroup, number>();
 
-  constructor(cluster: JetStreamCluster) {
+  constructor(cluster: ClusterContext) {
     this.cluster = cluster;
   }
 

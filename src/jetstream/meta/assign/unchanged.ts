@@ -2,6 +2,7 @@
  * Programs create their streams and consumers at every start. When that changes nothing the meta leader proposes
  * nothing, and answers with the info of whoever leads it.
  */
+
 import { goJson } from '../../../base/go-json.ts';
 import { GoDecodeError } from '../../../base/go-json-decode.ts';
 import { rawMembers } from '../../../base/go-struct-decode.ts';
@@ -9,7 +10,7 @@ import { parseRfc3339 } from '../../../base/rfc3339.ts';
 import type { ApiAnswer } from '../../api/api-call.ts';
 import { told } from '../../config/asset-metadata.ts';
 import { consumerConfigOf, streamConfigOf } from '../../config/decode-config.ts';
-import type { JetStreamCluster } from '../jetstream-cluster.ts';
+import type { ClusterContext } from '../cluster-context.ts';
 import type { Assignment } from '../group/assignment.ts';
 
 /** One that is younger may not be known on all routes yet; the answer to its assignment waits for that. */
@@ -17,14 +18,14 @@ const settledAfterNs = 500_000_000n;
 const answerWithinMs = 250;
 
 /** No change of it is under way. */
-export function isSettled({ meta, js }: JetStreamCluster, known: Assignment): boolean {
+export function isSettled({ meta, js }: ClusterContext, known: Assignment): boolean {
   const ageNs = js.host.clock.nowNs() - (parseRfc3339(known.created) ?? 0n);
   return meta.isApplied(known) && known.group.desired === undefined && ageNs > settledAfterNs;
 }
 
 /** Undefined: its leader does not answer, or has something else. Then it is to be assigned again. */
 export async function answerUnchanged(
-  { infos }: JetStreamCluster,
+  { infos }: ClusterContext,
   known: Assignment,
 ): Promise<ApiAnswer | undefined> {
   const [config, toldConfig] =

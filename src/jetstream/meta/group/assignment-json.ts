@@ -22,8 +22,8 @@ import { type ClientInfo, checkedClientInfo } from '../../../connection/client-i
 import { isPeerId } from '../../../raft/words.ts';
 import { supportsRequiredLevel } from '../../config/asset-metadata.ts';
 import { consumerConfigShape, streamConfigShape } from '../../config/config-shapes.ts';
-import { consumerConfigOf, streamConfigOf } from '../../config/decode-config.ts';
 import type { ConsumerConfig } from '../../config/consumer-config.ts';
+import { consumerConfigOf, streamConfigOf } from '../../config/decode-config.ts';
 import type {
   AssignedGroup,
   Assignment,

@@ -2,8 +2,8 @@
  * What the meta group agrees on: which streams and consumers there are, and on which servers. The wire objects have
  * nats-server's names. They are never changed: a change is a copy that is proposed.
  */
+
 import type { JsonText } from '../../../base/go-json.ts';
-import type { ClientInfo } from '../../../connection/client-info.ts';
 import { isAssetName } from '../../config/asset-names.ts';
 import type { ConsumerConfig } from '../../config/consumer-config.ts';
 import type {
@@ -12,6 +12,7 @@ import type {
   StorageType,
   StreamConfig,
 } from '../../config/stream-config.ts';
+import type { Requester } from '../../context/requester.ts';
 
 /** What a cancelled move goes back to. */
 export interface GroupOrigin {
@@ -49,15 +50,6 @@ export interface AssignedGroup {
   readonly scale_up?: boolean | undefined;
   readonly excluded?: readonly string[] | undefined;
   readonly desired?: DesiredGroup | undefined;
-}
-
-/** Who has asked for a change, and where the answer goes in the system account. */
-export interface Requester {
-  /** Also says whose it is: see `accountOf`. */
-  readonly client: ClientInfo;
-  readonly subject?: string | undefined;
-  /** Without one nobody is answered. */
-  readonly reply?: string | undefined;
 }
 
 interface Assigned extends Requester {

@@ -2,21 +2,22 @@
  * A server that starts does not wait for a whole election timeout. It campaigns as soon as enough servers are there to
  * elect it, unless it hears of a leader. Not earlier: each campaign raises its term, which would depose a leader later.
  */
+
 import type { Timer } from '../../../platform/clock.ts';
 import { raftTimes } from '../../../raft/rules.ts';
+import type { ClusterContext } from '../cluster-context.ts';
 import type { ClusterPart } from '../cluster-part.ts';
-import type { JetStreamCluster } from '../jetstream-cluster.ts';
 
 const lookEveryMs = 50;
 const campaignsMax = 4;
 
 export class FirstElection implements ClusterPart {
-  private readonly cluster: JetStreamCluster;
+  private readonly cluster: ClusterContext;
   private readonly timer: Timer;
   private dueMs: number | undefined;
   private campaigns = 0;
 
-  constructor(cluster: JetStreamCluster) {
+  constructor(cluster: ClusterContext) {
     this.cluster = cluster;
     this.timer = cluster.js.host.timers.every(lookEveryMs, () => this.look());
   }

@@ -5,8 +5,8 @@
 import { Buffer } from 'node:buffer';
 import { objectOf, parseObject, textOf } from '../../../base/foreign-json.ts';
 import { nameHash } from '../../../base/name-hash.ts';
-import type { RaftGroup } from '../../replication/driver/raft-group.ts';
 import type { JetStreamHost } from '../../context/jetstream-host.ts';
+import type { RaftGroup } from '../../replication/driver/raft-group.ts';
 import type { JetStreamClusterHost } from '../cluster-host.ts';
 import type { Questions } from '../questions.ts';
 import { describeFirstWait, firstSize, listedServers, type SeenServer } from './census.ts';

@@ -5,15 +5,21 @@
  *
  * A start and a catch-up pass through states of the past. Nothing may follow those: see `isSteady`.
  */
+
+import type { InternalClient } from '../../../deliver/internal-client.ts';
 import type { Timer } from '../../../platform/clock.ts';
 import type { AppendEntry } from '../../../raft/append-entry.ts';
 import { entryTypes } from '../../../raft/entry-list.ts';
 import { raftTimes } from '../../../raft/rules.ts';
+import type { PeerId } from '../../../raft/words.ts';
+import type { JetStream } from '../../local/jetstream.ts';
 import type { RaftGroup } from '../../replication/driver/raft-group.ts';
-import { metaGroupName } from '../../replication/driver/raft-groups.ts';
+import { metaGroupName, type RaftGroups } from '../../replication/driver/raft-groups.ts';
 import type { StateMachine } from '../../replication/driver/state-machine.ts';
-import type { JetStreamCluster } from '../jetstream-cluster.ts';
+import type { ClusterPart } from '../cluster-part.ts';
+import type { Questions } from '../questions.ts';
 import { type Assignment, accountOf, type MetaOp } from './assignment.ts';
+import type { AssignmentFollower, OpAge, OpOrigin } from './assignment-follower.ts';
 import { Assignments } from './assignments.ts';
 import {
   decodeMetaOp,
@@ -23,13 +29,16 @@ import {
 } from './meta-codec.ts';
 import { TombstoneKeeper } from './tombstone-keeper.ts';
 
-/** `replayed`: the own log had it at the start. `missed`: a catch-up brought it. */
-export type OpAge = 'replayed' | 'missed' | 'news';
-
-export interface OpOrigin {
-  readonly age: OpAge;
-  /** The own files had it at the start, committed or not: the server's last life may have followed it. */
-  readonly isBeforeStart: boolean;
+export interface MetaGroupParts {
+  readonly js: Pick<JetStream, 'host' | 'committer' | 'storeDir'>;
+  readonly self: PeerId;
+  readonly system: InternalClient;
+  readonly questions: Questions;
+  readonly groups: RaftGroups;
+  readonly groupsPath: string;
+  readonly assets: AssignmentFollower;
+  readonly isStopped: boolean;
+  tell(event: (part: ClusterPart) => void): void;
 }
 
 const lookEveryMs = 50;
@@ -43,7 +52,7 @@ export class MetaGroup implements StateMachine {
   isRecovered = false;
   /** It has been as far as a leader since the start: what has no assignment will not get one by catching up. */
   isSure = false;
-  private readonly cluster: JetStreamCluster;
+  private readonly cluster: MetaGroupParts;
   private withProposals: Assignments | undefined;
   /** Ops of the time for which this server leads. */
   private own = { proposed: 0, applied: 0 };
@@ -56,7 +65,7 @@ export class MetaGroup implements StateMachine {
   private snapshotBytes = 0;
   private timer: Timer | undefined;
 
-  constructor(cluster: JetStreamCluster) {
+  constructor(cluster: MetaGroupParts) {
     const { js, self, system, questions } = cluster;
     this.cluster = cluster;
     this.keeper = new TombstoneKeeper({

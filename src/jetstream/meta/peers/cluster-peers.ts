@@ -4,12 +4,12 @@ import type { PeerId } from '../../../raft/words.ts';
 import type { ApiHandler } from '../../api/api-call.ts';
 import type { ConsumerConfig } from '../../config/consumer-config.ts';
 import type { StreamConfig } from '../../config/stream-config.ts';
-import type { JetStreamCluster } from '../jetstream-cluster.ts';
+import type { Requester } from '../../context/requester.ts';
+import type { ClusterContext, PeerDirectory } from '../cluster-context.ts';
 import type {
   AssignedGroup,
   Assignment,
   ConsumerAssignment,
-  Requester,
   StreamAssignment,
 } from '../group/assignment.ts';
 import { PeerTable } from '../place/peer-table.ts';
@@ -28,18 +28,18 @@ import { Reassignments } from './reassignments.ts';
 import { regroupConsumer, regroupStream } from './regroup.ts';
 import { ServerRemoval } from './server-removal.ts';
 
-export class ClusterPeers {
+export class ClusterPeers implements PeerDirectory {
   readonly table: PeerTable;
   readonly infos: ClusterInfos;
   readonly status: ClusterStatus;
   /** They take the place of those with which a single server refuses. */
   readonly handlers: readonly ApiHandler[];
-  private readonly cluster: JetStreamCluster;
+  private readonly cluster: ClusterContext;
   private readonly migrations: Migrations;
   private readonly planner: MetaPlanner;
 
-  constructor(cluster: JetStreamCluster) {
-    const table = new PeerTable(cluster.js);
+  constructor(cluster: ClusterContext) {
+    const table = new PeerTable(cluster);
     const planner = cluster.add(new MetaPlanner(cluster, table));
     const parts = { cluster, table, planner };
     const reassignments = cluster.add(new Reassignments(cluster, planner));
@@ -68,7 +68,6 @@ export class ClusterPeers {
     });
   }
 
-  /** This and the next three are for the meta leader, and throw ApiError. */
   placeStream(config: StreamConfig, client: Requester['client']): AssignedGroup {
     return placeStream(this.planner, config, client);
   }

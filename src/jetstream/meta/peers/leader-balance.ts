@@ -3,11 +3,12 @@
  * groups a second. Each decides by itself, from the groups that it has in common with that server. At no other time is
  * a leader changed, so that what an operator has arranged stays.
  */
+
 import type { Timer } from '../../../platform/clock.ts';
 import type { PeerId } from '../../../raft/words.ts';
 import type { RaftGroup } from '../../replication/driver/raft-group.ts';
+import type { ClusterContext } from '../cluster-context.ts';
 import type { ClusterPart, LocalAsset } from '../cluster-part.ts';
-import type { JetStreamCluster } from '../jetstream-cluster.ts';
 import type { Assignment } from '../group/assignment.ts';
 import type { PeerTable } from '../place/peer-table.ts';
 
@@ -22,11 +23,11 @@ export const balancing = {
 } as const;
 
 export class LeaderBalance implements ClusterPart {
-  private readonly cluster: JetStreamCluster;
+  private readonly cluster: ClusterContext;
   private readonly table: PeerTable;
   private readonly timers = new Map<PeerId, Timer>();
 
-  constructor(cluster: JetStreamCluster, table: PeerTable) {
+  constructor(cluster: ClusterContext, table: PeerTable) {
     this.cluster = cluster;
     this.table = table;
   }

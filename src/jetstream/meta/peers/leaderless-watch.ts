@@ -1,8 +1,9 @@
 /** Groups without a leader: those that only lack members which an operator has removed go on, the others are told of. */
+
 import type { Timer } from '../../../platform/clock.ts';
 import { raftTimes } from '../../../raft/rules.ts';
+import type { ClusterContext } from '../cluster-context.ts';
 import type { ClusterPart, LocalAsset } from '../cluster-part.ts';
-import type { JetStreamCluster } from '../jetstream-cluster.ts';
 import { labelOf } from '../group/assignment.ts';
 import { without } from '../place/peer-sets.ts';
 import type { ClusterAdvisories } from '../status/cluster-advisories.ts';
@@ -11,13 +12,13 @@ const lookMs = 1000;
 const tellAgainMs = 20_000;
 
 export class LeaderlessWatch implements ClusterPart {
-  private readonly cluster: JetStreamCluster;
+  private readonly cluster: ClusterContext;
   private readonly advisories: ClusterAdvisories;
   /** With when it is told that they have no quorum. */
   private readonly leaderless = new Map<LocalAsset, number>();
   private timer: Timer | undefined;
 
-  constructor(cluster: JetStreamCluster, advisories: ClusterAdvisories) {
+  constructor(cluster: ClusterContext, advisories: ClusterAdvisories) {
     this.cluster = cluster;
     this.advisories = advisories;
   }

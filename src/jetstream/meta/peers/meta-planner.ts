@@ -1,10 +1,11 @@
 /** The running cluster as placement sees it. Only the meta leader knows enough. */
+
 import { timeText } from '../../../base/go-time.ts';
 import { Nuid } from '../../../base/nuid.ts';
 import type { Random } from '../../../platform/clock.ts';
 import type { PeerId } from '../../../raft/words.ts';
+import type { ClusterContext } from '../cluster-context.ts';
 import type { ClusterPart } from '../cluster-part.ts';
-import type { JetStreamCluster } from '../jetstream-cluster.ts';
 import {
   accountOf,
   type ConsumerAssignment,
@@ -19,12 +20,12 @@ import type { Planner } from '../place/place-group.ts';
 
 export class MetaPlanner implements Planner, ClusterPart {
   readonly random: Random;
-  private readonly cluster: JetStreamCluster;
+  private readonly cluster: ClusterContext;
   private readonly table: PeerTable;
   private readonly ids: Nuid;
   private loads: PeerLoads | undefined;
 
-  constructor(cluster: JetStreamCluster, table: PeerTable) {
+  constructor(cluster: ClusterContext, table: PeerTable) {
     this.cluster = cluster;
     this.table = table;
     this.random = cluster.js.host.random;

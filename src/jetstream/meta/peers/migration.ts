@@ -2,12 +2,13 @@
  * Takes one group that this server leads to its desired peers, for one term: looks how things stand, does the step
  * that next-step.ts names, and looks again, soon after a change and more rarely while nothing happens.
  */
+
 import type { Timer } from '../../../platform/clock.ts';
 import { raftTimes } from '../../../raft/rules.ts';
 import type { PeerId } from '../../../raft/words.ts';
 import type { RaftGroup } from '../../replication/driver/raft-group.ts';
+import type { ClusterContext } from '../cluster-context.ts';
 import type { LocalAsset } from '../cluster-part.ts';
-import type { JetStreamCluster } from '../jetstream-cluster.ts';
 import { type Assignment, accountOf, type StreamAssignment } from '../group/assignment.ts';
 import {
   among,
@@ -29,7 +30,7 @@ const pauseMs = { min: 20, max: 500 } as const;
 export class Migration {
   readonly raft: RaftGroup;
   status: ChangeStatus | undefined;
-  private readonly cluster: JetStreamCluster;
+  private readonly cluster: ClusterContext;
   private readonly table: PeerTable;
   private readonly asset: LocalAsset;
   private readonly copies: StreamCopies;
@@ -39,7 +40,7 @@ export class Migration {
   private isBusy = false;
   private isStopped = false;
 
-  constructor(cluster: JetStreamCluster, table: PeerTable, asset: LocalAsset, raft: RaftGroup) {
+  constructor(cluster: ClusterContext, table: PeerTable, asset: LocalAsset, raft: RaftGroup) {
     this.cluster = cluster;
     this.table = table;
     this.asset = asset;

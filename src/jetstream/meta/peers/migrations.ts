@@ -1,16 +1,16 @@
 /** Keeps a `Migration` for each group that this server leads and whose peers change. */
+import type { ClusterContext } from '../cluster-context.ts';
 import type { ClusterPart, LocalAsset } from '../cluster-part.ts';
-import type { JetStreamCluster } from '../jetstream-cluster.ts';
 import type { PeerTable } from '../place/peer-table.ts';
 import { isChanging, Migration } from './migration.ts';
 import type { ChangeStatus } from './next-step.ts';
 
 export class Migrations implements ClusterPart {
-  private readonly cluster: JetStreamCluster;
+  private readonly cluster: ClusterContext;
   private readonly table: PeerTable;
   private readonly running = new Map<LocalAsset, Migration>();
 
-  constructor(cluster: JetStreamCluster, table: PeerTable) {
+  constructor(cluster: ClusterContext, table: PeerTable) {
     this.cluster = cluster;
     this.table = table;
   }

@@ -5,22 +5,22 @@ import { headerValue } from '../../../deliver/message-header.ts';
 import { requestInfoHeader } from '../../../deliver/service-imports.ts';
 import type { Subscription } from '../../../subject/subscription.ts';
 import { ApiCall } from '../../api/api-call.ts';
+import { requiresHigherApiLevel } from '../../context/required-api-level.ts';
 import { ApiError } from '../../errors/api-error.ts';
-import { type ApiRequest, apiPrefix } from '../../local/api-listener.ts';
 import { apiError } from '../../errors/error-table.ts';
 import { LeadershipLost } from '../../errors/leadership-lost.ts';
-import { requiresHigherApiLevel } from '../../context/required-api-level.ts';
+import { type ApiRequest, apiPrefix } from '../../local/api-listener.ts';
+import type { ClusterContext } from '../cluster-context.ts';
 import type { ClusterPart } from '../cluster-part.ts';
-import type { JetStreamCluster } from '../jetstream-cluster.ts';
 import { accountOf } from '../group/assignment.ts';
 import type { OperatorApi } from './operator-apis.ts';
 
 export class OperatorRequests implements ClusterPart {
-  private readonly cluster: JetStreamCluster;
+  private readonly cluster: ClusterContext;
   private readonly apis: readonly OperatorApi[];
   private ofLeader: Subscription[] = [];
 
-  constructor(cluster: JetStreamCluster, apis: readonly OperatorApi[]) {
+  constructor(cluster: ClusterContext, apis: readonly OperatorApi[]) {
     this.cluster = cluster;
     this.apis = apis;
     for (const api of apis) if (api.isForAll) this.listen(api);
@@ -49,7 +49,7 @@ export class OperatorRequests implements ClusterPart {
     const asking = accountOf({ client });
     if (asking !== heard.account.name && !(api.isForOwner && asking === call.token(3))) return;
     const answer = await this.answerOf(api, call);
-    if (answer !== undefined) this.cluster.api.dispatch.reply(request, api.type, answer);
+    if (answer !== undefined) this.cluster.answers.reply(request, api.type, answer);
   }
 
   private async answerOf(api: OperatorApi, call: ApiCall): Promise<object | undefined> {

@@ -1,10 +1,11 @@
 /** What an account may ask about the servers of its streams and consumers. */
+
 import { field } from '../../../base/go-struct-decode.ts';
 import { nameHash } from '../../../base/name-hash.ts';
 import type { PeerId } from '../../../raft/words.ts';
 import type { ApiAnswer, ApiCall, ApiHandler } from '../../api/api-call.ts';
 import { apiError } from '../../errors/error-table.ts';
-import type { JetStreamCluster } from '../jetstream-cluster.ts';
+import type { ClusterContext } from '../cluster-context.ts';
 import type { Assignment, MetaOp, StreamAssignment } from '../group/assignment.ts';
 import { involvedPeers, targetPeers } from '../place/peer-sets.ts';
 import type { PeerTable } from '../place/peer-table.ts';
@@ -19,7 +20,7 @@ import {
 import { stepDown } from './step-down.ts';
 
 export interface PeerParts {
-  readonly cluster: JetStreamCluster;
+  readonly cluster: ClusterContext;
   readonly table: PeerTable;
   readonly planner: Planner;
 }

@@ -1,9 +1,10 @@
 /** What the meta leader does unasked by clients: it records the progress of changing groups, and heals streams. */
+
 import type { Timer } from '../../../platform/clock.ts';
 import type { PeerId } from '../../../raft/words.ts';
 import type { Subscription } from '../../../subject/subscription.ts';
+import type { ClusterContext } from '../cluster-context.ts';
 import type { ClusterPart } from '../cluster-part.ts';
-import type { JetStreamCluster } from '../jetstream-cluster.ts';
 import { labelOf, type MetaOp, type StreamAssignment } from '../group/assignment.ts';
 import { involvedPeers } from '../place/peer-sets.ts';
 import type { Planner } from '../place/place-group.ts';
@@ -15,12 +16,12 @@ import { healStream, isStranded, replaceInStream, withConsumers } from './replac
 const healAfterMs = 250;
 
 export class Reassignments implements ClusterPart {
-  private readonly cluster: JetStreamCluster;
+  private readonly cluster: ClusterContext;
   private readonly planner: Planner;
   private subs: Subscription[] = [];
   private timer: Timer | undefined;
 
-  constructor(cluster: JetStreamCluster, planner: Planner) {
+  constructor(cluster: ClusterContext, planner: Planner) {
     this.cluster = cluster;
     this.planner = planner;
   }

@@ -1,13 +1,14 @@
 /** What an update means for the group of a stream or consumer: it is scaled, moved, or stays. All throw ApiError. */
+
 import type { PeerId } from '../../../raft/words.ts';
 import type { ConsumerConfig } from '../../config/consumer-config.ts';
-import { apiError } from '../../errors/error-table.ts';
 import type { Placement, StreamConfig } from '../../config/stream-config.ts';
+import type { Requester } from '../../context/requester.ts';
+import { apiError } from '../../errors/error-table.ts';
 import {
   type AssignedGroup,
   type ConsumerAssignment,
   isReplicated,
-  type Requester,
   type StreamAssignment,
 } from '../group/assignment.ts';
 import { choosePeers } from '../place/choose-peers.ts';

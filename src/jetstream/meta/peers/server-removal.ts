@@ -2,12 +2,13 @@
  * Takes a server out of the meta group, one at a time. That turns its JetStream off. So what only it has is moved away
  * first, if it still runs.
  */
+
 import { omitEmpty } from '../../../base/omit-empty.ts';
 import type { PeerId } from '../../../raft/words.ts';
 import { apiError } from '../../errors/error-table.ts';
 import { LeadershipLost } from '../../errors/leadership-lost.ts';
+import type { ClusterContext } from '../cluster-context.ts';
 import type { ClusterPart } from '../cluster-part.ts';
-import type { JetStreamCluster } from '../jetstream-cluster.ts';
 import { labelOf, type StreamAssignment } from '../group/assignment.ts';
 import type { Planner } from '../place/place-group.ts';
 import { adviseSystem } from '../status/cluster-advisories.ts';
@@ -19,13 +20,13 @@ const moving = { looks: 16, apartMs: 250 } as const;
 const commitMs = 10_000;
 
 export class ServerRemoval implements ClusterPart {
-  private readonly cluster: JetStreamCluster;
+  private readonly cluster: ClusterContext;
   private readonly planner: Planner;
   private readonly reassignments: Reassignments;
   private leaving: PeerId | undefined;
   private isRemoved = false;
 
-  constructor(cluster: JetStreamCluster, planner: Planner, reassignments: Reassignments) {
+  constructor(cluster: ClusterContext, planner: Planner, reassignments: Reassignments) {
     this.cluster = cluster;
     this.planner = planner;
     this.reassignments = reassignments;

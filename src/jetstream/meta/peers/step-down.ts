@@ -1,13 +1,14 @@
 /** `LEADER.STEPDOWN` of the meta group, a stream or a consumer. */
+
 import { goQuote } from '../../../base/go-quote.ts';
 import { field, type GoShape } from '../../../base/go-struct-decode.ts';
 import { shuffled } from '../../../base/shuffled.ts';
 import type { PeerId } from '../../../raft/words.ts';
 import type { ApiAnswer, ApiCall } from '../../api/api-call.ts';
 import { placementShape } from '../../config/config-shapes.ts';
-import { apiError } from '../../errors/error-table.ts';
-import type { RaftGroup } from '../../replication/driver/raft-group.ts';
 import type { Placement } from '../../config/stream-config.ts';
+import type { GroupView } from '../../context/membership.ts';
+import { apiError } from '../../errors/error-table.ts';
 import { hasTag } from '../place/peer.ts';
 import { type Peers, without } from '../place/peer-sets.ts';
 import type { PeerTable } from '../place/peer-table.ts';
@@ -21,7 +22,7 @@ const requestShape: GoShape = {
 export async function stepDown(
   call: ApiCall,
   table: PeerTable,
-  raft: RaftGroup | undefined,
+  raft: GroupView | undefined,
   lags = (_peer: PeerId) => false,
 ): Promise<ApiAnswer> {
   if (raft === undefined) return { success: true };

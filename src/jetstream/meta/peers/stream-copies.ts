@@ -2,10 +2,11 @@
  * Which members have the messages of a stream. Raft does not know: who got a snapshot confirms it at once, and then
  * fetches. So the leader asks them where their stores end.
  */
+
 import type { PeerId } from '../../../raft/words.ts';
 import { wireSubject } from '../../../subject/tokens.ts';
 import type { Stream } from '../../local/stream.ts';
-import type { JetStreamCluster } from '../jetstream-cluster.ts';
+import type { ClusterContext } from '../cluster-context.ts';
 import type { Peers } from '../place/peer-sets.ts';
 import { decodeStoreEnd, storeEndQuestion } from '../store-end.ts';
 
@@ -14,13 +15,13 @@ const answerMs = 1000;
 const stalledMs = 6000;
 
 export class StreamCopies {
-  private readonly cluster: JetStreamCluster;
+  private readonly cluster: ClusterContext;
   private readonly stream: Stream;
   /** Where the own store ended when each was first asked, where its store ends, and since when. */
   private readonly told = new Map<PeerId, { wanted: number; last: number; movedMs: number }>();
   private isAsking = false;
 
-  constructor(cluster: JetStreamCluster, stream: Stream) {
+  constructor(cluster: ClusterContext, stream: Stream) {
     this.cluster = cluster;
     this.stream = stream;
   }

@@ -12,6 +12,7 @@ import { scopes } from '../../../subject/subscription.ts';
 import { tokenAt } from '../../../subject/tokens.ts';
 import type { JetStream } from '../../local/jetstream.ts';
 import { reservedOfServer } from '../../local/reserved-of-server.ts';
+import type { MetaGroup } from '../group/meta-group.ts';
 import { decodeStatsz, freeBytes, type Peer, type ToldPeer } from './peer.ts';
 
 /** Beyond that, the one that was silent for longest is forgotten, unless it is in the meta group. */
@@ -27,10 +28,18 @@ interface HeardPeer extends ToldPeer {
   isLeaving: boolean;
 }
 
+interface PeerTableParts {
+  readonly js: JetStream;
+  /** Of the cluster. */
+  readonly name: string;
+  readonly meta: Pick<MetaGroup, 'group'>;
+}
+
 export class PeerTable {
   readonly self: PeerId;
   /** A server with JetStream is there that was unknown, offline, or another process. */
   onArrived: ((id: PeerId, isRestart: boolean) => void) | undefined;
+  private readonly cluster: PeerTableParts;
   private readonly js: JetStream;
   private readonly client: InternalClient;
   private readonly own: Peer;
@@ -38,11 +47,13 @@ export class PeerTable {
   /** In the order in which they were heard last. */
   private readonly heard = new Map<PeerId, HeardPeer>();
 
-  constructor(js: JetStream) {
+  constructor(cluster: PeerTableParts) {
+    const { js } = cluster;
     const { deliverer, systemAccount, serverName } = js.host;
+    this.cluster = cluster;
     this.js = js;
     this.self = nameHash(serverName);
-    this.own = ownPeer(js);
+    this.own = ownPeer(cluster);
     this.client = new InternalClient(deliverer, systemAccount);
     for (const subject of ['$SYS.SERVER.*.STATSZ', this.inbox]) {
       this.client.subscribe(
@@ -92,7 +103,7 @@ export class PeerTable {
   }
 
   private get members(): readonly PeerId[] {
-    return this.js.cluster?.meta.group.core.members.peers ?? [];
+    return this.cluster.meta.group.core.members.peers;
   }
 
   close(): void {
@@ -133,13 +144,14 @@ export class PeerTable {
 }
 
 /** Always as it is now. */
-function ownPeer(js: JetStream): Peer {
+function ownPeer(cluster: PeerTableParts): Peer {
+  const { js } = cluster;
   const { host } = js;
   return {
     name: host.serverName,
     domain: js.domain,
     get cluster() {
-      return js.cluster?.name ?? '';
+      return cluster.name;
     },
     get tags() {
       return host.options.tags;

@@ -1,15 +1,16 @@
 /** The group of a new stream or consumer. */
+
 import { nameHash } from '../../../base/name-hash.ts';
 import { shuffled } from '../../../base/shuffled.ts';
 import type { PeerId } from '../../../raft/words.ts';
 import type { ConsumerConfig } from '../../config/consumer-config.ts';
-import { apiError } from '../../errors/error-table.ts';
 import type { StorageType, StreamConfig } from '../../config/stream-config.ts';
+import type { Requester } from '../../context/requester.ts';
+import { apiError } from '../../errors/error-table.ts';
 import type {
   AssignedGroup,
   Assignment,
   ConsumerAssignment,
-  Requester,
   StreamAssignment,
 } from '../group/assignment.ts';
 import {

@@ -2,10 +2,10 @@
 import { storeNames } from '../../../store/format/meta-files.ts';
 import { consumerStateOf } from '../../backup/restored-consumer.ts';
 import { sameConsumerConfig } from '../../config/check-consumer-update.ts';
-import { consumerConfigOf } from '../../config/decode-config.ts';
-import { updateConsumer } from '../../local/add-consumer.ts';
-import type { Consumer } from '../../consumer/consumer.ts';
 import { toldConfig } from '../../config/consumer-definition.ts';
+import { consumerConfigOf } from '../../config/decode-config.ts';
+import type { Consumer } from '../../consumer/consumer.ts';
+import { updateConsumer } from '../../local/add-consumer.ts';
 import type { Stream } from '../../local/stream.ts';
 import type { AssetSlot } from '../assets/asset-slot.ts';
 import { RunningAsset } from '../assets/running-asset.ts';
@@ -53,7 +53,7 @@ export class ConsumerSteps implements Steps<ConsumerAssignment> {
 
   private get path(): string {
     const { stream, name } = this.parts;
-    const { path } = stream.account.js.storeParts(stream.account, stream.name);
+    const { path } = stream.account.storeParts(stream.name);
     return `${path}/${storeNames.consumers}/${name}`;
   }
 
@@ -92,7 +92,7 @@ export class ConsumerSteps implements Steps<ConsumerAssignment> {
     slot.running = running;
     consumer.clusterInfo = () => clusterInfo(running.assignment);
     if (!sameConsumerConfig(toldConfig(wanted.config), toldConfig(consumer.config)))
-      await updateConsumer(consumer, wanted.config);
+      await updateConsumer(stream, consumer, wanted.config);
     await running.follow(wanted);
   }
 

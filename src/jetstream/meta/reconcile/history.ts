@@ -1,7 +1,8 @@
 /** What the meta log has said of one name on this server, since the name was reconciled last. */
+
 import { idOf, isSameId, relievedPeers } from '../group/asset-id.ts';
 import type { Assignment, MetaOp } from '../group/assignment.ts';
-import type { OpOrigin } from '../group/meta-group.ts';
+import type { OpOrigin } from '../group/assignment-follower.ts';
 import type { Tenure } from './facts.ts';
 
 /** Beyond that, those after the oldest are forgotten: the oldest is about what is stored. */

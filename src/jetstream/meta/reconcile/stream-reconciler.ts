@@ -3,13 +3,15 @@
  * change of the account (account-life.ts): first the stream, then the consumers that are marked. Until all of them are
  * there, the stream keeps every message that one of them might want (`LocalAssets.knowsAll`).
  */
+
 import { inLanes } from '../../../base/in-lanes.ts';
 import { apiError } from '../../errors/error-table.ts';
 import type { JsAccount } from '../../local/js-account.ts';
 import type { Stream } from '../../local/stream.ts';
+import type { StreamContext } from '../../stream/stream-context.ts';
 import { AssetSlot } from '../assets/asset-slot.ts';
 import { AssignedRestore } from '../assets/assigned-restore.ts';
-import type { JetStreamCluster } from '../jetstream-cluster.ts';
+import type { ClusterContext } from '../cluster-context.ts';
 import { idOf, isSameId } from '../group/asset-id.ts';
 import type { Assignment, ConsumerAssignment, StreamAssignment } from '../group/assignment.ts';
 import { ConsumerSteps } from './consumer-steps.ts';
@@ -24,12 +26,12 @@ const retryMs = { first: 1000, most: 30_000 } as const;
 
 /** What the reconcilers of a server share. */
 export interface ReconcilerParts {
-  readonly cluster: JetStreamCluster;
+  readonly cluster: ClusterContext;
   readonly view: ClusterView;
   readonly quarantine: Quarantine;
   readonly groupFolders: GroupFolders;
   /** Streams of which every assigned consumer is open here. */
-  readonly complete: WeakSet<Stream>;
+  readonly complete: WeakSet<StreamContext>;
   revisit(account: string, stream: string): void;
 }
 

@@ -1,12 +1,13 @@
 /** Keeps, makes, deletes and quarantines the stream of one name in an account that has JetStream here. */
-import { checkServerRoom } from '../../local/account-limits.ts';
-import { commitFile } from '../../context/commit-file.ts';
+
 import { isAssetName } from '../../config/asset-names.ts';
-import type { JsAccount } from '../../local/js-account.ts';
-import { decodeOwner, encodeOwner, ownerFileName } from '../../context/owner-file.ts';
-import { deleteStream } from '../../local/delete-stream.ts';
-import type { Stream } from '../../local/stream.ts';
 import type { StreamConfig } from '../../config/stream-config.ts';
+import { commitFile } from '../../context/commit-file.ts';
+import { decodeOwner, encodeOwner, ownerFileName } from '../../context/owner-file.ts';
+import { checkServerRoom } from '../../local/account-limits.ts';
+import { deleteStream } from '../../local/delete-stream.ts';
+import type { JsAccount } from '../../local/js-account.ts';
+import type { Stream } from '../../local/stream.ts';
 import { createStream } from '../../local/stream-life.ts';
 import type { AssetSlot } from '../assets/asset-slot.ts';
 import { runningConfig } from '../assets/assigned-config.ts';
@@ -57,7 +58,7 @@ export class StreamSteps implements Steps<StreamAssignment> {
 
   get advice(): string {
     const { account, name, slot } = this.parts;
-    const place = account.js.storeParts(account, name).directory;
+    const place = account.storeParts(name).directory;
     const remedy =
       slot.wanted && isReplicated(slot.wanted.group)
         ? 'They go to quarantine when another server runs the stream, or it is deleted'
@@ -71,7 +72,7 @@ export class StreamSteps implements Steps<StreamAssignment> {
 
   private get path(): string {
     const { account, name } = this.parts;
-    return account.js.storeParts(account, name).path;
+    return account.storeParts(name).path;
   }
 
   assigned(): StreamAssignment | undefined {
@@ -101,7 +102,7 @@ export class StreamSteps implements Steps<StreamAssignment> {
   private async isOfflineWithFiles(): Promise<boolean> {
     const { account, name, slot } = this.parts;
     if (!account.offline.has(name)) return false;
-    const { disk, directory } = account.js.storeParts(account, name);
+    const { disk, directory } = account.storeParts(name);
     if (isAssetName(name) && (await disk.stat(directory)) !== undefined) return true;
     const { wanted } = slot;
     if (wanted === undefined || this.unsupportedOf(wanted) === undefined) this.forgetOffline();
@@ -176,7 +177,7 @@ export class StreamSteps implements Steps<StreamAssignment> {
   private async takeOffline(reason: string): Promise<void> {
     const { account, name, slot } = this.parts;
     if (!account.offline.has(name))
-      account.js.host.logger.warn(`Stream '${slot.label}' is offline: ${reason}`);
+      account.host.logger.warn(`Stream '${slot.label}' is offline: ${reason}`);
     await this.stop(reason);
   }
 

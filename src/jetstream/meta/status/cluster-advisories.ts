@@ -2,10 +2,10 @@
 
 import { omitEmpty } from '../../../base/omit-empty.ts';
 import { Advisories } from '../../context/advisories.ts';
-import type { RaftGroup } from '../../replication/driver/raft-group.ts';
 import type { JetStream } from '../../local/jetstream.ts';
+import type { RaftGroup } from '../../replication/driver/raft-group.ts';
+import type { ClusterContext } from '../cluster-context.ts';
 import type { ClusterPart, LocalAsset } from '../cluster-part.ts';
-import type { JetStreamCluster } from '../jetstream-cluster.ts';
 import type { ClusterInfos, PeerInfo } from './cluster-info.ts';
 
 const subjectPrefix = '$JS.EVENT.ADVISORY.';
@@ -21,10 +21,10 @@ export function adviseSystem(js: JetStream, subject: string, type: string, membe
 }
 
 export class ClusterAdvisories implements ClusterPart {
-  private readonly cluster: JetStreamCluster;
+  private readonly cluster: ClusterContext;
   private readonly infos: ClusterInfos;
 
-  constructor(cluster: JetStreamCluster, infos: ClusterInfos) {
+  constructor(cluster: ClusterContext, infos: ClusterInfos) {
     this.cluster = cluster;
     this.infos = infos;
   }

@@ -1,16 +1,17 @@
 /** The `cluster` block of infos and monitoring: who leads a group, and how far the others are. Keys and order of nats-server. */
+
 import { timeText } from '../../../base/go-time.ts';
 import { omitEmpty } from '../../../base/omit-empty.ts';
 import { raftTimes } from '../../../raft/rules.ts';
 import type { PeerId } from '../../../raft/words.ts';
+import type { Requester } from '../../context/requester.ts';
 import type { RaftGroup } from '../../replication/driver/raft-group.ts';
-import type { JetStreamCluster } from '../jetstream-cluster.ts';
+import type { ClusterContext } from '../cluster-context.ts';
 import {
   type Assignment,
   accountOf,
   type DesiredGroup,
   isReplicated,
-  type Requester,
   type StreamAssignment,
 } from '../group/assignment.ts';
 import { among, involvedPeers, type Peers, union, without } from '../place/peer-sets.ts';
@@ -40,11 +41,11 @@ export interface ClusterInfo {
 }
 
 export class ClusterInfos {
-  private readonly cluster: JetStreamCluster;
+  private readonly cluster: ClusterContext;
   private readonly table: PeerTable;
   private readonly elected = new WeakMap<RaftGroup, { electedMs: number; text: string }>();
 
-  constructor(cluster: JetStreamCluster, table: PeerTable) {
+  constructor(cluster: ClusterContext, table: PeerTable) {
     this.cluster = cluster;
     this.table = table;
   }

@@ -1,8 +1,9 @@
 /** What monitoring tells of a cluster: the meta group, the health of what runs here, and the Raft groups. */
+
 import { formatDuration } from '../../../base/duration.ts';
 import { omitEmpty } from '../../../base/omit-empty.ts';
 import type { RaftGroup } from '../../replication/driver/raft-group.ts';
-import type { JetStreamCluster } from '../jetstream-cluster.ts';
+import type { ClusterContext } from '../cluster-context.ts';
 import { type Assignment, accountOf, isReplicated } from '../group/assignment.ts';
 import { holdersOf, without } from '../place/peer-sets.ts';
 import type { PeerTable } from '../place/peer-table.ts';
@@ -14,11 +15,11 @@ const never = '0001-01-01T00:00:00Z';
 const startingMs = 5000;
 
 export class ClusterStatus {
-  private readonly cluster: JetStreamCluster;
+  private readonly cluster: ClusterContext;
   private readonly table: PeerTable;
   private readonly infos: ClusterInfos;
 
-  constructor(cluster: JetStreamCluster, table: PeerTable, infos: ClusterInfos) {
+  constructor(cluster: ClusterContext, table: PeerTable, infos: ClusterInfos) {
     this.cluster = cluster;
     this.table = table;
     this.infos = infos;

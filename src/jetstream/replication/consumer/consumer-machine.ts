@@ -1,5 +1,5 @@
 /**
- * Hot: applies the log of a consumer's group to `consumer.kept`, on every member.
+ * Hot: applies the log of a consumer's group to `consumer.committed`, on every member.
  *
  * Each member has made the consumer from its own replica of the stream, so they may differ in where it begins. The
  * first op of the group settles that: where the first leader begins, or its whole state if it has delivered before.
@@ -19,6 +19,19 @@ import type { LoggedSettings } from './logged-settings.ts';
 
 /** Pull requests that are remembered; then the oldest is forgotten. */
 const waitingMax = 65_536;
+type Applied = Pick<
+  Consumer,
+  | 'settings'
+  | 'committed'
+  | 'marks'
+  | 'store'
+  | 'retention'
+  | 'stream'
+  | 'isLeader'
+  | 'leads'
+  | 'nowMs'
+>;
+
 const reader = new ConsumerOp();
 
 export class ConsumerMachine {
@@ -26,12 +39,12 @@ export class ConsumerMachine {
   isAgreed = false;
   /** Reply subjects of the pull requests that wait at the leader. */
   readonly waiting = new Set<string>();
-  private readonly consumer: Consumer;
+  private readonly consumer: Applied;
   private readonly settings: LoggedSettings;
   /** Of the entry that is being applied. */
   private term = 0;
 
-  constructor(consumer: Consumer, settings: LoggedSettings) {
+  constructor(consumer: Applied, settings: LoggedSettings) {
     this.consumer = consumer;
     this.settings = settings;
   }
@@ -65,21 +78,21 @@ export class ConsumerMachine {
 
   private applyOp(op: ConsumerOp, done: number[] | undefined, nowMs: number): void {
     const { consumer, waiting } = this;
-    const { kept } = consumer;
+    const { committed } = consumer;
     switch (op.kind) {
       case consumerOps.delivered:
         if (!this.isAgreed) this.beginAt(op.sequence);
-        applyDelivered(kept, op, this.settings.maxDeliverIn(this.term));
-        if (!consumer.decides) consumer.lastDeliveredMs = nowMs;
+        applyDelivered(committed, op, this.settings.maxDeliverIn(this.term));
+        if (!consumer.isLeader) consumer.marks.lastDeliveredMs = nowMs;
         break;
       case consumerOps.acked:
-        if (!this.isAgreed && kept.deliveredConsumer > 0) this.agree();
-        applyAcked(kept, op, done);
-        if (!consumer.decides) consumer.lastAckedMs = nowMs;
+        if (!this.isAgreed && committed.deliveredConsumer > 0) this.agree();
+        applyAcked(committed, op, done);
+        if (!consumer.isLeader) consumer.marks.lastAckedMs = nowMs;
         break;
       case consumerOps.skip:
         if (!this.isAgreed) this.beginAt(op.sequence);
-        applySkip(kept, op.sequence);
+        applySkip(committed, op.sequence);
         break;
       case consumerOps.reset:
         this.applyReset(op.sequence);
@@ -94,10 +107,11 @@ export class ConsumerMachine {
   }
 
   private beginAt(sequence: number): void {
-    const { kept } = this.consumer;
-    if (kept.deliveredConsumer === 0) {
-      kept.start(sequence);
-      if (!this.consumer.leads && kept.policy !== 'none') this.consumer.groupFloor = sequence - 1;
+    const { committed } = this.consumer;
+    if (committed.deliveredConsumer === 0) {
+      committed.start(sequence);
+      if (!this.consumer.leads && committed.policy !== 'none')
+        this.consumer.marks.groupFloor = sequence - 1;
     }
     this.agree();
   }
@@ -109,31 +123,29 @@ export class ConsumerMachine {
 
   private applyReset(sequence: number): void {
     const { consumer } = this;
-    consumer.kept.start(sequence);
-    consumer.groupFloor = 0;
-    consumer.lastDeliveredMs = 0;
-    consumer.lastAckedMs = 0;
+    consumer.committed.start(sequence);
+    consumer.marks.onReset();
     this.agree();
     if (consumer.stream.config.retention === 'interest') consumer.retention.sweeps.ask('acked');
   }
 
   /** nats-server may send a state that is older than ops before it. */
   private applyState(state: ConsumerState): void {
-    const { deliveredConsumer, floorConsumer } = this.consumer.kept;
+    const { deliveredConsumer, floorConsumer } = this.consumer.committed;
     const isOlder =
       state.deliveredConsumer < deliveredConsumer || state.ackFloorConsumer < floorConsumer;
     if (!this.isAgreed || !isOlder) this.useState(state);
   }
 
   useState(state: ConsumerState): void {
-    const { kept, store, retention } = this.consumer;
-    useState(kept, state);
+    const { committed, store, retention } = this.consumer;
+    useState(committed, state);
     store?.markDirty();
     this.agree();
     retention.sweeps.ask('acked');
   }
 
   encodeState(): Buffer {
-    return encodeConsumerState(encodedState(this.consumer.kept), this.consumer.nowMs);
+    return encodeConsumerState(encodedState(this.consumer.committed), this.consumer.nowMs);
   }
 }

@@ -1,32 +1,32 @@
 /**
- * A consumer as a member of its Raft group. All members apply the log (consumer-machine.ts). The leader serves clients
- * from a copy of that state, which proposes its changes (proposing-state.ts), and holds back what depends on them
- * (raft-commit-log.ts). When it stops leading the copy is thrown away.
+ * A consumer as a member of its Raft group. All members apply the log (consumer-machine.ts). The one that is elected gives
+ * the consumer a leader, which works on a copy of that state: it proposes its changes (proposing-state.ts), and holds back
+ * what depends on them (raft-commit-log.ts). When the term ends, leader and copy are thrown away.
  *
  * A consumer that serves alone goes on while it gets a group, and so does the only member of a group that is
  * dissolved: clients notice nothing of either.
  */
+
 import type { AppendEntry } from '../../../raft/append-entry.ts';
 import { type Entry, entryTypes } from '../../../raft/entry-list.ts';
 import { keepDamaged } from '../../../store/file/quarantine.ts';
 import { decodeConsumerState } from '../../../store/format/consumer-state.ts';
+import type { ConsumerConfig } from '../../config/consumer-config.ts';
 import type { Consumer } from '../../consumer/consumer.ts';
 import { abstainWhileLacking, waitBriefly } from '../../consumer/consumer-cluster.ts';
-import type { ConsumerConfig } from '../../config/consumer-config.ts';
-import type { DeliveryState } from '../../consumer/state/delivery-state.ts';
 import { statusHeader } from '../../consumer/leader/pull-request.ts';
+import type { DeliveryState } from '../../consumer/state/delivery-state.ts';
 import { encodedState, recoveredStart, useState } from '../../consumer/state/recovered-state.ts';
 import { LeadershipLost } from '../../errors/leadership-lost.ts';
-import type { RaftGroup } from '../driver/raft-group.ts';
-import type { Assigned, Replica, ReplicaParts } from '../replica.ts';
-import type { StateMachine } from '../driver/state-machine.ts';
 import type { CheckExchange } from '../check/check-exchange.ts';
 import { ConsumerChecks } from '../check/consumer-checks.ts';
-import { ConsumerLeader } from './raft-commit-log.ts';
+import type { RaftGroup } from '../driver/raft-group.ts';
+import type { StateMachine } from '../driver/state-machine.ts';
+import type { Assigned, Replica, ReplicaParts } from '../replica.ts';
 import { ConsumerMachine } from './consumer-machine.ts';
 import { encodePosition } from './consumer-ops.ts';
 import { LoggedSettings } from './logged-settings.ts';
-import { ProposingState } from './proposing-state.ts';
+import { RaftCommitLog } from './raft-commit-log.ts';
 
 export interface ConsumerReplicaParts extends ReplicaParts {
   readonly checks: CheckExchange;
@@ -34,6 +34,7 @@ export interface ConsumerReplicaParts extends ReplicaParts {
   readonly assigned: () => Assigned<ConsumerConfig> | undefined;
 }
 
+const noPayload = Buffer.alloc(0);
 const leadershipChange = statusHeader(409, 'Leadership Change');
 /** The log has every change: o.dat counts only without the group. */
 const writeWithinMs = 2000;
@@ -51,7 +52,8 @@ export class ConsumerReplica implements Replica, StateMachine {
   private readonly parts: ConsumerReplicaParts;
   private readonly settings: LoggedSettings;
   private readonly machine: ConsumerMachine;
-  private leader: ConsumerLeader | undefined;
+  /** Of the term in which this member leads. */
+  private log: RaftCommitLog | undefined;
   /** The cluster layer was told that it leads. */
   private isAnnounced = false;
 
@@ -83,15 +85,15 @@ export class ConsumerReplica implements Replica, StateMachine {
   private makeChecks(): ConsumerChecks {
     const { consumer, group, machine, parts } = this;
     const { account, stream, name } = consumer;
-    const { timers, logger } = account.js.host;
+    const { timers, logger } = account.host;
     return new ConsumerChecks(
       { group, timers, logger, exchange: parts.checks, hasFeature: parts.hasFeature },
       {
         label: `consumer '${account.name} > ${stream.name} > ${name}'`,
-        state: () => (machine.isAgreed ? consumer.kept : undefined),
+        state: () => (machine.isAgreed ? consumer.committed : undefined),
         whenIdle: (use) => void this.drain(() => use(machine.encodeState())),
         replaceState(state) {
-          const place = account.js.storeParts(account, stream.name);
+          const place = account.storeParts(stream.name);
           void keepDamaged(place, `${name}.differed.dat`, machine.encodeState());
           machine.useState(decodeConsumerState(state));
         },
@@ -124,7 +126,7 @@ export class ConsumerReplica implements Replica, StateMachine {
     // The next start may find the group dissolved. A write that fails is repeated.
     if (this.isOnlyMember) store?.flush().catch(() => {});
     else if (count > 0) store?.markDirty(writeWithinMs);
-    this.leader?.onApplied(count);
+    this.log?.onApplied(count);
   }
 
   private applyOther({ type, data }: Entry, index: number): void {
@@ -163,7 +165,7 @@ export class ConsumerReplica implements Replica, StateMachine {
   onLeader(leads: boolean): void {
     this.checks.onLeader(leads);
     if (!leads) {
-      if (this.leader !== undefined) this.follow();
+      if (this.log !== undefined) this.follow();
     } else if (!this.consumer.closed) {
       this.lead().catch((error: unknown) => {
         if (error instanceof LeadershipLost || this.group.isClosed) return;
@@ -179,13 +181,13 @@ export class ConsumerReplica implements Replica, StateMachine {
     const { consumer, machine } = this;
     if (this.settings.isOutdated) await this.awaitSettings();
     const isFirst = !machine.isAgreed;
-    const leader = this.takeOver();
+    const log = this.takeOver();
     await consumer.count.recount();
-    if (isFirst) await this.makeKnown(leader);
-    if (this.leader !== leader) return;
+    if (isFirst) await this.makeKnown(log);
+    if (this.log !== log) return;
     if (!consumer.leads) {
-      consumer.start();
-      for (const reply of machine.waiting) consumer.tell(reply, leadershipChange);
+      consumer.leader?.serve();
+      for (const reply of machine.waiting) consumer.leader?.sendStatus(reply, leadershipChange);
     }
     this.isAnnounced = true;
     this.parts.onLeader(true);
@@ -202,35 +204,32 @@ export class ConsumerReplica implements Replica, StateMachine {
     throw new LeadershipLost();
   }
 
-  private takeOver(): ConsumerLeader {
+  private takeOver(): RaftCommitLog {
     const { consumer, machine } = this;
-    const { kept } = consumer;
-    const leader = new ConsumerLeader(consumer, this.group, this.settings, machine.waiting);
-    this.leader = leader;
-    leader.proposeSettings();
-    if (machine.isAgreed) consumer.finder.restart();
-    else if (kept.deliveredConsumer > 0) leader.propose(machine.encodeState(), entryTypes.snapshot);
-    else leader.propose(encodePosition('skip', kept.deliveredStream + 1));
-    consumer.state = new ProposingState(kept, leader);
-    moveDue(kept, consumer.state);
-    consumer.leadership = leader;
-    consumer.decides = true;
-    // Nothing waits for a quorum where nothing is delivered again, or the receiver looks for gaps itself.
-    if (kept.policy !== 'none' && !consumer.settings.flowControl) consumer.outlet = leader.held;
-    for (const reply of consumer.pull?.waiting.replies() ?? []) leader.onWaiting(reply, 1);
-    recoveredStart(consumer.state, consumer.stream.store, { restart: false, removesAcked: true });
-    return leader;
+    const { committed } = consumer;
+    const log = new RaftCommitLog(consumer, this.group, this.settings, machine.waiting);
+    this.log = log;
+    log.onSettings();
+    if (machine.isAgreed) consumer.skipList.clear();
+    else if (committed.deliveredConsumer > 0)
+      log.propose(machine.encodeState(), entryTypes.snapshot);
+    else log.propose(encodePosition('skip', committed.deliveredStream + 1));
+    moveDue(committed, log.state);
+    const { pull } = consumer.lead(log);
+    for (const reply of pull?.waiting.replies() ?? []) log.onWaiting(reply, 1);
+    recoveredStart(log.state, consumer.stream.store, { restart: false, removesAcked: true });
+    return log;
   }
 
   /** Who has made a consumer counts on where it begins, and on its interest in what is published next. */
-  private async makeKnown(leader: ConsumerLeader): Promise<void> {
-    await leader.settled();
+  private async makeKnown(log: RaftCommitLog): Promise<void> {
+    await log.settled();
     const { stream } = this.consumer;
     if (stream.config.retention !== 'interest') return;
     const { core } = this.group;
     await waitBriefly(stream, knownMsMax, () => {
       const peer = stream.replica?.group.core.leader ?? '';
-      if (stream.leads || this.leader !== leader || !core.members.peers.includes(peer)) return true;
+      if (stream.leads || this.log !== log || !core.members.peers.includes(peer)) return true;
       this.group.act((_core, nowMs) => core.heartbeat(nowMs));
       return core.progressOf(peer) !== undefined;
     });
@@ -238,24 +237,25 @@ export class ConsumerReplica implements Replica, StateMachine {
 
   /** What counts as delivered is sent before another server takes over. `onIdle`: if all that it has proposed is applied. */
   private async drain(onIdle?: () => void): Promise<void> {
-    const { consumer, leader } = this;
-    if (leader === undefined) return;
+    const { consumer, log } = this;
+    if (log === undefined) return;
     const release = consumer.hold();
-    leader.proposeWaiting();
-    await waitBriefly(consumer.stream, drainMsMax, () => leader.isIdle || this.leader !== leader);
-    if (leader.isIdle && this.leader === leader) onIdle?.();
+    log.onIdle();
+    await waitBriefly(consumer.stream, drainMsMax, () => log.isIdle || this.log !== log);
+    if (log.isIdle && this.log === log) onIdle?.();
     release();
   }
 
   /** Serves nobody from now on. The next leader tells the pull requests that the group knows of. */
   private follow(): void {
     const { consumer } = this;
-    if (!consumer.decides) return;
-    const waiting = this.endTerm() ?? [...(consumer.pull?.waiting.replies() ?? [])];
-    consumer.rest(false);
-    consumer.decides = false;
+    const { leader } = consumer;
+    if (leader === undefined) return;
+    const waiting = this.endTerm() ?? [...(leader.pull?.waiting.replies() ?? [])];
+    consumer.follow();
     for (const reply of waiting) {
-      if (!this.machine.waiting.has(reply)) consumer.tell(reply, leadershipChange);
+      if (!this.machine.waiting.has(reply))
+        consumer.account.publish(reply, noPayload, leadershipChange);
     }
     if (!this.isAnnounced) return;
     this.isAnnounced = false;
@@ -263,12 +263,9 @@ export class ConsumerReplica implements Replica, StateMachine {
   }
 
   private endTerm(): Set<string> | undefined {
-    const { consumer, leader } = this;
-    this.leader = undefined;
-    consumer.leadership = undefined;
-    consumer.outlet = consumer.account.delivery;
-    consumer.state = consumer.kept;
-    return leader?.end();
+    const { log } = this;
+    this.log = undefined;
+    return log?.end();
   }
 
   // ---- the end ----
@@ -278,22 +275,23 @@ export class ConsumerReplica implements Replica, StateMachine {
     await this.drain();
     // Answered acknowledgements are in the log only.
     const flushed = consumer.store?.flush();
-    const { leader } = this;
-    if (leader !== undefined && this.isOnlyMember) this.goOnAlone();
+    const { log } = this;
+    if (log !== undefined && this.isOnlyMember) this.goOnAlone();
     else this.machine.waiting.clear();
     await Promise.all([group.queue.stop(), group.abstain('dissolved'), flushed]);
-    if (consumer.decides) leader?.held.release(Number.POSITIVE_INFINITY);
+    if (consumer.isLeader) log?.held.release(Number.POSITIVE_INFINITY);
     await group.destroy();
     consumer.replica = undefined;
-    if (consumer.decides || consumer.closed) return;
-    consumer.finder.restart();
+    if (consumer.isLeader || consumer.closed) return;
+    consumer.skipList.clear();
     await consumer.count.recount();
   }
 
   private goOnAlone(): void {
-    const { kept, state } = this.consumer;
-    useState(kept, encodedState(state));
-    moveDue(state, kept);
+    const { committed, state } = this.consumer;
+    useState(committed, encodedState(state));
+    moveDue(state, committed);
+    this.consumer.lead();
     this.endTerm();
   }
 }

@@ -13,10 +13,10 @@ import type { Shown } from '../../../deliver/stored-delivery.ts';
 import { viewOf } from '../../../store/file/record.ts';
 import { StoredMsg } from '../../../store/stored-msg.ts';
 import { copySlack } from '../../../subject/route.ts';
-import type { Consumer } from '../../consumer/consumer.ts';
-import type { Outlet } from '../../consumer/consumer-cluster.ts';
+import type { Outlet } from '../../consumer/commit-log.ts';
+import type { ConsumerContext } from '../../consumer/consumer-context.ts';
 import { hasReplyInterest } from '../../consumer/leader/reply-interest.ts';
-import type { JsAccount } from '../../local/js-account.ts';
+import type { AccountContext } from '../../context/account-context.ts';
 
 /** With so much no more messages are taken; with so many statuses further ones are dropped. */
 export const heldMax = { messages: 8192, bytes: 4 << 20, statuses: 65_536 } as const;
@@ -53,7 +53,7 @@ interface Held {
 
 export class HeldDeliveries implements Outlet {
   crowded = false;
-  private readonly account: JsAccount;
+  private readonly account: AccountContext;
   private readonly ops: { readonly proposed: number };
   private readonly queue: string;
   private first: Held | undefined;
@@ -70,7 +70,10 @@ export class HeldDeliveries implements Outlet {
   private heard = { to: '', removes: 0 };
   private readonly msg = new StoredMsg();
 
-  constructor({ account, settings }: Consumer, ops: { readonly proposed: number }) {
+  constructor(
+    { account, settings }: Pick<ConsumerContext, 'account' | 'settings'>,
+    ops: { readonly proposed: number },
+  ) {
     this.account = account;
     this.ops = ops;
     this.queue = settings.deliverGroup;
@@ -131,7 +134,7 @@ export class HeldDeliveries implements Outlet {
   }
 
   /** Sends a status behind the messages that wait. */
-  tell(to: string, header: Buffer): void {
+  sendStatus(to: string, header: Buffer): void {
     if (this.messages === 0) this.account.publish(to, noPayload, header);
     else this.addStatus(0, to, { header });
   }

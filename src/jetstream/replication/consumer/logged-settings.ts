@@ -5,11 +5,11 @@
  */
 import { countOf, parseObject } from '../../../base/foreign-json.ts';
 import { sameConsumerConfig } from '../../config/check-consumer-update.ts';
-import type { Consumer } from '../../consumer/consumer.ts';
 import type { ConsumerConfig } from '../../config/consumer-config.ts';
 import { toldConfig } from '../../config/consumer-definition.ts';
-import { type Assigned, isBefore } from '../replica.ts';
+import type { Consumer } from '../../consumer/consumer.ts';
 import { decodeLoggedConfig, encodeLoggedConfig, type LoggedConfig } from '../logged-config.ts';
+import { type Assigned, isBefore } from '../replica.ts';
 
 type Configured = Pick<Consumer, 'config' | 'settings'>;
 

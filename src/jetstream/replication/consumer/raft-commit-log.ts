@@ -1,24 +1,32 @@
 /**
- * Hot: a consumer while this server leads its group; there is one of these for each term. It counts the ops that were
+ * Hot: the commit log of a consumer while this server leads its group; there is one for each term. It counts the ops that were
  * proposed and applied, and lets out what waited for them.
  *
  * Pull requests are told to the group at the end of a turn, so one that is served at once costs no op.
  */
+
 import type { Timer } from '../../../platform/clock.ts';
 import { entryTypes } from '../../../raft/entry-list.ts';
+import type { CommitLog, Outlet } from '../../consumer/commit-log.ts';
 import type { Consumer } from '../../consumer/consumer.ts';
-import type { ConsumerLeadership } from '../../consumer/consumer-cluster.ts';
+import type { DeliveryState } from '../../consumer/state/delivery-state.ts';
 import { LeadershipLost } from '../../errors/leadership-lost.ts';
 import type { RaftGroup } from '../driver/raft-group.ts';
 import { encodeAcked, encodeDelivered, encodeRequest } from './consumer-ops.ts';
 import { HeldDeliveries } from './held-deliveries.ts';
 import type { LoggedSettings } from './logged-settings.ts';
 import type { Proposer } from './proposing-state.ts';
+import { ProposingState } from './proposing-state.ts';
 
 /** Ops in flight. Beyond them only acknowledgements are proposed, of which there is one for each delivery. */
 const opsInFlightMax = 32_768;
 /** Deliveries for which nothing waits are proposed so much later. */
 const latestMs = 20;
+
+type Logged = Pick<
+  Consumer,
+  'host' | 'account' | 'settings' | 'committed' | 'retention' | 'leader' | 'changed'
+>;
 
 interface Waiter {
   readonly after: number;
@@ -26,11 +34,13 @@ interface Waiter {
   reject(error: Error): void;
 }
 
-export class ConsumerLeader implements ConsumerLeadership, Proposer {
+export class RaftCommitLog implements CommitLog, Proposer {
+  readonly state: DeliveryState;
+  readonly outlet: Outlet;
   readonly held: HeldDeliveries;
   proposed = 0;
   private applied = 0;
-  private readonly consumer: Consumer;
+  private readonly consumer: Logged;
   private readonly group: RaftGroup;
   private readonly settings: LoggedSettings;
   private readonly waiters: Waiter[] = [];
@@ -46,7 +56,7 @@ export class ConsumerLeader implements ConsumerLeadership, Proposer {
 
   /** `inherited`: the pull requests that waited at the last leader. */
   constructor(
-    consumer: Consumer,
+    consumer: Logged,
     group: RaftGroup,
     settings: LoggedSettings,
     inherited: Iterable<string>,
@@ -55,6 +65,10 @@ export class ConsumerLeader implements ConsumerLeadership, Proposer {
     this.consumer = consumer;
     this.group = group;
     this.held = new HeldDeliveries(consumer, this);
+    this.state = new ProposingState(consumer.committed, this);
+    // Nothing waits for a quorum where nothing is delivered again, or the receiver looks for gaps itself.
+    const holds = this.state.policy !== 'none' && !consumer.settings.flowControl;
+    this.outlet = holds ? this.held : consumer.account.delivery;
     this.told = new Set(inherited);
     this.changed = new Set(inherited);
   }
@@ -83,7 +97,7 @@ export class ConsumerLeader implements ConsumerLeadership, Proposer {
     this.group.proposeUnawaited(encodeAcked(delivery, sequence));
   }
 
-  proposeSettings(): void {
+  onSettings(): void {
     this.propose(this.settings.encodeEntry(this.group.core.term), entryTypes.config);
   }
 
@@ -92,7 +106,7 @@ export class ConsumerLeader implements ConsumerLeadership, Proposer {
     latest.delivery = delivery;
     latest.sequence = sequence;
     latest.nowMs = nowMs;
-    this.latestTimer ??= this.consumer.account.js.host.timers.after(latestMs, () => {
+    this.latestTimer ??= this.consumer.account.host.timers.after(latestMs, () => {
       this.latestTimer = undefined;
       this.proposeLatest();
     });
@@ -111,9 +125,10 @@ export class ConsumerLeader implements ConsumerLeadership, Proposer {
     this.applied += count;
     this.held.release(this.applied);
     while (waiters.length > 0 && waiters[0]!.after <= this.applied) waiters.shift()!.resolve();
-    if (isFull) this.consumer.signal();
+    if (isFull) this.consumer.leader?.signal();
   }
 
+  /** Resolves when all changes so far are committed. Rejects with LeadershipLost. */
   settled(): Promise<void> {
     if (this.isEnded) return Promise.reject(new LeadershipLost());
     this.proposeLatest();
@@ -124,18 +139,40 @@ export class ConsumerLeader implements ConsumerLeadership, Proposer {
     );
   }
 
-  tell(to: string, header: Buffer): void {
-    this.held.tell(to, header);
+  sendStatus(to: string, header: Buffer): void {
+    this.held.sendStatus(to, header);
   }
 
-  onDone(sequence: number, reply: string): void {
-    const { state, account } = this.consumer;
+  ack(sequence: number, reply: string): void {
+    this.state.ack(sequence);
+    if (reply === '' && !this.consumer.retention.active) this.consumer.changed();
+    else this.onDone(sequence, reply);
+  }
+
+  ackAll(sequence: number, delivery: number, reply: string): void {
+    this.state.ackAll(sequence, delivery);
+    if (reply === '') this.consumer.changed();
+    else this.onDone(sequence, reply);
+  }
+
+  ackByDelivery(sequence: number): void {
+    this.onDone(sequence, '');
+  }
+
+  async reset(_first: number, begin: () => void): Promise<void> {
+    begin();
+    await this.settled();
+  }
+
+  private onDone(sequence: number, reply: string): void {
+    const { state } = this;
+    const { account } = this.consumer;
     // Members remove by acknowledgements, also where clients send none.
     if (state.policy === 'none') this.proposeAcked(state.deliveredConsumer, sequence);
     if (reply === '') return;
     this.held.answer(reply);
     this.group.hurry();
-    if (this.isIdle) account.js.host.deliverer.afterwards(() => this.held.release(this.applied));
+    if (this.isIdle) account.host.deliverer.afterwards(() => this.held.release(this.applied));
   }
 
   onWaiting(reply: string, by: 1 | -1): void {
@@ -146,7 +183,7 @@ export class ConsumerLeader implements ConsumerLeadership, Proposer {
     else this.changed.add(reply);
   }
 
-  proposeWaiting(): void {
+  onIdle(): void {
     if (this.changed.size === 0 || this.isOverrun) return;
     for (const reply of this.changed) {
       const waits = !this.told.delete(reply);
@@ -161,7 +198,7 @@ export class ConsumerLeader implements ConsumerLeadership, Proposer {
     this.isEnded = true;
     this.latestTimer?.clear();
     for (const waiter of this.waiters.splice(0)) waiter.reject(new LeadershipLost());
-    if (this.consumer.pull === null) return new Set();
+    if (this.consumer.settings.push) return new Set();
     return new Set([...this.held.receivers(), ...this.requests.keys()]);
   }
 }

@@ -1,12 +1,12 @@
 /** `cluster_traffic`: the groups of an account talk in the system account or in their own, and move when that changes. */
 import { InternalClient } from '../../../deliver/internal-client.ts';
+import type { JetStreamHost } from '../../context/jetstream-host.ts';
 import {
   type GroupLink,
   type GroupListener,
   type RaftTransport,
   SubjectTransport,
 } from './raft-transport.ts';
-import type { JetStreamHost } from '../../context/jetstream-host.ts';
 
 class AccountTransport implements RaftTransport {
   /** Undefined: in the system account. */

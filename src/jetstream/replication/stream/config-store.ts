@@ -6,8 +6,8 @@ import { countOf, parseObject } from '../../../base/foreign-json.ts';
 import { goJson } from '../../../base/go-json.ts';
 import type { CommitGroup } from '../../../store/committer.ts';
 import { streamConfigOf } from '../../config/decode-config.ts';
-import type { Stream } from '../../local/stream.ts';
 import type { StreamConfig } from '../../config/stream-config.ts';
+import type { Stream } from '../../local/stream.ts';
 import { changeConfig } from '../../local/stream-life.ts';
 
 const fileName = 'config.tnatsd';
@@ -41,7 +41,7 @@ export class ConfigStore {
   /** Resolves when the store follows it, and its limits are enforced. */
   async change(config: StreamConfig, index: number): Promise<void> {
     const { stream, group } = this;
-    const { path } = stream.account.js.storeParts(stream.account, stream.name);
+    const { path } = stream.account.storeParts(stream.name);
     const mark = (to: CommitGroup): void =>
       to.replace(`${path}/${fileName}`, Buffer.from(JSON.stringify({ group, index })));
     const finish = await changeConfig(stream, config, mark);

@@ -10,8 +10,8 @@
 import { HighwayKey, hashedContent, withHash } from '../../../codec/highway-hash.ts';
 import { StoreFormatError } from '../../../store/format/format-error.ts';
 import type { DeferredCommitter } from '../../../store/raft/deferred-committer.ts';
-import { emptyPayload } from '../../stream/candidate.ts';
 import type { Stream } from '../../local/stream.ts';
+import { emptyPayload } from '../../stream/candidate.ts';
 import { decodeStreamState, type StreamState, withLastSequence } from './stream-state.ts';
 
 /** On the wire and in the file: this byte, a u64 index, and the sender's state there. */
@@ -89,6 +89,6 @@ export class Correction {
   private write(bytes: Buffer): void {
     const { account, name, config } = this.stream;
     if (config.storage !== 'file') return;
-    this.committer.replace(`${account.js.storeParts(account, name).path}/${fileName}`, bytes);
+    this.committer.replace(`${account.storeParts(name).path}/${fileName}`, bytes);
   }
 }

@@ -48,7 +48,7 @@ export class MessageFetch {
     this.through = through;
     this.index = index;
     this.rounds = new SyncRounds(host);
-    this.wakeup = new Wakeup(host.stream.account.js.host.timers);
+    this.wakeup = new Wakeup(host.stream.host.timers);
   }
 
   get lacks(): number {

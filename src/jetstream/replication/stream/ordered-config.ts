@@ -11,12 +11,12 @@ import type { Timer } from '../../../platform/clock.ts';
 import { entryTypes } from '../../../raft/entry-list.ts';
 import { streamConfigShape } from '../../config/config-shapes.ts';
 import { streamConfigOf } from '../../config/decode-config.ts';
-import { waitBriefly } from '../../consumer/consumer-cluster.ts';
-import type { RaftGroup } from '../driver/raft-group.ts';
-import { type Assigned, isBefore, type ReplicaParts } from '../replica.ts';
-import type { Stream } from '../../local/stream.ts';
 import type { StreamConfig } from '../../config/stream-config.ts';
+import { waitBriefly } from '../../consumer/consumer-cluster.ts';
+import type { Stream } from '../../local/stream.ts';
+import type { RaftGroup } from '../driver/raft-group.ts';
 import { decodeLoggedConfig, encodeLoggedConfig, type LoggedConfig } from '../logged-config.ts';
+import { type Assigned, isBefore, type ReplicaParts } from '../replica.ts';
 import { ConfigStore, configText } from './config-store.ts';
 import type { ReplicatedStore } from './replicated-store.ts';
 
@@ -81,7 +81,7 @@ export class OrderedConfig {
   get expiresByClock(): boolean {
     const { group, stream, store } = this.parts;
     if (group.leads) return store.proposals !== undefined;
-    const currentMs = stream.account.js.host.clock.monotonicMs() - group.currentSinceMs;
+    const currentMs = stream.host.clock.monotonicMs() - group.currentSinceMs;
     const isSettled = group.isCurrent && currentMs >= settledMs;
     return isSettled && !this.isLeaderOrdering;
   }
@@ -118,7 +118,7 @@ export class OrderedConfig {
   private followLater(): void {
     const { group, stream } = this.parts;
     if (group.isClosed || !(group.leads || (group.isCurrent && !this.isLeaderOrdering))) return;
-    this.retry ??= stream.account.js.host.timers.after(retryMs, () => {
+    this.retry ??= stream.host.timers.after(retryMs, () => {
       this.retry = undefined;
       void this.follow();
     });
@@ -202,7 +202,7 @@ export class OrderedConfig {
   beforeEntry(term: number, index: number): Promise<void> | undefined {
     if (term === this.logged?.term || this.hasSeen(index)) return undefined;
     const { source, stream } = this.parts;
-    const nowMs = stream.account.js.host.clock.monotonicMs();
+    const nowMs = stream.host.clock.monotonicMs();
     const mayHaveHung = nowMs - this.unorderedMs > hangMs;
     this.unorderedMs = nowMs;
     if (!source.isBehind()) this.waitsForMeta = true;
@@ -214,7 +214,7 @@ export class OrderedConfig {
   /** What the meta leader has sent before may lie unread on another route. A meta group that stays behind is waited for once. */
   private async awaitMeta(): Promise<void> {
     const { source, stream } = this.parts;
-    const { timers, clock, scheduler } = stream.account.js.host;
+    const { timers, clock, scheduler } = stream.host;
     // The timer may be due before the sockets are looked at again.
     await new Promise<void>((resolve) =>
       timers.after(readRoutesMs, () => scheduler.yieldThen(resolve)),

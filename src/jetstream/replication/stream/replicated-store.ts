@@ -21,8 +21,8 @@ import type {
 } from '../../../store/stream-store.ts';
 import { matchesSubject } from '../../../subject/match.ts';
 import { LeadershipLost } from '../../errors/leadership-lost.ts';
-import { storedSize } from '../../stream/ingest-rules.ts';
 import { type Stream, storeConfigOf } from '../../local/stream.ts';
+import { storedSize } from '../../stream/ingest-rules.ts';
 import { GuardedReads } from './guarded-reads.ts';
 import { LoggedExpiry } from './logged-expiry.ts';
 import type { Proposals } from './proposals.ts';

@@ -4,10 +4,10 @@
  */
 import type { InternalClient } from '../../../deliver/internal-client.ts';
 import type { Subscription } from '../../../subject/subscription.ts';
-import type { RaftGroup } from '../driver/raft-group.ts';
 import type { JetStream } from '../../local/jetstream.ts';
-import { emptyPayload } from '../../stream/candidate.ts';
 import type { Stream } from '../../local/stream.ts';
+import { emptyPayload } from '../../stream/candidate.ts';
+import type { RaftGroup } from '../driver/raft-group.ts';
 import { encodeCorrection } from './correction.ts';
 import { MessageRun } from './message-run.ts';
 import { decodeSyncRequest, type SyncRequest } from './sync-request.ts';

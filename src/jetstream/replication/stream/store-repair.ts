@@ -13,13 +13,13 @@ import { QuietListener } from '../../../store/file/open-store.ts';
 import { restoreMessages } from '../../../store/file/restore-messages.ts';
 import type { FileStoreParts } from '../../../store/file/store-parts.ts';
 import { storeNames } from '../../../store/format/meta-files.ts';
+import { openStore } from '../../local/stream-life.ts';
 import {
   damageMarkName,
   isOfMessages,
   markDamaged,
   outvotedMarkName,
 } from '../../stream/damage-mark.ts';
-import { openStore } from '../../local/stream-life.ts';
 import { searchDamage } from './damage-search.ts';
 import type { FetchHost } from './fetch-messages.ts';
 import { keepOutvoted } from './keep-outvoted.ts';
@@ -51,7 +51,7 @@ export class StoreRepair {
 
   constructor(host: RepairHost) {
     this.host = host;
-    this.wakeup = new Wakeup(host.stream.account.js.host.timers);
+    this.wakeup = new Wakeup(host.stream.host.timers);
     this.rounds = new SyncRounds(host);
   }
 
@@ -62,7 +62,7 @@ export class StoreRepair {
 
   private get files(): FileStoreParts {
     const { account, name } = this.host.stream;
-    return { ...account.js.storeParts(account, name), committer: this.host.committer };
+    return { ...account.storeParts(name), committer: this.host.committer };
   }
 
   /** Before the group starts. */
@@ -86,7 +86,7 @@ export class StoreRepair {
   onDamage(): void {
     const { account, label } = this.host.stream;
     if (!this.mayBegin) return;
-    account.js.host.logger.error(
+    account.host.logger.error(
       `JetStream stream ${label} is damaged on this server, and is repaired as soon as a peer leads. ` +
         `If all its peers are damaged too, stop one, remove ${this.files.directory}/${damageMarkName} and start it: it leads with what is left`,
     );
@@ -105,7 +105,7 @@ export class StoreRepair {
     this.releaseReads = store.holdReads();
     this.host.onRepair();
     this.repair().catch((error: unknown) => {
-      stream.account.js.host.logger.error(
+      stream.host.logger.error(
         `JetStream stream ${stream.label} was not repaired: ${errorText(error)}`,
       );
     });
@@ -113,7 +113,7 @@ export class StoreRepair {
 
   private async repair(): Promise<void> {
     const { group, stream } = this.host;
-    const { clock } = stream.account.js.host;
+    const { clock } = stream.host;
     const dueMs = this.isOutvoted ? this.refilled.atMs + this.refilled.restMs : 0;
     const isDue = (): boolean =>
       group.core.role === 'follower' && group.isCurrent && clock.monotonicMs() >= dueMs;
@@ -135,7 +135,7 @@ export class StoreRepair {
     this.release();
     host.onRepair();
     stream.onCommitted();
-    stream.account.js.host.logger.notice(
+    stream.host.logger.notice(
       `JetStream stream ${stream.label} was repaired from its peers: ${how}`,
     );
   }

@@ -17,11 +17,11 @@ import type { DeferredCommitter } from '../../../store/raft/deferred-committer.t
 import { StoredMsg } from '../../../store/stored-msg.ts';
 import type { PurgeRequest, StreamStore } from '../../../store/stream-store.ts';
 import { parseSourceHeader } from '../../config/source-name.ts';
+import type { Stream } from '../../local/stream.ts';
 import { emptyPayload } from '../../stream/candidate.ts';
 import { HeaderScan, headers } from '../../stream/header-scan.ts';
 import { IngestRules, transformed } from '../../stream/ingest-rules.ts';
 import { endedSchedule, StagedMsg } from '../../stream/stager.ts';
-import type { Stream } from '../../local/stream.ts';
 import type { StreamChecks } from '../check/stream-checks.ts';
 import { Correction } from './correction.ts';
 import type { OrderedConfig } from './ordered-config.ts';
@@ -334,7 +334,7 @@ export class StreamApplier {
     const isOpen = below === 0 && keep === 0;
     const bound = isOpen && last < local.tailSequence ? last + 1 : below;
     const purged = await this.purge({ filter, below: bound, keep });
-    if (isOpen && (filter === '' || filter === '>')) host.stream.beginsGiven = true;
+    if (isOpen && (filter === '' || filter === '>')) host.stream.onEmptied();
     this.position = local.tailSequence;
     host.store.proposals?.onApplied(purged);
   }
@@ -380,7 +380,7 @@ export class StreamApplier {
   /** Only messages that are still here are read. */
   private async removeRanges(ranges: readonly number[], through: number): Promise<void> {
     const { local } = this;
-    const { scheduler } = this.host.stream.account.js.host;
+    const { scheduler } = this.host.stream.host;
     const { firstSequence } = local.state();
     let steps = 0;
     for (let i = 0; i < ranges.length; i += 2) {

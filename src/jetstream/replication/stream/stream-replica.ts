@@ -12,13 +12,14 @@ import { DeferredCommitter } from '../../../store/raft/deferred-committer.ts';
 import type { RemovalReason } from '../../../store/stream-store.ts';
 import type { ApiError } from '../../errors/api-error.ts';
 import { apiError } from '../../errors/error-table.ts';
-import type { RaftGroup } from '../driver/raft-group.ts';
-import type { Replica, ReplicaParts } from '../replica.ts';
-import type { StateMachine } from '../driver/state-machine.ts';
+import type { Stream } from '../../local/stream.ts';
 import { settledSoon } from '../../stream/settled-soon.ts';
-import type { Stream, StreamPart } from '../../local/stream.ts';
+import type { StreamPart } from '../../stream/stream-context.ts';
 import type { CheckExchange } from '../check/check-exchange.ts';
 import { StreamChecks } from '../check/stream-checks.ts';
+import type { RaftGroup } from '../driver/raft-group.ts';
+import type { StateMachine } from '../driver/state-machine.ts';
+import type { Replica, ReplicaParts } from '../replica.ts';
 import { MessageFetch } from './fetch-messages.ts';
 import { type ConfigSource, OrderedConfig } from './ordered-config.ts';
 import { Proposals } from './proposals.ts';
@@ -127,7 +128,7 @@ export class StreamReplica implements Replica, StateMachine {
 
   private makeChecks(): StreamChecks {
     const { stream, store, group, parts, applier } = this;
-    const { clock, timers, logger } = stream.account.js.host;
+    const { clock, timers, logger } = stream.host;
     return new StreamChecks(
       { group, timers, logger, exchange: parts.checks, hasFeature: parts.hasFeature },
       {
@@ -172,7 +173,7 @@ export class StreamReplica implements Replica, StateMachine {
   }
 
   private async awaitDisk(): Promise<void> {
-    const { timers } = this.stream.account.js.host;
+    const { timers } = this.stream.host;
     while (this.committer.isCrowded) {
       if (this.isEnding) throw new Error('the stream was closed');
       await this.committer.whenDurable().catch(() => new Wakeup(timers).within(diskRetryMs));
@@ -264,7 +265,7 @@ export class StreamReplica implements Replica, StateMachine {
 
   /** Limits are against a message. If they are those of this server, another one may have room. */
   onRefused({ errCode }: ApiError): void {
-    const { clock, scheduler } = this.stream.account.js.host;
+    const { clock, scheduler } = this.stream.host;
     const nowMs = clock.monotonicMs();
     if (errCode !== noRoomHere || nowMs - this.handedOverMs < handOverEveryMs) return;
     this.handedOverMs = nowMs;
@@ -333,7 +334,7 @@ export class StreamReplica implements Replica, StateMachine {
     const { stream, group } = this;
     if (this.isEnding) return;
     this.joinTimer?.clear();
-    this.joinTimer = stream.account.js.host.timers.after(joinReadsMs, () => {
+    this.joinTimer = stream.host.timers.after(joinReadsMs, () => {
       const isNear = group.applied >= group.core.commit * 0.9;
       if (group.isCurrent && isNear && this.lacks === 0) stream.directGet.start();
       else this.joinReadsSoon();
@@ -349,7 +350,7 @@ export class StreamReplica implements Replica, StateMachine {
   /** Resolves when the store has what the log has now, or after a short time. */
   async caughtUp(): Promise<void> {
     const { reads, group, stream } = this;
-    const read = { index: group.core.lastIndex, wakeup: new Wakeup(stream.account.js.host.timers) };
+    const read = { index: group.core.lastIndex, wakeup: new Wakeup(stream.host.timers) };
     reads.push(read);
     if (!(await read.wakeup.within(readWaitMs))) reads.splice(0, reads.indexOf(read) + 1);
   }

@@ -1,10 +1,10 @@
 /** One request to `$JSC.SYNC`, and its answers until they end or nothing comes any more. */
 import type { InternalClient } from '../../../deliver/internal-client.ts';
 import type { DeferredCommitter } from '../../../store/raft/deferred-committer.ts';
+import type { Stream } from '../../local/stream.ts';
+import { emptyPayload } from '../../stream/candidate.ts';
 import type { RaftGroup } from '../driver/raft-group.ts';
 import type { RaftGroups } from '../driver/raft-groups.ts';
-import { emptyPayload } from '../../stream/candidate.ts';
-import type { Stream } from '../../local/stream.ts';
 import { isPack, unpack } from './op-pack.ts';
 import { leaderlessSubject, type SyncRequest, syncSilenceMs } from './sync-request.ts';
 import { Wakeup } from './wakeup.ts';
@@ -34,7 +34,7 @@ export class SyncRounds {
 
   constructor(host: SyncHost) {
     this.host = host;
-    this.wakeup = new Wakeup(host.stream.account.js.host.timers);
+    this.wakeup = new Wakeup(host.stream.host.timers);
   }
 
   cancel(): void {

@@ -6,20 +6,21 @@
  * A check may need a message from disk (ColdRead) after the batch has taken its last message: `committing`
  * remembers that, and the same message is looked at again later.
  */
+
 import { goQuote } from '../../../base/go-quote.ts';
 import { rfc3339 } from '../../../base/rfc3339.ts';
 import { wireSubject } from '../../../subject/tokens.ts';
-import type { ApiError } from '../../errors/api-error.ts';
 import { requiresHigherApiLevel } from '../../context/required-api-level.ts';
-import { BatchTail, checkInBatch } from './batch-checks.ts';
+import type { ApiError } from '../../errors/api-error.ts';
 import { Candidate } from '../candidate.ts';
 import { withHeaderAdded, withoutRequiredLevel } from '../header-edit.ts';
 import { HeaderScan, headerNames, headers } from '../header-scan.ts';
-import type { StreamIngest } from '../ingest.ts';
+import type { IngestContext } from '../ingest-context.ts';
 import { transformed } from '../ingest-rules.ts';
-import { atomicBytesMax, batchLimits, IdleTimer, openBatches } from './open-batches.ts';
 import { ColdRead } from '../publish-checks.ts';
 import { atomicTooLarge, atomicUnsupported, publishErrors } from '../publish-errors.ts';
+import { BatchTail, checkInBatch } from './batch-checks.ts';
+import { atomicBytesMax, batchLimits, IdleTimer, openBatches } from './open-batches.ts';
 
 type AbandonReason = 'timeout' | 'large' | 'incomplete' | 'unsupported';
 
@@ -43,12 +44,12 @@ const advisorySubject = '$JS.EVENT.ADVISORY.STREAM.BATCH_ABANDONED';
 const advisoryType = 'io.nats.jetstream.advisory.v1.stream_batch_abandoned';
 
 export class AtomicBatches {
-  private readonly ingest: StreamIngest;
+  private readonly ingest: IngestContext;
   private readonly batches = new Map<string, Batch>();
   /** One for all candidates: each is scanned again before it is staged. */
   private readonly scan = new HeaderScan();
 
-  constructor(ingest: StreamIngest) {
+  constructor(ingest: IngestContext) {
     this.ingest = ingest;
   }
 

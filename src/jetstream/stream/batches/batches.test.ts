@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FastReplies } from './fast-reply.ts';
 import { errorText, IngestFixture, type Reply } from '../ingest-fixture.ts';
+import { FastReplies } from './fast-reply.ts';
 import { atomicBytesMax, openBatches } from './open-batches.ts';
 
 const inBatch = (sequence: number, ...more: string[]): string[] => [

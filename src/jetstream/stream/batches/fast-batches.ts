@@ -4,19 +4,20 @@
  *
  * `stored` of a batch moves when a commit is durable: `pending` counts the messages that are staged.
  */
+
 import { goJson } from '../../../base/go-json.ts';
 import { goQuote } from '../../../base/go-quote.ts';
-import type { ApiError } from '../../errors/api-error.ts';
 import { requiresHigherApiLevel } from '../../context/required-api-level.ts';
-import { BatchTail, checkInBatch } from './batch-checks.ts';
+import type { ApiError } from '../../errors/api-error.ts';
 import type { Candidate } from '../candidate.ts';
-import type { FastReply } from './fast-reply.ts';
 import { withoutRequiredLevel } from '../header-edit.ts';
 import { headers } from '../header-scan.ts';
-import type { StreamIngest } from '../ingest.ts';
-import { batchLimits, IdleTimer, openBatches } from './open-batches.ts';
+import type { IngestContext } from '../ingest-context.ts';
 import { checkRecord } from '../publish-checks.ts';
 import { commitFailed, publishErrors, wrongLastMsgId } from '../publish-errors.ts';
+import { BatchTail, checkInBatch } from './batch-checks.ts';
+import type { FastReply } from './fast-reply.ts';
+import { batchLimits, IdleTimer, openBatches } from './open-batches.ts';
 
 const idMax = 64;
 /** Messages per flow message at most, shared by all batches of a stream. */
@@ -50,10 +51,10 @@ interface Point {
 const nowhere: Point = { last: 0, streamSequence: 0 };
 
 export class FastBatches {
-  private readonly ingest: StreamIngest;
+  private readonly ingest: IngestContext;
   private readonly batches = new Map<string, Batch>();
 
-  constructor(ingest: StreamIngest) {
+  constructor(ingest: IngestContext) {
     this.ingest = ingest;
   }
 

@@ -1,6 +1,7 @@
 /** What the batches of all streams of a server share: how many may be open, and what they hold in memory. */
+
 import type { Timer } from '../../../platform/clock.ts';
-import type { JetStream } from '../../local/jetstream.ts';
+import type { JetStreamContext } from '../../context/jetstream-context.ts';
 
 export interface OpenBatches {
   atomic: number;
@@ -13,9 +14,9 @@ export interface OpenBatches {
 export const atomicBytesMax = 256 * 1024 * 1024;
 
 const timeoutMs = 10_000;
-const perServer = new WeakMap<JetStream, OpenBatches>();
+const perServer = new WeakMap<JetStreamContext, OpenBatches>();
 
-export function openBatches(js: JetStream): OpenBatches {
+export function openBatches(js: JetStreamContext): OpenBatches {
   let open = perServer.get(js);
   if (open === undefined) perServer.set(js, (open = { atomic: 0, atomicBytes: 0, fast: 0 }));
   return open;
@@ -26,12 +27,12 @@ export function openBatches(js: JetStream): OpenBatches {
  * timer looks at it when it fires.
  */
 export class IdleTimer {
-  private readonly js: JetStream;
+  private readonly js: JetStreamContext;
   private readonly onIdle: () => void;
   private timer: Timer | undefined;
   private dueMs = 0;
 
-  constructor(js: JetStream, onIdle: () => void) {
+  constructor(js: JetStreamContext, onIdle: () => void) {
     this.js = js;
     this.onIdle = onIdle;
   }
@@ -67,7 +68,7 @@ export interface BatchLimits {
   readonly timeoutMs: number;
 }
 
-export function batchLimits(js: JetStream): BatchLimits {
+export function batchLimits(js: JetStreamContext): BatchLimits {
   const { limits } = js.host.options.jetstream;
   const or = (value: number, byDefault: number): number => (value > 0 ? value : byDefault);
   const timeout = limits.maxBatchTimeoutNs;

@@ -28,7 +28,7 @@ export class DirectBatch {
     this.direct = direct;
     this.request = request;
     this.reply = reply;
-    const { options } = direct.stream.account.js.host;
+    const { options } = direct.stream.host;
     this.bytesMax = request.maxBytes === 0 ? Number(options.maxPending) : request.maxBytes;
   }
 
@@ -156,7 +156,7 @@ export class DirectBatch {
     const { account } = this.direct.stream;
     if (++this.inPiece < pieceMsgs && !account.delivery.crowded) return;
     this.inPiece = 0;
-    const { scheduler, timers } = account.js.host;
+    const { scheduler, timers } = account.host;
     await new Promise<void>((resolve) => {
       if (account.delivery.crowded) timers.after(crowdedWaitMs, resolve);
       else scheduler.yieldThen(resolve);

@@ -12,6 +12,7 @@
  * on by itself once its block is there, at most `waitingMax` of them. So does one that asks for what was staged before
  * it: who put a value and looks at a mirror finds it there.
  */
+
 import { Buffer } from 'node:buffer';
 import { nanosWithin, secondsOf } from '../../../base/nanos.ts';
 import { rfc3339Of } from '../../../base/rfc3339.ts';
@@ -19,7 +20,10 @@ import type { Shown } from '../../../deliver/stored-delivery.ts';
 import { StoredMsg } from '../../../store/stored-msg.ts';
 import type { Subscription } from '../../../subject/subscription.ts';
 import { wireSubject } from '../../../subject/tokens.ts';
+import type { StreamConfig } from '../../config/stream-config.ts';
 import { requiresHigherApiLevel } from '../../context/required-api-level.ts';
+import { settledSoon } from '../settled-soon.ts';
+import type { StreamContext, StreamPart } from '../stream-context.ts';
 import { DirectBatch } from './direct-batch.ts';
 import {
   type DirectGetRequest,
@@ -27,9 +31,6 @@ import {
   isContradictory,
   noRequest,
 } from './direct-request.ts';
-import { settledSoon } from '../settled-soon.ts';
-import type { Stream, StreamPart } from '../../local/stream.ts';
-import type { StreamConfig } from '../../config/stream-config.ts';
 
 export const directGroup = '_sys_';
 /** Requests of one stream that wait for the disk; beyond it they are dropped, as under a lost message. */
@@ -54,14 +55,14 @@ function status(text: string): Buffer {
 const none = Buffer.alloc(0);
 
 export class DirectGet implements StreamPart {
-  readonly stream: Stream;
+  readonly stream: StreamContext;
   private readonly subs: Subscription[] = [];
   private listening = '';
   private readonly msg = new StoredMsg();
   private waiting = 0;
   private isStarted = false;
 
-  constructor(stream: Stream) {
+  constructor(stream: StreamContext) {
     this.stream = stream;
   }
 
@@ -174,7 +175,7 @@ export class DirectGet implements StreamPart {
     this.waiting++;
     work()
       .catch((error: Error) => {
-        this.stream.account.js.host.logger.error(
+        this.stream.host.logger.error(
           `JetStream direct get on '${this.stream.name}' failed: ${error.message}`,
         );
       })

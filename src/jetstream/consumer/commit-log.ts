@@ -1,0 +1,39 @@
+/**
+ * How the changes that the leader of a consumer decides become its committed state: through the store of this server
+ * (local-commit-log.ts), or through a Raft group (replication/consumer/raft-commit-log.ts). The leader does not know which.
+ */
+
+import type { NumberedReply } from '../../deliver/numbered-reply.ts';
+import type { Shown } from '../../deliver/stored-delivery.ts';
+import type { StoredMsg } from '../../store/stored-msg.ts';
+import type { DeliveryState } from './state/delivery-state.ts';
+
+export interface CommitLog {
+  /** What the leader works with: the committed state itself, or a copy that is ahead of it. */
+  readonly state: DeliveryState;
+  readonly outlet: Outlet;
+  /** Too much waits to be committed; the consumer is signalled when that has changed. */
+  readonly isFull: boolean;
+  /** One message is acknowledged. `reply`, unless empty, is answered when that is committed. */
+  ack(sequence: number, reply: string): void;
+  /** The same of a message and all before it. */
+  ackAll(sequence: number, delivery: number, reply: string): void;
+  /** A message that needs no acknowledgement went out, and its stream waits to remove it. */
+  ackByDelivery(sequence: number): void;
+  /** The consumer is to begin at `first`, which `begin` brings about. Resolves when that is committed. */
+  reset(first: number, begin: () => void): Promise<void>;
+  /** Sends a status, behind the messages that wait to be committed. */
+  sendStatus(to: string, header: Buffer): void;
+  /** A pull request begins or ends to wait. */
+  onWaiting(reply: string, by: 1 | -1): void;
+  /** The leader has nothing more to do for now. */
+  onIdle(): void;
+  /** The filters or `max_deliver` may be others from now on. */
+  onSettings(): void;
+}
+
+/** Where messages leave; see `StoredDelivery`. */
+export interface Outlet {
+  readonly crowded: boolean;
+  deliver(to: string, msg: StoredMsg, reply: NumberedReply, shown: Shown | undefined): number;
+}

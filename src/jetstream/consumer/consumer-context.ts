@@ -1,0 +1,64 @@
+/** What the parts of a consumer see of it (consumer.ts). Each picks what it needs. */
+
+import type { ConsumerStore } from '../../store/consumer-store.ts';
+import type { ConsumerConfig } from '../config/consumer-config.ts';
+import type { ConsumerSettings } from '../config/consumer-settings.ts';
+import type { AccountContext } from '../context/account-context.ts';
+import type { JetStreamHost } from '../context/jetstream-host.ts';
+import type { GroupMembership } from '../context/membership.ts';
+import type { StreamContext } from '../stream/stream-context.ts';
+import type { ConsumerEvents } from './consumer-events.ts';
+import type { ConsumerInfo } from './consumer-info.ts';
+import type { PendingCount } from './pending-count.ts';
+import type { Retention } from './retention.ts';
+import type { DeliveryState } from './state/delivery-state.ts';
+import type { InfoMarks } from './state/info-marks.ts';
+import type { SkipList } from './state/skip-list.ts';
+
+export interface ConsumerContext {
+  readonly host: JetStreamHost;
+  readonly account: AccountContext;
+  readonly stream: StreamContext;
+  readonly name: string;
+  /** Nanoseconds since 1970. */
+  readonly createdNs: bigint;
+  readonly config: ConsumerConfig;
+  readonly settings: ConsumerSettings;
+  /** Undefined for a consumer of a mirror or source: its state is not kept. */
+  readonly store: ConsumerStore | undefined;
+  /** What is written, and what the stream's retention goes by. */
+  readonly committed: DeliveryState;
+  /** The newest that this server knows: on the leader of a group it is ahead of `committed`. */
+  readonly state: DeliveryState;
+  readonly skipList: SkipList;
+  readonly marks: InfoMarks;
+  /** num_pending. */
+  readonly count: PendingCount;
+  readonly events: ConsumerEvents;
+  readonly retention: Retention;
+  /** While it is a member of a Raft group. */
+  readonly replica: GroupMembership | undefined;
+  /** Its state changes by what happens on this server, and not by what another one tells. */
+  readonly isLeader: boolean;
+  /** The meta group of a cluster knows it, and decides where it lives and when it ends. */
+  readonly isAssigned: boolean;
+  readonly isPaused: boolean;
+  /** Counting anew, starting, resetting: nothing is delivered meanwhile. */
+  readonly isHeld: boolean;
+  readonly closed: boolean;
+  /** The wall clock, which may jump: for times that are shown or stored. */
+  readonly nowMs: number;
+  /** For how long something waits, or is quiet. */
+  readonly steadyMs: number;
+  /** Holds deliveries back until the function returned is called. */
+  hold(): () => void;
+  /** The state is other than what is on disk. */
+  changed(): void;
+  /** What follows from a change that is durable already did not work out: counts and retention may be behind. */
+  complain(error: unknown): void;
+  /** Nobody used it for its inactive threshold. */
+  onUnused(): void;
+  /** See consumer-reset.ts. */
+  reset(sequence: bigint): Promise<bigint>;
+  info(): ConsumerInfo;
+}

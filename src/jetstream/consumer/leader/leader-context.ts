@@ -1,0 +1,32 @@
+/** What the parts of a consumer's leader see of it (consumer-leader.ts), and of each other. */
+import type { CommitLog } from '../commit-log.ts';
+
+export interface LeaderContext {
+  /** Another one when the consumer joins or leaves a group: read it each time. */
+  readonly log: CommitLog;
+  /** It listens and delivers. */
+  readonly isServing: boolean;
+  readonly ackWait: {
+    /** Looks at what is pending at the latest after `ms`. */
+    arm(ms: number): void;
+    onDelivered(sequence: number): void;
+    /** Deliveries of what is pending begin anew: the receiver is another one. */
+    redeliverAll(): void;
+  };
+  readonly life: {
+    /** An acknowledgement of any kind came. */
+    onActivity(): void;
+    /** Somebody began to listen on the deliver subject, or nobody does any more. */
+    onInterest(interest: boolean): void;
+  };
+  /** There may be something to deliver. */
+  signal(): void;
+  /** A place became free under max_ack_pending. */
+  signalIfRoom(): void;
+  /** Tries again in a while. */
+  signalAfter(ms: number): void;
+  /** Sends a status, in its place among the messages. */
+  sendStatus(to: string, header: Buffer): void;
+  /** `+NXT`: an acknowledgement that asks for more. */
+  onPull(reply: string, body: Buffer): void;
+}

@@ -1,0 +1,50 @@
+/** Hot: of the deliver policy last_per_subject, the messages that come before the rest of the stream. Budget: no allocation. */
+import type { StartPosition } from './start-position.ts';
+
+export class SkipList {
+  /** Ascending; those from `at` on are still to come. Null: nothing comes first. */
+  private sequences: Float64Array | null = null;
+  private at = 0;
+  /** The list stands for everything up to this sequence. */
+  private resume = 0;
+
+  startAt({ skipList, resume }: StartPosition): void {
+    this.sequences = skipList;
+    this.at = 0;
+    this.resume = resume;
+  }
+
+  /** The consumer begins elsewhere: nothing comes first any more. */
+  clear(): void {
+    this.sequences = null;
+  }
+
+  /** 0: the list is done with. */
+  get first(): number {
+    return this.sequences === null ? 0 : this.sequences[this.at]!;
+  }
+
+  /** The new message that was found is done with. Returns the sequence from which the next one is looked for. */
+  pass(sequence: number): number {
+    if (this.sequences === null || ++this.at < this.sequences.length) return sequence + 1;
+    this.sequences = null;
+    return this.resume + 1;
+  }
+
+  /** Will a consumer that stands at `next` find the message one day, as far as filters do not matter? */
+  isToCome(sequence: number, next: number): boolean {
+    const { sequences } = this;
+    if (sequences === null) return sequence >= next;
+    if (sequence > this.resume) return true;
+    let low = this.at;
+    let high = sequences.length - 1;
+    while (low <= high) {
+      const middle = (low + high) >>> 1;
+      const here = sequences[middle]!;
+      if (here === sequence) return true;
+      if (here < sequence) low = middle + 1;
+      else high = middle - 1;
+    }
+    return false;
+  }
+}

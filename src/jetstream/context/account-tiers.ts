@@ -1,0 +1,63 @@
+/** Which limits of an account count for a number of replicas: those of its tier, where it has tiers. */
+
+import { unlimitedAccountJetStream } from '../../options/account-jetstream-block.ts';
+import type { AccountJetStreamOptions } from '../../options/types.ts';
+import type { ConsumerConfig } from '../config/consumer-config.ts';
+import type { ConsumerRules } from '../config/consumer-rules.ts';
+import { replicasOf } from '../config/consumer-rules.ts';
+import type { StreamConfig } from '../config/stream-config.ts';
+import { apiError } from '../errors/error-table.ts';
+import type { AccountContext } from './account-context.ts';
+
+export interface SelectedLimits {
+  readonly limits: AccountJetStreamOptions;
+  /** '' when the account has no tiers. */
+  readonly tier: string;
+}
+
+const unlimited = unlimitedAccountJetStream();
+
+export function tierName(replicas: number): string {
+  return `R${replicas === 0 ? 1 : replicas}`;
+}
+
+/** Undefined: the account has tiers, and none for this number of replicas. */
+export function selectLimits(
+  { account }: Pick<AccountContext, 'account'>,
+  replicas: number,
+): SelectedLimits | undefined {
+  const { spec } = account;
+  if (spec?.jetstreamTiers === undefined) {
+    return { limits: spec?.jetstream ?? unlimited, tier: '' };
+  }
+  const tier = tierName(replicas);
+  const limits = spec.jetstreamTiers.get(tier);
+  return limits && { limits, tier };
+}
+
+/** Throws JSNoLimits. */
+export function limitsFor(
+  account: Pick<AccountContext, 'account'>,
+  replicas: number,
+): SelectedLimits {
+  const selected = selectLimits(account, replicas);
+  if (selected === undefined) throw apiError('JSNoLimits');
+  return selected;
+}
+
+/** Throws JSNoLimits. */
+export function consumerRules(
+  stream: { readonly account: AccountContext; readonly config: StreamConfig },
+  config: ConsumerConfig,
+): ConsumerRules {
+  const { account } = stream;
+  const { limits } = limitsFor(account, replicasOf(config, stream.config));
+  const server = account.host.options.jetstream.limits;
+  return {
+    stream: stream.config,
+    maxRequestBatch: server.maxRequestBatch,
+    maxAckPending: server.maxAckPending,
+    defaultMaxConsumers: server.defaultMaxConsumers,
+    account: limits,
+  };
+}

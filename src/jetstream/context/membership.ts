@@ -1,0 +1,30 @@
+/** What a stream or consumer sees of the Raft group that it is a member of (replication/). */
+
+import type { RaftCore } from '../../raft/raft-core.ts';
+import type { PeerId } from '../../raft/words.ts';
+
+export interface GroupView {
+  readonly name: string;
+  /** To look at. */
+  readonly core: RaftCore;
+  readonly leads: boolean;
+  /** It leads, or follows a leader that it has heard lately and lacks nothing of its log. */
+  readonly isCurrent: boolean;
+  /** The index up to which the log is applied. */
+  readonly applied: number;
+  /** Hands over, to `preferred` if that is there. */
+  stepDown(preferred?: PeerId): Promise<void>;
+  /** While there is any reason it neither leads nor campaigns. */
+  abstain(reason: string, holds?: boolean): Promise<void>;
+  close(): Promise<void>;
+  /** Removes its files, too. */
+  destroy(): Promise<void>;
+}
+
+export interface GroupMembership {
+  readonly group: GroupView;
+  /** Why its data cannot be relied on now, in the words of /healthz. */
+  readonly problem: string | undefined;
+  /** It has other data than the majority of its group, or no majority has the same. */
+  readonly differs: boolean;
+}

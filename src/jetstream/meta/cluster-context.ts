@@ -1,0 +1,93 @@
+/** What the parts of clustered JetStream see of the whole (jetstream-cluster.ts). Each picks what it needs. */
+
+import type { InternalClient } from '../../deliver/internal-client.ts';
+import type { PeerId } from '../../raft/words.ts';
+import type { ConsumerConfig } from '../config/consumer-config.ts';
+import type { StreamConfig } from '../config/stream-config.ts';
+import type { Requester } from '../context/requester.ts';
+import type { JetStream } from '../local/jetstream.ts';
+import type { CheckExchange } from '../replication/check/check-exchange.ts';
+import type { AccountTransports } from '../replication/driver/account-transports.ts';
+import type { RaftGroups } from '../replication/driver/raft-groups.ts';
+import type { AssetInfos } from './assets/asset-infos.ts';
+import type { ClusterAnswers } from './cluster-answers.ts';
+import type { JetStreamClusterHost } from './cluster-host.ts';
+import type { ClusterPart, LocalAsset } from './cluster-part.ts';
+import type { Delays } from './delays.ts';
+import type {
+  AssignedGroup,
+  Assignment,
+  ConsumerAssignment,
+  StreamAssignment,
+} from './group/assignment.ts';
+import type { MetaGroup } from './group/meta-group.ts';
+import type { PeerTable } from './place/peer-table.ts';
+import type { Questions } from './questions.ts';
+import type { GroupFolders } from './reconcile/group-folders.ts';
+import type { ClusterInfo } from './status/cluster-info.ts';
+
+export interface ClusterContext {
+  readonly js: JetStream;
+  readonly host: JetStreamClusterHost;
+  /** Of the cluster. */
+  readonly name: string;
+  /** The id of this server in all groups. */
+  readonly self: PeerId;
+  /** In the system account. */
+  readonly system: InternalClient;
+  readonly groups: RaftGroups;
+  /** The folder of all Raft groups, below the store directory. */
+  readonly groupsPath: string;
+  readonly transports: AccountTransports;
+  readonly meta: MetaGroup;
+  readonly assets: AssetDirectory;
+  readonly peers: PeerDirectory;
+  readonly infos: AssetInfos;
+  readonly answers: ClusterAnswers;
+  readonly questions: Questions;
+  readonly delays: Delays;
+  readonly checks: CheckExchange;
+  readonly isStopped: boolean;
+  /** The part hears what happens from now on. */
+  add<Part extends ClusterPart>(part: Part): Part;
+  tell(event: (part: ClusterPart) => void): void;
+  /** This server was removed from the cluster. */
+  leave(): void;
+}
+
+/** The streams and consumers that run on this server (assets/local-assets.ts). */
+export interface AssetDirectory {
+  readonly groupFolders: GroupFolders;
+  of(assignment: Assignment): LocalAsset | undefined;
+  all(): Iterable<LocalAsset>;
+  /** Why this server has failed to follow the assignment. */
+  problemOf(assignment: Assignment): string | undefined;
+  /** Why it does not run here, and will not in a moment. */
+  offlineReasonOf(assignment: Assignment): string | undefined;
+  /** This server is taking the backup from which its stream is made. */
+  awaitsBackup(assignment: Assignment): boolean;
+  /** Its newest assignment is not followed yet. */
+  isChanging(assignment: Assignment): boolean;
+  /** Has a stream and its consumers reconciled again. */
+  revisit(account: string, stream: string): void;
+}
+
+/** The servers of the cluster, and which of them are to run what (peers/cluster-peers.ts). */
+export interface PeerDirectory {
+  readonly table: PeerTable;
+  isOffline(peer: PeerId): boolean;
+  clusterInfo(assignment: Assignment): ClusterInfo;
+  /** This and the next three are for the meta leader, and throw ApiError. */
+  placeStream(config: StreamConfig, client: Requester['client']): AssignedGroup;
+  placeConsumer(stream: StreamAssignment, config: ConsumerConfig): AssignedGroup;
+  regroupStream(
+    old: StreamAssignment,
+    config: StreamConfig,
+    client: Requester['client'],
+  ): AssignedGroup;
+  regroupConsumer(
+    stream: StreamAssignment,
+    old: ConsumerAssignment,
+    config: ConsumerConfig,
+  ): AssignedGroup;
+}

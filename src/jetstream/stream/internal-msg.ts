@@ -1,0 +1,27 @@
+/** Messages that the server itself puts into a stream. */
+
+/** Where messages of another stream come from, in an order in which none may be missing. */
+export interface Inflow {
+  /** False: what still waits of it is void. */
+  readonly open: boolean;
+  /** The message is staged under this sequence, or there is no need for it: 0. Durable with the next commit. */
+  onTaken(msg: InternalMsg, sequence: number): void;
+  /** Checks, limits or the disk are against it. */
+  onRefused(msg: InternalMsg, problem: Error): void;
+}
+
+/** A message of the server's own: from another stream, a schedule, a marker. */
+export interface InternalMsg {
+  readonly subject: string;
+  readonly header: Buffer | undefined;
+  readonly payload: Buffer;
+  /** Of mirrors: the sequence and time it must get; 0: the next, now. */
+  readonly sequence: number;
+  readonly timeHi: number;
+  readonly timeLo: number;
+  /** Of a message from another stream, with its sequence there. */
+  readonly inflow?: Inflow | undefined;
+  readonly origin?: number | undefined;
+  /** It says that its subject is empty, and would roll up a message that has come meanwhile. */
+  readonly isMarker?: boolean | undefined;
+}

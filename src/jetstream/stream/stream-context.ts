@@ -1,0 +1,82 @@
+/** What the parts of a stream see of it (local/stream.ts), and what they hear from it. */
+
+import type { PeerId } from '../../raft/words.ts';
+import type { Committer } from '../../store/committer.ts';
+import type {
+  DamageReport,
+  PurgeRequest,
+  RemovalReason,
+  StreamStore,
+} from '../../store/stream-store.ts';
+import type { StreamConfig } from '../config/stream-config.ts';
+import type { AccountContext } from '../context/account-context.ts';
+import type { JetStreamHost } from '../context/jetstream-host.ts';
+import type { GroupMembership } from '../context/membership.ts';
+import type { ApiError } from '../errors/api-error.ts';
+import type { InternalMsg } from './internal-msg.ts';
+
+export interface StreamContext {
+  readonly account: AccountContext;
+  readonly host: JetStreamHost;
+  readonly name: string;
+  /** For the log. */
+  readonly label: string;
+  readonly config: StreamConfig;
+  /** Nanoseconds since 1970. */
+  readonly createdNs: bigint;
+  /** Another one when the stream joins or leaves a group: read it each time. */
+  readonly store: StreamStore;
+  /** What its store writes through. */
+  readonly committer: Committer;
+  /** While it is a member of a Raft group. */
+  readonly replica: StreamMembership | undefined;
+  /** It takes messages here: it is alone, or leads its group. */
+  readonly leads: boolean;
+  /** Closed or deleted: whoever awaited something looks here before going on. */
+  readonly closed: boolean;
+  /** Takes a message of the server's own, perhaps later: its inflow hears of it. */
+  publishInternal(msg: InternalMsg): void;
+  /** Would a consumer get a message on this subject? */
+  hasInterest(subject: string): boolean;
+  /** Removes messages, durably, and moves consumers over them. Resolves with how many. */
+  purge(request: PurgeRequest): Promise<number>;
+  /** All messages were purged on purpose: from now on it tells where it begins, also while it is empty. */
+  onEmptied(): void;
+  onDamage(report: DamageReport): void;
+}
+
+export interface StreamMembership extends GroupMembership {
+  /** Stands in front of the stream's own, and proposes what is staged. */
+  readonly store: StreamStore;
+  readonly config: { readonly expiresByClock: boolean };
+  /** Sequences that are still to be fetched; not 0 while the store is damaged. */
+  readonly lacks: number;
+  /** The same of a follower, as its leader knows it. */
+  lagOf(peer: PeerId): number;
+  /** A follower's log has more than its store. */
+  readonly isBehindLog: boolean;
+  /** Resolves when the store has what the log has now, or after a short time. */
+  caughtUp(): Promise<void>;
+  /** As a snapshot has it. Undefined: not now. */
+  encodeState(): Promise<Buffer | undefined>;
+  /** Limits are against a message. */
+  onRefused(error: ApiError): void;
+}
+
+/** What hangs on a stream hears what its store applied. All optional; never called from inside `stage`. */
+export interface StreamPart {
+  onStored?(sequence: number, subject: string, size: number): void;
+  onRemoved?(sequence: number, subject: string, size: number, reason: RemovalReason): void;
+  onMarkerDue?(subject: string, reason: 'MaxAge'): void;
+  /** Everything of a commit was applied: replies may go out, deliveries may begin. */
+  onCommitted?(): void;
+  onFailed?(error: Error): void;
+  /** The configuration changed; `stream.config` is the new one. */
+  onConfig?(old: StreamConfig): void;
+  /** It begins to serve on this server, or ends to. */
+  onLeader?(leads: boolean): void;
+  /** A file of its messages is damaged. */
+  onSuspect?(): void;
+  /** The stream ends: stop timers and subscriptions. `deleted`: for good. */
+  stop?(deleted: boolean): void | Promise<void>;
+}

@@ -1,6 +1,7 @@
 /** INFO: nothing → usage and limits of the account. */
+
 import { accountInfo } from '../local/account-info.ts';
-import type { ApiHandler } from './api-call.ts';
+import type { ApiHandler } from './api-handler.ts';
 
 export const accountInfoApi: ApiHandler = {
   subjects: ['INFO'],

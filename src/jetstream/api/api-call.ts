@@ -15,27 +15,7 @@ import type { JsAccount } from '../local/js-account.ts';
 import type { Stream } from '../local/stream.ts';
 
 export type ApiAnswer = Record<string, unknown>;
-
-export interface ApiHandler {
-  /** Below `$JS.API.`, with wildcards; more than one where old clients use another. */
-  readonly subjects: readonly string[];
-  /** `type` of the answer, without `io.nats.jetstream.api.v1.`. */
-  readonly type: string;
-  /** In a cluster: whose leader; the subject ends with the names of stream and consumer. Default: the meta leader. */
-  readonly answeredBy?: 'meta' | 'stream' | 'consumer';
-  /** Reads only: need not wait for changes that were asked for before. */
-  readonly reads?: boolean;
-  /** What stands behind the error when the request fails: Go prints empty fields that are not omitted. */
-  readonly whenFailed?: ApiAnswer;
-  /**
-   * A change that may be under way beside others of other keys (change-lane.ts); undefined: beside no other. `tokens`:
-   * of the subject, as in `subjects`.
-   */
-  alongside?(tokens: readonly string[], body: Buffer): string | undefined;
-  /** What nats-server refuses before it looks at the API level and the account. */
-  before?(call: ApiCall): void;
-  handle(call: ApiCall): ApiAnswer | undefined | Promise<ApiAnswer | undefined>;
-}
+export type Handled = ApiAnswer | undefined | Promise<ApiAnswer | undefined>;
 
 export class ApiCall {
   readonly js: JetStream;

@@ -1,6 +1,7 @@
 /** Every API request that is answered, one line each. */
+
 import { accountInfoApi } from './account-info.ts';
-import type { ApiHandler } from './api-call.ts';
+import type { ApiHandler } from './api-handler.ts';
 import { consumerApis } from './consumer-apis.ts';
 import { msgDelete } from './msg-delete.ts';
 import { msgGet } from './msg-get.ts';

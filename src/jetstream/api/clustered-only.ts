@@ -1,6 +1,7 @@
 /** What only a cluster can do: leaders that step down, and peers that go. A single server refuses. */
+
 import { apiError } from '../errors/error-table.ts';
-import type { ApiHandler } from './api-call.ts';
+import type { ApiHandler } from './api-handler.ts';
 
 function clusteredOnly(subject: string, type: string): ApiHandler {
   return {

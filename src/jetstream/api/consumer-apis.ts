@@ -1,5 +1,5 @@
 /** The API requests about consumers. Pull requests and resets go to the consumers themselves. */
-import type { ApiHandler } from './api-call.ts';
+import type { ApiHandler } from './api-handler.ts';
 import { clusteredOnlyApis } from './clustered-only.ts';
 import { consumerCreate } from './consumer-create.ts';
 import { consumerDelete } from './consumer-delete.ts';

@@ -4,18 +4,18 @@
  * `sourcing` the answer names the stream's identity in a header, so that whoever follows the stream sees when it
  * is another one.
  */
+
 import type { GoStructValue } from '../../base/go-struct-decode.ts';
-import { setConsumerLevel } from '../config/asset-metadata.ts';
 import { consumerRequestShape } from '../config/config-shapes.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
 import { consumerConfigOf } from '../config/decode-config.ts';
-import { toldInfo } from '../consumer/told-info.ts';
 import { apiError } from '../errors/error-table.ts';
-import { addConsumer, type ConsumerAction, type ConsumerWish } from '../local/add-consumer.ts';
-import type { Stream } from '../local/stream.ts';
-import { identityBlock, identityHeader, streamIdentity } from '../stream/stream-identity.ts';
-import type { ApiCall, ApiHandler } from './api-call.ts';
-import { besideOthers, refuseOffline } from './consumer-info.ts';
+import type { ConsumerAction } from '../local/add-consumer.ts';
+import { identityHeader } from '../stream/stream-identity.ts';
+import type { ApiCall } from './api-call.ts';
+import type { ApiHandler } from './api-handler.ts';
+import type { ConsumerCreateRequest } from './catalog.ts';
+import { besideOthers } from './consumer-info.ts';
 
 interface CreateRequest {
   readonly stream_name?: string;
@@ -31,33 +31,17 @@ export const consumerCreate: ApiHandler = {
   before(call) {
     call.decode(consumerRequestShape);
   },
-  async handle(call) {
-    const { place: asked, config, action, pedantic } = askedCreate(call);
-    if (config.num_replicas > 1) throw apiError('JSStreamReplicasNotSupported');
-    const stream = call.stream(asked.stream);
-    const name = upgradeSourcing(stream, config, asked.consumer);
-    checkIdentity(call, streamIdentity(stream), config);
-    refuseOffline(stream.consumers.offline, config.durable_name ?? name);
-    keepUnchangeable(stream.consumers.get(name)?.config, config);
-    setConsumerLevel(config);
-    const consumer = await addConsumer(stream, { config, action, pedantic });
-    if (consumer.closed) throw apiError('JSConsumerCreate', 'consumer closed');
-    if (config.direct || config.sourcing) call.answerHeader = identityBlock(stream);
-    if (consumer.isPaused) {
-      call.afterwards = () => consumer.events.paused(true, consumer.config.pause_until);
-    }
-    return { ...toldInfo(consumer) };
-  },
+  handle: (call, catalog) => catalog.createConsumer(call, askedCreate(call)),
 };
 
 /** Throws ApiError for what is wrong with the request itself. */
-export function askedCreate(call: ApiCall): ConsumerWish & { readonly place: Place } {
+export function askedCreate(call: ApiCall): ConsumerCreateRequest {
   const request = call.decode(consumerRequestShape) as CreateRequest;
   const { action = '', pedantic = false } = request;
   const config = consumerConfigOf(request.config ?? {});
   const place = placeOf(call, config);
   checkPlace(place, config, request.stream_name ?? '');
-  return { place, config, action, pedantic };
+  return { stream: place.stream, name: place.consumer, config, action, pedantic };
 }
 
 /** What the subject says. */
@@ -98,20 +82,6 @@ function checkPlace(asked: Place, config: ConsumerConfig, stream: string): void 
   if (filter === '') return;
   if (config.filter_subjects !== undefined) throw apiError('JSConsumerMultipleFiltersNotAllowed');
   if (config.filter_subject !== filter) throw apiError('JSConsumerCreateFilterSubjectMismatch');
-}
-
-/**
- * Consumers with which other streams follow this one: on a stream that removes what is acknowledged they become
- * durable and acknowledge; elsewhere each time is another one, though they come with one name. Returns the name.
- */
-function upgradeSourcing(stream: Stream, config: ConsumerConfig, name: string): string {
-  if (!config.direct || !config.sourcing || config.name === undefined) return name;
-  if (stream.config.retention === 'limits') {
-    config.name = `${config.name}-${stream.consumers.newName()}`;
-    return config.name;
-  }
-  makeSourcingDurable(config);
-  return name;
 }
 
 export function makeSourcingDurable(config: ConsumerConfig): void {

@@ -1,8 +1,10 @@
 /** CONSUMER.INFO.<stream>.<consumer>: nothing → what the consumer is and where it stands. */
+
 import type { Consumer } from '../consumer/consumer.ts';
 import { toldInfo } from '../consumer/told-info.ts';
 import { apiError } from '../errors/error-table.ts';
-import type { ApiCall, ApiHandler } from './api-call.ts';
+import type { ApiCall } from './api-call.ts';
+import type { ApiHandler } from './api-handler.ts';
 import { caughtUpStream } from './caught-up.ts';
 
 export const consumerInfoApi: ApiHandler = {
@@ -20,9 +22,12 @@ export const consumerInfoApi: ApiHandler = {
   },
 };
 
-/** The consumer of `CONSUMER.<what>.<stream>.<consumer>`. Throws ApiError. */
-export function askedConsumer(call: ApiCall): Consumer {
-  const [streamName, name] = [call.token(2), call.token(3)];
+/** By default that of `CONSUMER.<what>.<stream>.<consumer>`. Throws ApiError. */
+export function askedConsumer(
+  call: ApiCall,
+  streamName = call.token(2),
+  name = call.token(3),
+): Consumer {
   refuseOffline(call.account.offlineConsumers.get(streamName), name);
   const { consumers } = call.stream(streamName);
   refuseOffline(consumers.offline, name);

@@ -7,10 +7,10 @@ import { parseRfc3339, rfc3339, zeroTimeText } from '../../base/rfc3339.ts';
 import { setConsumerLevel } from '../config/asset-metadata.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
 import { consumerConfigOf } from '../config/decode-config.ts';
-import { apiError } from '../errors/error-table.ts';
-import { updateConsumer } from '../local/add-consumer.ts';
-import type { ApiAnswer, ApiCall, ApiHandler } from './api-call.ts';
-import { askedConsumer, besideOthers } from './consumer-info.ts';
+import type { ApiAnswer, ApiCall } from './api-call.ts';
+import type { ApiHandler } from './api-handler.ts';
+import type { ConfigChange } from './catalog.ts';
+import { besideOthers } from './consumer-info.ts';
 import { shapes } from './request-shapes.ts';
 
 export const consumerPause: ApiHandler = {
@@ -19,20 +19,15 @@ export const consumerPause: ApiHandler = {
   alongside: besideOthers,
   whenFailed: { paused: false, pause_until: zeroTimeText },
   before: askedTime,
-  async handle(call) {
-    const consumer = askedConsumer(call);
-    const config = pausedConfig(call, consumer.config);
-    try {
-      await updateConsumer(call.stream(call.token(2)), consumer, config);
-    } catch (error) {
-      throw apiError('JSConsumerStoreFailed', (error as Error).message);
-    }
-    return pauseAnswer(config, call.js.host.clock.nowNs());
+  async handle(call, catalog) {
+    const pause: ConfigChange = (known) => pausedConfig(call, known);
+    const config = await catalog.changeConsumer(call, call.token(2), call.token(3), pause);
+    return config && pauseAnswer(config, call.js.host.clock.nowNs());
   },
 };
 
 /** `known` with the time that the request asks for. */
-export function pausedConfig(call: ApiCall, known: ConsumerConfig): ConsumerConfig {
+function pausedConfig(call: ApiCall, known: ConsumerConfig): ConsumerConfig {
   const until = askedTime(call);
   const config = consumerConfigOf({
     ...known,
@@ -49,7 +44,7 @@ function askedTime(call: ApiCall): string {
   return ns === undefined ? zeroTimeText : rfc3339(ns);
 }
 
-export function pauseAnswer(
+function pauseAnswer(
   { pause_until: until = zeroTimeText }: ConsumerConfig,
   nowNs: bigint,
 ): ApiAnswer {

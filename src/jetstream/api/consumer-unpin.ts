@@ -2,11 +2,12 @@
  * CONSUMER.UNPIN.<stream>.<consumer>: `{"group":name}` → nothing but the type. Whoever is pinned loses the pin; the
  * next request of the group gets it.
  */
+
 import { GoDecodeError } from '../../base/go-json-decode.ts';
 import { decodeLeniently } from '../../base/go-struct-decode.ts';
 import { isGroupName } from '../config/check-consumer-config.ts';
 import { apiError } from '../errors/error-table.ts';
-import type { ApiHandler } from './api-call.ts';
+import type { ApiHandler } from './api-handler.ts';
 import { askedConsumer, besideOthers } from './consumer-info.ts';
 import { shapes } from './request-shapes.ts';
 

@@ -20,8 +20,11 @@ import { LeadershipLost } from '../errors/leadership-lost.ts';
 import { type ApiRequest, apiPrefix } from '../local/api-listener.ts';
 import type { JetStream } from '../local/jetstream.ts';
 import type { JsAccount } from '../local/js-account.ts';
-import { ApiCall, type ApiHandler, advisedClient } from './api-call.ts';
+import { ApiCall, advisedClient } from './api-call.ts';
+import type { ApiHandler } from './api-handler.ts';
 import { apiHandlers } from './api-table.ts';
+import type { Catalog } from './catalog.ts';
+import { localCatalog } from './local-catalog.ts';
 
 export const typePrefix = 'io.nats.jetstream.api.v1.';
 const defaultQueueLimit = 10_000;
@@ -36,6 +39,7 @@ interface Task {
 
 export class ApiDispatch {
   private readonly js: JetStream;
+  private readonly catalog: Catalog;
   private readonly literal = new Map<string, ApiHandler>();
   private readonly patterns: { pattern: string; words: number; handler: ApiHandler }[] = [];
   private waitingChanges = 0;
@@ -43,7 +47,8 @@ export class ApiDispatch {
   private dropped = 0;
 
   /** Of two handlers for one subject the first counts. */
-  constructor(js: JetStream, handlers = apiHandlers) {
+  constructor(js: JetStream, catalog = localCatalog, handlers = apiHandlers) {
+    this.catalog = catalog;
     this.js = js;
     for (const handler of handlers) {
       for (const subject of handler.subjects) {
@@ -199,7 +204,7 @@ export class ApiDispatch {
       const refused = refusal ?? this.refusalOf(account);
       if (refused !== undefined) throw refused;
       begun = true;
-      members = await handler.handle(call);
+      members = await handler.handle(call, this.catalog);
     } catch (error) {
       if (error instanceof LeadershipLost) return;
       failed = true;

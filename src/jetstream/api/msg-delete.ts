@@ -2,10 +2,11 @@
  * STREAM.MSG.DELETE.<stream>: `{"seq":n,"no_erase":true}` → `{"success":true}`. Without `no_erase` the bytes of
  * the message are overwritten.
  */
+
 import type { StreamStore } from '../../store/stream-store.ts';
 import type { ApiError } from '../errors/api-error.ts';
 import { apiError } from '../errors/error-table.ts';
-import type { ApiHandler } from './api-call.ts';
+import type { ApiHandler } from './api-handler.ts';
 import { type MsgDeleteBody, shapes } from './request-shapes.ts';
 
 export const msgDelete: ApiHandler = {

@@ -2,6 +2,7 @@
  * STREAM.MSG.GET.<stream>: one message, by sequence, `last_by_subj`, `next_by_subj` (with `seq` or `start_time`) or
  * `start_time` → `{"message":{"subject","seq","hdrs","data","time"}}`, header and payload in base64.
  */
+
 import { utf8FromLatin1 } from '../../base/go-json.ts';
 import { nanosWithin, secondsOf, setNanosFromBigInt } from '../../base/nanos.ts';
 import { parseRfc3339, rfc3339Of } from '../../base/rfc3339.ts';
@@ -9,7 +10,7 @@ import { StoredMsg } from '../../store/stored-msg.ts';
 import type { ReadResult, StreamStore } from '../../store/stream-store.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import { apiError } from '../errors/error-table.ts';
-import type { ApiHandler } from './api-call.ts';
+import type { ApiHandler } from './api-handler.ts';
 import { caughtUpStream } from './caught-up.ts';
 import { type MsgGetBody, shapes } from './request-shapes.ts';
 

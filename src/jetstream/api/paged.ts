@@ -1,6 +1,9 @@
 /** Lists in pages. */
+
 import type { GoInt } from '../../base/go-struct-decode.ts';
-import type { ApiCall } from './api-call.ts';
+import { omitEmpty } from '../../base/omit-empty.ts';
+import type { ApiAnswer, ApiCall } from './api-call.ts';
+import type { Catalog, Listed } from './catalog.ts';
 import { type NamesRequest, shapes } from './request-shapes.ts';
 
 /** Of one page. */
@@ -15,7 +18,9 @@ export interface Page<Item> {
   readonly items: Item[];
 }
 
-export function pageOf<Item>(all: readonly Item[], offset: GoInt, limit: number): Page<Item> {
+/** Sorts `all` by name. */
+export function pageOf(all: Listed[], offset: GoInt, limit: number): Page<Listed> {
+  all.sort((a, b) => (a.name < b.name ? -1 : 1));
   const from = Math.min(Math.max(0, Number(offset)), all.length);
   return { total: all.length, offset: from, limit, items: all.slice(from, from + limit) };
 }
@@ -25,6 +30,22 @@ export function namesRequest(call: ApiCall, shape = shapes.names): NamesRequest 
   return call.hasObject ? (call.decode(shape) as NamesRequest) : {};
 }
 
-export function byName(a: { readonly name: string }, b: { readonly name: string }): number {
-  return a.name < b.name ? -1 : 1;
+/** With the infos under `key`, and the names of those that have none. */
+export async function describePage(
+  { isClustered }: Catalog,
+  key: 'streams' | 'consumers',
+  { items, ...page }: Page<Listed>,
+): Promise<ApiAnswer> {
+  const all = await Promise.all(
+    items.map(async (one) => ({ name: one.name, ...(await one.describe()) })),
+  );
+  const offline = new Map<string, string>();
+  for (const { name, reason } of all) if (reason !== undefined) offline.set(name, reason);
+  return {
+    ...page,
+    total: isClustered && items.length === 0 ? 0 : page.total,
+    [key]: all.flatMap(({ info }) => info ?? []),
+    missing: omitEmpty(all.filter(({ isMissing }) => isMissing).map(({ name }) => name)),
+    offline: omitEmpty(offline),
+  };
 }

@@ -2,12 +2,13 @@
  * STREAM.INFO.<stream>: `{"deleted_details":true,"subjects_filter":"filter","offset":n}` or nothing. With a filter
  * the state has the subjects that match and their numbers of messages, 100,000 at a time.
  */
+
 import type { GoInt } from '../../base/go-struct-decode.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import { told } from '../config/asset-metadata.ts';
 import { addDeleted, addSubjects } from '../local/stream-details.ts';
 import { streamInfo } from '../local/stream-info.ts';
-import type { ApiHandler } from './api-call.ts';
+import type { ApiHandler } from './api-handler.ts';
 import { caughtUpStream } from './caught-up.ts';
 import { type InfoRequest, shapes } from './request-shapes.ts';
 

@@ -3,37 +3,45 @@
  * subject those that capture something of it.
  */
 
+import type { GoShape } from '../../base/go-struct-decode.ts';
 import { subjectsCollide } from '../../subject/match.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
-import type { JsAccount } from '../local/js-account.ts';
-import type { Stream } from '../local/stream.ts';
-import type { ApiHandler } from './api-call.ts';
-import { byName, namesLimit, namesRequest, pageOf } from './paged.ts';
+import type { ApiCall } from './api-call.ts';
+import type { ApiHandler } from './api-handler.ts';
+import type { Catalog, Listed } from './catalog.ts';
+import type { Page } from './paged.ts';
+import { namesLimit, namesRequest, pageOf } from './paged.ts';
+import { shapes } from './request-shapes.ts';
 
 export const streamNames: ApiHandler = {
   subjects: ['STREAM.NAMES'],
   type: 'stream_names_response',
   reads: true,
   whenFailed: { total: 0, offset: 0, limit: 0, streams: null },
-  handle(call) {
-    const { offset = 0, subject = '' } = namesRequest(call);
-    const page = pageOf(streamsOf(call.account, subject), offset, namesLimit);
-    const names = page.items.map(({ name }) => name);
-    const { total, limit } = page;
-    const streams = names.length === 0 ? null : names;
-    return { total, offset: page.offset, limit, streams };
+  handle(call, catalog) {
+    const { items, ...page } = streamPage(call, catalog, shapes.names, namesLimit);
+    const isEmpty = (catalog.isClustered ? page.total : items.length) === 0;
+    return { ...page, streams: isEmpty ? null : items.map(({ name }) => name) };
   },
 };
 
-/** Streams that capture something of the subject (all without one), by name. */
-export function streamsOf(account: JsAccount, subject: string): Stream[] {
-  return [...account.streams.values()]
-    .filter(({ config }) => captures(config, subject))
-    .sort(byName);
+/** Of the streams that capture something of the request's subject; of all without one. */
+export function streamPage(
+  call: ApiCall,
+  catalog: Catalog,
+  shape: GoShape,
+  limit: number,
+): Page<Listed> {
+  const { offset = 0, subject = '' } = namesRequest(call, shape);
+  return pageOf(
+    catalog.streams(call).filter(({ config }) => captures(config, subject)),
+    offset,
+    limit,
+  );
 }
 
-export function captures({ subjects = [] }: StreamConfig, subject: string): boolean {
+function captures({ subjects = [] }: StreamConfig, subject: string): boolean {
   const filter = wireSubject(subject);
   return filter === '' || subjects.some((one) => subjectsCollide(wireSubject(one), filter));
 }

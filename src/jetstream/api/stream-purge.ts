@@ -2,9 +2,10 @@
  * STREAM.PURGE.<stream>: `{"filter":"subject","seq":n,"keep":n}` or nothing → `{"success":true,"purged":n}`. `seq`
  * removes what is below it and excludes `keep`.
  */
+
 import { wireSubject } from '../../subject/tokens.ts';
 import { apiError } from '../errors/error-table.ts';
-import type { ApiHandler } from './api-call.ts';
+import type { ApiHandler } from './api-handler.ts';
 import { type PurgeBody, shapes } from './request-shapes.ts';
 
 export const streamPurge: ApiHandler = {

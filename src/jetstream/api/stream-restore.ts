@@ -5,21 +5,18 @@
 
 import { formatDuration } from '../../base/duration.ts';
 import { friendlyBytes } from '../../base/friendly-bytes.ts';
-import { utf8FromLatin1 } from '../../base/go-json.ts';
 import { field, type GoStructValue, goTime } from '../../base/go-struct-decode.ts';
 import { rfc3339 } from '../../base/rfc3339.ts';
 import { RestoreSession } from '../backup/restore-session.ts';
 import { type RestoreInCluster, StreamRestore } from '../backup/stream-restore.ts';
-import { checkStreamConfig } from '../config/check-stream-config.ts';
 import { streamConfigShape } from '../config/config-shapes.ts';
 import { streamConfigOf } from '../config/decode-config.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
 import { Advisories, advisoryTypes } from '../context/advisories.ts';
 import { apiError } from '../errors/error-table.ts';
-import { checkNewStreamLimits } from '../local/account-limits.ts';
 import type { JsAccount } from '../local/js-account.ts';
-import { checkStreamCreate } from '../local/stream-changes.ts';
-import { type ApiCall, type ApiHandler, advisedClient } from './api-call.ts';
+import type { ApiCall } from './api-call.ts';
+import type { ApiHandler } from './api-handler.ts';
 
 const restoresMax = 64;
 
@@ -27,11 +24,9 @@ export const streamRestore: ApiHandler = {
   subjects: ['STREAM.RESTORE.*'],
   type: 'stream_restore_response',
   whenFailed: { deliver_subject: '' },
-  handle(call) {
-    const { account, js, request } = call;
-    const config = checkRestore(account, askedRestore(call).config);
-    const session = beginRestore(account, config, advisedClient(js, request));
-    return { deliver_subject: utf8FromLatin1(session.subject) };
+  handle(call, catalog) {
+    const { config, state } = askedRestore(call);
+    return catalog.restoreStream(call, config, state);
   },
 };
 
@@ -83,7 +78,7 @@ const requestShape = {
 } as const;
 
 /** Throws ApiError for what is wrong with the request itself. */
-export function askedRestore(call: ApiCall): { config: StreamConfig; state: GoStructValue } {
+function askedRestore(call: ApiCall): { config: StreamConfig; state: GoStructValue } {
   if (call.isEmpty) throw apiError('JSBadRequest');
   const { config: given = {}, state = {} } = call.decode(requestShape) as {
     config?: GoStructValue;
@@ -94,17 +89,6 @@ export function askedRestore(call: ApiCall): { config: StreamConfig; state: GoSt
   if (asked.name !== name) throw apiError('JSStreamMismatch');
   if (/[\\/]/.test(name)) throw apiError('JSStreamNameContainsPathSeparators');
   return { config: asked, state };
-}
-
-/** Throws ApiError. */
-function checkRestore(account: JsAccount, asked: StreamConfig): StreamConfig {
-  const { name } = asked;
-  const { streams, offline } = account;
-  checkNewStreamLimits(account, checkStreamConfig(asked, account.checkContext()));
-  if (streams.has(name) || offline.has(name)) {
-    throw apiError('JSStreamNameExistRestoreFailed');
-  }
-  return checkStreamCreate(account, asked, false) as StreamConfig;
 }
 
 /** Tells that it begins; the function returned tells that it ended. */

@@ -2,6 +2,7 @@
  * STREAM.SNAPSHOT.<stream>: `{"deliver_subject","no_consumers","chunk_size","window_size","jsck"}` → configuration
  * and state; then the backup goes to the deliver subject in chunks (backup/send-snapshot.ts).
  */
+
 import { formatDuration } from '../../base/duration.ts';
 import { friendlyBytes } from '../../base/friendly-bytes.ts';
 import { field } from '../../base/go-struct-decode.ts';
@@ -13,7 +14,8 @@ import { Advisories, advisoryTypes } from '../context/advisories.ts';
 import { apiError } from '../errors/error-table.ts';
 import type { Stream } from '../local/stream.ts';
 import { type StreamStateInfo, streamState } from '../local/stream-info.ts';
-import { type ApiCall, type ApiHandler, advisedClient } from './api-call.ts';
+import { type ApiCall, advisedClient } from './api-call.ts';
+import type { ApiHandler } from './api-handler.ts';
 
 const snapshotsMax = 64;
 

@@ -6,11 +6,13 @@
 
 import { utf8FromLatin1 } from '../../base/go-json.ts';
 import { requesterIn } from '../../deliver/service-imports.ts';
-import { ApiCall, type ApiHandler } from '../api/api-call.ts';
+import { ApiCall } from '../api/api-call.ts';
+import type { ApiHandler } from '../api/api-handler.ts';
 import { apiHandlers } from '../api/api-table.ts';
 import { askedCreate, consumerCreate } from '../api/consumer-create.ts';
 import { consumerInfoApi } from '../api/consumer-info.ts';
 import { ApiDispatch } from '../api/dispatch.ts';
+import { localCatalog } from '../api/local-catalog.ts';
 import { besideOtherDeletes, msgDelete } from '../api/msg-delete.ts';
 import { msgGet } from '../api/msg-get.ts';
 import { streamInfoApi } from '../api/stream-info.ts';
@@ -18,9 +20,7 @@ import { SystemApi } from '../api/system-api.ts';
 import { ApiError } from '../errors/api-error.ts';
 import { apiError } from '../errors/error-table.ts';
 import { type ApiRequest, apiPrefix } from '../local/api-listener.ts';
-import { consumerChanges } from './assign/assign-consumers.ts';
-import { streamChanges } from './assign/assign-streams.ts';
-import { assignedLists } from './assign/assigned-lists.ts';
+import { metaCatalog } from './assign/meta-catalog.ts';
 import type { ClusterContext } from './cluster-context.ts';
 import { accountOf } from './group/assignment.ts';
 import { type Addressee, type Duty, dutyFor, suspicionMs } from './who-answers.ts';
@@ -32,7 +32,12 @@ interface Asked {
   readonly to: Addressee;
 }
 
-const repeatable: readonly ApiHandler[] = [streamInfoApi, consumerInfoApi, msgGet, consumerCreate];
+/** Of a consumer that gets no assignment. */
+const directCreate: ApiHandler = {
+  ...consumerCreate,
+  handle: (call) => consumerCreate.handle(call, localCatalog),
+};
+const repeatable: readonly ApiHandler[] = [streamInfoApi, consumerInfoApi, msgGet, directCreate];
 const electionMs = 2000;
 /** Of requests that wait for a leader, an account, or the time to refuse them. More get no answer from here. */
 const waitingMax = { count: 10_000, bytes: 16 << 20 } as const;
@@ -46,8 +51,10 @@ export class ClusterApi {
   /** `peerApis` take the place of those with which a single server refuses. */
   constructor(cluster: ClusterContext, peerApis: readonly ApiHandler[]) {
     this.cluster = cluster;
-    const own = [streamChanges, consumerChanges, assignedLists].flatMap((of) => of(cluster));
-    this.dispatch = new ApiDispatch(cluster.js, [...own, ...peerApis, ...apiHandlers]);
+    this.dispatch = new ApiDispatch(cluster.js, metaCatalog(cluster), [
+      ...peerApis,
+      ...apiHandlers,
+    ]);
     this.system = new SystemApi(cluster.js, this.dispatch);
   }
 
@@ -76,10 +83,9 @@ export class ClusterApi {
   }
 
   private address(handler: ApiHandler, request: ApiRequest, account: string): Asked {
-    const direct =
-      handler.type === consumerCreate.type ? this.streamOfDirect(request, account) : undefined;
+    const direct = handler === consumerCreate ? this.streamOfDirect(request, account) : undefined;
     if (direct !== undefined)
-      return { handler: consumerCreate, request, to: { account, stream: direct } };
+      return { handler: directCreate, request, to: { account, stream: direct } };
     const { answeredBy = 'meta' } = handler;
     if (answeredBy === 'meta') return { handler, request, to: { account } };
     const [stream, consumer] = utf8FromLatin1(request.subject)
@@ -94,10 +100,10 @@ export class ClusterApi {
     // Every server hears every request: most need not read it. A key may be written with escapes.
     if (!/direct|\\u/i.test(request.payload.latin1Slice())) return undefined;
     try {
-      const { config, place } = askedCreate(new ApiCall(js, undefined, request));
-      const retention = meta.proposed.stream(account, place.stream)?.config.retention;
+      const { config, stream } = askedCreate(new ApiCall(js, undefined, request));
+      const retention = meta.proposed.stream(account, stream)?.config.retention;
       const becomesDurable = config.sourcing && config.name !== undefined && retention !== 'limits';
-      return config.direct && !becomesDurable ? place.stream : undefined;
+      return config.direct && !becomesDurable ? stream : undefined;
     } catch (error) {
       if (error instanceof ApiError) return undefined;
       throw error;

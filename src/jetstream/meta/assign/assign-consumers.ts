@@ -2,16 +2,9 @@
 
 import { nameHash } from '../../../base/name-hash.ts';
 import { parseRfc3339, rfc3339 } from '../../../base/rfc3339.ts';
-import type { ApiAnswer, ApiCall, ApiHandler } from '../../api/api-call.ts';
-import {
-  askedCreate,
-  checkIdentity,
-  consumerCreate,
-  keepUnchangeable,
-  makeSourcingDurable,
-} from '../../api/consumer-create.ts';
-import { consumerDelete } from '../../api/consumer-delete.ts';
-import { consumerPause, pauseAnswer, pausedConfig } from '../../api/consumer-pause.ts';
+import type { ApiCall, Handled } from '../../api/api-call.ts';
+import type { ConfigChange, ConsumerCreateRequest } from '../../api/catalog.ts';
+import { checkIdentity, keepUnchangeable, makeSourcingDurable } from '../../api/consumer-create.ts';
 import { setConsumerLevel } from '../../config/asset-metadata.ts';
 import { sameConsumerConfig } from '../../config/check-consumer-update.ts';
 import type { ConsumerConfig } from '../../config/consumer-config.ts';
@@ -28,27 +21,21 @@ import { answerUnchanged, isSettled } from './unchanged.ts';
 /** How long the answer to a pause waits for the quorum, and then for the consumer's leader. */
 const pauseWaitMs = { applied: 10_000, followed: 1000 } as const;
 
-export function consumerChanges(cluster: ClusterContext): ApiHandler[] {
-  return [
-    { ...consumerCreate, handle: (call) => proposeCreate(cluster, call) },
-    { ...consumerDelete, handle: (call) => proposeDelete(cluster, call) },
-    { ...consumerPause, handle: (call) => proposePause(cluster, call) },
-  ];
-}
-
-function proposeCreate(
+export function proposeConsumer(
   cluster: ClusterContext,
   call: ApiCall,
+  request: ConsumerCreateRequest,
   maySkip = true,
-): Promise<ApiAnswer | undefined> | undefined {
+): Handled {
   const { meta, peers, js } = cluster;
   const { account, requester } = call;
-  const { place, ...wish } = askedCreate(call);
-  const stream = assignedStream(cluster, call, place.stream);
+  // The request stays as it came, for a second try.
+  const wish = { ...request, config: { ...request.config } };
+  const stream = assignedStream(cluster, call, request.stream);
   if (stream.unsupported !== undefined) throw apiError('JSStreamOfflineReason', stream.unsupported);
   if (wish.config.direct) makeSourcingDurable(wish.config);
   checkIdentity(call, nameHash(rfc3339(parseRfc3339(stream.created) ?? 0n)), wish.config);
-  const name = place.consumer || nameHash(account.ids.next());
+  const name = request.name || nameHash(account.ids.next());
   const known = meta.proposed.consumer(account.name, stream.stream, name);
   refuseUnsupported(known);
   keepUnchangeable(known?.config, wish.config);
@@ -63,7 +50,8 @@ function proposeCreate(
     sameConsumerConfig(config, known.config)
   ) {
     return answerUnchanged(cluster, known).then(
-      (answer) => answer ?? (meta.leads ? proposeCreate(cluster, call, false) : undefined),
+      (answer) =>
+        answer ?? (meta.leads ? proposeConsumer(cluster, call, request, false) : undefined),
     );
   }
   const group = known
@@ -105,34 +93,45 @@ function refuseUnsupported(known: ConsumerAssignment | undefined): void {
     throw apiError('JSConsumerOfflineReason', known.unsupported);
 }
 
-function assignedConsumer(cluster: ClusterContext, call: ApiCall): ConsumerAssignment {
-  const { stream } = assignedStream(cluster, call);
-  const assignment = cluster.meta.proposed.consumer(call.account.name, stream, call.token(3));
+/** Throws ApiError. */
+export function assignedConsumer(
+  cluster: ClusterContext,
+  call: ApiCall,
+  stream: string,
+  name: string,
+): ConsumerAssignment {
+  assignedStream(cluster, call, stream);
+  const assignment = cluster.meta.proposed.consumer(call.account.name, stream, name);
   if (assignment === undefined) throw apiError('JSConsumerNotFound');
   return assignment;
 }
 
-function proposeDelete(cluster: ClusterContext, call: ApiCall): undefined {
-  if (!call.isEmpty) throw apiError('JSNotEmptyRequest');
+export function proposeConsumerRemoval(
+  cluster: ClusterContext,
+  call: ApiCall,
+  stream: string,
+  name: string,
+): undefined {
   cluster.meta.propose({
     op: 'remove',
-    assignment: { ...assignedConsumer(cluster, call), ...call.requester },
+    assignment: { ...assignedConsumer(cluster, call, stream, name), ...call.requester },
   });
 }
 
-/** Answered when it holds, so that nothing is delivered after the answer. */
-async function proposePause(
+/** Resolves when it holds, so that nothing is delivered after the answer to a pause. */
+export async function proposeConsumerChange(
   cluster: ClusterContext,
-  call: ApiCall,
-): Promise<ApiAnswer | undefined> {
+  known: ConsumerAssignment,
+  change: ConfigChange,
+): Promise<ConsumerConfig | undefined> {
   const { meta, delays, infos } = cluster;
-  const known = assignedConsumer(cluster, call);
+
   refuseUnsupported(known);
-  const config = pausedConfig(call, known.config);
+  const config = change(known.config);
   const assignment = { ...known, config, subject: undefined, reply: undefined };
   if (!meta.propose({ op: 'assign', assignment })) return undefined;
   const isApplied = meta.appliedAll();
   if (!(await delays.until(isApplied, pauseWaitMs.applied))) return undefined;
   if (!isOffline(cluster, known)) await infos.ask(known, pauseWaitMs.followed);
-  return pauseAnswer(config, call.js.host.clock.nowNs());
+  return config;
 }

@@ -1,13 +1,11 @@
 /** Changes of streams on the meta leader: it checks, places and proposes. Only errors are answered from here. */
 
 import { goJson, JsonText } from '../../../base/go-json.ts';
+import type { GoStructValue } from '../../../base/go-struct-decode.ts';
 import { nameHash } from '../../../base/name-hash.ts';
 import { rfc3339 } from '../../../base/rfc3339.ts';
-import type { ApiAnswer, ApiCall, ApiHandler } from '../../api/api-call.ts';
-import { askedStream, streamCreate } from '../../api/stream-create.ts';
-import { streamDelete } from '../../api/stream-delete.ts';
-import { askedRestore, streamRestore } from '../../api/stream-restore.ts';
-import { askedUpdate, streamUpdate } from '../../api/stream-update.ts';
+import type { ApiCall, Handled } from '../../api/api-call.ts';
+import type { StreamRequest } from '../../api/catalog.ts';
 import { checkStreamConfig } from '../../config/check-stream-config.ts';
 import type { StreamConfig } from '../../config/stream-config.ts';
 import { limitsFor } from '../../context/account-tiers.ts';
@@ -19,34 +17,25 @@ import type { StreamAssignment } from '../group/assignment.ts';
 import { isOffline, offlineError } from '../who-answers.ts';
 import { answerUnchanged, isSettled } from './unchanged.ts';
 
-export function streamChanges(cluster: ClusterContext): ApiHandler[] {
-  return [
-    { ...streamCreate, handle: (call) => proposeCreate(cluster, call) },
-    { ...streamUpdate, handle: (call) => proposeUpdate(cluster, call) },
-    { ...streamDelete, handle: (call) => proposeDelete(cluster, call) },
-    { ...streamRestore, handle: (call) => proposeRestore(cluster, call) },
-  ];
-}
-
 /** Throws JSStreamNotFound. */
 export function assignedStream(
   { meta }: ClusterContext,
   call: ApiCall,
-  name = call.token(2),
+  name: string,
 ): StreamAssignment {
   const assignment = meta.proposed.stream(call.account.name, name);
   if (assignment === undefined) throw apiError('JSStreamNotFound');
   return assignment;
 }
 
-function proposeCreate(
+export function proposeStream(
   cluster: ClusterContext,
   call: ApiCall,
+  request: StreamRequest,
   maySkip = true,
-): Promise<ApiAnswer | undefined> | undefined {
+): Handled {
   const { account, requester } = call;
-  const { config: given, pedantic } = askedStream(call);
-  const config = checkStreamConfig(given, account.checkContext(), pedantic);
+  const config = checkStreamConfig(request.config, account.checkContext(), request.pedantic);
   const known = cluster.meta.proposed.stream(account.name, config.name);
   if (known !== undefined) {
     if (!isSameConfig(config, known.config)) throw apiError('JSStreamNameExist');
@@ -54,7 +43,7 @@ function proposeCreate(
     if (maySkip && isSettled(cluster, known)) {
       return answerUnchanged(cluster, known).then(
         (answer) =>
-          answer ?? (cluster.meta.leads ? proposeCreate(cluster, call, false) : undefined),
+          answer ?? (cluster.meta.leads ? proposeStream(cluster, call, request, false) : undefined),
       );
     }
   }
@@ -86,10 +75,13 @@ function checkChangeable(cluster: ClusterContext, known: StreamAssignment): void
   if (isOffline(cluster, known)) throw offlineError(known);
 }
 
-function proposeUpdate(cluster: ClusterContext, call: ApiCall): undefined {
+export function proposeStreamUpdate(
+  cluster: ClusterContext,
+  call: ApiCall,
+  { config: given, pedantic }: StreamRequest,
+): undefined {
   const { account, requester } = call;
-  const { config: given, pedantic } = askedUpdate(call);
-  const known = assignedStream(cluster, call);
+  const known = assignedStream(cluster, call, given.name);
   checkChangeable(cluster, known);
   const consumers = cluster.meta.proposed.consumers(account.name, known.stream);
   const config = checkStreamUpdate({ account, config: known.config, consumers }, given, pedantic);
@@ -110,16 +102,24 @@ function checkRoomToGrow(
   if (known.group.peers.some((peer) => freeOn(peer) < more)) throw noRoomFor(config);
 }
 
-function proposeDelete(cluster: ClusterContext, call: ApiCall): undefined {
-  if (!call.isEmpty) throw apiError('JSNotEmptyRequest');
-  const assignment = { ...assignedStream(cluster, call), ...call.requester, sync: '' };
+export function proposeStreamRemoval(
+  cluster: ClusterContext,
+  call: ApiCall,
+  name: string,
+): undefined {
+  const assignment = { ...assignedStream(cluster, call, name), ...call.requester, sync: '' };
   cluster.meta.propose({ op: 'remove', assignment });
 }
 
 /** The preferred server takes the backup; the others get the messages from it. */
-function proposeRestore(cluster: ClusterContext, call: ApiCall): undefined {
+export function proposeRestore(
+  cluster: ClusterContext,
+  call: ApiCall,
+  given: StreamConfig,
+  state: GoStructValue,
+): undefined {
   const { account } = call;
-  const { config: given, state } = askedRestore(call);
+
   const config = checkStreamConfig(given, account.checkContext());
   if (cluster.meta.proposed.stream(account.name, config.name) !== undefined) {
     throw apiError('JSStreamNameExistRestoreFailed');

@@ -1,7 +1,7 @@
 /** Which servers there are, and which of them run what: placement, its changes, and what is told of it. */
 
 import type { PeerId } from '../../../raft/words.ts';
-import type { ApiHandler } from '../../api/api-call.ts';
+import type { ApiHandler } from '../../api/api-handler.ts';
 import type { ConsumerConfig } from '../../config/consumer-config.ts';
 import type { StreamConfig } from '../../config/stream-config.ts';
 import type { Requester } from '../../context/requester.ts';

@@ -1,9 +1,11 @@
 /** What the system account may ask of a cluster. */
+
 import { field, type GoShape } from '../../../base/go-struct-decode.ts';
 import { nameHash } from '../../../base/name-hash.ts';
 import { omitEmpty } from '../../../base/omit-empty.ts';
 import type { PeerId } from '../../../raft/words.ts';
-import type { ApiAnswer, ApiCall, ApiHandler } from '../../api/api-call.ts';
+import type { ApiAnswer, ApiCall, Handled } from '../../api/api-call.ts';
+import type { ApiHandler } from '../../api/api-handler.ts';
 import { apiError } from '../../errors/error-table.ts';
 import { accountOf, labelOf, type StreamAssignment } from '../group/assignment.ts';
 import { type Peers, targetPeers } from '../place/peer-sets.ts';
@@ -15,13 +17,14 @@ import { moveOff } from './regroup.ts';
 import type { ServerRemoval } from './server-removal.ts';
 import { stepDown } from './step-down.ts';
 
-export interface OperatorApi extends Pick<ApiHandler, 'type' | 'handle' | 'whenFailed'> {
+export interface OperatorApi extends Pick<ApiHandler, 'type' | 'whenFailed'> {
   /** Below `$JS.API.`. */
   readonly subject: string;
   /** Each server answers for itself; else only the meta leader listens. */
   readonly isForAll?: boolean;
   /** The account that the subject names may ask too, if it imports the subject. */
   readonly isForOwner?: boolean;
+  handle(call: ApiCall): Handled;
 }
 
 const purgeWaitMs = 1000;

@@ -3,7 +3,8 @@
 import { field } from '../../../base/go-struct-decode.ts';
 import { nameHash } from '../../../base/name-hash.ts';
 import type { PeerId } from '../../../raft/words.ts';
-import type { ApiAnswer, ApiCall, ApiHandler } from '../../api/api-call.ts';
+import type { ApiAnswer, ApiCall } from '../../api/api-call.ts';
+import type { ApiHandler } from '../../api/api-handler.ts';
 import { apiError } from '../../errors/error-table.ts';
 import type { ClusterContext } from '../cluster-context.ts';
 import type { Assignment, MetaOp, StreamAssignment } from '../group/assignment.ts';

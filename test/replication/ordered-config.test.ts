@@ -165,10 +165,10 @@ test('a change that its leader never proposed is made by the next one, also if t
   const { config } = await client.api('STREAM.INFO.S');
   await client.tryApi('STREAM.UPDATE.S', { ...config, max_msgs: 100 });
   const { meta } = clusterOf(n2.jetstream)!;
-  meta.isRecovered = false;
+  meta['recovery'] = 'replaying';
   await client.api('STREAM.LEADER.STEPDOWN.S', { placement: { preferred: 'n2' } });
   await cluster.until('n2 leads', () => streamOn(n2).leads);
-  meta.isRecovered = true;
+  meta['recovery'] = 'confirmed';
   await cluster.sleep(1000);
   await fill(client, 10);
   await assertEqual(cluster, 10);

@@ -119,7 +119,7 @@ test('a power cut at any moment of the return brings no old message back, and le
     await compact(cluster);
     await away.start();
     const isReplaced = (): boolean => metaOf(away).applied.stream('A', 'GONE') === undefined;
-    while (!metaOf(away).isRecovered || !isReplaced()) await cluster.sleep(1);
+    while (metaOf(away).state === 'replaying' || !isReplaced()) await cluster.sleep(1);
     await cluster.sleep(afterMs);
     const isOver =
       streamOf(away, 'AGAIN')?.replica?.group.isCurrent &&

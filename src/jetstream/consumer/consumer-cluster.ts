@@ -15,21 +15,7 @@ export interface ConsumerCluster {
   onUnused(consumer: Pick<Member, 'stream' | 'name'>): void;
 }
 
-const lookMsMax = 50;
 const caughtUpMsMax = 2000;
-
-/** Waits for something that is worth a delay, but no failure. */
-export async function waitBriefly(
-  { account }: StreamContext,
-  mostMs: number,
-  isThere: () => boolean,
-): Promise<void> {
-  const { clock, timers } = account.host;
-  const untilMs = clock.monotonicMs() + mostMs;
-  for (let ms = 1; !isThere() && clock.monotonicMs() < untilMs; ms = Math.min(ms + 1, lookMsMax)) {
-    await new Promise<void>((resolve) => timers.after(ms, resolve));
-  }
-}
 
 /** Lets a follower apply what it has got: publishers may have heard already that it is stored. */
 export function streamCaughtUp(stream: StreamContext): Promise<void> | undefined {
@@ -38,9 +24,9 @@ export function streamCaughtUp(stream: StreamContext): Promise<void> | undefined
   const { group } = replica;
   const { lastIndex } = group.core;
   const isThere = () => !group.isCurrent || replica.lacks > 0 || group.applied >= lastIndex;
-  return waitBriefly(stream, caughtUpMsMax, isThere).then(() =>
-    stream.account.js.committer.settled(),
-  );
+  return group.changes
+    .until(isThere, caughtUpMsMax)
+    .then(() => stream.account.js.committer.settled());
 }
 
 /** A member whose replica of the stream is being filled leaves the lead to one that has the messages. */

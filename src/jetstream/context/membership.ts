@@ -2,6 +2,7 @@
 
 import type { RaftCore } from '../../raft/raft-core.ts';
 import type { PeerId } from '../../raft/words.ts';
+import type { Condition } from './condition.ts';
 
 export interface GroupView {
   readonly name: string;
@@ -12,6 +13,7 @@ export interface GroupView {
   readonly isCurrent: boolean;
   /** The index up to which the log is applied. */
   readonly applied: number;
+  readonly changes: Pick<Condition, 'until'>;
   /** Hands over, to `preferred` if that is there. */
   stepDown(preferred?: PeerId): Promise<void>;
   /** While there is any reason it neither leads nor campaigns. */

@@ -122,7 +122,7 @@ export class ClusterApi {
     const isRepeatable = repeatable.includes(asked.handler);
     if (!isSure) {
       const isOver = (): boolean => isRepeatable && (duty() === 'handle' || duty() === 'none');
-      await cluster.delays.until(isOver, first === 'unsettled' ? electionMs : suspicionMs);
+      await cluster.changes.until(isOver, first === 'unsettled' ? electionMs : suspicionMs);
     }
     await cluster.host.lookUpAccount(asked.to.account);
     waiting.count--;

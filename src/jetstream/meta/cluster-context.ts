@@ -4,6 +4,7 @@ import type { InternalClient } from '../../deliver/internal-client.ts';
 import type { PeerId } from '../../raft/words.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
+import type { Condition } from '../context/condition.ts';
 import type { Requester } from '../context/requester.ts';
 import type { JetStream } from '../local/jetstream.ts';
 import type { CheckExchange } from '../replication/check/check-exchange.ts';
@@ -46,6 +47,8 @@ export interface ClusterContext {
   readonly answers: ClusterAnswers;
   readonly questions: Questions;
   readonly delays: Delays;
+  /** Notified when the assignments, or what runs on this server, may have changed. */
+  readonly changes: Condition;
   readonly checks: CheckExchange;
   readonly isStopped: boolean;
   /** The part hears what happens from now on. */

@@ -25,16 +25,6 @@ export class Delays {
     });
   }
 
-  /** Resolves with whether it has come true in time. Looks often at first. */
-  async until(isTrue: () => boolean, withinMs: number): Promise<boolean> {
-    for (let waitedMs = 0; !isTrue(); ) {
-      const stepMs = Math.min(100, 5 + (waitedMs >> 2));
-      if (waitedMs >= withinMs || !(await this.wait(stepMs))) return false;
-      waitedMs += stepMs;
-    }
-    return true;
-  }
-
   stop(): void {
     this.isStopped = true;
     for (const end of this.waiting) end();

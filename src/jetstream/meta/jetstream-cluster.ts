@@ -10,6 +10,7 @@
 import { errorText } from '../../base/error-text.ts';
 import { nameHash } from '../../base/name-hash.ts';
 import { InternalClient } from '../../deliver/internal-client.ts';
+import { Condition } from '../context/condition.ts';
 import type { ClusterHooks } from '../local/cluster-hooks.ts';
 import type { JetStream } from '../local/jetstream.ts';
 import { CheckExchange } from '../replication/check/check-exchange.ts';
@@ -50,6 +51,7 @@ export class JetStreamCluster implements ClusterContext {
   readonly answers: ClusterAnswers;
   readonly questions: Questions;
   readonly delays: Delays;
+  readonly changes: Condition;
   readonly checks: CheckExchange;
   readonly usage: SharedUsage;
   readonly crashes: CrashWatch;
@@ -75,6 +77,7 @@ export class JetStreamCluster implements ClusterContext {
     });
     this.transports = new AccountTransports(js.host, transport);
     this.delays = this.add(new Delays(timers));
+    this.changes = new Condition(js.host);
     this.questions = this.add(new Questions(this.system, js.host));
     this.checks = this.add(new CheckExchange(this.self, this.system, timers));
     this.answers = new ClusterAnswers(this);
@@ -128,7 +131,9 @@ export class JetStreamCluster implements ClusterContext {
   }
 
   tell(event: (part: ClusterPart) => void): void {
-    if (!this.isStopped) for (const part of this.parts) event(part);
+    if (this.isStopped) return;
+    for (const part of this.parts) event(part);
+    this.changes.notify();
   }
 
   start(): void {
@@ -169,7 +174,7 @@ export class JetStreamCluster implements ClusterContext {
   async stop(): Promise<void> {
     this.tell((part) => part.stop?.());
     this.isStopped = true;
-    this.meta.stop();
+    this.changes.close();
     await this.groups.handOver();
   }
 

@@ -178,13 +178,13 @@ export class AssetInfos {
 
   private async answer(named: Assignment, reply: string): Promise<void> {
     const { cluster } = this;
-    const { assets, delays, meta } = cluster;
+    const { assets, changes, meta } = cluster;
     const consumer = named.kind === 'consumer' ? named.name : undefined;
     const duty = () =>
       dutyFor(cluster, { account: accountOf(named), stream: named.stream, consumer });
     if (this.waiting >= waitingMax) return;
     this.waiting++;
-    await delays.until(
+    await changes.until(
       () => duty() === 'none' || (duty() === 'handle' && !assets.isChanging(named)),
       suspicionMs,
     );

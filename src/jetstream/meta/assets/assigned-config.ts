@@ -8,8 +8,9 @@ import type { ConfigSource } from '../../replication/stream/ordered-config.ts';
 import type { Assignment, StreamAssignment } from '../group/assignment.ts';
 import { isSameAsset } from '../group/assignments.ts';
 import type { MetaGroup } from '../group/meta-group.ts';
+import { mayFollow } from '../group/meta-state.ts';
 
-type Meta = Pick<MetaGroup, 'applied' | 'group' | 'isSteady' | 'isUpToDate'>;
+type Meta = Pick<MetaGroup, 'applied' | 'group' | 'state'>;
 
 /** While its consumers are being moved, a stream whose retention changes keeps everything. */
 export function runningConfig({ config, group }: StreamAssignment): StreamConfig {
@@ -21,7 +22,7 @@ export function runningConfig({ config, group }: StreamAssignment): StreamConfig
 
 /** `followed`: the assignment that the asset has followed last. */
 function assignedNow(meta: Meta, followed: Assignment): Assigned<Assignment> | undefined {
-  const now = meta.isSteady ? meta.applied.current(followed) : undefined;
+  const now = mayFollow(meta.state) ? meta.applied.current(followed) : undefined;
   if (now === undefined || now.unsupported !== undefined || !isSameAsset(now, followed))
     return undefined;
   const { applied: index, core } = meta.group;
@@ -36,7 +37,8 @@ export function streamConfigSource(meta: Meta, followed: () => Assignment): Conf
         ? { ...now, config: runningConfig(now.config) }
         : undefined;
     },
-    isBehind: () => !meta.isUpToDate,
+    isBehind: () => meta.state !== 'current',
+    catchUp: (withinMs) => meta.group.changes.until(() => meta.state === 'current', withinMs),
   };
 }
 

@@ -21,7 +21,8 @@ import type { StreamAssignment } from '../group/assignment.ts';
 
 /** For the other members to have the messages; they go on fetching after that. */
 const copiedWithinMs = 30_000;
-const lookAgainMs = 50;
+/** Only the others know how far their stores are. */
+const askPeersMs = 50;
 const askAgainMs = 2000;
 
 export class AssignedRestore {
@@ -79,7 +80,7 @@ export class AssignedRestore {
 
   private async spread(stream: Stream): Promise<void> {
     const { cluster, assignment, account } = this;
-    const { delays, meta } = cluster;
+    const { changes, meta } = cluster;
     const { lastSequence } = stream.store.state();
     const consumers = [...stream.consumers.listed()].map((one) => ({
       consumer: one.name,
@@ -90,13 +91,10 @@ export class AssignedRestore {
     const assignmentOf = ({ consumer }: { consumer: string }) =>
       meta.applied.consumer(account.name, stream.name, consumer);
     this.enter('spreading');
-    const { clock } = cluster.js.host;
-    const endMs = clock.monotonicMs() + copiedWithinMs;
-    while (!isOver() && clock.monotonicMs() < endMs && !(await this.isCopied(stream, lastSequence)))
-      await delays.wait(lookAgainMs);
+    await this.awaitCopies(stream, lastSequence, isOver);
     while (!isOver() && !consumers.every(assignmentOf)) {
       for (const one of consumers) if (!assignmentOf(one)) reportRestored(cluster, assignment, one);
-      await delays.until(() => isOver() || consumers.every(assignmentOf), askAgainMs);
+      await changes.until(() => isOver() || consumers.every(assignmentOf), askAgainMs);
     }
     if (isOver()) throw new Error('the stream was stopped');
     const assigned = consumers.flatMap((one) => assignmentOf(one) ?? []);
@@ -104,12 +102,30 @@ export class AssignedRestore {
     await cluster.answers.whenAnnounced(assignment);
   }
 
-  private async isCopied({ leads, replica }: Stream, lastSequence: number): Promise<boolean> {
-    const { peers, infos } = this.cluster;
+  private async awaitCopies(
+    stream: Stream,
+    lastSequence: number,
+    isOver: () => boolean,
+  ): Promise<void> {
+    const { js, changes, delays, infos } = this.cluster;
+    const endMs = js.host.clock.monotonicMs() + copiedWithinMs;
+    while (!isOver() && js.host.clock.monotonicMs() < endMs) {
+      await changes.until(() => isOver() || this.hasMembers(stream), askAgainMs);
+      if (isOver() || !this.hasMembers(stream)) continue;
+      if (stream.replica === undefined) return;
+      if (await infos.haveReached(this.assignment, this.onlinePeers, lastSequence)) return;
+      await delays.wait(askPeersMs);
+    }
+  }
+
+  private get onlinePeers(): string[] {
+    return this.assignment.group.peers.filter((peer) => !this.cluster.peers.isOffline(peer));
+  }
+
+  /** It has a leader, and all that can be members are. */
+  private hasMembers({ leads, replica }: Stream): boolean {
     if (replica === undefined) return leads;
-    const online = this.assignment.group.peers.filter((peer) => !peers.isOffline(peer));
     const { members, leader } = replica.group.core;
-    if (leader === '' || !online.every((peer) => members.peers.includes(peer))) return false;
-    return infos.haveReached(this.assignment, online, lastSequence);
+    return leader !== '' && this.onlinePeers.every((peer) => members.peers.includes(peer));
   }
 }

@@ -15,6 +15,7 @@ import type { LocalAsset } from '../cluster-part.ts';
 import { type Assignment, accountOf, isReplicated, type MetaOp } from '../group/assignment.ts';
 import type { AssignmentFollower, OpOrigin } from '../group/assignment-follower.ts';
 import type { Assignments } from '../group/assignments.ts';
+import { isConfirmed, mayFollow } from '../group/meta-state.ts';
 import { GroupFolders } from '../reconcile/group-folders.ts';
 import { Quarantine } from '../reconcile/quarantine.ts';
 import type { ClusterView } from '../reconcile/run.ts';
@@ -150,7 +151,7 @@ export class LocalAssets implements AssetDirectory, ConsumerCluster, AssignmentF
   }
 
   /** From now on what has no assignment is an orphan. */
-  onSure(): void {
+  onConfirmed(): void {
     const { js } = this.cluster;
     for (const reconciler of this.reconcilers.values())
       this.reconciler(reconciler.accountName, reconciler.name).markStream();
@@ -184,23 +185,20 @@ export class LocalAssets implements AssetDirectory, ConsumerCluster, AssignmentF
   /** Begins the work that is due, if the assignments can be followed. */
   proceed(): void {
     const { meta, isStopped } = this.cluster;
-    if (isStopped) return;
-    if (!meta.isSteady) {
-      if (meta.group.core.isCatchingUp) meta.lookLater();
-      return;
-    }
+    if (isStopped || !mayFollow(meta.state)) return;
     for (const reconciler of this.due) {
       this.due.delete(reconciler);
       if (!reconciler.isWorking) void reconciler.work().then(() => this.onWorked(reconciler));
     }
     this.groupFolders.sweepIfDue();
-    if (!meta.isUpToDate) return;
+    if (meta.state !== 'current') return;
     for (const { account, name, closed } of this.doubting)
       if (!closed) this.cluster.js.account(account.name)?.streams.get(name)?.consumers.onKnown();
     this.doubting.clear();
   }
 
   private onWorked(reconciler: StreamReconciler): void {
+    this.cluster.changes.notify();
     if (reconciler.isWorking) return;
     this.groupFolders.sweepIfDue();
     if (reconciler.isMarked) {
@@ -213,7 +211,7 @@ export class LocalAssets implements AssetDirectory, ConsumerCluster, AssignmentF
   // ---- ConsumerCluster ----
 
   knowsAll(stream: StreamContext): boolean {
-    if (this.cluster.meta.isUpToDate) return this.parts.complete.has(stream);
+    if (this.cluster.meta.state === 'current') return this.parts.complete.has(stream);
     this.doubting.add(stream);
     return false;
   }
@@ -229,8 +227,8 @@ function viewOf(cluster: ClusterContext): ClusterView {
   const { meta, self } = cluster;
   return {
     self,
-    mayAct: () => meta.isSteady && !cluster.isStopped,
-    isCaughtUp: () => meta.isSure,
+    mayAct: () => mayFollow(meta.state) && !cluster.isStopped,
+    isCaughtUp: () => isConfirmed(meta.state),
     hasGroupFolder: (name) => cluster.assets.groupFolders.wasFound(name),
     tombstoneOf: (scope, id) => meta.keeper.tombstones.find(scope, id, self),
     hasAskedForTombstones: () => meta.keeper.hasAsked,

@@ -81,7 +81,7 @@ export class RunningAsset implements LocalAsset {
 
   private async join(): Promise<void> {
     const { assignment, consumer, stream } = this;
-    const { groups, system, assets, meta, peers, checks, answers } = this.slot.cluster;
+    const { groups, system, assets, meta, peers, checks, answers, changes } = this.slot.cluster;
     const rules = this.rules();
     const parts: ReplicaParts = {
       groups,
@@ -104,7 +104,7 @@ export class RunningAsset implements LocalAsset {
       });
     } else if (consumer !== undefined) {
       const assigned = () => assignedConsumerConfig(meta, this.assignment);
-      await ConsumerReplica.open(consumer, { ...parts, checks, assigned });
+      await ConsumerReplica.open(consumer, { ...parts, checks, assigned, assignments: changes });
     }
     // A campaign in the first term deposes nobody.
     this.replica?.group.act((core, nowMs) => {

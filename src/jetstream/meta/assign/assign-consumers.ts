@@ -124,14 +124,14 @@ export async function proposeConsumerChange(
   known: ConsumerAssignment,
   change: ConfigChange,
 ): Promise<ConsumerConfig | undefined> {
-  const { meta, delays, infos } = cluster;
+  const { meta, changes, infos } = cluster;
 
   refuseUnsupported(known);
   const config = change(known.config);
   const assignment = { ...known, config, subject: undefined, reply: undefined };
   if (!meta.propose({ op: 'assign', assignment })) return undefined;
   const isApplied = meta.appliedAll();
-  if (!(await delays.until(isApplied, pauseWaitMs.applied))) return undefined;
+  if (!(await changes.until(isApplied, pauseWaitMs.applied))) return undefined;
   if (!isOffline(cluster, known)) await infos.ask(known, pauseWaitMs.followed);
   return config;
 }

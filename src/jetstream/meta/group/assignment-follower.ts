@@ -17,7 +17,7 @@ export interface AssignmentFollower {
   /** A snapshot has taken the place of `before`. */
   onReplaced(before: Assignments, origin: OpOrigin): void;
   /** From now on what has no assignment is an orphan. */
-  onSure(): void;
+  onConfirmed(): void;
   /** Begins the work that is due, if the assignments can be followed. */
   proceed(): void;
 }

@@ -3,15 +3,15 @@
  * (assets/). The leader keeps a second state that has its proposals, too: all of one term stand in one log in order,
  * so what was checked against a proposal cannot be committed without it.
  *
- * A start and a catch-up pass through states of the past. Nothing may follow those: see `isSteady`.
+ * A start and a catch-up pass through states of the past. Nothing may follow those: see meta-state.ts.
  */
 
 import type { InternalClient } from '../../../deliver/internal-client.ts';
-import type { Timer } from '../../../platform/clock.ts';
 import type { AppendEntry } from '../../../raft/append-entry.ts';
 import { entryTypes } from '../../../raft/entry-list.ts';
 import { raftTimes } from '../../../raft/rules.ts';
 import type { PeerId } from '../../../raft/words.ts';
+import type { Condition } from '../../context/condition.ts';
 import type { JetStream } from '../../local/jetstream.ts';
 import type { RaftGroup } from '../../replication/driver/raft-group.ts';
 import { metaGroupName, type RaftGroups } from '../../replication/driver/raft-groups.ts';
@@ -27,6 +27,8 @@ import {
   encodeMetaOp,
   encodeMetaSnapshot,
 } from './meta-codec.ts';
+import type { MetaState, Recovery } from './meta-state.ts';
+import { metaStateOf } from './meta-state.ts';
 import { TombstoneKeeper } from './tombstone-keeper.ts';
 
 export interface MetaGroupParts {
@@ -37,21 +39,19 @@ export interface MetaGroupParts {
   readonly groups: RaftGroups;
   readonly groupsPath: string;
   readonly assets: AssignmentFollower;
+  readonly changes: Condition;
   readonly isStopped: boolean;
   tell(event: (part: ClusterPart) => void): void;
 }
-
-const lookEveryMs = 50;
 
 export class MetaGroup implements StateMachine {
   /** Set by `open`. */
   group!: RaftGroup;
   applied = new Assignments();
   readonly keeper: TombstoneKeeper;
-  /** Everything is applied that was applied before the start. */
-  isRecovered = false;
-  /** It has been as far as a leader since the start: what has no assignment will not get one by catching up. */
-  isSure = false;
+  private recovery: Recovery = 'replaying';
+  /** What the follower was told of last. */
+  private knownState: MetaState = 'replaying';
   private readonly cluster: MetaGroupParts;
   private withProposals: Assignments | undefined;
   /** Ops of the time for which this server leads. */
@@ -60,10 +60,11 @@ export class MetaGroup implements StateMachine {
   private readonly proposedAs = new WeakMap<Assignment, number>();
   private replayedThrough = 0;
   private missedThrough = 0;
-  private sureFrom: number | undefined;
+  /** The index from which it is as far as a leader. */
+  private confirmedFrom: number | undefined;
   private wasCatchingUp = false;
   private snapshotBytes = 0;
-  private timer: Timer | undefined;
+  private isUpdateAsked = false;
 
   constructor(cluster: MetaGroupParts) {
     const { js, self, system, questions } = cluster;
@@ -110,16 +111,8 @@ export class MetaGroup implements StateMachine {
     );
   }
 
-  /** `applied` is not older than what this server has followed before. */
-  get isSteady(): boolean {
-    const { core } = this.group;
-    return this.isRecovered && !core.isCatchingUp && (this.isSure || !core.isInDoubt);
-  }
-
-  /** Hot. No change is on its way, as far as this server can know. */
-  get isUpToDate(): boolean {
-    const { core, applied } = this.group;
-    return this.isSure && core.leader !== '' && !core.isCatchingUp && applied >= core.lastIndex;
+  get state(): MetaState {
+    return metaStateOf(this.recovery, this.group);
   }
 
   /** False: this server does not lead. */
@@ -152,7 +145,7 @@ export class MetaGroup implements StateMachine {
   // ---- StateMachine ----
 
   apply({ entries, previousIndex }: AppendEntry): void {
-    this.lookSoon();
+    this.updateSoon();
     const index = previousIndex + 1;
     const age = this.ageOf(index);
     const origin = { age, isBeforeStart: index <= this.replayedThrough };
@@ -169,7 +162,7 @@ export class MetaGroup implements StateMachine {
   }
 
   private ageOf(index: number): OpAge {
-    if (!this.isRecovered) return 'replayed';
+    if (this.recovery === 'replaying') return 'replayed';
     return index <= Math.max(this.replayedThrough, this.missedThrough) ? 'missed' : 'news';
   }
 
@@ -218,43 +211,49 @@ export class MetaGroup implements StateMachine {
     void this.whenDurable();
     const isBeforeStart = index <= this.replayedThrough;
     this.cluster.assets.onReplaced(before, { age: 'replayed', isBeforeStart });
-    this.lookSoon();
+    this.updateSoon();
   }
 
   onLeader(leads: boolean): void {
     this.own = { proposed: 0, applied: 0 };
     this.withProposals = leads ? new Assignments(this.applied.all()) : undefined;
     this.cluster.tell((part) => part.onMetaLeader?.(leads));
-    this.lookSoon();
+    this.updateSoon();
   }
 
   /** New servers that have elected one of them, before they met the cluster that they are to join. */
   beginAgain(): boolean {
     const [any] = this.applied.all();
     if (any !== undefined) return false;
-    this.isSure = false;
-    this.sureFrom = undefined;
+    if (this.recovery === 'confirmed') this.recovery = 'replayed';
+    this.confirmedFrom = undefined;
     this.replayedThrough = 0;
     this.missedThrough = 0;
     return true;
   }
 
   onRecovered(): void {
-    this.isRecovered = true;
-    this.lookSoon();
+    this.recovery = 'replayed';
+    this.updateSoon();
   }
 
   onChange(): void {
     this.cluster.tell((part) => part.onMetaChange?.());
-    this.lookSoon();
+    this.updateSoon();
   }
 
   // ---- how far it is ----
 
+  onStep(): void {
+    if (this.recovery !== 'confirmed' || this.state !== this.knownState) this.updateSoon();
+  }
+
   /** Once the group has counted what is being applied. */
-  private lookSoon(): void {
+  private updateSoon(): void {
     this.noteCatchUp();
-    this.cluster.js.host.scheduler.endOfTurn(() => this.look());
+    if (this.isUpdateAsked) return;
+    this.isUpdateAsked = true;
+    this.cluster.js.host.scheduler.endOfTurn(() => this.update());
   }
 
   private noteCatchUp(): void {
@@ -263,30 +262,25 @@ export class MetaGroup implements StateMachine {
     this.wasCatchingUp = isCatchingUp;
   }
 
-  private look(): void {
+  private update(): void {
     const { group, cluster } = this;
-    this.timer?.clear();
+    this.isUpdateAsked = false;
     if (cluster.isStopped) return;
     this.noteCatchUp();
-    if (!this.isSure && group.isCurrent) {
-      this.sureFrom = Math.min(this.sureFrom ?? Number.POSITIVE_INFINITY, group.core.lastIndex);
-      this.isSure = group.applied >= this.sureFrom;
-      if (this.isSure) cluster.assets.onSure();
-    }
+    if (this.recovery !== 'confirmed' && group.isCurrent) this.confirm();
+    this.knownState = this.state;
     cluster.assets.proceed();
+    cluster.changes.notify();
     if (this.isLogLong() === true) void group.snapshots.take();
-    // The end of a catch-up is no event of a state machine.
-    if (group.core.isCatchingUp || (!this.isSure && group.core.leader !== '')) this.lookLater();
   }
 
-  /** For who waits until it is steady. */
-  lookLater(): void {
-    this.timer?.clear();
-    this.timer = this.cluster.js.host.timers.after(lookEveryMs, () => this.look());
-  }
-
-  stop(): void {
-    this.timer?.clear();
+  private confirm(): void {
+    const { applied, core, changes } = this.group;
+    this.confirmedFrom = Math.min(this.confirmedFrom ?? Number.POSITIVE_INFINITY, core.lastIndex);
+    if (this.recovery === 'replaying' || applied < this.confirmedFrom) return;
+    this.recovery = 'confirmed';
+    this.cluster.assets.onConfirmed();
+    changes.notify();
   }
 }
 

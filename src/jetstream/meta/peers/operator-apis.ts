@@ -184,6 +184,6 @@ async function purgeAccount({ cluster, planner }: PeerParts, name: string): Prom
     if (!cluster.meta.propose({ op: 'remove', assignment: withGroup(one, one.group) }))
       throw apiError('JSClusterNotAvail');
   }
-  await cluster.delays.until(cluster.meta.appliedAll(), purgeWaitMs);
+  await cluster.changes.until(cluster.meta.appliedAll(), purgeWaitMs);
   return { initiated: true };
 }

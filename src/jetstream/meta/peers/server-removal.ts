@@ -46,10 +46,11 @@ export class ServerRemoval implements ClusterPart {
         core.changeMember('remove', peer, nowMs),
       );
       if (!isProposed) throw underWay;
-      if (!(await this.cluster.delays.until(() => this.isRemoved, commitMs)))
+      if (!(await this.cluster.changes.until(() => this.isRemoved, commitMs)))
         throw new LeadershipLost();
     } finally {
       this.leaving = undefined;
+      this.cluster.changes.notify();
     }
   }
 
@@ -92,7 +93,7 @@ export class ServerRemoval implements ClusterPart {
       cluster: omitEmpty(name),
     });
     // Behind the answer, if it has removed itself.
-    void this.cluster.delays
+    void this.cluster.changes
       .until(() => this.leaving === undefined, commitMs)
       .then(() => this.cluster.leave());
   }

@@ -5,6 +5,7 @@ import { omitEmpty } from '../../../base/omit-empty.ts';
 import type { RaftGroup } from '../../replication/driver/raft-group.ts';
 import type { ClusterContext } from '../cluster-context.ts';
 import { type Assignment, accountOf, isReplicated } from '../group/assignment.ts';
+import { isConfirmed } from '../group/meta-state.ts';
 import { holdersOf, without } from '../place/peer-sets.ts';
 import type { PeerTable } from '../place/peer-table.ts';
 import type { ClusterInfos } from './cluster-info.ts';
@@ -59,11 +60,11 @@ export class ClusterStatus {
       return `JetStream meta layer write error: ${groups.problem.message}`;
     if (group.problem !== undefined) return `JetStream meta layer apply error: ${group.problem}`;
     if (group.isClosed) return 'JetStream meta layer is not running';
-    if (!meta.isRecovered) return 'JetStream is still recovering meta layer';
+    if (meta.state === 'replaying') return 'JetStream is still recovering meta layer';
     if (group.core.conflict !== undefined)
       return 'JetStream meta layer contradicts the log of the meta leader';
     if (group.core.leader === '') return 'JetStream has not established contact with a meta leader';
-    return group.isCurrent && meta.isSure
+    return group.isCurrent && isConfirmed(meta.state)
       ? undefined
       : 'JetStream is not current with the meta leader';
   }

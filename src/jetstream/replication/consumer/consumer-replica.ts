@@ -13,10 +13,11 @@ import { keepDamaged } from '../../../store/file/quarantine.ts';
 import { decodeConsumerState } from '../../../store/format/consumer-state.ts';
 import type { ConsumerConfig } from '../../config/consumer-config.ts';
 import type { Consumer } from '../../consumer/consumer.ts';
-import { abstainWhileLacking, waitBriefly } from '../../consumer/consumer-cluster.ts';
+import { abstainWhileLacking } from '../../consumer/consumer-cluster.ts';
 import { statusHeader } from '../../consumer/leader/pull-request.ts';
 import type { DeliveryState } from '../../consumer/state/delivery-state.ts';
 import { encodedState, recoveredStart, useState } from '../../consumer/state/recovered-state.ts';
+import type { Condition } from '../../context/condition.ts';
 import { LeadershipLost } from '../../errors/leadership-lost.ts';
 import type { CheckExchange } from '../check/check-exchange.ts';
 import { ConsumerChecks } from '../check/consumer-checks.ts';
@@ -30,6 +31,8 @@ import { RaftCommitLog } from './raft-commit-log.ts';
 
 export interface ConsumerReplicaParts extends ReplicaParts {
   readonly checks: CheckExchange;
+  /** Notified when `assigned` may have changed, and when the consumer has followed it. */
+  readonly assignments: Pick<Condition, 'until'>;
   /** Undefined: the meta group passes through states of the past, or has no such consumer any more. */
   readonly assigned: () => Assigned<ConsumerConfig> | undefined;
 }
@@ -197,7 +200,7 @@ export class ConsumerReplica implements Replica, StateMachine {
   private async awaitSettings(): Promise<void> {
     const { consumer, group, settings } = this;
     const { term } = group.core;
-    await waitBriefly(consumer.stream, outdatedMsMax, () => !settings.isOutdated);
+    await this.parts.assignments.until(() => !settings.isOutdated, outdatedMsMax);
     const leads = group.leads && group.core.term === term && !consumer.closed;
     if (leads && !settings.isOutdated) return;
     if (leads) void group.stepDown();
@@ -226,13 +229,18 @@ export class ConsumerReplica implements Replica, StateMachine {
     await log.settled();
     const { stream } = this.consumer;
     if (stream.config.retention !== 'interest') return;
-    const { core } = this.group;
-    await waitBriefly(stream, knownMsMax, () => {
+    const { group } = this;
+    const isKnown = (): boolean => {
       const peer = stream.replica?.group.core.leader ?? '';
-      if (stream.leads || this.log !== log || !core.members.peers.includes(peer)) return true;
-      this.group.act((_core, nowMs) => core.heartbeat(nowMs));
-      return core.progressOf(peer) !== undefined;
-    });
+      if (stream.leads || this.log !== log || !group.core.members.peers.includes(peer)) return true;
+      return group.core.progressOf(peer) !== undefined;
+    };
+    // That server may have joined the group only after the last heartbeat.
+    for (let waitMs = 2, leftMs = knownMsMax; leftMs > 0 && !isKnown(); waitMs *= 2) {
+      group.heartbeat();
+      await group.changes.until(isKnown, Math.min(waitMs, leftMs));
+      leftMs -= waitMs;
+    }
   }
 
   /** What counts as delivered is sent before another server takes over. `onIdle`: if all that it has proposed is applied. */
@@ -241,7 +249,7 @@ export class ConsumerReplica implements Replica, StateMachine {
     if (log === undefined) return;
     const release = consumer.hold();
     log.onIdle();
-    await waitBriefly(consumer.stream, drainMsMax, () => log.isIdle || this.log !== log);
+    await this.group.changes.until(() => log.isIdle || this.log !== log, drainMsMax);
     if (log.isIdle && this.log === log) onIdle?.();
     release();
   }

@@ -20,6 +20,7 @@ import type { Rest } from '../../../raft/rest.ts';
 import type { PeerId } from '../../../raft/words.ts';
 import type { FoundGroup, GroupFiles } from '../../../store/raft/group-files.ts';
 import type { StagedWrites } from '../../../store/raft/staged-writes.ts';
+import { Condition } from '../../context/condition.ts';
 import { ApplyQueue } from './apply-queue.ts';
 import { CatchUps } from './catch-ups.ts';
 import { CommitPace } from './commit-pace.ts';
@@ -79,6 +80,8 @@ export class RaftGroup implements Sleeper {
   readonly core: RaftCore;
   readonly snapshots: GroupSnapshots;
   readonly queue: ApplyQueue;
+  /** Notified after each step of the core, and when more is applied. */
+  readonly changes: Condition;
   /** Of the monotonic clock. */
   readonly openedMs: number;
   /** It may propose, and answers clients. */
@@ -125,6 +128,7 @@ export class RaftGroup implements Sleeper {
     this.host = host;
     this.rules = rules;
     this.files = files;
+    this.changes = new Condition(host);
     this.machine = machine;
     this.openedMs = host.clock.monotonicMs();
     const parts = { rules, random, nowMs: this.openedMs };
@@ -388,6 +392,8 @@ export class RaftGroup implements Sleeper {
     if (leads !== undefined) this.setLeads(leads);
     if (applyThrough > 0) this.queue.applyThrough(applyThrough);
     if (isChanged) this.machine.onChange?.();
+    this.machine.onStep?.();
+    this.changes.notify();
   }
 
   /** Stages what the core wants stored. False: nothing that anybody has to wait for. */
@@ -507,6 +513,7 @@ export class RaftGroup implements Sleeper {
     this.link?.close();
     this.host.alarms.forget(this);
     this.machine.onClosed?.();
+    this.changes.close();
   }
 }
 

@@ -21,6 +21,8 @@ export interface StateMachine {
   onCurrent?(): void;
   /** Another server leads, or none; or the members are others. */
   onChange?(): void;
+  /** After each step of the core, which may have begun or ended a catch-up. */
+  onStep?(): void;
   /** Its leader has another log. True: it has nothing to lose, and is now as before the first entry. */
   beginAgain?(): boolean;
   /** Once: the group does nothing any more. */

@@ -12,7 +12,6 @@ import { entryTypes } from '../../../raft/entry-list.ts';
 import { streamConfigShape } from '../../config/config-shapes.ts';
 import { streamConfigOf } from '../../config/decode-config.ts';
 import type { StreamConfig } from '../../config/stream-config.ts';
-import { waitBriefly } from '../../consumer/consumer-cluster.ts';
 import type { Stream } from '../../local/stream.ts';
 import type { RaftGroup } from '../driver/raft-group.ts';
 import { decodeLoggedConfig, encodeLoggedConfig, type LoggedConfig } from '../logged-config.ts';
@@ -25,6 +24,8 @@ export interface ConfigSource {
   assigned(): Assigned<StreamConfig> | undefined;
   /** This server may know in a moment of assignments that it does not know yet. */
   isBehind(): boolean;
+  /** Resolves when it is not any more, or after so long. */
+  catchUp(withinMs: number): Promise<unknown>;
 }
 
 export interface OrderedConfigParts extends Pick<ReplicaParts, 'hasFeature'> {
@@ -219,7 +220,7 @@ export class OrderedConfig {
     await new Promise<void>((resolve) =>
       timers.after(readRoutesMs, () => scheduler.yieldThen(resolve)),
     );
-    if (this.waitsForMeta) await waitBriefly(stream, metaWaitMs, () => !source.isBehind());
+    if (this.waitsForMeta) await source.catchUp(metaWaitMs);
     this.waitsForMeta = !source.isBehind();
     this.unorderedMs = clock.monotonicMs();
   }

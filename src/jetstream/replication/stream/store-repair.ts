@@ -33,7 +33,7 @@ export interface RepairHost extends FetchHost, Pick<ApplierHost, 'fetch'> {
   onRepair(): void;
 }
 
-const lookAgainMs = 500;
+const leaderWaitMs = 60_000;
 /** Reading all blocks may show more damage, and the leader may have been busy. */
 const patchesMax = 3;
 /** Before the second refill of a replica that differs again and again, and twice as long before each further one. */
@@ -117,8 +117,12 @@ export class StoreRepair {
     const dueMs = this.isOutvoted ? this.refilled.atMs + this.refilled.restMs : 0;
     const isDue = (): boolean =>
       group.core.role === 'follower' && group.isCurrent && clock.monotonicMs() >= dueMs;
-    while (!this.isClosed && !isDue()) await this.wakeup.within(lookAgainMs);
-    if (!this.isClosed) await group.queue.pause(() => this.mend());
+    const isOver = (): boolean => this.isClosed || group.isClosed || group.problem !== undefined;
+    while (!isOver() && !isDue()) {
+      const restMs = dueMs - clock.monotonicMs();
+      await group.changes.until(() => isOver() || isDue(), restMs > 0 ? restMs : leaderWaitMs);
+    }
+    if (!isOver()) await group.queue.pause(() => this.mend());
   }
 
   private async mend(): Promise<void> {

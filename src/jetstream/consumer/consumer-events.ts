@@ -8,6 +8,8 @@ import { rfc3339 } from '../../base/rfc3339.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import type { ConsumerContext } from './consumer-context.ts';
 
+type ConsumerView = Pick<ConsumerContext, 'account' | 'stream' | 'name' | 'isLeader'>;
+
 const advisory = '$JS.EVENT.ADVISORY.CONSUMER';
 const advisoryType = 'io.nats.jetstream.advisory.v1.';
 
@@ -19,9 +21,9 @@ interface Delivered {
 }
 
 export class ConsumerEvents {
-  private readonly consumer: ConsumerContext;
+  private readonly consumer: ConsumerView;
 
-  constructor(consumer: ConsumerContext) {
+  constructor(consumer: ConsumerView) {
     this.consumer = consumer;
   }
 

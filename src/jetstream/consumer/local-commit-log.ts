@@ -10,17 +10,22 @@ import type { ConsumerContext } from './consumer-context.ts';
 import { DeliveryState } from './state/delivery-state.ts';
 import { encodedState } from './state/recovered-state.ts';
 
+type ConsumerView = Pick<
+  ConsumerContext,
+  'host' | 'account' | 'store' | 'committed' | 'retention' | 'changed'
+>;
+
 const noPayload = Buffer.alloc(0);
 
 export class LocalCommitLog implements CommitLog {
   readonly state: DeliveryState;
   readonly outlet: Outlet;
   readonly isFull = false;
-  private readonly consumer: ConsumerContext;
+  private readonly consumer: ConsumerView;
   /** Where a reset leads to that is not durable yet. */
   private afterReset: DeliveryState | undefined = undefined;
 
-  constructor(consumer: ConsumerContext) {
+  constructor(consumer: ConsumerView) {
     this.consumer = consumer;
     this.state = consumer.committed;
     this.outlet = consumer.account.delivery;

@@ -4,18 +4,23 @@
  */
 import type { ConsumerContext } from './consumer-context.ts';
 
+type ConsumerView = Pick<
+  ConsumerContext,
+  'stream' | 'config' | 'settings' | 'state' | 'isAssigned' | 'hold'
+>;
+
 /** What goes while it is counted may be counted or not: then it is counted once more, so often. */
 const triesMax = 3;
 
 export class PendingCount {
-  private readonly consumer: ConsumerContext;
+  private readonly consumer: ConsumerView;
   private readonly stream: { readonly removals: number };
   value = 0;
   /** Stored messages up to this sequence are counted. */
   private through = 0;
 
   /** `stream.removals`: how many messages were removed, ever. */
-  constructor(consumer: ConsumerContext, stream: { readonly removals: number }) {
+  constructor(consumer: ConsumerView, stream: { readonly removals: number }) {
     this.stream = stream;
     this.consumer = consumer;
   }

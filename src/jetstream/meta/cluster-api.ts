@@ -25,6 +25,11 @@ import type { ClusterContext } from './cluster-context.ts';
 import { accountOf } from './group/assignment.ts';
 import { type Addressee, type Duty, dutyFor, suspicionMs } from './who-answers.ts';
 
+type ClusterView = Pick<
+  ClusterContext,
+  'js' | 'host' | 'self' | 'meta' | 'assets' | 'peers' | 'infos' | 'changes' | 'isStopped'
+>;
+
 interface Asked {
   readonly handler: ApiHandler;
   /** Still with the system account as its account. */
@@ -44,12 +49,12 @@ const waitingMax = { count: 10_000, bytes: 16 << 20 } as const;
 
 export class ClusterApi {
   readonly dispatch: ApiDispatch;
-  private readonly cluster: ClusterContext;
+  private readonly cluster: ClusterView;
   private readonly system: SystemApi;
   private readonly waiting = { count: 0, bytes: 0 };
 
   /** `peerApis` take the place of those with which a single server refuses. */
-  constructor(cluster: ClusterContext, peerApis: readonly ApiHandler[]) {
+  constructor(cluster: ClusterView, peerApis: readonly ApiHandler[]) {
     this.cluster = cluster;
     this.dispatch = new ApiDispatch(cluster.js, metaCatalog(cluster), [
       ...peerApis,

@@ -3,11 +3,13 @@ import type { ClusterContext } from './cluster-context.ts';
 import type { ClusterPart, LocalAsset } from './cluster-part.ts';
 import { labelOf } from './group/assignment.ts';
 
+type ClusterView = Pick<ClusterContext, 'js' | 'self' | 'meta' | 'peers'>;
+
 export class LeaderLog implements ClusterPart {
-  private readonly cluster: ClusterContext;
+  private readonly cluster: ClusterView;
   private metaLeader = '';
 
-  constructor(cluster: ClusterContext) {
+  constructor(cluster: ClusterView) {
     this.cluster = cluster;
   }
 

@@ -19,6 +19,8 @@ import {
   type UsageReport,
 } from './usage-report.ts';
 
+type ClusterView = Pick<ClusterContext, 'js' | 'self' | 'system' | 'meta'>;
+
 const lookEveryMs = 250;
 /** Looks after which it is told again though nothing has changed. */
 const repeatEvery = 6;
@@ -28,12 +30,12 @@ class AccountShares implements UsageOfCluster {
   readonly sub: Subscription;
   /** By the id of the server. */
   readonly reports = new Map<string, UsageReport>();
-  private readonly cluster: ClusterContext;
+  private readonly cluster: ClusterView;
   /** By tier: how much more it held in the cluster than all tiers here, when that was last counted. */
   private readonly beyond = new Map<string, HeldBytes>();
   private told = '';
 
-  constructor(cluster: ClusterContext, account: JsAccount) {
+  constructor(cluster: ClusterView, account: JsAccount) {
     this.cluster = cluster;
     this.account = account;
     this.sub = cluster.system.subscribe(this.subjectOf('*'), (subject, _reply, _header, bytes) => {
@@ -131,11 +133,11 @@ class AccountShares implements UsageOfCluster {
 }
 
 export class SharedUsage implements ClusterPart {
-  private readonly cluster: ClusterContext;
+  private readonly cluster: ClusterView;
   private readonly accounts = new Map<string, AccountShares>();
   private readonly timer: Timer;
 
-  constructor(cluster: ClusterContext) {
+  constructor(cluster: ClusterView) {
     this.cluster = cluster;
     let looks = 0;
     this.timer = cluster.js.host.timers.every(lookEveryMs, () => {

@@ -7,6 +7,8 @@ import type { RaftGroup } from '../replication/driver/raft-group.ts';
 import type { ClusterContext } from './cluster-context.ts';
 import type { Assignment } from './group/assignment.ts';
 
+type ClusterView = Pick<ClusterContext, 'js' | 'self' | 'meta' | 'assets' | 'peers'>;
+
 /** Of a request: whose leader answers. Without a stream the meta leader does. */
 export interface Addressee {
   readonly account: string;
@@ -27,7 +29,7 @@ export type Duty =
 
 export const suspicionMs = 500;
 
-export function dutyFor(cluster: ClusterContext, { account, stream, consumer }: Addressee): Duty {
+export function dutyFor(cluster: ClusterView, { account, stream, consumer }: Addressee): Duty {
   const { meta } = cluster;
   if (stream === undefined) return meta.leads ? 'handle' : withoutMetaLeader(cluster);
   const ofStream = meta.proposed.stream(account, stream);
@@ -47,11 +49,11 @@ export function dutyFor(cluster: ClusterContext, { account, stream, consumer }: 
   return withoutMetaLeader(cluster);
 }
 
-function withoutMetaLeader({ meta }: ClusterContext): Duty {
+function withoutMetaLeader({ meta }: ClusterView): Duty {
   return meta.isLeaderless ? { error: apiError('JSClusterNotAvail'), isSuspected: true } : 'none';
 }
 
-function dutyOfMember(cluster: ClusterContext, assignment: Assignment): Duty {
+function dutyOfMember(cluster: ClusterView, assignment: Assignment): Duty {
   const asset = cluster.assets.of(assignment);
   if (asset?.leads) return 'handle';
   const group = asset?.replica?.group;
@@ -67,13 +69,13 @@ function dutyOfMember(cluster: ClusterContext, assignment: Assignment): Duty {
   return { error: apiError(name, reason), isSuspected: true };
 }
 
-function isLeaderless({ js, meta }: ClusterContext, group: RaftGroup): boolean {
+function isLeaderless({ js, meta }: ClusterView, group: RaftGroup): boolean {
   const sinceMs = group.hadLeader ? meta.group.openedMs : group.openedMs;
   return group.core.leader === '' && js.host.clock.monotonicMs() - sinceMs > raftTimes.lostQuorum;
 }
 
 /** None of its servers is there. */
-export function isOffline({ peers }: ClusterContext, { group }: Assignment): boolean {
+export function isOffline({ peers }: ClusterView, { group }: Assignment): boolean {
   return group.peers.every((peer) => peers.isOffline(peer));
 }
 

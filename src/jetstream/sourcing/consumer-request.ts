@@ -16,6 +16,8 @@ import type { StreamSource } from '../config/stream-config.ts';
 import type { StreamContext } from '../stream/stream-context.ts';
 import type { UpstreamRules } from './upstream.ts';
 
+type StreamView = Pick<StreamContext, 'account' | 'name'>;
+
 const heartbeatNs = 1_000_000_000n;
 const ackWaitNs = 22n * 3_600_000_000_000n;
 /** The consumer goes by itself when nobody has listened for so long. */
@@ -33,7 +35,7 @@ export function randomLetters(random: Random): string {
 
 /** `level`: the API level that the other server is asked to have; 0: any. */
 export function consumerRequest(
-  stream: StreamContext,
+  stream: StreamView,
   rules: UpstreamRules,
   level: number,
 ): ConsumerRequest {
@@ -67,7 +69,7 @@ export function apiSubject({ external }: StreamSource, rest: string): string {
 }
 
 function consumerConfig(
-  stream: StreamContext,
+  stream: StreamView,
   rules: UpstreamRules,
   sourcing: boolean,
 ): ConsumerConfig {

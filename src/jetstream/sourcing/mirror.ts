@@ -14,18 +14,23 @@ import { type StreamSourceInfo, sourceInfoOf } from './source-info.ts';
 import { SourceTransforms, sourceFilters } from './source-transforms.ts';
 import { Upstream, type UpstreamMsg, type UpstreamRules } from './upstream.ts';
 
+type StreamView = Pick<
+  StreamContext,
+  'account' | 'host' | 'name' | 'config' | 'store' | 'publishInternal'
+>;
+
 export class Mirror implements StreamPart, UpstreamRules {
   readonly kind = 'mirror';
   readonly identity = '';
   readonly source: StreamSource;
   readonly consumerName: string;
-  private readonly stream: StreamContext;
+  private readonly stream: StreamView;
   private upstream: Upstream;
   private readonly transforms: SourceTransforms;
   private readonly time = { hi: 0, lo: 0 };
 
   /** The stream's configuration has a mirror. */
-  constructor(stream: StreamContext, source: StreamSource) {
+  constructor(stream: StreamView, source: StreamSource) {
     this.stream = stream;
     this.source = source;
     this.consumerName = mirrorConsumerName(stream);

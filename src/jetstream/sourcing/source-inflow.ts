@@ -5,6 +5,8 @@
 import type { Inflow, InternalMsg } from '../stream/internal-msg.ts';
 import type { StreamContext } from '../stream/stream-context.ts';
 
+type StreamView = Pick<StreamContext, 'store' | 'publishInternal'>;
+
 /** A message as the stream is to store it. */
 export type SourcedMsg = InternalMsg & { readonly inflow: SourceInflow; readonly origin: number };
 
@@ -16,14 +18,14 @@ interface InflowEvents {
 
 export class SourceInflow implements Inflow {
   open = true;
-  private readonly stream: StreamContext;
+  private readonly stream: StreamView;
   private readonly events: InflowEvents;
   private handed = 0;
   private judged = 0;
   /** Who wants to know when the first `after` messages are durable. */
   private readonly waiting: { readonly after: number; readonly then: () => void }[] = [];
 
-  constructor(stream: StreamContext, events: InflowEvents) {
+  constructor(stream: StreamView, events: InflowEvents) {
     this.stream = stream;
     this.events = events;
   }

@@ -15,6 +15,11 @@ import { everything } from '../../store/stream-store.ts';
 import { parseSourceHeader, sourceHeaderName } from '../config/source-name.ts';
 import type { StreamContext } from '../stream/stream-context.ts';
 
+type StreamView = Pick<
+  StreamContext,
+  'account' | 'host' | 'name' | 'config' | 'store' | 'committer' | 'replica' | 'closed'
+>;
+
 export interface Position {
   readonly sequence: number;
   readonly identity: string;
@@ -31,7 +36,7 @@ export const positionLimits = { notes: 100, behind: 100_000 };
 const stretch = 4096;
 
 export class SourcePositions implements CommitParticipant {
-  private readonly stream: StreamContext;
+  private readonly stream: StreamView;
   /** A replicated stream fills it from its snapshot and its log, and needs no notes. */
   readonly durable: Positions = new Map();
   private noted: Positions = new Map();
@@ -48,7 +53,7 @@ export class SourcePositions implements CommitParticipant {
   /** Nothing is written before all that is stored was looked at, nor after the end. */
   private state: 'unknown' | 'known' | 'closed' = 'unknown';
 
-  constructor(stream: StreamContext) {
+  constructor(stream: StreamView) {
     this.stream = stream;
   }
 

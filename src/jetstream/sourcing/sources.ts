@@ -21,6 +21,20 @@ import { SourcePositions } from './source-positions.ts';
 import { SourceTransforms, sourceFilters } from './source-transforms.ts';
 import { Upstream, type UpstreamMsg, type UpstreamRules } from './upstream.ts';
 
+type StreamView = Pick<
+  StreamContext,
+  | 'account'
+  | 'host'
+  | 'name'
+  | 'config'
+  | 'store'
+  | 'committer'
+  | 'replica'
+  | 'leads'
+  | 'closed'
+  | 'publishInternal'
+>;
+
 /** When the disk did not say where the sources were left. */
 const recoverAgainMs = 10_000;
 
@@ -136,13 +150,13 @@ class Source implements UpstreamRules {
 }
 
 export class Sources implements StreamPart {
-  readonly stream: StreamContext;
+  readonly stream: StreamView;
   readonly positions: SourcePositions;
   private readonly sources = new Map<string, Source>();
   private recovered: Promise<void> | undefined;
   private timer: Timer | undefined;
 
-  constructor(stream: StreamContext) {
+  constructor(stream: StreamView) {
     this.stream = stream;
     this.positions = new SourcePositions(stream);
   }

@@ -31,6 +31,11 @@ import { RetryPace } from './retry-pace.ts';
 import { type SourcedMsg, SourceInflow } from './source-inflow.ts';
 import { decodeUpstreamAnswer, type UpstreamAnswer } from './upstream-answer.ts';
 
+type StreamView = Pick<
+  StreamContext,
+  'account' | 'host' | 'name' | 'config' | 'store' | 'publishInternal'
+>;
+
 const stalledMs = 10_000;
 const healthEveryMs = 1000;
 /** A consumer that may be gone is if no heartbeat comes for so long. */
@@ -91,7 +96,7 @@ function isUsable({ deliverSubject, delivered, identity }: OpenedConsumer): bool
 }
 
 export class Upstream {
-  readonly stream: StreamContext;
+  readonly stream: StreamView;
   readonly rules: UpstreamRules;
   lag = 0;
   error: ApiErrorBody | undefined;
@@ -119,7 +124,7 @@ export class Upstream {
   /** What the other server is asked to know; lowered for older ones. */
   private askedLevel = 0;
 
-  constructor(stream: StreamContext, rules: UpstreamRules) {
+  constructor(stream: StreamView, rules: UpstreamRules) {
     this.stream = stream;
     this.rules = rules;
     const { clock, random } = this.host;

@@ -13,13 +13,15 @@ import { commitFailed, publishErrors } from './publish-errors.ts';
 import { type ReplyKind, ReplyQueue, replyKinds } from './reply-queue.ts';
 import type { StreamContext } from './stream-context.ts';
 
+type StreamView = Pick<StreamContext, 'account' | 'host' | 'name' | 'store'>;
+
 const tooManyHeader = Buffer.from('NATS/1.0 429 Too Many Requests\r\n\r\n', 'latin1');
 
 export class Answers {
   readonly queue = new ReplyQueue();
   /** The stream acknowledges. */
   on = true;
-  private readonly stream: StreamContext;
+  private readonly stream: StreamView;
   private readonly writer: ReplyWriter;
   /** The highest sequence that is durable or will never be. */
   private applied = 0;
@@ -30,7 +32,7 @@ export class Answers {
   private flushAsked = false;
   private stopped = false;
 
-  constructor(stream: StreamContext) {
+  constructor(stream: StreamView) {
     this.stream = stream;
     const { js, account } = stream.account;
     this.writer = new ReplyWriter(js.host.deliverer, account);

@@ -17,7 +17,7 @@ export function isOfMessages({ file }: { readonly file: string }): boolean {
 
 /** Resolves when the mark is durable, or the disk has refused it. */
 export async function markDamaged(
-  { account, config, replica }: StreamContext,
+  { account, config, replica }: Pick<StreamContext, 'account' | 'config' | 'replica'>,
   name = damageMarkName,
 ): Promise<void> {
   if (config.storage !== 'file') return;

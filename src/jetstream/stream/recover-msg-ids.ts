@@ -16,12 +16,14 @@ import { everything } from '../../store/stream-store.ts';
 import { HeaderScan, headers } from './header-scan.ts';
 import type { IngestContext } from './ingest-context.ts';
 
+type IngestView = Pick<IngestContext, 'stream' | 'dedupe' | 'lastMsgId'>;
+
 /** Messages read before the loop has its turn. */
 const sliceMax = 2000;
 /** More ids are not written by a stop. */
 const savedMax = 1_000_000;
 
-export async function recoverMsgIds(ingest: IngestContext): Promise<void> {
+export async function recoverMsgIds(ingest: IngestView): Promise<void> {
   const { stream, dedupe } = ingest;
   const { store, account } = stream;
   const { msgs, lastSequence } = store.state();
@@ -38,7 +40,7 @@ export async function recoverMsgIds(ingest: IngestContext): Promise<void> {
 }
 
 /** Takes the ids of the file. Returns the first sequence that it does not speak of. */
-async function readSaved({ stream, dedupe }: IngestContext, last: number): Promise<number> {
+async function readSaved({ stream, dedupe }: IngestView, last: number): Promise<number> {
   const { account, config, name } = stream;
   if (config.storage !== 'file') return 0;
   const file = await account.readSideFile(name, msgIdsName);
@@ -52,7 +54,7 @@ async function readSaved({ stream, dedupe }: IngestContext, last: number): Promi
 }
 
 /** For the next start. Ids are the clients' data: where the store is encrypted they are not written in plain text. */
-export async function saveMsgIds({ stream, dedupe }: IngestContext): Promise<void> {
+export async function saveMsgIds({ stream, dedupe }: IngestView): Promise<void> {
   const { account, config, name, store } = stream;
   if (config.storage !== 'file' || dedupe.windowMs <= 0 || dedupe.size > savedMax) return;
   if (dedupe.size > 0 && account.encryption !== undefined) return;
@@ -69,7 +71,7 @@ export async function saveMsgIds({ stream, dedupe }: IngestContext): Promise<voi
   await account.writeSideFile(name, msgIdsName, encodeMsgIds(stamp, entries)).catch(() => {});
 }
 
-async function findLastId(ingest: IngestContext, sequence: number): Promise<void> {
+async function findLastId(ingest: IngestView, sequence: number): Promise<void> {
   const { store } = ingest.stream;
   const msg = new StoredMsg();
   let result = store.read(sequence, msg);
@@ -80,7 +82,7 @@ async function findLastId(ingest: IngestContext, sequence: number): Promise<void
   if (result === 'ok') ingest.lastMsgId = msgIdOf(msg);
 }
 
-async function readIds(ingest: IngestContext, first: number, last: number): Promise<void> {
+async function readIds(ingest: IngestView, first: number, last: number): Promise<void> {
   const { stream, dedupe } = ingest;
   const { store } = stream;
   const { scheduler } = stream.host;

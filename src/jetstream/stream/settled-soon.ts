@@ -9,7 +9,11 @@ import type { StreamContext } from './stream-context.ts';
 /** Longer than a healthy disk needs for two groups, shorter than clients wait for an answer. */
 const waitMaxMs = 500;
 
-export function settledSoon({ store, account, replica }: StreamContext): Promise<void> {
+export function settledSoon({
+  store,
+  account,
+  replica,
+}: Pick<StreamContext, 'account' | 'store' | 'replica'>): Promise<void> {
   if (replica?.isBehindLog) return replica.caughtUp();
   return new Promise((resolve) => {
     const timer = account.host.timers.after(waitMaxMs, resolve);

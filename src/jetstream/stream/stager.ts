@@ -17,6 +17,8 @@ import { type IngestRules, transformed } from './ingest-rules.ts';
 import { ColdRead, type LastMessage, scheduleOf } from './publish-checks.ts';
 import { replyKinds } from './reply-queue.ts';
 
+type IngestView = Pick<IngestContext, 'stream' | 'rules' | 'answers' | 'clock' | 'noteMsgId'>;
+
 /** The message to stage; one record for all. */
 export class StagedMsg implements NewMsg {
   subject = '';
@@ -51,7 +53,7 @@ export class StagedMsg implements NewMsg {
   }
 
   /** When it expires, and when it is due as a schedule. */
-  useTimes(ttl: number, scan: HeaderScan, { rules, clock }: IngestContext): void {
+  useTimes(ttl: number, scan: HeaderScan, { rules, clock }: IngestView): void {
     this.expiresSeconds = expiryOf(ttl, this.timeHi, this.timeLo);
     if (!rules.allowSchedules || !scan.has(headers.schedule)) return;
     const next = scheduleOf(scan, nanosToBigInt(this.timeHi, this.timeLo), clock.nowNs());
@@ -74,12 +76,12 @@ const scheduleHalves = { hi: 0, lo: 0 };
 
 export class Stager {
   readonly msg = new StagedMsg();
-  private readonly ingest: IngestContext;
+  private readonly ingest: IngestView;
   private readonly read = new StoredMsg();
   /** Last messages by subject that are staged, where counters or schedules need their content. */
   private readonly staged = new Map<string, RememberedMsg>();
 
-  constructor(ingest: IngestContext) {
+  constructor(ingest: IngestView) {
     this.ingest = ingest;
   }
 

@@ -13,6 +13,12 @@ import type { IngestContext } from './ingest-context.ts';
 import { produce, readSchedule } from './scheduled-msg.ts';
 import type { StreamContext, StreamPart } from './stream-context.ts';
 
+type StreamView = Pick<
+  StreamContext,
+  'account' | 'host' | 'name' | 'store' | 'replica' | 'leads' | 'closed' | 'publishInternal'
+>;
+type IngestView = Pick<IngestContext, 'rules' | 'dedupe'>;
+
 /** Timers fire no more often, so that a stream whose messages end one by one commits in groups. */
 const expiryGapMs = 100;
 /** A replica that waits for its leader to say what has expired looks again after. */
@@ -26,7 +32,7 @@ const schedulesPerRun = 256;
 
 /** A timer that is moved only when something is due earlier. */
 class Alarm {
-  private readonly stream: StreamContext;
+  private readonly stream: StreamView;
   private readonly gapMs: number;
   private readonly delayMs: number;
   private readonly run: () => void;
@@ -35,7 +41,7 @@ class Alarm {
   private lastRunMs = 0;
 
   /** `gapMs` from one run to the next, `delayMs` from now, at least. */
-  constructor(stream: StreamContext, gapMs: number, delayMs: number, run: () => void) {
+  constructor(stream: StreamView, gapMs: number, delayMs: number, run: () => void) {
     this.stream = stream;
     this.gapMs = gapMs;
     this.delayMs = delayMs;
@@ -69,8 +75,8 @@ class Alarm {
 }
 
 export class StreamClockwork implements StreamPart {
-  private readonly ingest: IngestContext;
-  private readonly stream: StreamContext;
+  private readonly ingest: IngestView;
+  private readonly stream: StreamView;
   private readonly expiry: Alarm;
   private readonly schedules: Alarm;
   private readonly msgIds: Alarm;
@@ -81,7 +87,7 @@ export class StreamClockwork implements StreamPart {
   private readonly time = { hi: 0, lo: 0 };
   private readonly read = new StoredMsg();
 
-  constructor(stream: StreamContext, ingest: IngestContext) {
+  constructor(stream: StreamView, ingest: IngestView) {
     this.ingest = ingest;
     this.stream = stream;
     this.expiry = new Alarm(stream, expiryGapMs, 1, () => this.expire());

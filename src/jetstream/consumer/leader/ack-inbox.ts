@@ -16,17 +16,36 @@ import { ackVerbOf, ackVerbs, nakDelay } from './ack-verb.ts';
 import type { LeaderContext } from './leader-context.ts';
 import { newNames, oldNames } from './subject-names.ts';
 
+type ConsumerView = Pick<
+  ConsumerContext,
+  | 'host'
+  | 'account'
+  | 'stream'
+  | 'name'
+  | 'settings'
+  | 'state'
+  | 'marks'
+  | 'events'
+  | 'closed'
+  | 'nowMs'
+  | 'changed'
+>;
+type LeaderView = Pick<
+  LeaderContext,
+  'log' | 'isServing' | 'ackWait' | 'life' | 'signal' | 'onPull'
+>;
+
 const noPayload = Buffer.alloc(0);
 /** A delayed nak lets the timer of pending messages look again this soon. */
 const lookAgainMs = 10;
 
 export class AckInbox {
-  private readonly consumer: ConsumerContext;
-  private readonly leader: LeaderContext;
+  private readonly consumer: ConsumerView;
+  private readonly leader: LeaderView;
   private readonly subs: Subscription[] = [];
   private readonly subject = new AckSubject();
 
-  constructor(consumer: ConsumerContext, leader: LeaderContext) {
+  constructor(consumer: ConsumerView, leader: LeaderView) {
     this.consumer = consumer;
     this.leader = leader;
   }

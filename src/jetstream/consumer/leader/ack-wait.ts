@@ -5,13 +5,19 @@ import type { ConsumerContext } from '../consumer-context.ts';
 import { ackWaitDelayMs, type ExpiryRules } from '../state/delivery-state.ts';
 import type { LeaderContext } from './leader-context.ts';
 
+type ConsumerView = Pick<
+  ConsumerContext,
+  'host' | 'stream' | 'settings' | 'state' | 'events' | 'closed' | 'nowMs' | 'changed'
+>;
+type LeaderView = Pick<LeaderContext, 'isServing' | 'signal' | 'signalIfRoom'>;
+
 export class AckWait implements ExpiryRules {
-  private readonly consumer: ConsumerContext;
-  private readonly leader: LeaderContext;
+  private readonly consumer: ConsumerView;
+  private readonly leader: LeaderView;
   private timer: Timer | null = null;
   private timerAtMs = 0;
 
-  constructor(consumer: ConsumerContext, leader: LeaderContext) {
+  constructor(consumer: ConsumerView, leader: LeaderView) {
     this.consumer = consumer;
     this.leader = leader;
   }

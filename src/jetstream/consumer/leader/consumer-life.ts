@@ -11,6 +11,22 @@ import type { ConsumerContext } from '../consumer-context.ts';
 import type { LeaderContext } from './leader-context.ts';
 import type { Target } from './target.ts';
 
+type ConsumerView = Pick<
+  ConsumerContext,
+  | 'host'
+  | 'config'
+  | 'settings'
+  | 'state'
+  | 'events'
+  | 'isAssigned'
+  | 'isPaused'
+  | 'closed'
+  | 'nowMs'
+  | 'steadyMs'
+  | 'onUnused'
+>;
+type LeaderView = Pick<LeaderContext, 'signal'>;
+
 const ephemeralMs = 5000;
 /** Pull consumers and those with the default live this much longer, by lot. */
 const spreadFromMs = 100;
@@ -18,8 +34,8 @@ const spreadMs = 900;
 const askAgainMs = { first: 30_000, most: 300_000 };
 
 export class ConsumerLife {
-  private readonly consumer: ConsumerContext;
-  private readonly leader: LeaderContext;
+  private readonly consumer: ConsumerView;
+  private readonly leader: LeaderView;
   private readonly target: Target;
   /** 0: for ever. */
   private thresholdMs = 0;
@@ -27,7 +43,7 @@ export class ConsumerLife {
   private timer: Timer | null = null;
   private pauseTimer: Timer | null = null;
 
-  constructor(consumer: ConsumerContext, leader: LeaderContext, target: Target) {
+  constructor(consumer: ConsumerView, leader: LeaderView, target: Target) {
     this.consumer = consumer;
     this.leader = leader;
     this.target = target;

@@ -13,20 +13,21 @@ import { headersOnly } from './shown-header.ts';
 import { subjectNames } from './subject-names.ts';
 import type { Target } from './target.ts';
 
+type ConsumerView = Pick<
+  ConsumerContext,
+  'account' | 'stream' | 'name' | 'settings' | 'state' | 'marks' | 'count' | 'retention' | 'changed'
+>;
+type LeaderView = Pick<LeaderContext, 'log' | 'ackWait'>;
+
 export class Deliveries {
-  private readonly consumer: ConsumerContext;
-  private readonly leader: LeaderContext;
+  private readonly consumer: ConsumerView;
+  private readonly leader: LeaderView;
   private readonly finder: MessageFinder;
   private readonly target: Target;
   /** Acknowledges the message at hand. */
   private readonly reply: NumberedReply;
 
-  constructor(
-    consumer: ConsumerContext,
-    leader: LeaderContext,
-    finder: MessageFinder,
-    target: Target,
-  ) {
+  constructor(consumer: ConsumerView, leader: LeaderView, finder: MessageFinder, target: Target) {
     this.consumer = consumer;
     this.leader = leader;
     this.finder = finder;

@@ -2,7 +2,10 @@
 import type { ConsumerContext } from '../consumer-context.ts';
 
 /** `stalled`: the flow control request that was not answered; '' without. */
-export function heartbeatHeader({ state }: ConsumerContext, stalled: string): Buffer {
+export function heartbeatHeader(
+  { state }: Pick<ConsumerContext, 'state'>,
+  stalled: string,
+): Buffer {
   const lines =
     `Nats-Last-Consumer: ${state.deliveredConsumer}\r\n` +
     `Nats-Last-Stream: ${state.nextSequence - 1}\r\n`;

@@ -10,6 +10,12 @@ import { StoredMsg } from '../../../store/stored-msg.ts';
 import type { ConsumerContext } from '../consumer-context.ts';
 import type { LeaderContext } from './leader-context.ts';
 
+type ConsumerView = Pick<
+  ConsumerContext,
+  'stream' | 'settings' | 'state' | 'skipList' | 'count' | 'events' | 'hold' | 'changed'
+>;
+type LeaderView = Pick<LeaderContext, 'signalAfter'>;
+
 /**
  * `end`: there is none. `full`: too much awaits acknowledgement. `cold`: it is being read, and the consumer is
  * held until then.
@@ -20,14 +26,14 @@ export type Found = 'ok' | 'end' | 'full' | 'cold';
 const retryReadMs = 250;
 
 export class MessageFinder {
-  private readonly consumer: ConsumerContext;
-  private readonly leader: LeaderContext;
+  private readonly consumer: ConsumerView;
+  private readonly leader: LeaderView;
   /** What was found. */
   readonly msg = new StoredMsg();
   /** It was delivered before. */
   again = false;
 
-  constructor(consumer: ConsumerContext, leader: LeaderContext) {
+  constructor(consumer: ConsumerView, leader: LeaderView) {
     this.consumer = consumer;
     this.leader = leader;
   }

@@ -10,19 +10,22 @@ import type { LeaderContext } from './leader-context.ts';
 import type { PullBody, Status } from './pull-request.ts';
 import type { WaitingRequest } from './wait-queue.ts';
 
+type ConsumerView = Pick<ConsumerContext, 'host' | 'account' | 'settings' | 'events'>;
+type LeaderView = Pick<LeaderContext, 'signal'>;
+
 /** May the request have the next message? `new`: it was pinned just now. */
 export type PinVerdict = 'yes' | 'new' | 'other' | 'wrong';
 
 export class PinnedClient {
-  private readonly consumer: ConsumerContext;
-  private readonly leader: LeaderContext;
+  private readonly consumer: ConsumerView;
+  private readonly leader: LeaderView;
   /** '' while nobody is pinned. */
   id = '';
   /** Nanoseconds since 1970; 0 while nobody is pinned. */
   sinceNs = 0n;
   private timer: Timer | null = null;
 
-  constructor(consumer: ConsumerContext, leader: LeaderContext) {
+  constructor(consumer: ConsumerView, leader: LeaderView) {
     this.consumer = consumer;
     this.leader = leader;
   }

@@ -35,13 +35,32 @@ import { hasReplyInterest } from './reply-interest.ts';
 import { shownSize, withPinId } from './shown-header.ts';
 import { WaitingRequest, WaitQueue } from './wait-queue.ts';
 
+type ConsumerView = Pick<
+  ConsumerContext,
+  | 'host'
+  | 'account'
+  | 'stream'
+  | 'name'
+  | 'config'
+  | 'settings'
+  | 'state'
+  | 'count'
+  | 'events'
+  | 'closed'
+  | 'steadyMs'
+>;
+type LeaderView = Pick<
+  LeaderContext,
+  'log' | 'isServing' | 'signal' | 'signalAfter' | 'sendStatus'
+>;
+
 const defaultMaxWaiting = 512;
 /** A full queue is swept for dead requests at most this often. */
 const sweepMs = 1000;
 
 export class PullTarget {
-  private readonly consumer: ConsumerContext;
-  private readonly leader: LeaderContext;
+  private readonly consumer: ConsumerView;
+  private readonly leader: LeaderView;
   readonly waiting: WaitQueue;
   readonly pin: PinnedClient;
   /** The last sign of somebody who uses the consumer. */
@@ -51,7 +70,7 @@ export class PullTarget {
   private timerAtMs = 0;
   private sweptMs = Number.NEGATIVE_INFINITY;
 
-  constructor(consumer: ConsumerContext, leader: LeaderContext) {
+  constructor(consumer: ConsumerView, leader: LeaderView) {
     this.consumer = consumer;
     this.leader = leader;
     this.waiting = new WaitQueue(

@@ -27,6 +27,24 @@ import { RateLimit } from './rate-limit.ts';
 import { shownSize } from './shown-header.ts';
 import { newNames, oldNames, subjectNames } from './subject-names.ts';
 
+type ConsumerView = Pick<
+  ConsumerContext,
+  | 'host'
+  | 'account'
+  | 'stream'
+  | 'name'
+  | 'settings'
+  | 'state'
+  | 'marks'
+  | 'closed'
+  | 'nowMs'
+  | 'steadyMs'
+>;
+type LeaderView = Pick<
+  LeaderContext,
+  'log' | 'ackWait' | 'life' | 'signal' | 'signalAfter' | 'sendStatus'
+>;
+
 const noPayload = Buffer.alloc(0);
 /** Bytes that may be on the way to the receiver. */
 const windowMax = 32 * 1024 * 1024;
@@ -35,8 +53,8 @@ const windowStart = windowMax / 16;
 const lookBeyondMs = 1000;
 
 export class PushTarget {
-  private readonly consumer: ConsumerContext;
-  private readonly leader: LeaderContext;
+  private readonly consumer: ConsumerView;
+  private readonly leader: LeaderView;
   /** Somebody listens. */
   active = false;
   /** In this cluster, or on its leaf nodes. */
@@ -62,7 +80,7 @@ export class PushTarget {
   private beatTimer: Timer | null = null;
   private lastSentMs = 0;
 
-  constructor(consumer: ConsumerContext, leader: LeaderContext) {
+  constructor(consumer: ConsumerView, leader: LeaderView) {
     this.consumer = consumer;
     this.leader = leader;
     this.subject = consumer.settings.deliverSubject;

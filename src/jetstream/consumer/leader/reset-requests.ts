@@ -18,17 +18,22 @@ import { identityBlock, identityHeader } from '../../stream/stream-identity.ts';
 import type { ConsumerContext } from '../consumer-context.ts';
 import { toldInfo } from '../told-info.ts';
 
+type ConsumerView = Pick<
+  ConsumerContext,
+  'account' | 'stream' | 'name' | 'config' | 'replica' | 'closed' | 'reset' | 'info'
+>;
+
 const type = 'io.nats.jetstream.api.v1.consumer_reset_response';
 /** Changes of the account that wait when another reset is refused. */
 const waitingMax = 10_000;
 const shape = { name: 'JSApiConsumerResetRequest', fields: [field('seq', 'uint64')] };
 
 export class ResetRequests {
-  private readonly consumer: ConsumerContext;
+  private readonly consumer: ConsumerView;
   private proposed = 0;
   private sub: Subscription | undefined;
 
-  constructor(consumer: ConsumerContext) {
+  constructor(consumer: ConsumerView) {
     this.consumer = consumer;
   }
 

@@ -20,6 +20,12 @@ import { holdersOf, without } from '../place/peer-sets.ts';
 import { decodeStoreEnd, storeEndQuestion } from '../store-end.ts';
 import { dutyFor, suspicionMs } from '../who-answers.ts';
 
+type ClusterView = Pick<
+  ClusterContext,
+  'js' | 'self' | 'system' | 'meta' | 'assets' | 'peers' | 'questions' | 'changes' | 'isStopped'
+>;
+type StreamView = Pick<StreamContext, 'account' | 'name'>;
+
 const noPayload = Buffer.alloc(0);
 /** Its leader may not have listened yet. */
 const askAgainMs = 1000;
@@ -37,15 +43,15 @@ function subjectOf(assignment: Assignment): string {
 }
 
 export class AssetInfos {
-  private readonly cluster: ClusterContext;
+  private readonly cluster: ClusterView;
   private waiting = 0;
 
-  constructor(cluster: ClusterContext) {
+  constructor(cluster: ClusterView) {
     this.cluster = cluster;
   }
 
   /** Adds what the assignments know: the group, consumers on other servers, and changes that are not complete. */
-  complete({ account, name }: StreamContext, info: StreamInfo): StreamInfo {
+  complete({ account, name }: StreamView, info: StreamInfo): StreamInfo {
     const { meta, peers } = this.cluster;
     const assignment = meta.applied.stream(account.name, name);
     if (assignment === undefined) return info;
@@ -140,7 +146,7 @@ export class AssetInfos {
    * For a backup. Of one that another server leads only its info is known: it will deliver again what is above its
    * floor of acknowledgements, as with nats-server. Rejects when one does not answer.
    */
-  consumersOf({ account, name: stream }: StreamContext): Promise<BackedUpConsumer[]> {
+  consumersOf({ account, name: stream }: StreamView): Promise<BackedUpConsumer[]> {
     const { meta, assets } = this.cluster;
     return inLanes(
       [...meta.applied.consumers(account.name, stream)],

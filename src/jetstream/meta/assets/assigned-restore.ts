@@ -19,6 +19,20 @@ import type { ClusterContext } from '../cluster-context.ts';
 import { createdNsOf } from '../group/asset-id.ts';
 import type { StreamAssignment } from '../group/assignment.ts';
 
+type ClusterView = Pick<
+  ClusterContext,
+  | 'js'
+  | 'system'
+  | 'meta'
+  | 'assets'
+  | 'peers'
+  | 'infos'
+  | 'answers'
+  | 'delays'
+  | 'changes'
+  | 'isStopped'
+>;
+
 /** For the other members to have the messages; they go on fetching after that. */
 const copiedWithinMs = 30_000;
 /** Only the others know how far their stores are. */
@@ -28,11 +42,11 @@ const askAgainMs = 2000;
 export class AssignedRestore {
   readonly assignment: StreamAssignment;
   state: 'taking' | 'spreading' | 'done' | 'failed' = 'taking';
-  private readonly cluster: ClusterContext;
+  private readonly cluster: ClusterView;
   private readonly account: JsAccount;
   private readonly session: RestoreSession | undefined;
 
-  constructor(cluster: ClusterContext, account: JsAccount, assignment: StreamAssignment) {
+  constructor(cluster: ClusterView, account: JsAccount, assignment: StreamAssignment) {
     const { config, client } = assignment;
     const { answers } = cluster;
     this.cluster = cluster;

@@ -18,7 +18,7 @@ import type { Assignments } from '../group/assignments.ts';
 import { isConfirmed, mayFollow } from '../group/meta-state.ts';
 import { GroupFolders } from '../reconcile/group-folders.ts';
 import { Quarantine } from '../reconcile/quarantine.ts';
-import type { ClusterView } from '../reconcile/run.ts';
+import type { ClusterKnowledge } from '../reconcile/run.ts';
 import { type ReconcilerParts, StreamReconciler } from '../reconcile/stream-reconciler.ts';
 import { isOffline } from '../who-answers.ts';
 import type { AssetSlot } from './asset-slot.ts';
@@ -223,7 +223,7 @@ export class LocalAssets implements AssetDirectory, ConsumerCluster, AssignmentF
   }
 }
 
-function viewOf(cluster: ClusterContext): ClusterView {
+function viewOf(cluster: ClusterContext): ClusterKnowledge {
   const { meta, self } = cluster;
   return {
     self,

@@ -19,6 +19,8 @@ import type { ClusterContext } from '../cluster-context.ts';
 import type { LocalAsset } from '../cluster-part.ts';
 import { type Assignment, accountOf, type MetaOp } from '../group/assignment.ts';
 
+type ClusterView = Pick<ClusterContext, 'js' | 'self' | 'system' | 'meta' | 'peers' | 'answers'>;
+
 interface Owed {
   readonly op: MetaOp['op'];
   readonly assignment: Assignment;
@@ -33,10 +35,10 @@ interface Owed {
 const owedMax = 10_000;
 
 export class OwedAnswers {
-  private readonly cluster: ClusterContext;
+  private readonly cluster: ClusterView;
   private waiting: Owed[] = [];
 
-  constructor(cluster: ClusterContext) {
+  constructor(cluster: ClusterView) {
     this.cluster = cluster;
   }
 
@@ -155,7 +157,7 @@ function isAsked(assignment: Assignment, before: Assignment | undefined): boolea
 
 /** `tells`: with the advisory of a stream; consumers send their own. */
 export function answerRemoval(
-  { js, answers }: ClusterContext,
+  { js, answers }: ClusterView,
   assignment: Assignment,
   tells: boolean,
 ): void {

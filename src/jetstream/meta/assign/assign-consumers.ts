@@ -18,11 +18,16 @@ import { isOffline, offlineError } from '../who-answers.ts';
 import { assignedStream } from './assign-streams.ts';
 import { answerUnchanged, isSettled } from './unchanged.ts';
 
+type ClusterView = Pick<
+  ClusterContext,
+  'js' | 'self' | 'meta' | 'assets' | 'peers' | 'infos' | 'changes'
+>;
+
 /** How long the answer to a pause waits for the quorum, and then for the consumer's leader. */
 const pauseWaitMs = { applied: 10_000, followed: 1000 } as const;
 
 export function proposeConsumer(
-  cluster: ClusterContext,
+  cluster: ClusterView,
   call: ApiCall,
   request: ConsumerCreateRequest,
   maySkip = true,
@@ -74,7 +79,7 @@ export function proposeConsumer(
 }
 
 function checkWish(
-  { meta }: ClusterContext,
+  { meta }: ClusterView,
   account: JsAccount,
   { stream, config }: StreamAssignment,
   wish: ConsumerWish,
@@ -95,7 +100,7 @@ function refuseUnsupported(known: ConsumerAssignment | undefined): void {
 
 /** Throws ApiError. */
 export function assignedConsumer(
-  cluster: ClusterContext,
+  cluster: ClusterView,
   call: ApiCall,
   stream: string,
   name: string,
@@ -107,7 +112,7 @@ export function assignedConsumer(
 }
 
 export function proposeConsumerRemoval(
-  cluster: ClusterContext,
+  cluster: ClusterView,
   call: ApiCall,
   stream: string,
   name: string,
@@ -120,7 +125,7 @@ export function proposeConsumerRemoval(
 
 /** Resolves when it holds, so that nothing is delivered after the answer to a pause. */
 export async function proposeConsumerChange(
-  cluster: ClusterContext,
+  cluster: ClusterView,
   known: ConsumerAssignment,
   change: ConfigChange,
 ): Promise<ConsumerConfig | undefined> {

@@ -17,9 +17,11 @@ import type { StreamAssignment } from '../group/assignment.ts';
 import { isOffline, offlineError } from '../who-answers.ts';
 import { answerUnchanged, isSettled } from './unchanged.ts';
 
+type ClusterView = Pick<ClusterContext, 'js' | 'self' | 'meta' | 'assets' | 'peers' | 'infos'>;
+
 /** Throws JSStreamNotFound. */
 export function assignedStream(
-  { meta }: ClusterContext,
+  { meta }: ClusterView,
   call: ApiCall,
   name: string,
 ): StreamAssignment {
@@ -29,7 +31,7 @@ export function assignedStream(
 }
 
 export function proposeStream(
-  cluster: ClusterContext,
+  cluster: ClusterView,
   call: ApiCall,
   request: StreamRequest,
   maySkip = true,
@@ -53,7 +55,7 @@ export function proposeStream(
 }
 
 function newAssignment(
-  { peers, js }: ClusterContext,
+  { peers, js }: ClusterView,
   { account, requester }: ApiCall,
   config: StreamConfig,
 ): StreamAssignment {
@@ -70,13 +72,13 @@ function newAssignment(
   };
 }
 
-function checkChangeable(cluster: ClusterContext, known: StreamAssignment): void {
+function checkChangeable(cluster: ClusterView, known: StreamAssignment): void {
   if (known.unsupported !== undefined) throw apiError('JSStreamOfflineReason', known.unsupported);
   if (isOffline(cluster, known)) throw offlineError(known);
 }
 
 export function proposeStreamUpdate(
-  cluster: ClusterContext,
+  cluster: ClusterView,
   call: ApiCall,
   { config: given, pedantic }: StreamRequest,
 ): undefined {
@@ -93,7 +95,7 @@ export function proposeStreamUpdate(
 }
 
 function checkRoomToGrow(
-  { peers }: ClusterContext,
+  { peers }: ClusterView,
   known: StreamAssignment,
   config: StreamConfig,
 ): void {
@@ -102,18 +104,14 @@ function checkRoomToGrow(
   if (known.group.peers.some((peer) => freeOn(peer) < more)) throw noRoomFor(config);
 }
 
-export function proposeStreamRemoval(
-  cluster: ClusterContext,
-  call: ApiCall,
-  name: string,
-): undefined {
+export function proposeStreamRemoval(cluster: ClusterView, call: ApiCall, name: string): undefined {
   const assignment = { ...assignedStream(cluster, call, name), ...call.requester, sync: '' };
   cluster.meta.propose({ op: 'remove', assignment });
 }
 
 /** The preferred server takes the backup; the others get the messages from it. */
 export function proposeRestore(
-  cluster: ClusterContext,
+  cluster: ClusterView,
   call: ApiCall,
   given: StreamConfig,
   state: GoStructValue,

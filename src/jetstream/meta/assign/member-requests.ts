@@ -17,6 +17,8 @@ import { type AssignedGroup, type Assignment, accountOf, labelOf } from '../grou
 import { decodeConsumerConfig, rawJson } from '../group/assignment-json.ts';
 import { metaJsonBytesMax } from '../group/meta-codec.ts';
 
+type ClusterView = Pick<ClusterContext, 'js' | 'system' | 'meta' | 'peers' | 'answers'>;
+
 const subjects = {
   stream: '$SYS.JSC.STREAM.ASSIGNMENT.RESULT',
   consumer: '$SYS.JSC.CONSUMER.ASSIGNMENT.RESULT',
@@ -60,7 +62,7 @@ function namesOf(assignment: Assignment): object {
 const jsonOf = (value: object): Buffer => Buffer.from(goJson(value), 'utf8');
 
 export function reportFailure(
-  { system }: ClusterContext,
+  { system }: ClusterView,
   assignment: Assignment,
   what: 'create' | 'update' | 'restore',
   error: ApiError,
@@ -75,13 +77,13 @@ export function reportFailure(
   system.publish(subjects[kind], jsonOf({ ...namesOf(assignment), ...result }));
 }
 
-export function reportUnused({ system }: ClusterContext, consumer: Assignment): void {
+export function reportUnused({ system }: ClusterView, consumer: Assignment): void {
   system.publish(subjects.delete, jsonOf({ ...namesOf(consumer), created: consumer.created }));
 }
 
 /** `consumer`: its `consumer`, `created`, `config` and `state`. */
 export function reportRestored(
-  { system }: ClusterContext,
+  { system }: ClusterView,
   stream: Assignment,
   consumer: object,
 ): void {
@@ -90,14 +92,14 @@ export function reportRestored(
 }
 
 export class MemberRequests implements ClusterPart {
-  private readonly cluster: ClusterContext;
+  private readonly cluster: ClusterView;
   private subs: Subscription[] = [];
   /** Every member reports; the client hears the first. */
   private readonly answered = new WeakSet<Assignment>();
   /** Members that could not make a stream. */
   private readonly failures = new WeakMap<AssignedGroup, number>();
 
-  constructor(cluster: ClusterContext) {
+  constructor(cluster: ClusterView) {
     this.cluster = cluster;
   }
 

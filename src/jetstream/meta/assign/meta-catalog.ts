@@ -21,9 +21,14 @@ import {
   proposeStreamUpdate,
 } from './assign-streams.ts';
 
+type ClusterView = Pick<
+  ClusterContext,
+  'js' | 'self' | 'meta' | 'assets' | 'peers' | 'infos' | 'changes'
+>;
+
 const gatherMs = 4000;
 
-export function metaCatalog(cluster: ClusterContext): Catalog {
+export function metaCatalog(cluster: ClusterView): Catalog {
   const listed = (one: Assignment, name: string): Listed => ({
     name,
     describe: () => describe(cluster, one, name),
@@ -54,7 +59,7 @@ export function metaCatalog(cluster: ClusterContext): Catalog {
 }
 
 async function describe(
-  cluster: ClusterContext,
+  cluster: ClusterView,
   assignment: Assignment,
   name: string,
 ): Promise<Description> {

@@ -13,19 +13,21 @@ import { consumerConfigOf, streamConfigOf } from '../../config/decode-config.ts'
 import type { ClusterContext } from '../cluster-context.ts';
 import type { Assignment } from '../group/assignment.ts';
 
+type ClusterView = Pick<ClusterContext, 'js' | 'meta' | 'infos'>;
+
 /** One that is younger may not be known on all routes yet; the answer to its assignment waits for that. */
 const settledAfterNs = 500_000_000n;
 const answerWithinMs = 250;
 
 /** No change of it is under way. */
-export function isSettled({ meta, js }: ClusterContext, known: Assignment): boolean {
+export function isSettled({ meta, js }: ClusterView, known: Assignment): boolean {
   const ageNs = js.host.clock.nowNs() - (parseRfc3339(known.created) ?? 0n);
   return meta.isApplied(known) && known.group.desired === undefined && ageNs > settledAfterNs;
 }
 
 /** Undefined: its leader does not answer, or has something else. Then it is to be assigned again. */
 export async function answerUnchanged(
-  { infos }: ClusterContext,
+  { infos }: ClusterView,
   known: Assignment,
 ): Promise<ApiAnswer | undefined> {
   const [config, toldConfig] =

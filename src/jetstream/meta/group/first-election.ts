@@ -8,16 +8,18 @@ import { raftTimes } from '../../../raft/rules.ts';
 import type { ClusterContext } from '../cluster-context.ts';
 import type { ClusterPart } from '../cluster-part.ts';
 
+type ClusterView = Pick<ClusterContext, 'js' | 'host' | 'meta'>;
+
 const lookEveryMs = 50;
 const campaignsMax = 4;
 
 export class FirstElection implements ClusterPart {
-  private readonly cluster: ClusterContext;
+  private readonly cluster: ClusterView;
   private readonly timer: Timer;
   private dueMs: number | undefined;
   private campaigns = 0;
 
-  constructor(cluster: ClusterContext) {
+  constructor(cluster: ClusterView) {
     this.cluster = cluster;
     this.timer = cluster.js.host.timers.every(lookEveryMs, () => this.look());
   }

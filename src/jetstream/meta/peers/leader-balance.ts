@@ -12,6 +12,8 @@ import type { ClusterPart, LocalAsset } from '../cluster-part.ts';
 import type { Assignment } from '../group/assignment.ts';
 import type { PeerTable } from '../place/peer-table.ts';
 
+type ClusterView = Pick<ClusterContext, 'js' | 'assets'>;
+
 export const balancing = {
   /** One that crashes again and again gets nothing. */
   afterMs: 30_000,
@@ -23,11 +25,11 @@ export const balancing = {
 } as const;
 
 export class LeaderBalance implements ClusterPart {
-  private readonly cluster: ClusterContext;
+  private readonly cluster: ClusterView;
   private readonly table: PeerTable;
   private readonly timers = new Map<PeerId, Timer>();
 
-  constructor(cluster: ClusterContext, table: PeerTable) {
+  constructor(cluster: ClusterView, table: PeerTable) {
     this.cluster = cluster;
     this.table = table;
   }

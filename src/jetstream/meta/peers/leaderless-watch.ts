@@ -8,17 +8,19 @@ import { labelOf } from '../group/assignment.ts';
 import { without } from '../place/peer-sets.ts';
 import type { ClusterAdvisories } from '../status/cluster-advisories.ts';
 
+type ClusterView = Pick<ClusterContext, 'js' | 'self' | 'meta'>;
+
 const lookMs = 1000;
 const tellAgainMs = 20_000;
 
 export class LeaderlessWatch implements ClusterPart {
-  private readonly cluster: ClusterContext;
+  private readonly cluster: ClusterView;
   private readonly advisories: ClusterAdvisories;
   /** With when it is told that they have no quorum. */
   private readonly leaderless = new Map<LocalAsset, number>();
   private timer: Timer | undefined;
 
-  constructor(cluster: ClusterContext, advisories: ClusterAdvisories) {
+  constructor(cluster: ClusterView, advisories: ClusterAdvisories) {
     this.cluster = cluster;
     this.advisories = advisories;
   }

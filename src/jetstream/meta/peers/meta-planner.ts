@@ -18,14 +18,16 @@ import { PeerLoads } from '../place/peer-loads.ts';
 import type { PeerTable } from '../place/peer-table.ts';
 import type { Planner } from '../place/place-group.ts';
 
+type ClusterView = Pick<ClusterContext, 'js' | 'name' | 'meta'>;
+
 export class MetaPlanner implements Planner, ClusterPart {
   readonly random: Random;
-  private readonly cluster: ClusterContext;
+  private readonly cluster: ClusterView;
   private readonly table: PeerTable;
   private readonly ids: Nuid;
   private loads: PeerLoads | undefined;
 
-  constructor(cluster: ClusterContext, table: PeerTable) {
+  constructor(cluster: ClusterView, table: PeerTable) {
     this.cluster = cluster;
     this.table = table;
     this.random = cluster.js.host.random;

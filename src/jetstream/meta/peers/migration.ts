@@ -25,12 +25,14 @@ import { type ChangeStatus, nextStep, type Standing, type Step } from './next-st
 import { encodeReport, reportSubjects } from './progress-report.ts';
 import { StreamCopies } from './stream-copies.ts';
 
+type ClusterView = Pick<ClusterContext, 'js' | 'self' | 'system' | 'meta' | 'questions'>;
+
 const pauseMs = { min: 20, max: 500 } as const;
 
 export class Migration {
   readonly raft: RaftGroup;
   status: ChangeStatus | undefined;
-  private readonly cluster: ClusterContext;
+  private readonly cluster: ClusterView;
   private readonly table: PeerTable;
   private readonly asset: LocalAsset;
   private readonly copies: StreamCopies;
@@ -40,7 +42,7 @@ export class Migration {
   private isBusy = false;
   private isStopped = false;
 
-  constructor(cluster: ClusterContext, table: PeerTable, asset: LocalAsset, raft: RaftGroup) {
+  constructor(cluster: ClusterView, table: PeerTable, asset: LocalAsset, raft: RaftGroup) {
     this.cluster = cluster;
     this.table = table;
     this.asset = asset;

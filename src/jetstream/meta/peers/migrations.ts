@@ -5,12 +5,14 @@ import type { PeerTable } from '../place/peer-table.ts';
 import { isChanging, Migration } from './migration.ts';
 import type { ChangeStatus } from './next-step.ts';
 
+type ClusterView = Pick<ClusterContext, 'js' | 'self' | 'system' | 'meta' | 'questions'>;
+
 export class Migrations implements ClusterPart {
-  private readonly cluster: ClusterContext;
+  private readonly cluster: ClusterView;
   private readonly table: PeerTable;
   private readonly running = new Map<LocalAsset, Migration>();
 
-  constructor(cluster: ClusterContext, table: PeerTable) {
+  constructor(cluster: ClusterView, table: PeerTable) {
     this.cluster = cluster;
     this.table = table;
   }

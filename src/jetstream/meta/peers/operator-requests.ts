@@ -15,12 +15,14 @@ import type { ClusterPart } from '../cluster-part.ts';
 import { accountOf } from '../group/assignment.ts';
 import type { OperatorApi } from './operator-apis.ts';
 
+type ClusterView = Pick<ClusterContext, 'js' | 'system' | 'answers' | 'isStopped'>;
+
 export class OperatorRequests implements ClusterPart {
-  private readonly cluster: ClusterContext;
+  private readonly cluster: ClusterView;
   private readonly apis: readonly OperatorApi[];
   private ofLeader: Subscription[] = [];
 
-  constructor(cluster: ClusterContext, apis: readonly OperatorApi[]) {
+  constructor(cluster: ClusterView, apis: readonly OperatorApi[]) {
     this.cluster = cluster;
     this.apis = apis;
     for (const api of apis) if (api.isForAll) this.listen(api);

@@ -20,8 +20,10 @@ import {
 } from './replace-peers.ts';
 import { stepDown } from './step-down.ts';
 
+type ClusterView = Pick<ClusterContext, 'js' | 'name' | 'meta' | 'changes'>;
+
 export interface PeerParts {
-  readonly cluster: ClusterContext;
+  readonly cluster: ClusterView;
   readonly table: PeerTable;
   readonly planner: Planner;
 }

@@ -12,16 +12,18 @@ import { decodeReport, reportSubjects } from './progress-report.ts';
 import { recordConsumerProgress, recordStreamProgress } from './record-progress.ts';
 import { healStream, isStranded, replaceInStream, withConsumers } from './replace-peers.ts';
 
+type ClusterView = Pick<ClusterContext, 'js' | 'system' | 'meta'>;
+
 /** Servers that come together are heard before one of them gets everything. */
 const healAfterMs = 250;
 
 export class Reassignments implements ClusterPart {
-  private readonly cluster: ClusterContext;
+  private readonly cluster: ClusterView;
   private readonly planner: Planner;
   private subs: Subscription[] = [];
   private timer: Timer | undefined;
 
-  constructor(cluster: ClusterContext, planner: Planner) {
+  constructor(cluster: ClusterView, planner: Planner) {
     this.cluster = cluster;
     this.planner = planner;
   }

@@ -15,18 +15,23 @@ import { adviseSystem } from '../status/cluster-advisories.ts';
 import type { Reassignments } from './reassignments.ts';
 import { isNeeded, isPresent } from './replace-peers.ts';
 
+type ClusterView = Pick<
+  ClusterContext,
+  'js' | 'name' | 'self' | 'meta' | 'delays' | 'changes' | 'leave'
+>;
+
 /** Clients wait 5 s for an answer. */
 const moving = { looks: 16, apartMs: 250 } as const;
 const commitMs = 10_000;
 
 export class ServerRemoval implements ClusterPart {
-  private readonly cluster: ClusterContext;
+  private readonly cluster: ClusterView;
   private readonly planner: Planner;
   private readonly reassignments: Reassignments;
   private leaving: PeerId | undefined;
   private isRemoved = false;
 
-  constructor(cluster: ClusterContext, planner: Planner, reassignments: Reassignments) {
+  constructor(cluster: ClusterView, planner: Planner, reassignments: Reassignments) {
     this.cluster = cluster;
     this.planner = planner;
     this.reassignments = reassignments;

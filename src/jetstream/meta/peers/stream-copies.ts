@@ -10,18 +10,20 @@ import type { ClusterContext } from '../cluster-context.ts';
 import type { Peers } from '../place/peer-sets.ts';
 import { decodeStoreEnd, storeEndQuestion } from '../store-end.ts';
 
+type ClusterView = Pick<ClusterContext, 'js' | 'self' | 'questions'>;
+
 const answerMs = 1000;
 /** Who has got no further for so long is not waited for. */
 const stalledMs = 6000;
 
 export class StreamCopies {
-  private readonly cluster: ClusterContext;
+  private readonly cluster: ClusterView;
   private readonly stream: Stream;
   /** Where the own store ended when each was first asked, where its store ends, and since when. */
   private readonly told = new Map<PeerId, { wanted: number; last: number; movedMs: number }>();
   private isAsking = false;
 
-  constructor(cluster: ClusterContext, stream: Stream) {
+  constructor(cluster: ClusterView, stream: Stream) {
     this.cluster = cluster;
     this.stream = stream;
   }

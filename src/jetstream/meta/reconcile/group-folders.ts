@@ -8,13 +8,13 @@ import type { Logger } from '../../../platform/logger.ts';
 import { namesIn, removeTree } from '../../../platform/read-if-there.ts';
 import { metaGroupName } from '../../replication/driver/raft-groups.ts';
 import type { Quarantine } from './quarantine.ts';
-import type { ClusterView } from './run.ts';
+import type { ClusterKnowledge } from './run.ts';
 
 export interface GroupFoldersParts {
   readonly disk: Disk;
   readonly logger: Logger;
   readonly quarantine: Quarantine;
-  readonly view: ClusterView;
+  readonly view: ClusterKnowledge;
   readonly storeDir: string;
   /** Of all groups, below `storeDir`. */
   readonly path: string;

@@ -30,7 +30,7 @@ export interface Steps<A extends Assignment> {
 }
 
 /** What this server knows of its cluster. */
-export interface ClusterView {
+export interface ClusterKnowledge {
   readonly self: string;
   /** The assignments are not those of the past, and the server is not stopping. */
   mayAct(): boolean;
@@ -47,7 +47,7 @@ export type Outcome = 'done' | 'waiting' | 'interrupted';
 /** Rejects with the reason for which the stream or consumer is offline. */
 export async function reconcile<A extends Assignment>(
   steps: Steps<A>,
-  view: ClusterView,
+  view: ClusterKnowledge,
 ): Promise<Outcome> {
   let asked: { of: A; runsElsewhere: boolean } | undefined;
   for (;;) {
@@ -85,7 +85,7 @@ export async function reconcile<A extends Assignment>(
 function factsOf<A extends Assignment>(
   { kind, history, scope }: Steps<A>,
   assignment: A | undefined,
-  view: ClusterView,
+  view: ClusterKnowledge,
 ): Omit<Facts, 'stored' | 'runsElsewhere'> {
   return {
     kind,
@@ -97,7 +97,7 @@ function factsOf<A extends Assignment>(
   };
 }
 
-function assignedOf(assignment: Assignment, view: ClusterView): Assigned {
+function assignedOf(assignment: Assignment, view: ClusterKnowledge): Assigned {
   const { group } = assignment;
   return {
     id: idOf(assignment),

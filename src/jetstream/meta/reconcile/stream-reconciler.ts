@@ -17,7 +17,7 @@ import type { Assignment, ConsumerAssignment, StreamAssignment } from '../group/
 import { ConsumerSteps } from './consumer-steps.ts';
 import type { GroupFolders } from './group-folders.ts';
 import type { Quarantine } from './quarantine.ts';
-import { type ClusterView, reconcile, type Steps } from './run.ts';
+import { type ClusterKnowledge, reconcile, type Steps } from './run.ts';
 import { StreamSteps } from './stream-steps.ts';
 import { UnservedSteps } from './unserved-steps.ts';
 
@@ -27,7 +27,7 @@ const retryMs = { first: 1000, most: 30_000 } as const;
 /** What the reconcilers of a server share. */
 export interface ReconcilerParts {
   readonly cluster: ClusterContext;
-  readonly view: ClusterView;
+  readonly view: ClusterKnowledge;
   readonly quarantine: Quarantine;
   readonly groupFolders: GroupFolders;
   /** Streams of which every assigned consumer is open here. */

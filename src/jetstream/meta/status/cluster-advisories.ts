@@ -8,6 +8,8 @@ import type { ClusterContext } from '../cluster-context.ts';
 import type { ClusterPart, LocalAsset } from '../cluster-part.ts';
 import type { ClusterInfos, PeerInfo } from './cluster-info.ts';
 
+type ClusterView = Pick<ClusterContext, 'js' | 'name' | 'self' | 'meta'>;
+
 const subjectPrefix = '$JS.EVENT.ADVISORY.';
 const typePrefix = 'io.nats.jetstream.advisory.v1.';
 
@@ -21,10 +23,10 @@ export function adviseSystem(js: JetStream, subject: string, type: string, membe
 }
 
 export class ClusterAdvisories implements ClusterPart {
-  private readonly cluster: ClusterContext;
+  private readonly cluster: ClusterView;
   private readonly infos: ClusterInfos;
 
-  constructor(cluster: ClusterContext, infos: ClusterInfos) {
+  constructor(cluster: ClusterView, infos: ClusterInfos) {
     this.cluster = cluster;
     this.infos = infos;
   }

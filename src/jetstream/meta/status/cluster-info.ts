@@ -17,6 +17,8 @@ import {
 import { among, involvedPeers, type Peers, union, without } from '../place/peer-sets.ts';
 import type { PeerTable } from '../place/peer-table.ts';
 
+type ClusterView = Pick<ClusterContext, 'js' | 'name' | 'self' | 'meta' | 'assets'>;
+
 export interface PeerInfo {
   name: string;
   current: boolean;
@@ -41,11 +43,11 @@ export interface ClusterInfo {
 }
 
 export class ClusterInfos {
-  private readonly cluster: ClusterContext;
+  private readonly cluster: ClusterView;
   private readonly table: PeerTable;
   private readonly elected = new WeakMap<RaftGroup, { electedMs: number; text: string }>();
 
-  constructor(cluster: ClusterContext, table: PeerTable) {
+  constructor(cluster: ClusterView, table: PeerTable) {
     this.cluster = cluster;
     this.table = table;
   }

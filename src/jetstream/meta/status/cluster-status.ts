@@ -10,17 +10,22 @@ import { holdersOf, without } from '../place/peer-sets.ts';
 import type { PeerTable } from '../place/peer-table.ts';
 import type { ClusterInfos } from './cluster-info.ts';
 
+type ClusterView = Pick<
+  ClusterContext,
+  'js' | 'name' | 'self' | 'system' | 'groups' | 'meta' | 'assets'
+>;
+
 /** Go's zero time. */
 const never = '0001-01-01T00:00:00Z';
 /** What was assigned a moment ago need not run yet. */
 const startingMs = 5000;
 
 export class ClusterStatus {
-  private readonly cluster: ClusterContext;
+  private readonly cluster: ClusterView;
   private readonly table: PeerTable;
   private readonly infos: ClusterInfos;
 
-  constructor(cluster: ClusterContext, table: PeerTable, infos: ClusterInfos) {
+  constructor(cluster: ClusterView, table: PeerTable, infos: ClusterInfos) {
     this.cluster = cluster;
     this.table = table;
     this.infos = infos;

@@ -32,6 +32,11 @@ import {
   noRequest,
 } from './direct-request.ts';
 
+type StreamView = Pick<
+  StreamContext,
+  'account' | 'host' | 'name' | 'config' | 'store' | 'replica' | 'closed'
+>;
+
 export const directGroup = '_sys_';
 /** Requests of one stream that wait for the disk; beyond it they are dropped, as under a lost message. */
 export const waitingMax = 10_000;
@@ -55,14 +60,14 @@ function status(text: string): Buffer {
 const none = Buffer.alloc(0);
 
 export class DirectGet implements StreamPart {
-  readonly stream: StreamContext;
+  readonly stream: StreamView;
   private readonly subs: Subscription[] = [];
   private listening = '';
   private readonly msg = new StoredMsg();
   private waiting = 0;
   private isStarted = false;
 
-  constructor(stream: StreamContext) {
+  constructor(stream: StreamView) {
     this.stream = stream;
   }
 

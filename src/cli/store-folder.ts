@@ -1,8 +1,8 @@
 /** What `tnatsd store` does with the quarantine of a store, and with streams that leave their cluster. */
 import { basename, dirname } from 'node:path';
 import { isAssetName } from '../jetstream/config/asset-names.ts';
-import { moveTree } from '../jetstream/meta/reconcile/move-tree.ts';
-import { detach, orphanPlace, orphansFolder } from '../jetstream/meta/reconcile/quarantine.ts';
+import { moveTree } from '../jetstream/replication/move-tree.ts';
+import { detach, orphanPlace, orphansFolder } from '../jetstream/replication/quarantine.ts';
 import type { Disk } from '../platform/disk.ts';
 import { silentLogger } from '../platform/logger.ts';
 import type { Platform } from '../platform/platform.ts';

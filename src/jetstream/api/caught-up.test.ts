@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { Buffer } from 'node:buffer';
 import { test } from 'node:test';
-import { ApiWorld } from './api-world.ts';
+import { ApiWorld } from '../test-support/api-world.ts';
 
 /** A work queue with a consumer that has three messages to acknowledge; resolves with where. */
 async function delivered(world: ApiWorld): Promise<string[]> {

@@ -1,7 +1,7 @@
 /** Streams that are made side by side, by clients that do not wait for each other. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ApiWorld } from './api-world.ts';
+import { ApiWorld } from '../test-support/api-world.ts';
 
 const create = (world: ApiWorld, name: string, more: object = {}) =>
   world.ask(`STREAM.CREATE.${name}`, { name, subjects: [`${name}.>`], ...more });

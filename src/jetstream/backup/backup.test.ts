@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 
 import { encodeS2Stream } from '../../codec/s2-stream.ts';
-import { type Answer, ApiWorld } from '../api/api-world.ts';
-import { backUp, begin, fill, restore } from './backup-testing.ts';
+import { type Answer, ApiWorld } from '../test-support/api-world.ts';
+import { backUp, begin, fill, restore } from '../test-support/backup-testing.ts';
 
 declare const __PROJECT_ROOT__: string;
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { nameHash } from '../../base/name-hash.ts';
-import { ConsumerWorld, FakeConsumerStore } from './consumer-world.ts';
+import { ConsumerWorld, FakeConsumerStore } from '../test-support/consumer-world.ts';
 
 async function world(more = {}, stream = {}) {
   const w = new ConsumerWorld();

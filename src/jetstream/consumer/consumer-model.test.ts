@@ -7,7 +7,7 @@ import test from 'node:test';
 import fc from 'fast-check';
 import { matchesSubject } from '../../subject/match.ts';
 import type { Consumer } from './consumer.ts';
-import { ConsumerWorld, type Got } from './consumer-world.ts';
+import { ConsumerWorld, type Got } from '../test-support/consumer-world.ts';
 
 const subjects = ['a.1', 'a.2', 'b.1', 'c'];
 const ackWaitMs = 1000;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ApiWorld } from '../api/api-world.ts';
+import { ApiWorld } from '../test-support/api-world.ts';
 import { recoverAccount } from '../local/recover-account.ts';
 
 test('the next account of a name begins when everything of the one before has ended', () =>

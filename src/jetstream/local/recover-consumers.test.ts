@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Answer, ApiWorld } from '../api/api-world.ts';
+import { type Answer, ApiWorld } from '../test-support/api-world.ts';
 
 const explicit = { ack_policy: 'explicit' };
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { unlimitedAccountJetStream } from '../../options/account-jetstream-block.ts';
 import type { AccountJetStreamOptions } from '../../options/types.ts';
-import { ApiWorld } from '../api/api-world.ts';
+import { ApiWorld } from '../test-support/api-world.ts';
 import { streamConfigOf } from '../config/decode-config.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
 import { ApiError } from '../errors/api-error.ts';

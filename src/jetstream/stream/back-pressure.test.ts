@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Connection } from '../../connection/connection.ts';
 import { buildMsg } from '../../deliver/build-msg.ts';
-import { IngestFixture, plainConfig } from './ingest-fixture.ts';
+import { IngestFixture, plainConfig } from '../test-support/ingest-fixture.ts';
 
 test('publishers pause while much waits for the disk', async () => {
   const f = new IngestFixture();

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ApiWorld } from '../api/api-world.ts';
+import { ApiWorld } from '../test-support/api-world.ts';
 
 test('a message that is to stay for centuries stays', () =>
   new ApiWorld().run(async (world) => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { IngestFixture } from './ingest-fixture.ts';
+import { IngestFixture } from '../test-support/ingest-fixture.ts';
 
 /** What a publisher may do in one step; `turn` lets the loop go on, `fail` makes the next commit fail. */
 type Step =

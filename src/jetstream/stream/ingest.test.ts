@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { errorText, IngestFixture } from './ingest-fixture.ts';
+import { errorText, IngestFixture } from '../test-support/ingest-fixture.ts';
 
 test('a message is acknowledged once it is committed, in order', async () => {
   const f = await IngestFixture.open();
@@ -25,7 +25,7 @@ test('messages of one turn get ascending times', async () => {
 test('a domain stands in the acknowledgement', async () => {
   const f = new IngestFixture();
   f.options.jetstream.domain = 'hub';
-  const { plainConfig } = await import('./ingest-fixture.ts');
+  const { plainConfig } = await import('../test-support/ingest-fixture.ts');
   await f.openStream(plainConfig());
   assert.equal(await f.ask('s.x'), '{"stream":"S","domain":"hub","seq":1}');
 });
@@ -174,7 +174,7 @@ test('a sealed stream refuses', async () => {
 test('too much that waits is refused at once', async () => {
   const f = new IngestFixture();
   f.options.jetstream.streamMaxBufferedMsgs = 2;
-  const { plainConfig } = await import('./ingest-fixture.ts');
+  const { plainConfig } = await import('../test-support/ingest-fixture.ts');
   await f.openStream(plainConfig());
   const replies = [f.send('s.x'), f.send('s.x'), f.send('s.x')];
   await f.settle();

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { errorText, IngestFixture } from './ingest-fixture.ts';
+import { errorText, IngestFixture } from '../test-support/ingest-fixture.ts';
 
 interface Warming {
   resolve(): void;
@@ -88,7 +88,7 @@ test('a batch waits for a cold read with all its messages', async () => {
 test('what waits is bounded', async () => {
   const f = new IngestFixture();
   f.options.jetstream.streamMaxBufferedMsgs = 2;
-  const { plainConfig } = await import('./ingest-fixture.ts');
+  const { plainConfig } = await import('../test-support/ingest-fixture.ts');
   await f.openStream(plainConfig({ allow_msg_counter: true }));
   await f.ask('s.a', '', add(5));
   makeCold(f);

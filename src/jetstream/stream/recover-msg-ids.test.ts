@@ -1,7 +1,7 @@
 /** Which message ids a stream still knows after a restart, and where it has them from. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ApiWorld } from '../api/api-world.ts';
+import { ApiWorld } from '../test-support/api-world.ts';
 
 const file = '/store/A/streams/S/msgids.db';
 const one = 'Nats-Msg-Id: one';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { errorText, headerOf, IngestFixture } from './ingest-fixture.ts';
+import { errorText, headerOf, IngestFixture } from '../test-support/ingest-fixture.ts';
 
 const schedules = { allow_msg_schedules: true, allow_rollup_hdrs: true, allow_msg_ttl: true };
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { ConsumerWorld } from '../consumer-world.ts';
+import { ConsumerWorld } from '../../test-support/consumer-world.ts';
 
 const ordered = {
   durable_name: '',

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { MemoryCommitter } from '../../../store/memory/memory-committer.ts';
-import { ConsumerWorld, FakeConsumerStore } from '../consumer-world.ts';
+import { ConsumerWorld, FakeConsumerStore } from '../../test-support/consumer-world.ts';
 
 const durable = {
   durable_name: 'C',

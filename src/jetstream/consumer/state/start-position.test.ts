@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { ConsumerConfig } from '../../config/consumer-config.ts';
-import { ConsumerWorld } from '../consumer-world.ts';
+import { ConsumerWorld } from '../../test-support/consumer-world.ts';
 
 async function delivered(more: Partial<ConsumerConfig>, before = true): Promise<string[]> {
   const w = new ConsumerWorld();

@@ -17,7 +17,7 @@ import type { AssignmentFollower, OpOrigin } from '../group/assignment-follower.
 import type { Assignments } from '../group/assignments.ts';
 import { isConfirmed, mayFollow } from '../group/meta-state.ts';
 import { GroupFolders } from '../reconcile/group-folders.ts';
-import { Quarantine } from '../reconcile/quarantine.ts';
+import { Quarantine } from '../../replication/quarantine.ts';
 import type { ClusterKnowledge } from '../reconcile/run.ts';
 import { type ReconcilerParts, StreamReconciler } from '../reconcile/stream-reconciler.ts';
 import { isOffline } from '../who-answers.ts';

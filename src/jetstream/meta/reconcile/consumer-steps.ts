@@ -17,7 +17,7 @@ import type { Stored } from './facts.ts';
 import type { GroupFolders } from './group-folders.ts';
 import type { History } from './history.ts';
 import type { Deletion } from './plan.ts';
-import type { Quarantine } from './quarantine.ts';
+import type { Quarantine } from '../../replication/quarantine.ts';
 import type { Steps } from './run.ts';
 
 export interface ConsumerStepsParts {

@@ -7,7 +7,7 @@ import type { Disk } from '../../../platform/disk.ts';
 import type { Logger } from '../../../platform/logger.ts';
 import { namesIn, removeTree } from '../../../platform/read-if-there.ts';
 import { metaGroupName } from '../../replication/driver/raft-groups.ts';
-import type { Quarantine } from './quarantine.ts';
+import type { Quarantine } from '../../replication/quarantine.ts';
 import type { ClusterKnowledge } from './run.ts';
 
 export interface GroupFoldersParts {

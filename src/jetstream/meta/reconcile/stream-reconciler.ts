@@ -16,7 +16,7 @@ import { idOf, isSameId } from '../group/asset-id.ts';
 import type { Assignment, ConsumerAssignment, StreamAssignment } from '../group/assignment.ts';
 import { ConsumerSteps } from './consumer-steps.ts';
 import type { GroupFolders } from './group-folders.ts';
-import type { Quarantine } from './quarantine.ts';
+import type { Quarantine } from '../../replication/quarantine.ts';
 import { type ClusterKnowledge, reconcile, type Steps } from './run.ts';
 import { StreamSteps } from './stream-steps.ts';
 import { UnservedSteps } from './unserved-steps.ts';

@@ -13,7 +13,7 @@ import type { AssetSlot } from '../assets/asset-slot.ts';
 import type { StreamAssignment } from '../group/assignment.ts';
 import type { Stored } from './facts.ts';
 import type { History } from './history.ts';
-import type { Quarantine } from './quarantine.ts';
+import type { Quarantine } from '../../replication/quarantine.ts';
 import type { Steps } from './run.ts';
 
 export interface UnservedStepsParts {

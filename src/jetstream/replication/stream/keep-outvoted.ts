@@ -4,7 +4,7 @@ import { readIfThere } from '../../../platform/read-if-there.ts';
 import { replaceFile } from '../../../platform/replace-file.ts';
 import { type FileStoreParts, filePermissions } from '../../../store/file/store-parts.ts';
 import { storeNames } from '../../../store/format/meta-files.ts';
-import { detach, Quarantine, type QuarantineParts } from '../../meta/reconcile/quarantine.ts';
+import { detach, Quarantine, type QuarantineParts } from '../quarantine.ts';
 
 /** The store is closed. Resolves with where they are; undefined: there are none. */
 export async function keepOutvoted(

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { errorText, IngestFixture, type Reply } from '../ingest-fixture.ts';
+import { errorText, IngestFixture, type Reply } from '../../test-support/ingest-fixture.ts';
 import { FastReplies } from './fast-reply.ts';
 import { atomicBytesMax, openBatches } from './open-batches.ts';
 

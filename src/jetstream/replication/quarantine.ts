@@ -3,17 +3,17 @@
  * speaks and no tombstone, go to `<store>.quarantine/strays/<time>/`, from where `tnatsd store` brings them back.
  * nats-server deletes them, and so all streams when the meta group has lost its state.
  */
-import { inLanes } from '../../../base/in-lanes.ts';
-import { rfc3339 } from '../../../base/rfc3339.ts';
-import type { Clock } from '../../../platform/clock.ts';
-import type { Disk } from '../../../platform/disk.ts';
-import type { Logger } from '../../../platform/logger.ts';
-import { removeTree } from '../../../platform/read-if-there.ts';
-import { replaceFile } from '../../../platform/replace-file.ts';
-import type { Committer } from '../../../store/committer.ts';
-import { leaveDirectory } from '../../../store/file/removal.ts';
-import { filePermissions } from '../../../store/file/store-parts.ts';
-import { encodeOwner, ownerFileName } from '../../context/owner-file.ts';
+import { inLanes } from '../../base/in-lanes.ts';
+import { rfc3339 } from '../../base/rfc3339.ts';
+import type { Clock } from '../../platform/clock.ts';
+import type { Disk } from '../../platform/disk.ts';
+import type { Logger } from '../../platform/logger.ts';
+import { removeTree } from '../../platform/read-if-there.ts';
+import { replaceFile } from '../../platform/replace-file.ts';
+import type { Committer } from '../../store/committer.ts';
+import { leaveDirectory } from '../../store/file/removal.ts';
+import { filePermissions } from '../../store/file/store-parts.ts';
+import { encodeOwner, ownerFileName } from '../context/owner-file.ts';
 import { copyTree, moveTree } from './move-tree.ts';
 
 export const orphansFolder = 'strays';

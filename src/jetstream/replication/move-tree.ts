@@ -1,10 +1,10 @@
 /** Folders that go into quarantine or come out of it, which may be on another file system. */
 import { basename, dirname } from 'node:path';
-import type { Disk } from '../../../platform/disk.ts';
-import { removeTree } from '../../../platform/read-if-there.ts';
-import { makeDirectory, replaceFile } from '../../../platform/replace-file.ts';
-import { directoryPermissions, filePermissions } from '../../../store/file/store-parts.ts';
-import { storeNames } from '../../../store/format/meta-files.ts';
+import type { Disk } from '../../platform/disk.ts';
+import { removeTree } from '../../platform/read-if-there.ts';
+import { makeDirectory, replaceFile } from '../../platform/replace-file.ts';
+import { directoryPermissions, filePermissions } from '../../store/file/store-parts.ts';
+import { storeNames } from '../../store/format/meta-files.ts';
 
 /** After a crash the folder is whole in at least one of the two places, and a start removes a part that is left. */
 export async function moveTree(disk: Disk, from: string, to: string): Promise<void> {

@@ -15,7 +15,7 @@ import type { JetStreamHost } from '../context/jetstream-host.ts';
 import { JetStream } from '../local/jetstream.ts';
 import type { JsAccount } from '../local/js-account.ts';
 import { recoverAccount } from '../local/recover-account.ts';
-import { ApiDispatch } from './dispatch.ts';
+import { ApiDispatch } from '../api/dispatch.ts';
 
 const target = { buffer: Buffer.alloc(128), headroom: 0, capacity: 64 };
 export const storeDirectory = '/store';

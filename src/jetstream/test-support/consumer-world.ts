@@ -22,8 +22,8 @@ import type { JetStreamHost } from '../context/jetstream-host.ts';
 import { JetStream } from '../local/jetstream.ts';
 import type { JsAccount } from '../local/js-account.ts';
 import { Stream, storeConfigOf } from '../local/stream.ts';
-import type { Consumer } from './consumer.ts';
-import { StreamConsumers } from './stream-consumers.ts';
+import type { Consumer } from '../consumer/consumer.ts';
+import { StreamConsumers } from '../consumer/stream-consumers.ts';
 
 const noPayload = Buffer.alloc(0);
 

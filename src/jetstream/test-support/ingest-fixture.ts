@@ -16,7 +16,7 @@ import { StreamConsumers } from '../consumer/stream-consumers.ts';
 import type { JetStreamHost } from '../context/jetstream-host.ts';
 import { JetStream } from '../local/jetstream.ts';
 import { Stream, storeConfigOf } from '../local/stream.ts';
-import { StreamIngest } from './ingest.ts';
+import { StreamIngest } from '../stream/ingest.ts';
 
 export interface Reply {
   readonly subject: string;

@@ -1,6 +1,6 @@
 /** For tests: backups by the API. */
 import assert from 'node:assert/strict';
-import type { Answer, ApiWorld } from '../api/api-world.ts';
+import type { Answer, ApiWorld } from './api-world.ts';
 
 /** A backup of S, as the chunks that came. */
 export async function backUp(world: ApiWorld, more: object = {}): Promise<Buffer> {

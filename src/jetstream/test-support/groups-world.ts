@@ -1,16 +1,16 @@
 /** Raft groups on simulated machines, for tests: one clock, a store for each server, and a network that can be cut. */
-import { type Logger, silentLogger } from '../../../platform/logger.ts';
-import { type SimPlatform, simPlatform } from '../../../platform/sim.ts';
-import { diskOfProcess, type ProcessDisk } from '../../../platform/sim-disk-of-process.ts';
-import type { AppendEntry } from '../../../raft/append-entry.ts';
-import { type Incoming, type Outgoing, targets } from '../../../raft/effects.ts';
-import { entryTypes } from '../../../raft/entry-list.ts';
-import { openCommitter } from '../../../store/commit/open-committer.ts';
-import type { Committer } from '../../../store/committer.ts';
-import type { RaftGroup } from './raft-group.ts';
-import { RaftGroups } from './raft-groups.ts';
-import type { GroupLink, RaftTransport } from './raft-transport.ts';
-import type { StateMachine } from './state-machine.ts';
+import { type Logger, silentLogger } from '../../platform/logger.ts';
+import { type SimPlatform, simPlatform } from '../../platform/sim.ts';
+import { diskOfProcess, type ProcessDisk } from '../../platform/sim-disk-of-process.ts';
+import type { AppendEntry } from '../../raft/append-entry.ts';
+import { type Incoming, type Outgoing, targets } from '../../raft/effects.ts';
+import { entryTypes } from '../../raft/entry-list.ts';
+import { openCommitter } from '../../store/commit/open-committer.ts';
+import type { Committer } from '../../store/committer.ts';
+import type { RaftGroup } from '../replication/driver/raft-group.ts';
+import { RaftGroups } from '../replication/driver/raft-groups.ts';
+import type { GroupLink, RaftTransport } from '../replication/driver/raft-transport.ts';
+import type { StateMachine } from '../replication/driver/state-machine.ts';
 
 const target = { buffer: Buffer.alloc(128), headroom: 0, capacity: 64 };
 

@@ -1,7 +1,10 @@
-// Enforces the layers of ARCHITECTURE.md and the determinism rule: a folder of src/ imports only
-// from folders with a lower number, and only platform/ and transport/ touch the real world.
+// Enforces the layers of ARCHITECTURE.md and the determinism rule: a folder of src/ imports only from folders with a lower
+// number, and so does one of src/jetstream/; import cycles are small; the product imports nothing that is there for tests; and
+// only platform/ and transport/ touch the real world. Imports of types count like all others.
+//
+//   node scripts/check-layers.mjs [folder in place of src/]
 import { readdirSync, readFileSync, statSync } from 'node:fs';
-import { dirname, join, relative, resolve } from 'node:path';
+import { join, posix, relative, resolve } from 'node:path';
 import { root } from './setup.mjs';
 
 const layers = {
@@ -29,6 +32,23 @@ const layers = {
   cli: 12,
   dashboard: 12,
 };
+/** The longest name that fits counts. */
+const jetStreamLayers = {
+  errors: 0,
+  config: 1,
+  'consumer/state': 2,
+  context: 2,
+  stream: 3,
+  consumer: 4,
+  sourcing: 4,
+  local: 5,
+  backup: 6,
+  api: 7,
+  'replication/driver': 8,
+  replication: 9,
+  meta: 10,
+};
+const cycleFilesMax = 10;
 const real = new Set(['platform', 'transport', 'cli', 'dashboard']);
 const realModules =
   /^(node:)?(net|tls|dns|http|https|http2|fs|worker_threads|child_process|timers|perf_hooks|dgram|os)(\/|$)/;
@@ -37,7 +57,8 @@ const realGlobals =
 /** They hold 2^31-1 ms at most and fire at once beyond that, with delays that people configure. */
 const nodeTimers = /(?<!\.)\b(setTimeout|setInterval)\(|AbortSignal\.timeout\(/;
 
-const problems = [];
+const importPattern = /(?:from|import)\s*\(?['"]([^'"]+)['"]/;
+
 function* walk(dir) {
   for (const name of readdirSync(dir)) {
     const path = join(dir, name);
@@ -45,36 +66,94 @@ function* walk(dir) {
     else if (/\.tsx?$/.test(name) && !name.endsWith('.d.ts')) yield path;
   }
 }
-const src = join(root, 'src');
-for (const file of walk(src)) {
-  const folder = relative(src, file).split('/')[0];
-  const layer = layers[folder] ?? 99;
-  const test = file.endsWith('.test.ts');
-  const lines = readFileSync(file, 'utf8').split('\n');
-  lines.forEach((line, i) => {
-    const where = `${relative(root, file)}:${i + 1}`;
-    const spec = /(?:from|import)\s*\(?['"]([^'"]+)['"]/.exec(line)?.[1];
-    if (spec?.startsWith('.') || spec?.startsWith('worker:.')) {
-      const target = relative(src, resolve(dirname(file), spec.replace(/^worker:/, '')));
-      const targetFolder = target.split('/')[0];
-      const targetLayer = layers[targetFolder] ?? 99;
-      // Files of src/ itself (the library's entries) may import anything.
-      if (targetFolder !== folder && targetLayer >= layer && !test && layer < 99)
-        problems.push(
-          `${where}: ${folder} (${layer}) may not import ${targetFolder} (${targetLayer})`,
-        );
-    } else if (spec && !test && !real.has(folder) && layer < 99 && realModules.test(spec)) {
-      if (!line.startsWith('import type'))
-        problems.push(`${where}: ${spec} belongs to platform/ or transport/`);
-    }
-    const code = line.replace(/\/\/.*$|^\s*\*.*$/, '');
-    if (!test && !real.has(folder) && layer < 99 && realGlobals.test(code))
-      problems.push(`${where}: take the clock, timers and randomness from platform/`);
-    // The dashboard runs in a browser.
-    if (!test && folder !== 'platform' && folder !== 'dashboard' && nodeTimers.test(code))
-      problems.push(`${where}: Node's timers overflow; take those of platform/node-timers.ts`);
-  });
+
+const isForTests = (file) => /\.test\.ts$|(^|\/)test-support\/|^platform\/sim\//.test(file);
+const topOf = (file) => file.split('/')[0];
+
+/** Undefined: it lies in no layer. */
+function jetStreamPartOf(file) {
+  return Object.keys(jetStreamLayers)
+    .filter((part) => file.startsWith(`jetstream/${part}/`))
+    .sort((a, b) => b.length - a.length)[0];
 }
-for (const problem of problems) console.error(problem);
-if (problems.length > 0) process.exit(1);
-console.log('layers: ok');
+
+/** Why `file` may not import `target`; undefined: it may. */
+function importError(file, target) {
+  if (isForTests(target)) return `${target} is for tests only`;
+  // Files of src/ itself (the library's entries) may import anything.
+  if (!file.includes('/')) return undefined;
+  const isInside = topOf(file) === 'jetstream' && topOf(target) === 'jetstream';
+  const table = isInside ? jetStreamLayers : layers;
+  const [from, to] = [file, target].map(isInside ? jetStreamPartOf : topOf);
+  if (from === to || table[to] < table[from]) return undefined;
+  return `${from} (${table[from]}) may not import ${to ?? target} (${table[to] ?? 'no layer'})`;
+}
+
+/** Why this line may not stand in `file`. */
+function* determinismErrors(file, line, spec) {
+  const folder = topOf(file);
+  const isPure = file.includes('/') && !real.has(folder);
+  const code = line.replace(/\/\/.*$|^\s*\*.*$/, '');
+  if (isPure && realModules.test(spec ?? '') && !line.startsWith('import type'))
+    yield `${spec} belongs to platform/ or transport/`;
+  if (isPure && realGlobals.test(code))
+    yield 'take the clock, timers and randomness from platform/';
+  // The dashboard runs in a browser.
+  if (folder !== 'platform' && folder !== 'dashboard' && nodeTimers.test(code))
+    yield "Node's timers overflow; take those of platform/node-timers.ts";
+}
+
+/** The sets of files that all import each other, directly or not (Tarjan's algorithm). */
+function cyclesOf(imports) {
+  const order = new Map();
+  const open = [];
+  const cycles = [];
+  const visit = (file) => {
+    const own = order.size;
+    let lowest = own;
+    order.set(file, own);
+    const at = open.push(file) - 1;
+    for (const target of imports.get(file) ?? []) {
+      if (!order.has(target)) lowest = Math.min(lowest, visit(target));
+      else if (open.includes(target)) lowest = Math.min(lowest, order.get(target));
+    }
+    if (lowest === own) cycles.push(open.splice(at));
+    return lowest;
+  };
+  for (const file of imports.keys()) if (!order.has(file)) visit(file);
+  return cycles;
+}
+
+const src = resolve(process.argv[2] ?? join(root, 'src'));
+const errors = [];
+const imports = new Map();
+for (const path of walk(src)) {
+  const file = relative(src, path).replaceAll('\\', '/');
+  if (file.endsWith('.test.ts')) continue;
+  const isProduct = !isForTests(file);
+  const hasLayer = topOf(file) === 'jetstream' ? jetStreamPartOf(file) : topOf(file) in layers;
+  if (isProduct && file.includes('/') && !hasLayer) errors.push(`src/${file}: lies in no layer`);
+  imports.set(file, []);
+  for (const [i, line] of readFileSync(path, 'utf8').split('\n').entries()) {
+    const spec = importPattern.exec(line)?.[1].replace(/^worker:/, '');
+    const found = [...determinismErrors(file, line, spec)];
+    if (isProduct && spec?.startsWith('.')) {
+      const target = posix.join(posix.dirname(file), spec);
+      imports.get(file).push(target);
+      found.push(importError(file, target));
+    }
+    for (const error of found) if (error) errors.push(`src/${file}:${i + 1}: ${error}`);
+  }
+}
+const cycles = cyclesOf(imports);
+for (const cycle of cycles) {
+  if (cycle.length > cycleFilesMax)
+    errors.push(
+      `${cycle.length} files import each other, and ${cycleFilesMax} may: ${cycle.sort().join(' ')}`,
+    );
+}
+for (const error of errors) console.error(error);
+if (errors.length > 0) process.exit(1);
+console.log(
+  `layers: ok, the largest cycle has ${Math.max(...cycles.map(({ length }) => length))} files`,
+);

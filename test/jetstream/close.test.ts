@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ApiWorld } from '../../src/jetstream/api/api-world.ts';
+import { ApiWorld } from '../../src/jetstream/test-support/api-world.ts';
 
 test('a stream that cannot write its last messages keeps nothing else from closing', () =>
   new ApiWorld(3).run(async (world) => {

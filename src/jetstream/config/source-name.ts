@@ -1,15 +1,6 @@
-/**
- * How a source is called, in `Nats-Stream-Source` headers, sources.db and consumer names.
- *
- * The header: `<name> <sequence> <filter> <destination> <original subject>[ <identity>]`, where `<name>` is
- * the stream's, with a hash of the API prefix and of the consumer where there are such. Older forms: an
- * ack subject, or stream and sequence alone.
- */
+/** How a source is called, in `Nats-Stream-Source` headers, sources.db and consumer names. */
 import { nameHash } from '../../base/name-hash.ts';
-import { parseAckReply } from '../sourcing/ack-reply.ts';
 import type { StreamSource } from './stream-config.ts';
-
-export const sourceHeaderName = 'Nats-Stream-Source';
 
 /** `ORIG > >`: unique among the sources of a stream. Several transforms are joined by form feeds. */
 export function sourceName(source: StreamSource): string {
@@ -22,39 +13,4 @@ export function sourceName(source: StreamSource): string {
   const from = transforms.map(({ src }) => src || '>').join('\f');
   const to = transforms.map(({ dest }) => dest || '>').join('\f');
   return `${name} ${from} ${to}`;
-}
-
-/** What a message that came from a source carries. */
-export function sourceHeader(
-  source: string,
-  sequence: number,
-  subject: string,
-  identity: string,
-): string {
-  const [name, filter, destination] = source.split(' ');
-  const rest = identity === '' ? '' : ` ${identity}`;
-  return `${name} ${sequence} ${filter} ${destination} ${subject}${rest}`;
-}
-
-export interface SourcePosition {
-  /** As `sourceName` gives it; '' when an old header names the stream alone. */
-  readonly source: string;
-  readonly stream: string;
-  readonly sequence: number;
-  readonly identity: string;
-}
-
-/** Undefined for what is no such header. */
-export function parseSourceHeader(header: string): SourcePosition | undefined {
-  if (header.startsWith('$JS.ACK.')) {
-    const ack = parseAckReply(header);
-    if (ack === undefined) return undefined;
-    return { source: '', stream: ack.stream, sequence: ack.streamSequence, identity: '' };
-  }
-  const fields = header.split(' ');
-  if (fields.length === 3 || fields.length < 2) return undefined;
-  const sequence = Number(fields[1]);
-  if (!Number.isSafeInteger(sequence) || sequence < 0) return undefined;
-  const source = fields.length >= 4 ? `${fields[0]} ${fields[2]} ${fields[3]}` : '';
-  return { source, stream: fields[0]!, sequence, identity: fields[5] ?? '' };
 }

@@ -6,8 +6,8 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import fc from 'fast-check';
 import { matchesSubject } from '../../subject/match.ts';
-import type { Consumer } from './consumer.ts';
 import { ConsumerWorld, type Got } from '../test-support/consumer-world.ts';
+import type { Consumer } from './consumer.ts';
 
 const subjects = ['a.1', 'a.2', 'b.1', 'c'];
 const ackWaitMs = 1000;

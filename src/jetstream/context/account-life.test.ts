@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ApiWorld } from '../test-support/api-world.ts';
 import { recoverAccount } from '../local/recover-account.ts';
+import { ApiWorld } from '../test-support/api-world.ts';
 
 test('the next account of a name begins when everything of the one before has ended', () =>
   new ApiWorld(1).run(async (world) => {

@@ -12,8 +12,8 @@ import type { CommitGroup, CommitParticipant, Committer } from '../../store/comm
 import { decodeSourcesDb, encodeSourcesDb } from '../../store/format/sources-db.ts';
 import { StoredMsg } from '../../store/stored-msg.ts';
 import { everything } from '../../store/stream-store.ts';
-import { parseSourceHeader, sourceHeaderName } from '../config/source-name.ts';
 import type { StreamContext } from '../stream/stream-context.ts';
+import { parseSourceHeader, sourceHeaderName } from './source-header.ts';
 
 type StreamView = Pick<
   StreamContext,

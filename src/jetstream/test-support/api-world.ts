@@ -11,11 +11,11 @@ import { silentLogger } from '../../platform/logger.ts';
 import { type SimPlatform, simPlatform } from '../../platform/sim.ts';
 import { diskOfProcess, type ProcessDisk } from '../../platform/sim-disk-of-process.ts';
 import { openCommitter } from '../../store/commit/open-committer.ts';
+import { ApiDispatch } from '../api/dispatch.ts';
 import type { JetStreamHost } from '../context/jetstream-host.ts';
 import { JetStream } from '../local/jetstream.ts';
 import type { JsAccount } from '../local/js-account.ts';
 import { recoverAccount } from '../local/recover-account.ts';
-import { ApiDispatch } from '../api/dispatch.ts';
 
 const target = { buffer: Buffer.alloc(128), headroom: 0, capacity: 64 };
 export const storeDirectory = '/store';

@@ -18,12 +18,12 @@ import { openMemoryStore } from '../../store/memory/memory-store.ts';
 import type { Subscription } from '../../subject/subscription.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
+import type { Consumer } from '../consumer/consumer.ts';
+import { StreamConsumers } from '../consumer/stream-consumers.ts';
 import type { JetStreamHost } from '../context/jetstream-host.ts';
 import { JetStream } from '../local/jetstream.ts';
 import type { JsAccount } from '../local/js-account.ts';
 import { Stream, storeConfigOf } from '../local/stream.ts';
-import type { Consumer } from '../consumer/consumer.ts';
-import { StreamConsumers } from '../consumer/stream-consumers.ts';
 
 const noPayload = Buffer.alloc(0);
 

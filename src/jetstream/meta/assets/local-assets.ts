@@ -8,6 +8,7 @@ import { namesIn } from '../../../platform/read-if-there.ts';
 import { storeNames } from '../../../store/format/meta-files.ts';
 import type { Consumer } from '../../consumer/consumer.ts';
 import type { ConsumerCluster } from '../../consumer/consumer-cluster.ts';
+import { Quarantine } from '../../replication/quarantine.ts';
 import type { StreamContext } from '../../stream/stream-context.ts';
 import { reportUnused } from '../assign/member-requests.ts';
 import type { AssetDirectory, ClusterContext } from '../cluster-context.ts';
@@ -17,7 +18,6 @@ import type { AssignmentFollower, OpOrigin } from '../group/assignment-follower.
 import type { Assignments } from '../group/assignments.ts';
 import { isConfirmed, mayFollow } from '../group/meta-state.ts';
 import { GroupFolders } from '../reconcile/group-folders.ts';
-import { Quarantine } from '../../replication/quarantine.ts';
 import type { ClusterKnowledge } from '../reconcile/run.ts';
 import { type ReconcilerParts, StreamReconciler } from '../reconcile/stream-reconciler.ts';
 import { isOffline } from '../who-answers.ts';

@@ -7,6 +7,7 @@ import { consumerConfigOf } from '../../config/decode-config.ts';
 import type { Consumer } from '../../consumer/consumer.ts';
 import { updateConsumer } from '../../local/add-consumer.ts';
 import type { Stream } from '../../local/stream.ts';
+import type { Quarantine } from '../../replication/quarantine.ts';
 import type { AssetSlot } from '../assets/asset-slot.ts';
 import { RunningAsset } from '../assets/running-asset.ts';
 import { createdNsOf, idOf } from '../group/asset-id.ts';
@@ -17,7 +18,6 @@ import type { Stored } from './facts.ts';
 import type { GroupFolders } from './group-folders.ts';
 import type { History } from './history.ts';
 import type { Deletion } from './plan.ts';
-import type { Quarantine } from '../../replication/quarantine.ts';
 import type { Steps } from './run.ts';
 
 export interface ConsumerStepsParts {

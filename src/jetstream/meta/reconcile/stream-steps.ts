@@ -9,6 +9,7 @@ import { deleteStream } from '../../local/delete-stream.ts';
 import type { JsAccount } from '../../local/js-account.ts';
 import type { Stream } from '../../local/stream.ts';
 import { createStream } from '../../local/stream-life.ts';
+import type { Quarantine } from '../../replication/quarantine.ts';
 import type { AssetSlot } from '../assets/asset-slot.ts';
 import { runningConfig } from '../assets/assigned-config.ts';
 import { RunningAsset } from '../assets/running-asset.ts';
@@ -23,7 +24,6 @@ import type { Stored } from './facts.ts';
 import type { GroupFolders } from './group-folders.ts';
 import type { History } from './history.ts';
 import type { Deletion } from './plan.ts';
-import type { Quarantine } from '../../replication/quarantine.ts';
 import type { Steps } from './run.ts';
 
 export interface StreamStepsParts {

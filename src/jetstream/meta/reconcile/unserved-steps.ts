@@ -9,11 +9,11 @@ import { isAssetName } from '../../config/asset-names.ts';
 import { decodeOwner, ownerFileName } from '../../context/owner-file.ts';
 import { apiError } from '../../errors/error-table.ts';
 import type { JetStream } from '../../local/jetstream.ts';
+import type { Quarantine } from '../../replication/quarantine.ts';
 import type { AssetSlot } from '../assets/asset-slot.ts';
 import type { StreamAssignment } from '../group/assignment.ts';
 import type { Stored } from './facts.ts';
 import type { History } from './history.ts';
-import type { Quarantine } from '../../replication/quarantine.ts';
 import type { Steps } from './run.ts';
 
 export interface UnservedStepsParts {

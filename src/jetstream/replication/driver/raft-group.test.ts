@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { snapshotLimits } from './group-snapshots.ts';
 import { GroupsWorld, TextMachine } from '../../test-support/groups-world.ts';
+import { snapshotLimits } from './group-snapshots.ts';
 
 const texts = (count: number, prefix = 't') => Array.from({ length: count }, (_, i) => prefix + i);
 

@@ -8,6 +8,7 @@
  * - After a start the store may be anywhere between the snapshot and the end of the log. Ops that it has seen change
  *   nothing.
  */
+
 import { invariant } from '../../../base/invariant.ts';
 import { millisOf } from '../../../base/nanos.ts';
 import type { AppendEntry } from '../../../raft/append-entry.ts';
@@ -16,8 +17,8 @@ import { parseMessageTtl } from '../../../store/message-ttl.ts';
 import type { DeferredCommitter } from '../../../store/raft/deferred-committer.ts';
 import { StoredMsg } from '../../../store/stored-msg.ts';
 import type { PurgeRequest, StreamStore } from '../../../store/stream-store.ts';
-import { parseSourceHeader } from '../../config/source-name.ts';
 import type { Stream } from '../../local/stream.ts';
+import { parseSourceHeader } from '../../sourcing/source-header.ts';
 import { emptyPayload } from '../../stream/candidate.ts';
 import { HeaderScan, headers } from '../../stream/header-scan.ts';
 import { IngestRules, transformed } from '../../stream/ingest-rules.ts';

@@ -17,7 +17,7 @@ import { halfOf } from '../deliver/remote-latency.ts';
 import { tracePayload } from '../deliver/trace.ts';
 import { mayBeTraced, startTrace, traceRefused } from '../deliver/trace-request.ts';
 import type { StreamHandler } from '../platform/network.ts';
-import type { Route } from '../subject/route.ts';
+import type { MatchResult } from '../subject/route.ts';
 import { isValidLiteralSubjectBytes } from '../subject/validate.ts';
 import { type ClientOperations, ClientParser, type ReadBuffer } from '../wire/client-parser.ts';
 import { jsonProblem } from '../wire/connect.ts';
@@ -51,7 +51,7 @@ export class Client implements AnyClient, ClientOperations, StreamHandler {
   traceIn = false;
   private readonly input: InputCount;
   /** The route of the last subject published to. */
-  private lastRoute: Route | null = null;
+  private lastRoute: MatchResult | null = null;
 
   constructor(connection: Connection, context: ClientContext) {
     this.connection = connection;
@@ -236,18 +236,18 @@ export class Client implements AnyClient, ClientOperations, StreamHandler {
     if (connection.verbose) connection.sendOk();
     if (connection.measured !== null) this.tellHalf(msg);
     if (connection.waysBack !== null && this.answer(msg)) return;
-    let route = this.lastRoute;
+    let matched = this.lastRoute;
     if (
-      route === null ||
-      route.dead ||
-      !route.matches(msg.buffer, msg.subjectStart, msg.subjectEnd)
+      matched === null ||
+      matched.dead ||
+      !matched.matches(msg.buffer, msg.subjectStart, msg.subjectEnd)
     ) {
-      route = connection.account.sublist.match(msg.buffer, msg.subjectStart, msg.subjectEnd);
-      if (!route.dead) this.lastRoute = route;
+      matched = connection.account.sublist.match(msg.buffer, msg.subjectStart, msg.subjectEnd);
+      if (!matched.dead) this.lastRoute = matched;
     }
     const { deliverer } = this.context;
-    const delivered = deliverer.reaches(route)
-      ? deliverer.deliver(connection, connection.account, route, msg)
+    const delivered = deliverer.reaches(matched)
+      ? deliverer.deliver(connection, connection.account, matched, msg)
       : 0;
     if (delivered === 0 && connection.options.no_responders && msg.hasReply) {
       this.sendNoResponders(msg);
@@ -268,7 +268,7 @@ export class Client implements AnyClient, ClientOperations, StreamHandler {
     const { deliverer } = this.context;
     const { waysBack, account } = this.connection;
     const way = waysBack!.isEmpty ? '' : waysBack!.find(msg.subject(), deliverer.nowMs);
-    if (way !== '') deliverer.answer(this.connection, account, msg, way);
+    if (way !== '') deliverer.respond(this.connection, account, msg, way);
     return way !== '';
   }
 

@@ -43,7 +43,7 @@ export interface ClusterHost extends ConnectionHost {
   /** The last route to a server has closed. `isGone` finds out whether the server has ended. */
   onRoutesLost(serverName: string, isGone: () => Promise<boolean>): void;
   /** The name of the cluster was made up, and others have a better one. */
-  useClusterName(name: string): void;
+  setClusterName(name: string): void;
   /** INFO says so from now on; clients that can hear it are told. */
   advertise(addresses: ClientAddresses): void;
   /**

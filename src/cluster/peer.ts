@@ -271,11 +271,11 @@ export abstract class Peer implements StreamHandler, PeerOperations {
     const { deliverer } = this.host;
     const { beyond } = deliverer;
     if (beyond?.receive(this.connection, account, msg)) return;
-    const route = account.sublist.match(msg.buffer, msg.subjectStart, msg.subjectEnd);
-    if (!deliverer.reaches(route)) return;
+    const matched = account.sublist.match(msg.buffer, msg.subjectStart, msg.subjectEnd);
+    if (!deliverer.reaches(matched)) return;
     hideReplyWay(msg);
     revealSubject(msg);
-    deliverer.deliver(this.connection, account, route, msg);
+    deliverer.deliver(this.connection, account, matched, msg);
   }
 
   /** It does not exist any more: one of the same name is another. */

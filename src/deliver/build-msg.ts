@@ -18,7 +18,7 @@ export function buildMsg(
   const view = new DataView(buffer.buffer, buffer.byteOffset, buffer.length);
   const msg = buildMsgIn({ buffer, view, base: -1 }, subject, reply, payload, header);
   if (to !== '') {
-    // The runs of a route begin with the destination: only the general encoder shows the subject.
+    // The runs of a match result begin with the destination: only the general encoder shows the subject.
     msg.tailStart = -1;
     msg.toStart = msg.end;
     msg.toEnd = msg.end + buffer.latin1Write(to, msg.end);

@@ -19,7 +19,7 @@ import type { ServerCounters } from '../connection/connection-host.ts';
 import { fitsPeerLine } from '../connection/link.ts';
 import { returnBuffer } from '../connection/out-buffer.ts';
 import type { Random } from '../platform/clock.ts';
-import type { Members, Route } from '../subject/route.ts';
+import type { MatchResult, Members } from '../subject/route.ts';
 import {
   type ImportedSubject,
   roles,
@@ -111,26 +111,31 @@ export class Deliverer implements Courier {
   }
 
   /**
-   * Delivers to everybody the route names. `from` is null for messages of the server itself.
+   * Delivers to everybody the match result names. `from` is null for messages of the server itself.
    * Returns the number of receivers, imported services and internal subscriptions included.
    */
-  deliver(from: Connection | null, account: Account, route: Route, msg: InboundMsg): number {
+  deliver(
+    from: Connection | null,
+    account: Account,
+    matched: MatchResult,
+    msg: InboundMsg,
+  ): number {
     let count = 0;
     this.depth++;
     const uncounted = this.uncounted;
     this.uncounted = 0;
-    const plain = route.plain;
-    if (plain.subs.length > 0) count = this.deliverPlain(from, account, route, plain, msg);
-    const groups = route.groups;
-    const near = route.remoteCount === 0 && this.beyond === null && (from === null || !from.link);
+    const plain = matched.plain;
+    if (plain.subs.length > 0) count = this.deliverPlain(from, account, matched, plain, msg);
+    const groups = matched.groups;
+    const near = matched.remoteCount === 0 && this.beyond === null && (from === null || !from.link);
     if (near) {
       for (let i = groups.length - 1; i >= 0; i--) {
-        if (this.deliverToGroup(from, account, route, groups[i]!.members, msg)) count++;
+        if (this.deliverToGroup(from, account, matched, groups[i]!.members, msg)) count++;
       }
     }
     if (count > 0) this.countDeliveries(account, count, msg.size * count);
-    const isWide = groups.length > 0 || route.remoteCount > 0 || this.beyond !== null;
-    if (!near && isWide) this.uncounted += this.deliverWidely(from, account, route, msg);
+    const isWide = groups.length > 0 || matched.remoteCount > 0 || this.beyond !== null;
+    if (!near && isWide) this.uncounted += this.deliverWidely(from, account, matched, msg);
     count += this.uncounted;
     this.uncounted = uncounted;
     this.depth--;
@@ -147,8 +152,8 @@ export class Deliverer implements Courier {
   }
 
   /** Somebody wants it, or may want it in another cluster. */
-  reaches(route: Route): boolean {
-    return !route.isEmpty || this.beyond !== null;
+  reaches(matched: MatchResult): boolean {
+    return !matched.isEmpty || this.beyond !== null;
   }
 
   /** Would somebody else get what this server says on `subject`? For what is dear to build. */
@@ -163,18 +168,18 @@ export class Deliverer implements Courier {
   private deliverWidely(
     from: Connection | null,
     account: Account,
-    route: Route,
+    matched: MatchResult,
     msg: InboundMsg,
   ): number {
     const origin = originOf(from, this.throughService);
     const { throughService: imported, returning } = this;
-    const passage = { from, account, route, msg, origin, imported, returns: returning };
+    const passage = { from, account, route: matched, msg, origin, imported, returns: returning };
     const returns = from?.link?.messageReturns === true;
-    const served: string[] = route.groups.length === 0 ? noNames : [];
+    const served: string[] = matched.groups.length === 0 ? noNames : [];
     let picks = noPicks;
     let count = 0;
-    for (let i = route.groups.length - 1; i >= 0; i--) {
-      const group = route.groups[i]!;
+    for (let i = matched.groups.length - 1; i >= 0; i--) {
+      const group = matched.groups[i]!;
       // Another server has chosen the groups that are served here.
       const chosen = from?.link && !this.throughService && !returns;
       if (chosen && !msg.isForQueue(group.name)) continue;
@@ -184,16 +189,20 @@ export class Deliverer implements Courier {
       if (taken === true) count++;
       else picks = [...picks, taken];
     }
-    if (route.remoteCount > 0) count += this.forwarder.forward(passage, picks);
+    if (matched.remoteCount > 0) count += this.forwarder.forward(passage, picks);
     const isOurs = from === null || from.kind === client || from.kind === leaf;
     const crosses = isOurs || returns || this.throughService;
     if (this.beyond !== null && crosses && this.beyond.send(passage, served)) count++;
     return count;
   }
 
-  deliverToMember({ from, account, route, msg }: Passage, members: Members, at: number): boolean {
-    const canonical = msg.tailStart >= 0 && !route.dead;
-    if (canonical && members.stale) members.rebuild(route.bytes);
+  deliverToMember(
+    { from, account, route: matched, msg }: Passage,
+    members: Members,
+    at: number,
+  ): boolean {
+    const canonical = msg.tailStart >= 0 && !matched.dead;
+    if (canonical && members.stale) members.rebuild(matched.bytes);
     const sub = members.subs[at]!;
     if (sub.role !== roles.client && sub.role !== roles.imported) {
       return this.deliverInside(from, account, sub, msg);
@@ -211,9 +220,9 @@ export class Deliverer implements Courier {
     if (trace === null) return this.send(passage, sub, queues, way) === '';
     const passed = trace.passOn(sub.owner as Connection, sub, passage.msg);
     if (passed === null) return false;
-    const problem = this.send({ ...passage, msg: passed.msg }, sub, queues, way);
-    passed.end(problem);
-    return problem === '';
+    const error = this.send({ ...passage, msg: passed.msg }, sub, queues, way);
+    passed.end(error);
+    return error === '';
   }
 
   /** Says why it did not go; empty: it went. */
@@ -264,12 +273,12 @@ export class Deliverer implements Courier {
   private deliverPlain(
     from: Connection | null,
     account: Account,
-    route: Route,
+    matched: MatchResult,
     members: Members,
     msg: InboundMsg,
   ): number {
-    const canonical = msg.tailStart >= 0 && !route.dead;
-    if (canonical && members.stale) members.rebuild(route.bytes);
+    const canonical = msg.tailStart >= 0 && !matched.dead;
+    if (canonical && members.stale) members.rebuild(matched.bytes);
     let count = 0;
     for (let i = members.subs.length - 1; i >= 0; i--) {
       const { role } = members.subs[i]!;
@@ -286,12 +295,12 @@ export class Deliverer implements Courier {
   private deliverToGroup(
     from: Connection | null,
     account: Account,
-    route: Route,
+    matched: MatchResult,
     members: Members,
     msg: InboundMsg,
   ): boolean {
-    const canonical = msg.tailStart >= 0 && !route.dead;
-    if (canonical && members.stale) members.rebuild(route.bytes);
+    const canonical = msg.tailStart >= 0 && !matched.dead;
+    if (canonical && members.stale) members.rebuild(matched.bytes);
     const size = members.subs.length;
     const first = size === 1 ? 0 : this.random.below(size);
     for (let i = 0; i < size; i++) {
@@ -441,17 +450,17 @@ export class Deliverer implements Courier {
         return 'traced';
       }
     }
-    const problem = refusal(from, to, sub, msg);
-    if (problem === '' && trace.only) {
+    const error = refusal(from, to, sub, msg);
+    if (error === '' && trace.only) {
       trace.addEgress(to, sub);
       this.uncounted++;
       return 'traced';
     }
-    if (problem === '' && this.deliverTo(from, members, at, msg, canonical)) {
+    if (error === '' && this.deliverTo(from, members, at, msg, canonical)) {
       trace.addEgress(to, sub);
       return 'sent';
     }
-    trace.addEgress(to, sub, problem === '' ? notDelivered.notStalled : problem);
+    trace.addEgress(to, sub, error === '' ? notDelivered.notStalled : error);
     return 'refused';
   }
 
@@ -510,7 +519,7 @@ export class Deliverer implements Courier {
     const { trace } = this;
     this.trace = null;
     const memory = borrowFor(subject, reply, payload, header);
-    const count = this.deliverAside(
+    const count = this.deliverUncached(
       null,
       account,
       buildMsgIn(memory, subject, reply, payload, header),
@@ -521,18 +530,18 @@ export class Deliverer implements Courier {
   }
 
   /** Routes a message that was made here, perhaps in the middle of another delivery. */
-  deliverAside(from: Connection | null, account: Account, msg: InboundMsg): number {
+  deliverUncached(from: Connection | null, account: Account, msg: InboundMsg): number {
     const { sublist, waysBack } = account;
     if (from === null && waysBack !== null && !waysBack.isEmpty) {
       const way = waysBack.find(msg.destination(), this.nowMs);
-      if (way !== '') return this.answer(null, account, msg, way) ? 1 : 0;
+      if (way !== '') return this.respond(null, account, msg, way) ? 1 : 0;
     }
-    const route =
+    const matched =
       msg.toEnd > msg.toStart
-        ? sublist.matchAside(msg.buffer, msg.toStart, msg.toEnd)
-        : sublist.matchAside(msg.buffer, msg.subjectStart, msg.subjectEnd);
-    const count = this.reaches(route) ? this.deliver(from, account, route, msg) : 0;
-    sublist.release(route);
+        ? sublist.matchUncached(msg.buffer, msg.toStart, msg.toEnd)
+        : sublist.matchUncached(msg.buffer, msg.subjectStart, msg.subjectEnd);
+    const count = this.reaches(matched) ? this.deliver(from, account, matched, msg) : 0;
+    sublist.release(matched);
     return count;
   }
 
@@ -540,17 +549,23 @@ export class Deliverer implements Courier {
    * An answer to a request of another cluster: to the subject `way`, which names the way there, instead of where
    * it was published. Goes to nobody else.
    */
-  answer(from: Connection | null, account: Account, answered: InboundMsg, way: string): boolean {
-    const apart = answered.toEnd > answered.toStart;
-    const subject = apart ? answered.subject() : way;
-    const [reply, payload, header] = [answered.reply(), answered.payload(), answered.header()];
+  respond(from: Connection | null, account: Account, responded: InboundMsg, way: string): boolean {
+    const apart = responded.toEnd > responded.toStart;
+    const subject = apart ? responded.subject() : way;
+    const [reply, payload, header] = [responded.reply(), responded.payload(), responded.header()];
     const msg = buildMsg(subject, reply, payload, header, apart ? way : '');
     const bytes = Buffer.from(way, 'latin1');
-    const route = account.sublist.matchAside(bytes, 0, bytes.length);
-    const passage = { from, account, route, msg, origin: originOf(from, this.throughService) };
+    const matched = account.sublist.matchUncached(bytes, 0, bytes.length);
+    const passage = {
+      from,
+      account,
+      route: matched,
+      msg,
+      origin: originOf(from, this.throughService),
+    };
     let sent = this.forwarder.forwardBack(passage);
     if (this.beyond?.send(passage, [])) sent = true;
-    account.sublist.release(route);
+    account.sublist.release(matched);
     return sent;
   }
 

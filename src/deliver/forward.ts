@@ -13,7 +13,7 @@
 import type { Account } from '../account/account.ts';
 import { type Connection, connectionKinds } from '../connection/connection.ts';
 import type { Random } from '../platform/clock.ts';
-import type { Members, Route, RouteGroup } from '../subject/route.ts';
+import type { MatchResult, Members, QueueMatch } from '../subject/route.ts';
 import type { Subscription } from '../subject/subscription.ts';
 import type { InboundMsg } from '../wire/inbound-msg.ts';
 import { wayPrefix } from './reply-way.ts';
@@ -25,7 +25,7 @@ const serviceReply = Buffer.from('_R_.', 'latin1');
 export interface Passage {
   readonly from: Connection | null;
   readonly account: Account;
-  readonly route: Route;
+  readonly route: MatchResult;
   readonly msg: InboundMsg;
   /** The leaf node's cluster that it comes from; empty for others. */
   readonly origin: string;
@@ -57,7 +57,7 @@ export class Forwarder {
   }
 
   /** Serves a group. True: a member here has it; a subscription: it goes to that server. */
-  serve(passage: Passage, group: RouteGroup): true | Subscription | null {
+  serve(passage: Passage, group: QueueMatch): true | Subscription | null {
     if (passage.from === null || passage.from.kind !== routeKind) {
       return this.serveAnywhere(passage, group);
     }
@@ -74,7 +74,7 @@ export class Forwarder {
    * Another server chose this one, and nobody here takes it (any more). Where plain subscribers have the message
    * from that server, or from its own connection to the hub, it may not go again for the group's sake.
    */
-  private fallback(passage: Passage, group: RouteGroup): Subscription | null {
+  private fallback(passage: Passage, group: QueueMatch): Subscription | null {
     let pick: Subscription | null = null;
     let weights = 0;
     for (const sub of group.remotes) {
@@ -93,7 +93,7 @@ export class Forwarder {
     return pick;
   }
 
-  private serveAnywhere(passage: Passage, group: RouteGroup): true | Subscription | null {
+  private serveAnywhere(passage: Passage, group: QueueMatch): true | Subscription | null {
     const { remotes, members } = group;
     const { from, origin } = passage;
     const size = remotes.length + members.subs.length;

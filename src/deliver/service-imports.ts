@@ -299,7 +299,7 @@ export class ServiceImports implements ServiceBorder {
     deliverer.throughService = true;
     deliverer.returning = way instanceof ServiceResponse;
     const msg = buildMsg(shown ?? subject, reply, payload, header, shown && subject);
-    const count = deliverer.deliverAside(from, to, msg);
+    const count = deliverer.deliverUncached(from, to, msg);
     deliverer.throughService = throughService;
     deliverer.returning = returning;
     chain.pop();

@@ -85,16 +85,16 @@ export class ServiceLatencies {
     tracking.requester = null;
     const nowMs = this.clock.nowMs();
     const asked = requester.rttMs * 1e6;
-    const answered = responder === null ? 0 : responder.rttMs * 1e6;
+    const responded = responder === null ? 0 : responder.rttMs * 1e6;
     const inService = (nowMs - response.sinceMs) * 1e6;
-    const systemNs = answered > 0 ? Math.max(0, (this.clock.nowMs() - nowMs) * 1e6) : 0;
+    const systemNs = responded > 0 ? Math.max(0, (this.clock.nowMs() - nowMs) * 1e6) : 0;
     const measured: Measured = {
       status: 200,
       requestor: clientInfoOf(requester, response.share),
       responder: responderInfo(responder),
       header: tracking.header,
       startMs: response.sinceMs - requester.rttMs,
-      serviceNs: Math.max(0, inService - answered),
+      serviceNs: Math.max(0, inService - responded),
       systemNs,
       totalNs: asked + inService + systemNs,
     };

@@ -13,7 +13,7 @@ import type { Account } from '../account/account.ts';
 import type { Connection } from '../connection/connection.ts';
 import { earlyFlush } from '../connection/outbound.ts';
 import type { StoredMsg } from '../store/stored-msg.ts';
-import type { Route } from '../subject/route.ts';
+import type { MatchResult } from '../subject/route.ts';
 import { roles, type Subscription } from '../subject/subscription.ts';
 import type { InboundMsg } from '../wire/inbound-msg.ts';
 import { buildMsg } from './build-msg.ts';
@@ -47,11 +47,11 @@ export class StoredDelivery {
   private readonly deliverer: Deliverer;
   readonly account: Account;
   /** The receiver of the last delivery has much unsent: give it time before the next ones. */
-  crowded = false;
+  hasBackPressure = false;
   /** Accounts that requests came from. */
   private readonly others = new Map<Account, StoredDelivery>();
   private depth = 0;
-  private last: { to: string; bytes: Buffer; route: Route | null } = {
+  private last: { to: string; bytes: Buffer; route: MatchResult | null } = {
     to: '',
     bytes: empty,
     route: null,
@@ -77,7 +77,7 @@ export class StoredDelivery {
    * none.
    */
   deliver(to: string, msg: StoredMsg, reply: string | NumberedReply, shown?: Shown): number {
-    this.crowded = false;
+    this.hasBackPressure = false;
     const { sublist } = this.account;
     if (to.startsWith(wayBack) && !isOfOtherServer(this.deliverer, this.account, to)) {
       return this.deliverBack(to, msg, reply, shown);
@@ -85,36 +85,36 @@ export class StoredDelivery {
     const { waysBack } = this.account;
     if (waysBack !== null && !waysBack.isEmpty) {
       const way = waysBack.find(to, this.deliverer.nowMs);
-      if (way !== '') return this.answer(to, way, msg, String(reply), shown);
+      if (way !== '') return this.respond(to, way, msg, String(reply), shown);
     }
     const known = this.knownSingle(to);
     if (known !== null && this.isPlain(known, msg, shown)) {
       return this.append(known, msg, reply, shown);
     }
-    const route = this.routeOf(to);
+    const matched = this.routeOf(to);
     let count = 0;
-    if (this.deliverer.reaches(route)) {
-      const single = this.singleReceiver(route);
+    if (this.deliverer.reaches(matched)) {
+      const single = this.singleReceiver(matched);
       if (single !== null && this.isPlain(single, msg, shown)) {
         this.remember(to, single);
         count = this.append(single, msg, reply, shown);
-      } else count = this.deliverGenerally(to, route, msg, reply, shown);
+      } else count = this.deliverGenerally(to, matched, msg, reply, shown);
     }
-    sublist.release(route);
+    sublist.release(matched);
     return count;
   }
 
-  /** To be released. A cached route stays right until it is dead. */
-  private routeOf(to: string): Route {
+  /** To be released. A cached result stays right until it is dead. */
+  private routeOf(to: string): MatchResult {
     if (to !== this.last.to) this.last = { to, bytes: Buffer.from(to, 'latin1'), route: null };
     const { last } = this;
     if (last.route === null || last.route.dead)
-      last.route = this.account.sublist.matchAside(last.bytes, 0, last.bytes.length);
+      last.route = this.account.sublist.matchUncached(last.bytes, 0, last.bytes.length);
     return last.route;
   }
 
   /** To a requester in another cluster. */
-  private answer(
+  private respond(
     to: string,
     way: string,
     msg: StoredMsg,
@@ -122,7 +122,7 @@ export class StoredDelivery {
     shown: Shown | undefined,
   ): number {
     const inbound = messageOf(to, msg, reply, shown);
-    return this.deliverer.answer(null, this.account, inbound, way) ? 1 : 0;
+    return this.deliverer.respond(null, this.account, inbound, way) ? 1 : 0;
   }
 
   /** To a requester in another account: as it came, under the requester's own reply subject. */
@@ -141,7 +141,7 @@ export class StoredDelivery {
       this.others.set(response.account, there);
     }
     const count = there.deliver(response.to, msg, reply, shown);
-    this.crowded = there.crowded;
+    this.hasBackPressure = there.hasBackPressure;
     const once = (response.export?.responseType ?? 'singleton') === 'singleton';
     if (count === 0 || once) response.owner.giveUp(response, 'noDelivery');
     else response.owner.renew(response);
@@ -166,10 +166,10 @@ export class StoredDelivery {
   }
 
   /** The one plain subscription that listens; null when there is another case. */
-  private singleReceiver(route: Route): Subscription | null {
-    if (route.size !== 1 || route.plain.subs.length !== 1) return null;
+  private singleReceiver(matched: MatchResult): Subscription | null {
+    if (matched.size !== 1 || matched.plain.subs.length !== 1) return null;
     if (this.deliverer.beyond !== null) return null;
-    return route.plain.subs[0]!;
+    return matched.plain.subs[0]!;
   }
 
   /** A client's subscription that needs nothing special. */
@@ -235,7 +235,7 @@ export class StoredDelivery {
     out.pos = pos;
     if (!out.dirty) out.markDirty();
     if (out.pos >= earlyFlush) out.flush();
-    this.crowded = out.crowded;
+    this.hasBackPressure = out.crowded;
     sub.delivered++;
     to.outMsgs++;
     to.outBytes += size;
@@ -246,7 +246,7 @@ export class StoredDelivery {
 
   private deliverGenerally(
     to: string,
-    route: Route,
+    matched: MatchResult,
     msg: StoredMsg,
     reply: string | NumberedReply,
     shown: Shown | undefined,
@@ -255,14 +255,14 @@ export class StoredDelivery {
     this.spare = undefined;
     const plain = shown === undefined ? spare.of(to, msg, reply, this.source) : undefined;
     const inbound = plain ?? messageOf(to, msg, String(reply), shown);
-    const count = this.deliverer.deliver(null, this.account, route, inbound);
+    const count = this.deliverer.deliver(null, this.account, matched, inbound);
     this.spare = spare;
-    for (const { owner } of route.remotes) {
-      if ((owner as Connection).outbound.crowded) this.crowded = true;
+    for (const { owner } of matched.remotes) {
+      if ((owner as Connection).outbound.crowded) this.hasBackPressure = true;
     }
-    for (const sub of route.plain.subs) {
+    for (const sub of matched.plain.subs) {
       if (sub.role === roles.client && (sub.owner as Connection).outbound.crowded) {
-        this.crowded = true;
+        this.hasBackPressure = true;
       }
     }
     return count;

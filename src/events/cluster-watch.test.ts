@@ -12,7 +12,7 @@ function started() {
   const other = host.connect(host.systemAccount, 'other');
   const tell = (subject: string, told: object | string, reply = ''): void => {
     const payload = Buffer.from(typeof told === 'string' ? told : JSON.stringify(told));
-    host.deliverer.deliverAside(
+    host.deliverer.deliverUncached(
       other,
       host.systemAccount,
       buildMsg(subject, reply, payload, undefined),
@@ -110,7 +110,7 @@ test('subscribers at other servers are counted with those here', () => {
   const answers = host.listen('inbox');
   const ask = (): void => {
     const question = buildMsg('$SYS.DEBUG.SUBSCRIBERS', 'inbox', Buffer.from('foo'), undefined);
-    host.deliverer.deliverAside(client, host.systemAccount, question);
+    host.deliverer.deliverUncached(client, host.systemAccount, question);
   };
   ask();
   const [question] = asked;
@@ -129,7 +129,7 @@ test('who a user is only its own server tells', () => {
   Object.assign(link, { kind: connectionKinds.route, user: plainUser('x') });
   const heard = host.listen('inbox');
   const question = buildMsg('$SYS.REQ.USER.A.INFO', 'inbox', Buffer.alloc(0), undefined);
-  host.deliverer.deliverAside(link, host.systemAccount, question);
+  host.deliverer.deliverUncached(link, host.systemAccount, question);
   assert.equal(heard.length, 0);
 });
 

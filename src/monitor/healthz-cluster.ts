@@ -14,10 +14,10 @@ import {
 
 export function clusterFindings(cluster: JetStreamCluster, options: HealthzOptions): Finding[] {
   const { js, meta, peers, self } = cluster;
-  const { metaProblem } = peers.status;
-  if (metaProblem !== undefined) {
+  const { metaError } = peers.status;
+  if (metaError !== undefined) {
     // The first is nats-server's text, and the only one without `details`.
-    return [metaProblem, cluster.leaderWait?.reason ?? []].flat().map(serverFinding);
+    return [metaError, cluster.leaderWait?.reason ?? []].flat().map(serverFinding);
   }
   if (options.jsMetaOnly) return [];
   const { account, stream, consumer } = options;
@@ -55,7 +55,7 @@ function* assetFindings(
   for (const one of assignments) {
     const account = accountOf(one);
     if (js.host.account(account)?.expired || (one.kind === 'consumer' && !isStreamWell)) continue;
-    const problem = peers.status.problemOf(one);
+    const problem = peers.status.errorOf(one);
     if (one.kind === 'stream') {
       isStreamWell = problem === undefined && one.unsupported === undefined;
       const { stream, replica } = assets.of(one) ?? {};

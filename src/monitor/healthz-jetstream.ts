@@ -66,8 +66,8 @@ export function missing(type: 'ACCOUNT' | 'STREAM' | 'CONSUMER', options: Health
 }
 
 export function* serverFindings(js: JetStream): Generator<Finding> {
-  const { problem } = js.committer;
-  if (problem !== undefined) yield serverFinding(`JetStream write error: ${problem}`);
+  const { error } = js.committer;
+  if (error !== undefined) yield serverFinding(`JetStream write error: ${error}`);
 }
 
 export function serverFinding(error: string): Finding {

@@ -119,7 +119,7 @@ function* addAccount(
       add(
         'stream_missing_messages',
         'Messages that this replica has yet to fetch',
-        stream.replica.lacks,
+        stream.replica.lag,
         named,
       );
     }

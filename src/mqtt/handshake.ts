@@ -101,14 +101,14 @@ export class Handshake implements Tenant {
     if (account === undefined) return;
     const { sessions, js } = account;
     const { id, hash } = this.record;
-    this.session?.receiver.taps.closeAll();
+    this.session?.receiver.subscriptions.closeAll();
     sessions.release(this);
     // A step of its own: when all clients go at once, their wills come before the slower rest.
     sessions.store
-      .inLane(hash, async () => this.session?.leaveWill())
+      .inOrder(hash, async () => this.session?.leaveWill())
       .catch(js.complain('publish a will'));
     sessions.store
-      .inLane(hash, async () => {
+      .inOrder(hash, async () => {
         if (this.session !== undefined) await this.session.end(this.evicted);
         else if (account.wasReady) sessions.sweeper.lookAfter(jailMs, id, hash);
       })
@@ -146,7 +146,7 @@ export class Handshake implements Tenant {
     }
     account.sessions.claim(this);
     this.account = account;
-    await account.sessions.store.inLane(this.record.hash, () => this.open(account));
+    await account.sessions.store.inOrder(this.record.hash, () => this.open(account));
   }
 
   private async open(account: MqttAccount): Promise<void> {

@@ -2,7 +2,7 @@ import type { Account } from '../account/account.ts';
 import { goQuote } from '../base/go-quote.ts';
 import { Router } from './inbound/router.ts';
 import type { MqttHost } from './mqtt-host.ts';
-import { ParkedFlights } from './outbound/parked-flights.ts';
+import { ParkedMessages } from './outbound/parked-flights.ts';
 import { SessionStore } from './session/session-store.ts';
 import { Sessions } from './session/sessions.ts';
 import { JsClient } from './stored/js-client.ts';
@@ -16,7 +16,7 @@ export class MqttAccount {
   readonly retained: Retained;
   readonly router: Router;
   readonly sessions: Sessions;
-  readonly parked = new ParkedFlights();
+  readonly parked = new ParkedMessages();
   /** Its streams were found or made. */
   wasReady = false;
   private retainedSince = '';

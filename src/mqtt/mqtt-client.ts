@@ -167,14 +167,14 @@ export class MqttClient implements AnyClient, Channel, Dialect, PacketTarget, St
     this.input.count();
   }
 
-  judgePacket(first: number, size: number, length: number): void {
-    if (this.session === undefined) this.judgeEarly(first, size);
+  validatePacket(first: number, size: number, length: number): void {
+    if (this.session === undefined) this.validateEarly(first, size);
     else if (size > publishOverhead && size > this.packetBytesMax)
       throw tooLarge(size, this.packetBytesMax);
     if (first >> 4 !== packetTypes.publish) checkFixedHeader(first, length, this.v5);
   }
 
-  private judgeEarly(first: number, size: number): void {
+  private validateEarly(first: number, size: number): void {
     const expected = this.handshake === undefined ? packetTypes.connect : packetTypes.auth;
     const { maxPayload } = this.connection;
     if (first === 0x47)
@@ -232,7 +232,8 @@ export class MqttClient implements AnyClient, Channel, Dialect, PacketTarget, St
   }
 
   dropForbidden(): void {
-    for (const tap of this.session?.receiver.taps.all() ?? []) tap.usePermissions(this.connection);
+    for (const subscription of this.session?.receiver.subscriptions.all() ?? [])
+      subscription.setPermissions(this.connection);
   }
 
   sendConnack(code: number, isPresent: boolean, properties: Properties): void {

@@ -11,7 +11,7 @@ import { invariant } from '../base/invariant.ts';
 import type { AppendEntry } from './append-entry.ts';
 import type { CatchUpWork } from './effects.ts';
 import type { PeerCatchUp, Progress } from './leadership.ts';
-import type { Answer } from './messages.ts';
+import type { AppendEntryResponse } from './messages.ts';
 import type { RaftState } from './raft-state.ts';
 import { raftLimits, raftTimes } from './rules.ts';
 
@@ -21,27 +21,27 @@ import { raftLimits, raftTimes } from './rules.ts';
  * The last entry that both may have. Where terms differ nothing with a newer term than the follower's can be in its log,
  * so it goes back by whole terms.
  */
-function commonIndex({ log }: RaftState, { term, index }: Answer): number {
+function commonIndex({ log }: RaftState, { term, index }: AppendEntryResponse): number {
   return log.termAt(index) === term ? index : log.lastUpTo(term, index - 1);
 }
 
 export function startCatchUp(
   state: RaftState,
-  answer: Answer,
+  response: AppendEntryResponse,
   to: string,
   progress: Progress,
 ): void {
   const { log, nowMs } = state;
   const { catchUps } = state.leadership!;
   // Cut off since then: the follower sees that for itself with the next append entry.
-  if (answer.index > log.lastIndex) return;
+  if (response.index > log.lastIndex) return;
   // It may have lost something, so nothing is taken for granted.
-  progress.index = answer.index;
+  progress.matchIndex = response.index;
   progress.target = log.lastIndex;
-  const known = catchUps.get(answer.peer);
-  const run = known?.to === to && !isLost(known, nowMs) ? known : newRun(state, answer, to);
+  const known = catchUps.get(response.peer);
+  const run = known?.to === to && !isLost(known, nowMs) ? known : newRun(state, response, to);
   run.through = log.lastIndex;
-  run.heardMs = nowMs;
+  run.lastContactMs = nowMs;
   catchUps.set(run.peer, run);
   goOn(state, run);
 }
@@ -51,21 +51,21 @@ function isLost({ sent, awaitedMs }: PeerCatchUp, nowMs: number): boolean {
   return sent.size > 0 && nowMs - awaitedMs > raftTimes.catchUpStalled / 2;
 }
 
-function newRun(state: RaftState, answer: Answer, to: string): PeerCatchUp {
+function newRun(state: RaftState, response: AppendEntryResponse, to: string): PeerCatchUp {
   const { log, nowMs } = state;
-  const common = commonIndex(state, answer);
+  const common = commonIndex(state, response);
   return {
-    peer: answer.peer,
+    peer: response.peer,
     to,
     inbox: ++state.inboxes,
-    askedIndex: answer.index,
+    askedIndex: response.index,
     through: log.lastIndex,
     needsSnapshot: common < log.baseIndex,
     next: Math.max(common, log.baseIndex) + 1,
     sent: new Map(),
     sentBytes: 0,
     awaitedMs: nowMs,
-    heardMs: nowMs,
+    lastContactMs: nowMs,
   };
 }
 
@@ -112,15 +112,19 @@ export function noteSent(state: RaftState, inbox: number, index: number, bytes: 
 }
 
 /** A confirmation stands for everything before it, too. */
-export function processProgress(state: RaftState, answer: Answer, inbox: number): void {
+export function processProgress(
+  state: RaftState,
+  response: AppendEntryResponse,
+  inbox: number,
+): void {
   const run = runOf(state, inbox);
-  if (run === undefined || !answer.success || answer.peer !== run.peer) return;
-  run.heardMs = state.nowMs;
+  if (run === undefined || !response.success || response.peer !== run.peer) return;
+  run.lastContactMs = state.nowMs;
   run.awaitedMs = state.nowMs;
   const progress = state.leadership!.progress.get(run.peer);
-  if (progress !== undefined) progress.heardMs = state.nowMs;
+  if (progress !== undefined) progress.lastContactMs = state.nowMs;
   for (const [index, bytes] of run.sent) {
-    if (index > answer.index) break;
+    if (index > response.index) break;
     run.sent.delete(index);
     run.sentBytes -= bytes;
   }
@@ -128,7 +132,10 @@ export function processProgress(state: RaftState, answer: Answer, inbox: number)
 }
 
 /** Who confirms a live entry behind those that it had when it asked needs no more of its catch-up. */
-export function noteLiveAnswer({ leadership }: RaftState, { peer, index }: Answer): void {
+export function noteLiveResponse(
+  { leadership }: RaftState,
+  { peer, index }: AppendEntryResponse,
+): void {
   const { catchUps } = leadership!;
   if (catchUps.size > 0 && index > (catchUps.get(peer)?.askedIndex ?? index)) catchUps.delete(peer);
 }
@@ -136,7 +143,7 @@ export function noteLiveAnswer({ leadership }: RaftState, { peer, index }: Answe
 /** Gives up who is silent, and who needs what a snapshot has replaced. Both ask again. */
 export function checkCatchUps({ leadership, log, nowMs }: RaftState): void {
   for (const [peer, run] of leadership?.catchUps ?? []) {
-    const isSilent = nowMs - run.heardMs > raftTimes.catchUpAbandoned;
+    const isSilent = nowMs - run.lastContactMs > raftTimes.catchUpAbandoned;
     if (isSilent || run.next <= log.baseIndex) leadership!.catchUps.delete(peer);
   }
 }
@@ -153,7 +160,11 @@ export function askForCatchUp(state: RaftState, entry: AppendEntry, reply: strin
     ...{ seenIndex: log.lastIndex, seenMs: nowMs },
   };
   const { lastTerm: term, lastIndex: index } = log;
-  state.send(reply, { kind: 'answer', term, index, peer: self, success: false }, inbox);
+  state.send(
+    reply,
+    { kind: 'appendEntryResponse', term, index, peer: self, success: false },
+    inbox,
+  );
 }
 
 export function hasCaughtUp({ catchUp, log }: RaftState): boolean {

@@ -3,11 +3,11 @@
  * nothing else.
  */
 import type { AppendEntry } from './append-entry.ts';
-import type { Answer, Vote, VoteRequest } from './messages.ts';
+import type { AppendEntryResponse, VoteRequest, VoteResponse } from './messages.ts';
 import type { Snapshot } from './snapshot-file.ts';
 import type { PeerId } from './words.ts';
 
-export type RaftMessage = AppendEntry | Answer | Vote | VoteRequest;
+export type RaftMessage = AppendEntry | AppendEntryResponse | VoteResponse | VoteRequest;
 
 export interface Incoming {
   readonly message: RaftMessage;

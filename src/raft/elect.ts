@@ -6,7 +6,7 @@
 import { hasCaughtUp, isStalled } from './catch-up.ts';
 import { targets } from './effects.ts';
 import { becomeLeader } from './lead.ts';
-import type { Vote, VoteRequest } from './messages.ts';
+import type { VoteRequest, VoteResponse } from './messages.ts';
 import type { RaftState } from './raft-state.ts';
 import { raftTimes } from './rules.ts';
 
@@ -21,7 +21,7 @@ export function processVoteRequest(state: RaftState, request: VoteRequest, reply
   const { log, self } = state;
   if (request.term < state.term) {
     const refusal = { term: state.term, voter: self, granted: false, empty: log.lastIndex === 0 };
-    state.send(reply, { kind: 'vote', ...refusal });
+    state.send(reply, { kind: 'voteResponse', ...refusal });
     return;
   }
   const isNewTerm = request.term > state.term;
@@ -29,7 +29,7 @@ export function processVoteRequest(state: RaftState, request: VoteRequest, reply
     state.catchUp = undefined;
     state.enterTerm(request.term);
   }
-  const isFree = state.vote === '' || state.vote === request.candidate;
+  const isFree = state.votedFor === '' || state.votedFor === request.candidate;
   const knowsAsMuch = isUpTo(request, { term: log.lastTerm, index: log.lastIndex });
   const granted = isFree && knowsAsMuch;
   if (granted) {
@@ -38,7 +38,13 @@ export function processVoteRequest(state: RaftState, request: VoteRequest, reply
   } else if (state.hurries) hurryAfterRefusal(state, request, isNewTerm);
   else if (isNewTerm) state.campaignSoon();
   const empty = state.isInDoubt || (log.lastIndex === 0 && !(isFree && state.isNew));
-  state.sendOnceStored(reply, { kind: 'vote', term: state.term, voter: self, granted, empty });
+  state.sendOnceStored(reply, {
+    kind: 'voteResponse',
+    term: state.term,
+    voter: self,
+    granted,
+    empty,
+  });
 }
 
 /** The members campaign in turns, beginning with 0. */
@@ -59,7 +65,7 @@ function hurryAfterRefusal(state: RaftState, request: VoteRequest, isNewTerm: bo
   else if (state.role === 'candidate' && isBetter) waitFor(state, raftTimes.split);
 }
 
-export function processVote(state: RaftState, vote: Vote): void {
+export function processVoteResponse(state: RaftState, vote: VoteResponse): void {
   if (vote.term > state.term) {
     state.enterTerm(vote.term);
     return;
@@ -100,12 +106,12 @@ function waitFor(state: RaftState, ms: number): void {
 
 /** No leader was heard for too long. */
 export function onElectionTimeout(state: RaftState): void {
-  const { commit, applied } = state;
+  const { commitIndex, applied } = state;
   if (state.isObserver || state.isJoining) waitFor(state, raftTimes.observer);
   else if (state.catchUp !== undefined && !hasCaughtUp(state)) {
     if (isStalled(state)) state.catchUp = undefined;
     state.awaitLeader();
-  } else if (applied < commit)
+  } else if (applied < commitIndex)
     waitFor(state, state.hurries ? raftTimes.transfer : raftTimes.applying);
   else if (!mayCampaign(state)) {
     state.leader = '';
@@ -117,8 +123,8 @@ export function onElectionTimeout(state: RaftState): void {
  * Members may, and who is coming or going while nobody knows whether that is committed: its log can be the only one
  * that all others accept. nats-server keeps these two from campaigning, and such a group never has a leader again.
  */
-function mayCampaign({ members, rules, self, commit }: RaftState): boolean {
-  if (members.has(self) || members.changing(commit) === self) return true;
+function mayCampaign({ members, rules, self, commitIndex }: RaftState): boolean {
+  if (members.has(self) || members.changing(commitIndex) === self) return true;
   return !rules.isManaged && members.isGathering;
 }
 
@@ -133,7 +139,7 @@ function campaign(state: RaftState): void {
   // Who is in doubt wins by the others alone, or by all. If it kept still, a group of such members would never elect.
   const empty = state.isInDoubt || (log.lastIndex === 0 && !state.isNew);
   const vote = { term: state.term, voter: self, granted: true, empty };
-  state.sendOnceStored(targets.oneself, { kind: 'vote', ...vote });
+  state.sendOnceStored(targets.oneself, { kind: 'voteResponse', ...vote });
 }
 
 export function requestVotes(state: RaftState): void {

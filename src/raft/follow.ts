@@ -61,22 +61,28 @@ export function processAppendEntry(state: RaftState, arrived: Arrived): void {
  * This member then keeps what it has, and stays out of step.
  */
 function noteConflict(state: RaftState, { message: entry, inbox }: Arrived): void {
-  const { log, commit } = state;
+  const { log, commitIndex } = state;
   const { previousIndex: index, previousTerm } = entry;
   const firstSure = state.isBaseExact ? log.baseIndex : log.baseIndex + 1;
   const differs = (at: number, term: number): boolean =>
-    at >= firstSure && at <= commit && log.termAt(at) !== term;
+    at >= firstSure && at <= commitIndex && log.termAt(at) !== term;
   // What a leader sends to all lies behind everything of earlier terms.
-  const endsEarly = inbox === 0 && index < commit && log.termAt(commit) < entry.term;
+  const endsEarly = inbox === 0 && index < commitIndex && log.termAt(commitIndex) < entry.term;
   if (differs(index, previousTerm)) state.conflict = index;
   else if (entry.entries.length > 0 && differs(index + 1, entry.term)) state.conflict = index + 1;
-  else if (endsEarly) state.conflict = commit;
+  else if (endsEarly) state.conflict = commitIndex;
 }
 
 /** Who leads an older term learns of the new one. */
 function refuse(state: RaftState, reply: string): void {
   const { term, self, log } = state;
-  state.send(reply, { kind: 'answer', term, index: log.lastIndex, peer: self, success: false });
+  state.send(reply, {
+    kind: 'appendEntryResponse',
+    term,
+    index: log.lastIndex,
+    peer: self,
+    success: false,
+  });
 }
 
 /** While it is sent what it lacks, it takes nothing else. Live ones tell it that this is over. */
@@ -90,9 +96,9 @@ function isBusy(state: RaftState, { message, reply, inbox }: Arrived): boolean {
 
 /** Takes nothing more while too much is not applied. After that a snapshot is likely to come. */
 function isResting(state: RaftState): boolean {
-  const { commit, applied, log } = state;
+  const { commitIndex, applied, log } = state;
   if (state.applies) {
-    state.isResting = state.isTooMuch(commit - applied, { rested: state.isResting });
+    state.isResting = state.isTooMuch(commitIndex - applied, { rested: state.isResting });
     if (!state.isResting) return false;
     state.catchUp = undefined;
     state.levelIndex = Number.POSITIVE_INFINITY;
@@ -107,7 +113,7 @@ function isResting(state: RaftState): boolean {
 
 function truncate(state: RaftState, index: number): void {
   const { log, effects } = state;
-  invariant(index >= state.commit || !state.applies, 'what is committed stays in the log');
+  invariant(index >= state.commitIndex || !state.applies, 'what is committed stays in the log');
   state.levelIndex = Number.POSITIVE_INFINITY;
   state.logBytes = state.bytesOf(index - log.baseIndex);
   log.truncate(index);
@@ -121,8 +127,8 @@ function truncate(state: RaftState, index: number): void {
  */
 function goesOnEarlier(state: RaftState, { message: entry, reply, inbox }: Arrived): boolean {
   const { previousIndex: index, previousTerm } = entry;
-  const { log, commit } = state;
-  const kept = Math.max(commit, log.baseIndex);
+  const { log, commitIndex } = state;
+  const kept = Math.max(commitIndex, log.baseIndex);
   const isStored = entry.entries.length > 0 && log.termAt(index + 1) === entry.term;
   // A leader that repeats a catch-up waits for these before it sends more.
   if (index < kept && isStored && inbox !== 0)
@@ -150,7 +156,13 @@ function confirm(
   index: number,
 ): void {
   if (inbox !== 0 && !reply.startsWith(progressPrefix)) return;
-  state.sendOnceStored(reply, { kind: 'answer', term, index, peer: state.self, success: true });
+  state.sendOnceStored(reply, {
+    kind: 'appendEntryResponse',
+    term,
+    index,
+    peer: state.self,
+    success: true,
+  });
 }
 
 function storeAndConfirm(state: RaftState, arrived: Arrived): void {
@@ -162,7 +174,7 @@ function storeAndConfirm(state: RaftState, arrived: Arrived): void {
   }
   if (inbox === 0) noteComplete(state);
   state.commitTo(entry.commit);
-  if (inbox === 0) state.levelIndex = Math.min(state.levelIndex, state.commit);
+  if (inbox === 0) state.levelIndex = Math.min(state.levelIndex, state.commitIndex);
   const { lastTerm, lastIndex } = state.log;
   confirm(state, arrived, lastTerm, lastIndex);
   if (inbox === 0) followTransfer(state, entry);
@@ -198,8 +210,8 @@ function isSnapshot({ entries }: AppendEntry): boolean {
 /** The leader's log begins behind it. It takes the place of a log that ends before, or has something else there. */
 function installSnapshot(state: RaftState, entry: AppendEntry): void {
   const { previousTerm: term, previousIndex: index, entries } = entry;
-  const { log, commit, members } = state;
-  if (index <= commit || log.termAt(index) === term) return;
+  const { log, commitIndex, members } = state;
+  if (index <= commitIndex || log.termAt(index) === term) return;
   // It would take the place of all that this server knows of its streams.
   if (state.conflict !== undefined && !state.rules.isManaged) return;
   const [snapshot, peers] = entries;

@@ -5,12 +5,12 @@
  */
 import { invariant } from '../base/invariant.ts';
 import { withEncoded } from './append-entry.ts';
-import { noteLiveAnswer, startCatchUp } from './catch-up.ts';
+import { noteLiveResponse, startCatchUp } from './catch-up.ts';
 import { targets } from './effects.ts';
 import { EntryList, entryTypes } from './entry-list.ts';
 import { Leadership, type Progress } from './leadership.ts';
 import { changedPeers } from './membership.ts';
-import { type Answer, encodePeer } from './messages.ts';
+import { type AppendEntryResponse, encodePeer } from './messages.ts';
 import { encodePeerState } from './peer-state.ts';
 import type { RaftState } from './raft-state.ts';
 import { raftTimes } from './rules.ts';
@@ -24,7 +24,7 @@ export function appendOwn(state: RaftState, entries: EntryList): void {
     kind: 'appendEntry',
     leader: state.self,
     term: state.term,
-    commit: state.commit,
+    commit: state.commitIndex,
     previousTerm: log.lastTerm,
     previousIndex: log.lastIndex,
     entries,
@@ -36,13 +36,13 @@ export function appendOwn(state: RaftState, entries: EntryList): void {
   }
   state.send(targets.everyone, entry);
   state.leadership!.heartbeatMs = state.nowMs + raftTimes.heartbeat;
-  state.leadership!.toldCommit = entry.commit;
+  state.leadership!.sentCommitIndex = entry.commit;
 }
 
 /** The first entry of a term repeats who is a member: with it older entries can commit. */
 export function becomeLeader(state: RaftState): void {
   const { members, self, rules } = state;
-  invariant(state.role === 'candidate' && state.vote === self, 'a leader has voted for itself');
+  invariant(state.role === 'candidate' && state.votedFor === self, 'a leader has voted for itself');
   state.role = 'leader';
   state.conflict = undefined;
   state.leader = self;
@@ -63,9 +63,9 @@ export function becomeLeader(state: RaftState): void {
  * not overlap with this one. A new group that still gathers its members cannot wait for that.
  */
 export function canChangeMembers(state: RaftState): boolean {
-  const { leadership, members, commit } = state;
-  if (leadership === undefined || members.changing(commit) !== '') return false;
-  return commit >= leadership.firstIndex || members.isGathering;
+  const { leadership, members, commitIndex } = state;
+  if (leadership === undefined || members.changing(commitIndex) !== '') return false;
+  return commitIndex >= leadership.firstIndex || members.isGathering;
 }
 
 export function changeMember(state: RaftState, type: number, peer: PeerId): boolean {
@@ -78,31 +78,35 @@ export function changeMember(state: RaftState, type: number, peer: PeerId): bool
   return true;
 }
 
-function hearFrom(state: RaftState, { peer }: Answer): Progress {
+function recordContact(state: RaftState, { peer }: AppendEntryResponse): Progress {
   const { progress } = state.leadership!;
   let known = progress.get(peer);
   if (known === undefined) {
-    known = { heardMs: 0, index: 0, target: state.log.lastIndex };
+    known = { lastContactMs: 0, matchIndex: 0, target: state.log.lastIndex };
     progress.set(peer, known);
   }
-  known.heardMs = state.nowMs;
+  known.lastContactMs = state.nowMs;
   return known;
 }
 
 /** To what was sent to all. */
-export function processAnswer(state: RaftState, answer: Answer, reply: string): void {
-  if (!answer.success && reply === '' && answer.term > state.term) {
-    state.enterTerm(answer.term);
+export function processAppendEntryResponse(
+  state: RaftState,
+  response: AppendEntryResponse,
+  reply: string,
+): void {
+  if (!response.success && reply === '' && response.term > state.term) {
+    state.enterTerm(response.term);
     return;
   }
   const { leadership, members } = state;
   if (leadership === undefined) return;
-  const progress = hearFrom(state, answer);
-  if (!state.rules.isManaged && !members.has(answer.peer)) admit(state, answer.peer);
-  if (answer.success) {
-    noteLiveAnswer(state, answer);
-    confirm(state, answer, progress);
-  } else if (reply !== '') startCatchUp(state, answer, reply, progress);
+  const progress = recordContact(state, response);
+  if (!state.rules.isManaged && !members.has(response.peer)) admit(state, response.peer);
+  if (response.success) {
+    noteLiveResponse(state, response);
+    confirm(state, response, progress);
+  } else if (reply !== '') startCatchUp(state, response, reply, progress);
 }
 
 /** Open groups take in everybody whom they hear, except who was taken out a moment ago. */
@@ -112,15 +116,19 @@ function admit(state: RaftState, peer: PeerId): void {
   changeMember(state, entryTypes.addPeer, peer);
 }
 
-function confirm(state: RaftState, { term, index, peer }: Answer, progress: Progress): void {
-  progress.index = Math.max(progress.index, index);
-  const { confirmed, confirmedMax } = state.leadership!;
+function confirm(
+  state: RaftState,
+  { term, index, peer }: AppendEntryResponse,
+  progress: Progress,
+): void {
+  progress.matchIndex = Math.max(progress.matchIndex, index);
+  const { acks, ackedMax } = state.leadership!;
   // Of another term: the same index may be another entry.
-  if (term !== state.term || index <= state.commit || !state.members.has(peer)) return;
-  const peers = confirmed.get(index);
-  if (peers === undefined) confirmed.set(index, [peer]);
+  if (term !== state.term || index <= state.commitIndex || !state.members.has(peer)) return;
+  const peers = acks.get(index);
+  if (peers === undefined) acks.set(index, [peer]);
   else if (!peers.includes(peer)) peers.push(peer);
-  state.leadership!.confirmedMax = Math.max(confirmedMax, index);
+  state.leadership!.ackedMax = Math.max(ackedMax, index);
   tryCommit(state, index);
 }
 
@@ -128,18 +136,18 @@ function hasQuorum(state: RaftState, index: number): boolean {
   const { leadership, members, self } = state;
   const isStoredHere = leadership!.storedIndex >= index && members.has(self);
   let count = isStoredHere ? 1 : 0;
-  for (const peer of leadership!.confirmed.get(index) ?? []) if (members.has(peer)) count++;
+  for (const peer of leadership!.acks.get(index) ?? []) if (members.has(peer)) count++;
   return count >= members.quorum;
 }
 
 function tryCommit(state: RaftState, index: number): void {
-  if (index <= state.commit || !hasQuorum(state, index)) return;
-  const { confirmed } = state.leadership!;
-  for (let at = state.commit + 1; at <= index; at++) confirmed.delete(at);
+  if (index <= state.commitIndex || !hasQuorum(state, index)) return;
+  const { acks } = state.leadership!;
+  for (let at = state.commitIndex + 1; at <= index; at++) acks.delete(at);
   state.commitTo(index);
   const removedAt = state.members.removedAt(state.self);
   if (removedAt > 0 && removedAt <= index) {
-    handOver(state, '');
+    transferLeadership(state, '');
     state.isRemoved = true;
     state.effects.isRemoved = true;
     return;
@@ -153,22 +161,22 @@ export function countOwnLog(state: RaftState, index: number): void {
   const leadership = state.leadership!;
   leadership.storedIndex = Math.max(leadership.storedIndex, index);
   const isAlone = state.members.quorum === 1;
-  let top = isAlone ? index : Math.min(index, leadership.confirmedMax);
-  while (top > state.commit && !hasQuorum(state, top)) top--;
+  let top = isAlone ? index : Math.min(index, leadership.ackedMax);
+  while (top > state.commitIndex && !hasQuorum(state, top)) top--;
   tryCommit(state, top);
 }
 
 /** Members that were heard a moment ago, those with the longest logs first. */
 function successors(state: RaftState): PeerId[] {
   const { leadership, members, self, nowMs } = state;
-  const indexOf = (peer: PeerId): number => leadership!.progress.get(peer)!.index;
+  const indexOf = (peer: PeerId): number => leadership!.progress.get(peer)!.matchIndex;
   return members.current.peers
-    .filter((peer) => peer !== self && leadership!.heardWithin(peer, raftTimes.live, nowMs))
+    .filter((peer) => peer !== self && leadership!.hadContactWithin(peer, raftTimes.live, nowMs))
     .sort((a, b) => indexOf(b) - indexOf(a));
 }
 
 /** To `preferred` if it is there. Without anybody to hand over to, the group elects after a while. */
-export function handOver(state: RaftState, preferred: PeerId): void {
+export function transferLeadership(state: RaftState, preferred: PeerId): void {
   const able = successors(state);
   const successor = able.includes(preferred) ? preferred : able[0];
   if (successor !== undefined) {
@@ -185,7 +193,7 @@ function hasMajority(state: RaftState): boolean {
   const { leadership, members, self, nowMs } = state;
   const isYoung = nowMs - leadership!.sinceMs < raftTimes.lostQuorum;
   const heard = members.current.peers.filter(
-    (peer) => peer === self || leadership!.heardWithin(peer, raftTimes.lostQuorum, nowMs),
+    (peer) => peer === self || leadership!.hadContactWithin(peer, raftTimes.lostQuorum, nowMs),
   );
   return isYoung || heard.length >= members.quorum;
 }

@@ -4,9 +4,9 @@ import type { PeerId } from './words.ts';
 
 /** Of a member or learner. */
 export interface Progress {
-  heardMs: number;
+  lastContactMs: number;
   /** What it confirmed last. */
-  index: number;
+  matchIndex: number;
   /** What it must confirm to have caught up. */
   target: number;
 }
@@ -27,7 +27,7 @@ export interface PeerCatchUp {
   sentBytes: number;
   /** Since when a confirmation is due, while `sent` has something. */
   awaitedMs: number;
-  heardMs: number;
+  lastContactMs: number;
 }
 
 export class Leadership {
@@ -41,10 +41,10 @@ export class Leadership {
   /** The own log is durable up to here. */
   storedIndex = 0;
   /** Who confirmed exactly this index. nats-server's leaders count so, and what they count must be sent to them. */
-  readonly confirmed = new Map<number, PeerId[]>();
-  confirmedMax = 0;
+  readonly acks = new Map<number, PeerId[]>();
+  ackedMax = 0;
   /** The commit of the last append entry that has left. */
-  toldCommit = 0;
+  sentCommitIndex = 0;
   readonly progress = new Map<PeerId, Progress>();
   readonly catchUps = new Map<PeerId, PeerCatchUp>();
   heartbeatMs: number;
@@ -58,8 +58,8 @@ export class Leadership {
     this.quorumCheckMs = nowMs + raftTimes.lostQuorum;
   }
 
-  heardWithin(peer: PeerId, ms: number, nowMs: number): boolean {
-    const heardMs = this.progress.get(peer)?.heardMs;
-    return heardMs !== undefined && nowMs - heardMs <= ms;
+  hadContactWithin(peer: PeerId, ms: number, nowMs: number): boolean {
+    const lastContactMs = this.progress.get(peer)?.lastContactMs;
+    return lastContactMs !== undefined && nowMs - lastContactMs <= ms;
   }
 }

@@ -14,14 +14,14 @@ import {
 } from './append-entry.ts';
 import { EntryList, entryTypes } from './entry-list.ts';
 import {
-  decodeAnswer,
+  decodeAppendEntryResponse,
   decodePeer,
-  decodeVote,
   decodeVoteRequest,
-  encodeAnswer,
+  decodeVoteResponse,
+  encodeAppendEntryResponse,
   encodePeer,
-  encodeVote,
   encodeVoteRequest,
+  encodeVoteResponse,
 } from './messages.ts';
 import { decodePeerState, encodePeerState } from './peer-state.ts';
 import { decodeSnapshot, encodeSnapshot } from './snapshot-file.ts';
@@ -31,8 +31,8 @@ type Again = (bytes: Buffer) => Buffer;
 
 const kinds: Readonly<Record<string, Again>> = {
   voteRequest: (bytes) => encodeVoteRequest(decodeVoteRequest(bytes)),
-  vote: (bytes) => encodeVote(decodeVote(bytes)),
-  answer: (bytes) => encodeAnswer(decodeAnswer(bytes)),
+  vote: (bytes) => encodeVoteResponse(decodeVoteResponse(bytes)),
+  answer: (bytes) => encodeAppendEntryResponse(decodeAppendEntryResponse(bytes)),
   peer: (bytes) => encodePeer(decodePeer(bytes)),
   peerState: (bytes) => encodePeerState(decodePeerState(bytes)),
   appendEntry: (bytes) => encodeAppendEntry(decodeAppendEntry(bytes)),
@@ -40,8 +40,8 @@ const kinds: Readonly<Record<string, Again>> = {
 
 function kindOf({ subject, bytes }: Recorded): string {
   const area = subject.split('.')[1]!;
-  if (area === 'R') return bytes.length === 17 ? 'vote' : 'answer';
-  return { V: 'voteRequest', CP: 'answer', RP: 'peer' }[area] ?? 'appendEntry';
+  if (area === 'R') return bytes.length === 17 ? 'voteResponse' : 'appendEntryResponse';
+  return { V: 'voteRequest', CP: 'appendEntryResponse', RP: 'peer' }[area] ?? 'appendEntry';
 }
 
 /** `22-follower-rules-by-hand` ends with it: sent by hand, to see what the server does. */
@@ -71,8 +71,8 @@ test('fields have the meaning that they have in nats-server', () => {
   assert.deepEqual(decodeVoteRequest(request!.bytes), {
     ...{ kind: 'voteRequest', term: 1, lastTerm: 0, lastIndex: 0, candidate: 'fjFyEjc1' },
   });
-  assert.deepEqual(decodeVote(vote!.bytes), {
-    ...{ kind: 'vote', term: 1, voter: '44jzkV9D', granted: true, empty: true },
+  assert.deepEqual(decodeVoteResponse(vote!.bytes), {
+    ...{ kind: 'voteResponse', term: 1, voter: '44jzkV9D', granted: true, empty: true },
   });
   const entries = readRecording('07-catchup-from-log.txt').filter((m) =>
     m.subject.startsWith('$NRG.CR'),

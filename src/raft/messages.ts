@@ -49,8 +49,8 @@ export function decodeVoteRequest(from: Buffer): VoteRequest {
   };
 }
 
-export interface Vote {
-  readonly kind: 'vote';
+export interface VoteResponse {
+  readonly kind: 'voteResponse';
   readonly term: number;
   readonly voter: PeerId;
   readonly granted: boolean;
@@ -58,22 +58,22 @@ export interface Vote {
   readonly empty: boolean;
 }
 
-const voteBytes = 17;
+const voteResponseBytes = 17;
 const voteFlags = { granted: 1, empty: 2 } as const;
 
-export function encodeVote(vote: Vote): Buffer {
-  const to = Buffer.allocUnsafe(voteBytes);
+export function encodeVoteResponse(vote: VoteResponse): Buffer {
+  const to = Buffer.allocUnsafe(voteResponseBytes);
   writeCount(to, 0, vote.term);
   writePeer(to, 8, vote.voter);
   to[16] = (vote.granted ? voteFlags.granted : 0) | (vote.empty ? voteFlags.empty : 0);
   return to;
 }
 
-export function decodeVote(from: Buffer): Vote {
-  checkLength(from, voteBytes, 'a vote');
+export function decodeVoteResponse(from: Buffer): VoteResponse {
+  checkLength(from, voteResponseBytes, 'a vote');
   const flags = from[16]!;
   return {
-    kind: 'vote',
+    kind: 'voteResponse',
     term: readCount(from, 0, 'the term'),
     voter: readPeer(from, 8),
     granted: (flags & voteFlags.granted) !== 0,
@@ -85,29 +85,29 @@ export function decodeVote(from: Buffer): Vote {
  * To an append entry. With success: the last entry of the member's log. Without: its current term if that is newer,
  * or, with a reply subject, its last entry and where it wants to be caught up.
  */
-export interface Answer {
-  readonly kind: 'answer';
+export interface AppendEntryResponse {
+  readonly kind: 'appendEntryResponse';
   readonly term: number;
   readonly index: number;
   readonly peer: PeerId;
   readonly success: boolean;
 }
 
-const answerBytes = 25;
+const appendEntryResponseBytes = 25;
 
-export function encodeAnswer(answer: Answer): Buffer {
-  const to = Buffer.allocUnsafe(answerBytes);
-  writeCount(to, 0, answer.term);
-  writeCount(to, 8, answer.index);
-  writePeer(to, 16, answer.peer);
-  to[24] = answer.success ? 1 : 0;
+export function encodeAppendEntryResponse(response: AppendEntryResponse): Buffer {
+  const to = Buffer.allocUnsafe(appendEntryResponseBytes);
+  writeCount(to, 0, response.term);
+  writeCount(to, 8, response.index);
+  writePeer(to, 16, response.peer);
+  to[24] = response.success ? 1 : 0;
   return to;
 }
 
-export function decodeAnswer(from: Buffer): Answer {
-  checkLength(from, answerBytes, 'the answer to an append entry');
+export function decodeAppendEntryResponse(from: Buffer): AppendEntryResponse {
+  checkLength(from, appendEntryResponseBytes, 'the answer to an append entry');
   return {
-    kind: 'answer',
+    kind: 'appendEntryResponse',
     term: readCount(from, 0, 'the term'),
     index: readCount(from, 8, 'the index'),
     peer: readPeer(from, 16),

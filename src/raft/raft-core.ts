@@ -15,8 +15,8 @@ import {
   expectMembers,
   onElectionTimeout,
   onLeaderGone,
-  processVote,
   processVoteRequest,
+  processVoteResponse,
   requestVotes,
 } from './elect.ts';
 import { EntryList, entryTypes } from './entry-list.ts';
@@ -26,9 +26,9 @@ import {
   canChangeMembers,
   changeMember,
   countOwnLog,
-  handOver,
-  processAnswer,
+  processAppendEntryResponse,
   tickLeader,
+  transferLeadership,
 } from './lead.ts';
 import type { Progress } from './leadership.ts';
 import type { PeerState } from './peer-state.ts';
@@ -71,8 +71,8 @@ export class RaftCore {
     return this.state.leader;
   }
 
-  get commit(): number {
-    return this.state.commit;
+  get commitIndex(): number {
+    return this.state.commitIndex;
   }
 
   get lastIndex(): number {
@@ -150,8 +150,8 @@ export class RaftCore {
     return this.state.leadership?.electedMs;
   }
 
-  get vote(): PeerId {
-    return this.state.vote;
+  get votedFor(): PeerId {
+    return this.state.votedFor;
   }
 
   get isObserver(): boolean {
@@ -216,9 +216,9 @@ export class RaftCore {
     const { message, reply, inbox } = incoming;
     if (message.kind === 'appendEntry') processAppendEntry(state, { message, reply, inbox });
     else if (message.kind === 'voteRequest') processVoteRequest(state, message, reply);
-    else if (message.kind === 'vote') processVote(state, message);
+    else if (message.kind === 'voteResponse') processVoteResponse(state, message);
     else if (inbox !== 0) processProgress(state, message, inbox);
-    else processAnswer(state, message, reply);
+    else processAppendEntryResponse(state, message, reply);
   }
 
   /**
@@ -230,8 +230,8 @@ export class RaftCore {
       throw new RangeError('an append entry without entries is a heartbeat');
     const { state } = this;
     if (!this.advance(nowMs) || !state.leadership?.isComplete) return 0;
-    const { log, commit, applied } = state;
-    const pending = Math.max(log.lastIndex - commit, commit - applied);
+    const { log, commitIndex, applied } = state;
+    const pending = Math.max(log.lastIndex - commitIndex, commitIndex - applied);
     if (state.isTooMuch(pending, { rested: false })) {
       // Without a successor: everybody has time to breathe until the election.
       state.becomeFollower('');
@@ -254,13 +254,14 @@ export class RaftCore {
     const progress = leadership.progress.get(peer);
     if (peer === self) return true;
     if (progress === undefined || leadership.catchUps.has(peer)) return false;
-    const isLive = leadership.heardWithin(peer, raftTimes.live, nowMs);
-    return isLive && progress.index > 0 && progress.index >= progress.target;
+    const isLive = leadership.hadContactWithin(peer, raftTimes.live, nowMs);
+    return isLive && progress.matchIndex > 0 && progress.matchIndex >= progress.target;
   }
 
   /** Stops leading. `preferred` takes over if it was heard lately, else another one. */
   stepDown(preferred: PeerId, nowMs: number): void {
-    if (this.advance(nowMs) && this.state.role === 'leader') handOver(this.state, preferred);
+    if (this.advance(nowMs) && this.state.role === 'leader')
+      transferLeadership(this.state, preferred);
   }
 
   /** The creator of a new group wishes this member to lead it first. */
@@ -355,9 +356,9 @@ export class RaftCore {
     const { state } = this;
     if (!this.advance(nowMs)) return;
     const { leadership, members } = state;
-    state.applied = Math.max(state.applied, Math.min(index, state.commit));
+    state.applied = Math.max(state.applied, Math.min(index, state.commitIndex));
     members.forgetBefore(state.applied);
-    if (state.isSuccessor && state.applied === state.commit) state.electionMs = nowMs;
+    if (state.isSuccessor && state.applied === state.commitIndex) state.electionMs = nowMs;
     if (leadership === undefined || leadership.isComplete) return;
     if (state.applied < leadership.firstIndex) return;
     leadership.isComplete = true;

@@ -61,12 +61,12 @@ export class RaftState {
   readonly members: Membership;
   role: Role = 'follower';
   term: number;
-  vote: PeerId;
+  votedFor: PeerId;
   /** In which `vote` was given. */
   private voteTerm: number;
   /** Empty: unknown. */
   leader: PeerId = '';
-  commit = 0;
+  commitIndex = 0;
   applied = 0;
   /** Rough size of the log behind the snapshot. */
   logBytes = 0;
@@ -108,7 +108,7 @@ export class RaftState {
     this.rules = rules;
     this.random = random;
     this.term = restored.term;
-    this.vote = restored.vote;
+    this.votedFor = restored.vote;
     this.voteTerm = restored.term;
     this.isJoining = restored.isJoining;
     this.isInDoubt = restored.isInDoubt;
@@ -147,15 +147,15 @@ export class RaftState {
   /** Learners store and confirm, but what they store is not applied. */
   get applies(): boolean {
     if (!this.rules.isManaged || this.members.has(this.self)) return true;
-    return this.members.changing(this.commit) === this.self;
+    return this.members.changing(this.commitIndex) === this.self;
   }
 
   /** Whatever the log has up to `index` is committed. A snapshot is, whoever sent it. */
   commitTo(index: number): void {
     if (!this.applies) return;
     const next = Math.max(Math.min(index, this.log.lastIndex), this.log.baseIndex);
-    if (next <= this.commit) return;
-    this.commit = next;
+    if (next <= this.commitIndex) return;
+    this.commitIndex = next;
     this.effects.applyThrough = next;
   }
 
@@ -163,7 +163,7 @@ export class RaftState {
   forgetLog(): void {
     this.members.restart(this.members.current, 0);
     this.log.restart(0, 0);
-    this.commit = 0;
+    this.commitIndex = 0;
     this.applied = 0;
     this.logBytes = 0;
     this.catchUp = undefined;
@@ -174,11 +174,11 @@ export class RaftState {
 
   saveVote(vote: PeerId): void {
     invariant(
-      this.vote === '' || this.vote === vote || this.voteTerm < this.term,
+      this.votedFor === '' || this.votedFor === vote || this.voteTerm < this.term,
       'a term has one vote',
     );
     this.voteTerm = this.term;
-    this.vote = vote;
+    this.votedFor = vote;
     this.effects.hardState = { term: this.term, vote };
   }
 

@@ -15,13 +15,24 @@ export interface Rest {
 }
 
 /** Of a leader: a heartbeat is due, and would tell nobody anything new. */
-export function isDueAtRest({ leadership, log, commit, members, self, nowMs }: RaftState): boolean {
+export function isDueAtRest({
+  leadership,
+  log,
+  commitIndex,
+  members,
+  self,
+  nowMs,
+}: RaftState): boolean {
   if (leadership === undefined || leadership.heartbeatMs > nowMs || leadership.catchUps.size > 0)
     return false;
-  if (!leadership.isComplete || commit !== log.lastIndex || leadership.toldCommit !== commit)
+  if (
+    !leadership.isComplete ||
+    commitIndex !== log.lastIndex ||
+    leadership.sentCommitIndex !== commitIndex
+  )
     return false;
   return members.current.peers.every(
-    (peer) => peer === self || leadership.progress.get(peer)?.index === commit,
+    (peer) => peer === self || leadership.progress.get(peer)?.matchIndex === commitIndex,
   );
 }
 
@@ -33,7 +44,9 @@ export function skipHeartbeat({ leadership, nowMs }: RaftState): void {
 export function followAtRest(state: RaftState, { leader, term, index }: Rest): boolean {
   const isSame = state.role === 'follower' && state.leader === leader && state.term === term;
   const isLevel =
-    state.log.lastIndex === index && state.commit === index && state.levelIndex <= state.applied;
+    state.log.lastIndex === index &&
+    state.commitIndex === index &&
+    state.levelIndex <= state.applied;
   const isBusy =
     state.isInDoubt || state.isJoining || state.isSuccessor || state.isResting || state.hurries;
   if (!isSame || !isLevel || isBusy || (state.catchUp ?? state.conflict) !== undefined)
@@ -45,5 +58,5 @@ export function followAtRest(state: RaftState, { leader, term, index }: Rest): b
 /** Of a leader: `followAtRest` of that peer was true in that term. */
 export function hearAtRest(state: RaftState, peer: PeerId, term: number): void {
   const progress = state.term === term ? state.leadership?.progress.get(peer) : undefined;
-  if (progress !== undefined) progress.heardMs = state.nowMs;
+  if (progress !== undefined) progress.lastContactMs = state.nowMs;
 }

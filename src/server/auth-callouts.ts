@@ -118,14 +118,14 @@ export class AuthCallouts implements CalloutService {
     }
     if (question.isGone()) return refused;
     const pair = KeyPair.fromSeedBytes('user', this.host.random.bytes(32));
-    const answer = await this.exchange(account, open, pair.publicKey);
-    if (answer === undefined) {
+    const response = await this.exchange(account, open, pair.publicKey);
+    if (response === undefined) {
       this.host.logger.debug(
         `Authorization callout response not received in time on account "${account.name}"`,
       );
       return refused;
     }
-    const user = answeredUser(answer, this.expected(question, account, pair.publicKey));
+    const user = answeredUser(response, this.expected(question, account, pair.publicKey));
     return this.admit(question, user);
   }
 
@@ -139,15 +139,15 @@ export class AuthCallouts implements CalloutService {
     const { payload, header } = this.encode(open.question, userNkey);
     const client = new InternalClient(deliverer, account);
     return new Promise((resolve) => {
-      const done = (answer: Buffer | undefined): void => {
+      const done = (response: Buffer | undefined): void => {
         timer.clear();
         client.close();
-        resolve(answer);
+        resolve(response);
       };
       open.giveUp = () => done(undefined);
       const timer = timers.after(options.authTimeoutSeconds * 1000, () => done(undefined));
       const reply = `${this.inboxPrefix}${letters(this.host.random)}`;
-      client.subscribe(reply, (_subject, _reply, _header, answer) => done(answer));
+      client.subscribe(reply, (_subject, _reply, _header, response) => done(response));
       client.publish(calloutSubject, payload, { reply, ...header });
     });
   }
@@ -202,17 +202,17 @@ export class AuthCallouts implements CalloutService {
     return signersOf(claims, this.trustedKeys?.isStrict(claims.iss) ?? false);
   }
 
-  private async admit(question: CalloutQuestion, answered: UserClaims): Promise<AuthResult> {
+  private async admit(question: CalloutQuestion, issued: UserClaims): Promise<AuthResult> {
     const { terms, request, trustedProxy } = question;
-    checkProxy(answered, trustedProxy);
-    const placement = placementOf(answered, terms);
+    checkProxy(issued, trustedProxy);
+    const placement = placementOf(issued, terms);
     const target = placement === '' ? undefined : await this.host.accounts.lookup(placement);
     if (target === undefined || target.expired) {
       throw new CalloutRefused(
         `No valid account "${placement}" for auth callout response on account "${terms.account}": account missing`,
       );
     }
-    const claims = terms.operatorMode ? this.scoped(answered, target) : answered;
+    const claims = terms.operatorMode ? this.scoped(issued, target) : issued;
     checkProxy(claims, trustedProxy);
     const expiresMs = connectionEnd(claims, this.host.clock.nowMs());
     if (expiresMs === 'late') {

@@ -14,7 +14,7 @@ import { errorText } from '../base/error-text.ts';
 import { friendlyBytes } from '../base/friendly-bytes.ts';
 import { goQuote } from '../base/go-quote.ts';
 import { ApiError } from '../jetstream/errors/api-error.ts';
-import { checkAccountRoom, hasPromises } from '../jetstream/local/account-room.ts';
+import { checkAccountCapacity, hasPromises } from '../jetstream/local/account-room.ts';
 import type { JetStream } from '../jetstream/local/jetstream.ts';
 import type { JsAccount } from '../jetstream/local/js-account.ts';
 import { recoverAccount } from '../jetstream/local/recover-account.ts';
@@ -42,7 +42,7 @@ export class JetStreamAccounts {
   }
 
   /** Returns the first problem; accounts without one are not held up by it. */
-  async useAll(): Promise<string | undefined> {
+  async applyAll(): Promise<string | undefined> {
     const { jetstream, server } = this;
     if (jetstream === undefined || jetstream.closing) return undefined;
     const accounts = [...server.accounts.all()];
@@ -51,10 +51,10 @@ export class JetStreamAccounts {
     const left = gone.map(({ name }) => jetstream.removeAccount(name));
     const using = this.follow(jetstream, accounts);
     jetstream.listenInAccounts(accounts);
-    const problem = await using;
+    const error = await using;
     await Promise.all(left);
     await this.findUnserved();
-    return problem;
+    return error;
   }
 
   async findUnserved(): Promise<void> {
@@ -88,11 +88,11 @@ export class JetStreamAccounts {
       if (shown === undefined) continue;
       // As for nats-server counts what the streams of accounts before it reserve.
       if (hasPromises(shown.account)) await Promise.all(before.map(({ life }) => life.listed));
-      const problem = this.admit(jetstream, shown);
-      ends.push(problem === undefined ? this.recover(shown) : Promise.resolve(problem));
+      const error = this.admit(jetstream, shown);
+      ends.push(error === undefined ? this.recover(shown) : Promise.resolve(error));
       before.push(shown);
     }
-    return (await Promise.all(ends)).find((problem) => problem !== undefined);
+    return (await Promise.all(ends)).find((error) => error !== undefined);
   }
 
   /** The account as JetStream has it from now on; undefined: it has none. `left`: one that had to go. */
@@ -117,7 +117,7 @@ export class JetStreamAccounts {
   /** Says why the server cannot give it what it is promised; then one that is new has no JetStream. */
   private admit(jetstream: JetStream, shown: JsAccount): string | undefined {
     try {
-      checkAccountRoom(jetstream, shown.account);
+      checkAccountCapacity(jetstream, shown.account);
       shown.admitted = true;
       return undefined;
     } catch (error) {

@@ -21,14 +21,14 @@ export class JetStreamStorageWatch {
 
   private look(): void {
     const { committer, host } = this.js;
-    const { problem } = committer;
+    const { error } = committer;
     const before = this.known;
-    this.known = problem;
-    if (problem === undefined) {
+    this.known = error;
+    if (error === undefined) {
       if (before !== undefined) host.logger.notice('JetStream store: writing works again');
       return;
     }
-    if (isFull(problem) && (before === undefined || !isFull(before))) this.tell();
+    if (isFull(error) && (before === undefined || !isFull(before))) this.tell();
   }
 
   private tell(): void {
@@ -47,6 +47,6 @@ export class JetStreamStorageWatch {
   }
 }
 
-function isFull(problem: string): boolean {
-  return /ENOSPC|EDQUOT/.test(problem);
+function isFull(error: string): boolean {
+  return /ENOSPC|EDQUOT/.test(error);
 }

@@ -80,13 +80,13 @@ export class LateJetStream {
   }
 
   /** All accounts, as their specifications have them now. */
-  async useAccounts(): Promise<void> {
-    await this.loaded?.useAccounts();
+  async applyAccounts(): Promise<void> {
+    await this.loaded?.applyAccounts();
   }
 
   /** One account whose JWT came, changed or went. */
-  async useAccount(account: Account): Promise<void> {
-    await this.loaded?.useAccount(account);
+  async applyAccount(account: Account): Promise<void> {
+    await this.loaded?.applyAccount(account);
   }
 
   async stop(): Promise<void> {

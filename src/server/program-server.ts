@@ -202,8 +202,8 @@ export class ProgramServer {
 
   private async startMonitoring(): Promise<void> {
     const { options } = this.parts;
-    const problem = monitorProblem(options);
-    if (problem !== undefined) throw new OptionsError(`Can't start monitoring: ${problem}`);
+    const failure = monitorProblem(options);
+    if (failure !== undefined) throw new OptionsError(`Can't start monitoring: ${failure}`);
     const secure = options.httpsPort !== 0;
     const port = secure ? options.httpsPort : options.httpPort;
     if (port === 0) return;

@@ -111,9 +111,9 @@ export async function reloadServer(
   validateOptions(next);
   const changes = diffOptions(old, next);
   const notActive = refuseUnsupported(next);
-  const useTls = await server.listeners.prepare(next);
-  server.useOptions(next);
-  useTls();
+  const applyTls = await server.listeners.prepare(next);
+  server.applyOptions(next);
+  applyTls();
   const fields = new Set(changes.map((change) => change.field));
   // Limits of accounts reach their connections when these are judged again.
   if ([...fields].some((field) => accountFields.has(field))) server.applyAccounts(next);

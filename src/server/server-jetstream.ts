@@ -147,12 +147,12 @@ export class ServerJetStream {
     this.jetstream = jetstream;
     server.setJetStreamEnabled(true);
     server.accounts.mapAgain();
-    const problem = await this.change(() => this.accounts.useAll());
-    if (problem !== undefined) {
+    const failure = await this.change(() => this.accounts.applyAll());
+    if (failure !== undefined) {
       this.jetstream = undefined;
       this.watch.close();
       await jetstream.close();
-      throw new Error(accountsProblem(problem));
+      throw new Error(accountsError(failure));
     }
     jetstream.dynamicStore = false;
     clusterOf(jetstream)?.start();
@@ -212,19 +212,19 @@ export class ServerJetStream {
       await this.open().catch((error: Error) => {
         server.logger.warn(`Can't start JetStream: ${error.message}`);
       });
-    } else if (enabled) await this.useAccounts();
+    } else if (enabled) await this.applyAccounts();
     server.accounts.mapAgain();
   }
 
   /** All accounts, as their specifications have them now. */
-  async useAccounts(): Promise<void> {
-    const problem = await this.accounts.useAll();
-    if (problem !== undefined) this.server.logger.error(accountsProblem(problem));
+  async applyAccounts(): Promise<void> {
+    const error = await this.accounts.applyAll();
+    if (error !== undefined) this.server.logger.error(accountsError(error));
   }
 
   /** One account whose JWT came, changed or went. */
-  async useAccount(account: Account): Promise<void> {
-    const problem = await this.accounts.use(account);
+  async applyAccount(account: Account): Promise<void> {
+    const error = await this.accounts.use(account);
     const { jetstream } = this;
     if (jetstream !== undefined) {
       jetstream.listenInAccount(account);
@@ -232,9 +232,9 @@ export class ServerJetStream {
         jetstream.unserved = jetstream.unserved.filter((one) => one.account !== account.name);
       }
     }
-    if (problem === undefined) return;
+    if (error === undefined) return;
     const { name } = account;
-    this.server.logger.error(`Error configuring jetstream for account [${name}]: ${problem}`);
+    this.server.logger.error(`Error configuring jetstream for account [${name}]: ${error}`);
     account.incomplete = true;
   }
 
@@ -354,6 +354,6 @@ function serveAlone(jetstream: JetStream): void {
       : dispatch.process(request);
 }
 
-function accountsProblem(problem: string): string {
-  return `Error enabling jetstream on configured accounts: ${problem}`;
+function accountsError(error: string): string {
+  return `Error enabling jetstream on configured accounts: ${error}`;
 }

@@ -55,8 +55,8 @@ export class ServerOcsp {
     if (prepared === undefined) return;
     await this.ocsp?.use(prepared);
     await this.ocsp?.start();
-    const { problem } = prepared;
-    if (problem === undefined) return;
-    this.parts.logger.warn(`Can't restart OCSP features: ${problem.message}`);
+    const { problem: error } = prepared;
+    if (error === undefined) return;
+    this.parts.logger.warn(`Can't restart OCSP features: ${error.message}`);
   }
 }

@@ -228,14 +228,14 @@ export class Server implements ClusterHost, ClientListenerHost {
       accounts,
       deliverer,
       clientOf: (connection) => this.clientOf.get(connection),
-      accountChanged: async (account) => this.jetstream?.useAccount(account),
+      accountChanged: async (account) => this.jetstream?.applyAccount(account),
       openHttp: (tls) =>
         network.openHttp?.(tls) ?? Promise.reject(new Error('this network has no HTTP')),
     });
   }
 
   /** Makes `next` the options: INFO and authenticator follow; live connections do so in reload.ts. */
-  useOptions(next: Options): void {
+  applyOptions(next: Options): void {
     this.options = next;
     this.configLoadMs = this.clock.nowMs();
     this.authenticator = this.authentication.authenticator(next);
@@ -255,8 +255,8 @@ export class Server implements ClusterHost, ClientListenerHost {
     this.accounts.map(this.globalAccount, options.mappings);
     this.systemAccount = this.accounts.ensure(systemAccountOf(options));
     this.accounts.retain(new Set(options.accounts.map((spec) => spec.name)));
-    const problems = this.accounts.configure(options.accounts);
-    for (const problem of problems) this.logger.error(problem);
+    const errors = this.accounts.configure(options.accounts);
+    for (const error of errors) this.logger.error(error);
     if (hasSystemAccount(options)) this.accounts.useSystemAccount(this.systemAccount);
   }
 
@@ -395,7 +395,7 @@ export class Server implements ClusterHost, ClientListenerHost {
     this.events?.onLameDuck();
     this.mqtt?.service.others.ask();
     // Long before the first client is closed; without clients the shutdown waits for it.
-    void clusterOf(this.jetstream?.current)?.groups.handOver();
+    void clusterOf(this.jetstream?.current)?.groups.transferLeadership();
     const { routes, gateways } = this.links;
     this.listeners.close([routes?.listener, gateways?.listener]);
     this.websocketListener?.close();
@@ -510,7 +510,7 @@ export class Server implements ClusterHost, ClientListenerHost {
     return (...leaf) => this.links.leafNodes?.acceptWebSocket(...leaf);
   }
 
-  useClusterName(name: string): void {
+  setClusterName(name: string): void {
     this.madeUpClusterName = name;
     this.logger.notice(`Cluster name updated to ${name}`);
   }

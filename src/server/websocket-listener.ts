@@ -97,8 +97,8 @@ export class WebSocketListener {
     if (websocket.tls === undefined) {
       host.logger.warn('Websocket not configured with TLS. DO NOT USE IN PRODUCTION!');
     }
-    const problem = advertiseProblem(websocket.advertise);
-    if (problem !== undefined) throw new Error(`Unable to get websocket connect URLs: ${problem}`);
+    const failure = advertiseError(websocket.advertise);
+    if (failure !== undefined) throw new Error(`Unable to get websocket connect URLs: ${failure}`);
   }
 
   /** Undefined before start. */
@@ -149,8 +149,8 @@ export class WebSocketListener {
     const timeoutMs = this.timeoutMs();
     const first = await accepted.peek(timeoutMs);
     if (first !== undefined && first !== tlsHandshakeByte && httpFirstBytes.has(first)) {
-      const answer = Buffer.from(plainHttpRefusal, 'latin1');
-      accepted.stream.write(answer, 0, answer.length);
+      const response = Buffer.from(plainHttpRefusal, 'latin1');
+      accepted.stream.write(response, 0, response.length);
       accepted.stream.end();
       throw new Error('client sent an HTTP request to an HTTPS server');
     }
@@ -241,7 +241,7 @@ function labelOf(connection: Connection, forwardedFor: string): string {
 }
 
 /** What is wrong with `host` or `host:port`, in the words of Go. */
-function advertiseProblem(text: string): string | undefined {
+function advertiseError(text: string): string | undefined {
   if (text === '') return undefined;
   const parts = splitHostPort(text) ?? splitHostPort(`${text}:0`);
   if (parts === undefined) return `address ${text}: too many colons in address`;

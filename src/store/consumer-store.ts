@@ -3,7 +3,7 @@
  * it; the store writes it.
  *
  * There are two ways: `markDirty` writes the whole state (o.dat) a moment later, as nats-server does. `commit` makes
- * one change durable with the next group and then calls back: for acknowledgements that are answered, and for those
+ * one change durable with the next batch and then calls back: for acknowledgements that are answered, and for those
  * that cause a deletion.
  */
 import type { ConsumerState } from './format/consumer-state.ts';

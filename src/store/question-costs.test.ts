@@ -92,7 +92,7 @@ for (const kind of ['file', 'memory'] as const) {
       const reads = rig.reads();
       for (const [name, work] of Object.entries(works)) {
         const begin = process.cpuUsage();
-        // Many in a group: what a commit takes is not the question.
+        // Many in a batch: what a commit takes is not the question.
         for (let i = 0; i < times; i += inGroup) {
           const group = Array.from({ length: inGroup }, (_, n) => work(rig, keys, i + n));
           await rig.until(Promise.all(group));

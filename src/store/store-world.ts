@@ -34,7 +34,7 @@ export class StoreWorld {
     return new Orders().run(this.platform, work);
   }
 
-  /** A checkpoint comes with every few groups. */
+  /** A checkpoint comes with every few batches. */
   async start(): Promise<void> {
     const { clock, timers, scheduler, random } = this.platform;
     this.process = diskOfProcess(this.platform.disk);

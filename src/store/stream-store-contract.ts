@@ -3,7 +3,7 @@
  * (stream-store-model.ts); after each commit both must say the same to every question and have told their
  * listener the same.
  *
- * What a store may do as it likes is not compared: how many groups a commit takes, in which order
+ * What a store may do as it likes is not compared: how many batches a commit takes, in which order
  * one purge or expiry removes, whether a refusal counts what in-flight messages will push out (it must never accept
  * what the tail has no room for), and which sequences a failed commit uses up.
  */
@@ -272,7 +272,7 @@ class ContractRun {
     if (this.rig.inPieces === true) await this.commit();
   }
 
-  // ---- ends of groups ----
+  // ---- ends of batches ----
 
   private async commit(): Promise<void> {
     const { calls, model, rig } = this;

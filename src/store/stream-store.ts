@@ -18,7 +18,7 @@
  *
  * Subjects are latin1 strings of their bytes. Filters are subjects, wildcards allowed; `>` or '' is everything.
  */
-import type { CommitGroup } from './committer.ts';
+import type { CommitBatch } from './committer.ts';
 import type { StoredMsg } from './stored-msg.ts';
 import type { SubjectPage } from './subject-pages.ts';
 
@@ -47,8 +47,8 @@ export interface StoreConfig {
 
 /** What changes together with the configuration of a store, or not at all. */
 export interface ConfigChange {
-  /** Adds to the group that makes the configuration durable; not called where there is no disk. */
-  collect(group: CommitGroup): void;
+  /** Adds to the batch that makes the configuration durable; not called where there is no disk. */
+  collect(batch: CommitBatch): void;
   /**
    * It is durable, and the store follows it. Called in its place among the mutations: what was staged before was applied
    * before. Must not throw.

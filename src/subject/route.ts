@@ -1,8 +1,8 @@
 /**
- * Hot: a cached route, the answer to "who gets a message on this subject". Budget: no allocation
+ * Hot: a cached result, the answer to "who gets a message on this subject". Budget: no allocation
  * per lookup. Guarded by the bench rows 1:1, 1:4, queue group and 1,000 subjects.
  *
- * A route holds the subject's bytes, the matching plain subscriptions and queue groups, and for
+ * A result holds the subject's bytes, the matching plain subscriptions and queue groups, and for
  * each list the encoded `subject sid ` runs in one buffer, so that a delivery copies one short run
  * and the tail of the inbound message. Interest changes patch the lists and mark their runs stale;
  * runs are rebuilt on the next publish.
@@ -23,7 +23,7 @@ function empty(list: unknown[]): void {
   while (list.length > 0) list.pop();
 }
 
-/** Subscriptions of a route with their encoded runs; the order means nothing. */
+/** Subscriptions of a result with their encoded runs; the order means nothing. */
 export class Members {
   readonly subs: Subscription[] = [];
   /** Runs `subject sid `, one per subscription, in order. */
@@ -83,8 +83,8 @@ function importedBytes(imported: ImportedSubject, subject: Uint8Array): Buffer {
   return Buffer.from(imported.localSubject(Buffer.from(subject).latin1Slice()), 'latin1');
 }
 
-/** The members of one queue group that match a subject. Never empty inside a route. */
-export class RouteGroup {
+/** The members of one queue group that match a subject. Never empty inside a result. */
+export class QueueMatch {
   readonly name: string;
   /** Those of this server. */
   readonly members = new Members();
@@ -96,12 +96,12 @@ export class RouteGroup {
   }
 }
 
-export class Route {
+export class MatchResult {
   readonly subject: string;
   readonly bytes: Buffer;
   readonly hash: number;
   readonly plain = new Members();
-  readonly groups: RouteGroup[] = [];
+  readonly groups: QueueMatch[] = [];
   /** Plain interest of other servers. */
   readonly remotes: Subscription[] = [];
   /** Interest of other servers in all, queue groups included: the plain path tests only this. */
@@ -113,9 +113,9 @@ export class Route {
   /** Second-chance bit of the eviction sweep. */
   used = true;
   /** Chains: hash bucket, and bucket of the first token. */
-  nextInBucket: Route | null = null;
-  nextInToken: Route | null = null;
-  prevInToken: Route | null = null;
+  nextInBucket: MatchResult | null = null;
+  nextInToken: MatchResult | null = null;
+  prevInToken: MatchResult | null = null;
   readonly tokenBucket: number;
 
   constructor(subject: string, hash: number, tokenBucket: number) {
@@ -125,7 +125,7 @@ export class Route {
     this.tokenBucket = tokenBucket;
   }
 
-  /** True when the bytes [start, end) of `buffer` are this route's subject. */
+  /** True when the bytes [start, end) of `buffer` are this result's subject. */
   matches(buffer: Uint8Array, start: number, end: number): boolean {
     const bytes = this.bytes;
     const length = end - start;
@@ -179,10 +179,10 @@ export class Route {
   }
 
   /** The group of that name, made when it is missing. */
-  group(name: string): RouteGroup {
+  group(name: string): QueueMatch {
     const known = this.groups.find((g) => g.name === name);
     if (known) return known;
-    const group = new RouteGroup(name);
+    const group = new QueueMatch(name);
     this.groups.push(group);
     return group;
   }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as fc from 'fast-check';
 import { matchesSubject, subjectsCollide } from './match.ts';
-import type { Route } from './route.ts';
+import type { MatchResult } from './route.ts';
 import { InvalidSubjectError, Sublist } from './sublist.ts';
 import { Subscription } from './subscription.ts';
 
@@ -45,7 +45,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
 );
 
 /** What a route says, without its order: plain sids, and the sids of each group. */
-function answer(route: Route): Record<string, string[]> {
+function answer(route: MatchResult): Record<string, string[]> {
   const result: Record<string, string[]> = { '': route.plain.subs.map((s) => s.sid).sort() };
   for (const group of route.groups) {
     assert.equal(result[group.name], undefined, 'a group is listed once');
@@ -65,7 +65,7 @@ function expected(subs: Iterable<Subscription>, subject: string): Record<string,
 }
 
 /** The encoded runs must be those of the listed subscriptions. */
-function checkRuns(route: Route, subject: string): void {
+function checkRuns(route: MatchResult, subject: string): void {
   for (const members of [route.plain, ...route.groups.map((g) => g.members)]) {
     if (members.stale) members.rebuild(Buffer.from(subject, 'latin1'));
     assert.equal(members.offsets.length, members.subs.length + 1);
@@ -258,8 +258,8 @@ test('a queue group of 200,000 members is left by all of them in no time', () =>
   assert.equal(list.count, 0);
 });
 
-function cached(list: Sublist, count: number): Route[] {
-  const routes: Route[] = [];
+function cached(list: Sublist, count: number): MatchResult[] {
+  const routes: MatchResult[] = [];
   for (let i = 0; i < count; i++) {
     list.matchString(`a.${i}`);
     routes.push(list.matchString(`a.${i}`));

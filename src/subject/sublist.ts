@@ -1,36 +1,36 @@
 /**
  * Hot: the sublist of one account: every subscription in a trie, and in front of it a cache of
- * routes found by the hash of the subject's bytes. Budget: no allocation per match; one per route
+ * results found by the hash of the subject's bytes. Budget: no allocation per match; one per result
  * admitted. Guarded by the bench rows 1:1, 1,000 subjects, and 1,000 subjects under SUB/UNSUB churn.
  *
  * - The hash is seeded per process, so that nobody can choose subjects that collide.
  * - A subject enters the cache when it is seen for the second time (`seen` remembers hashes), so
  *   reply inboxes, which are used once, do not push out the subjects that repeat. A first sight
- *   is matched on the trie into a reused scratch route.
- * - An interest change patches the routes it matches and nothing else: a literal finds its route
- *   by hash; a wildcard walks the routes that share its first token (all, when that is a wildcard).
+ *   is matched on the trie into a reused scratch result.
+ * - An interest change patches the results it matches and nothing else: a literal finds its result
+ *   by hash; a wildcard walks the results that share its first token (all, when that is a wildcard).
  * - The cache is bounded; a sweep with a second-chance bit makes room.
  * - Walks are paid for by matches: who changes wildcards faster than messages flow finds the cache
  *   emptied, and the changes cheap.
  *
  * Subjects are latin1 strings of their bytes. The obvious reference is match.ts.
  */
-import { Route } from './route.ts';
+import { MatchResult } from './route.ts';
 import { roles, type Subscription } from './subscription.ts';
 import { TrieNode } from './trie.ts';
 import { collectBelow, piecesBelow, reverseWalk } from './trie-walk.ts';
 
-const defaultRoutesMax = 8192;
+const defaultResultsMax = 8192;
 const tokenBuckets = 1024;
 const seenSlots = 4096;
 const patchedMembersMax = 512;
-/** Routes that changes of wildcards may walk over, at most saved up, and earned per match. */
+/** Results that changes of wildcards may walk over, at most saved up, and earned per match. */
 const walkCreditMax = 65_536;
 const walkCreditPerMatch = 16;
 /** Most subscriptions have two or three of their own. */
 const nodesPerPiece = 4096;
 const unused = new Int32Array(0);
-/** Routes kept for matches inside of matches. */
+/** Results kept for matches inside of matches. */
 const sparesMax = 4;
 const dot = 0x2e;
 const star = 0x2a;
@@ -63,15 +63,15 @@ export class Sublist {
   private readonly root = new TrieNode(null, '', 0);
   private readonly seed: number;
   private readonly cacheEnabled: boolean;
-  private readonly routesMax: number;
-  private routeTable: (Route | null)[] = new Array(16).fill(null);
+  private readonly resultsMax: number;
+  private resultTable: (MatchResult | null)[] = new Array(16).fill(null);
   /** These two are made with the first match: a server may have thousands of quiet accounts. */
-  private tokenHeads: (Route | null)[] = [];
+  private tokenHeads: (MatchResult | null)[] = [];
   private seen = unused;
   private sweepAt = 0;
   private walkCredit = walkCreditMax;
   private creditedMatches = 0;
-  private routeCount = 0;
+  private resultCount = 0;
   /** Token boundaries and hashes of the subject being matched. */
   private starts = new Int32Array(64);
   private ends = new Int32Array(64);
@@ -80,7 +80,7 @@ export class Sublist {
   private readonly waiting: TrieNode[] = [];
   private readonly waitingAt: number[] = [];
   private scratch = newScratch();
-  private readonly spares: Route[] = [];
+  private readonly spares: MatchResult[] = [];
   private scratchBytes = Buffer.alloc(0);
   /** Null when nobody wants to know. */
   private watchers: SublistWatcher[] | null = null;
@@ -91,13 +91,13 @@ export class Sublist {
   cacheHits = 0;
 
   /**
-   * `seed` should be unpredictable; `cacheEnabled` false is `disable_sublist_cache`; `routesMax`
-   * bounds the cache, in routes.
+   * `seed` should be unpredictable; `cacheEnabled` false is `disable_sublist_cache`; `resultsMax`
+   * bounds the cache, in results.
    */
-  constructor(seed: number, cacheEnabled = true, routesMax = defaultRoutesMax) {
+  constructor(seed: number, cacheEnabled = true, resultsMax = defaultResultsMax) {
     this.seed = seed | 0;
     this.cacheEnabled = cacheEnabled;
-    this.routesMax = routesMax;
+    this.resultsMax = resultsMax;
   }
 
   /** Adds a subscription. Throws InvalidSubjectError for empty tokens or a `>` that is not last. */
@@ -113,7 +113,7 @@ export class Sublist {
     node.addSubscription(sub);
     this.count++;
     this.inserts++;
-    if (this.routeCount > 0) this.patchRoutes(sub, tokens, true);
+    if (this.resultCount > 0) this.patchResults(sub, tokens, true);
     if (this.watchers !== null) this.tell(sub, sub.weight);
   }
 
@@ -131,7 +131,7 @@ export class Sublist {
     this.count--;
     this.removes++;
     this.prune(node);
-    if (this.routeCount > 0) this.patchRoutes(sub, tokens, false);
+    if (this.resultCount > 0) this.patchResults(sub, tokens, false);
     if (this.watchers !== null) this.tell(sub, -sub.weight);
     return true;
   }
@@ -158,23 +158,23 @@ export class Sublist {
   }
 
   /**
-   * The route of the subject in bytes [start, end). A cached route stays valid until `dead`; an
-   * uncached answer is the scratch route, valid until the next match.
+   * The result of the subject in bytes [start, end). A cached result stays valid until `dead`; an
+   * uncached answer is the scratch result, valid until the next match.
    */
-  match(buffer: Uint8Array, start: number, end: number): Route {
+  match(buffer: Uint8Array, start: number, end: number): MatchResult {
     this.matches++;
     let hash = this.seed;
     for (let i = start; i < end; i++) hash = Math.imul(hash ^ buffer[i]!, 0x01000193);
     hash = mix(hash);
     if (this.cacheEnabled) {
-      let route: Route | null = this.routeTable[hash & (this.routeTable.length - 1)]!;
-      while (route !== null) {
-        if (route.hash === hash && route.matches(buffer, start, end)) {
+      let result: MatchResult | null = this.resultTable[hash & (this.resultTable.length - 1)]!;
+      while (result !== null) {
+        if (result.hash === hash && result.matches(buffer, start, end)) {
           this.cacheHits++;
-          route.used = true;
-          return route;
+          result.used = true;
+          return result;
         }
-        route = route.nextInBucket;
+        result = result.nextInBucket;
       }
       if (this.seen === unused) this.openCache();
       const slot = hash & (seenSlots - 1);
@@ -186,35 +186,35 @@ export class Sublist {
 
   /**
    * `match` while an earlier answer of this sublist may still be in use: an uncached answer is a
-   * route of its own, which `release` takes back.
+   * result of its own, which `release` takes back.
    */
-  matchAside(buffer: Uint8Array, start: number, end: number): Route {
+  matchUncached(buffer: Uint8Array, start: number, end: number): MatchResult {
     const kept = this.scratch;
     this.scratch = this.spares.pop() ?? newScratch();
-    const route = this.match(buffer, start, end);
-    if (route !== this.scratch) this.spares.push(this.scratch);
+    const result = this.match(buffer, start, end);
+    if (result !== this.scratch) this.spares.push(this.scratch);
     this.scratch = kept;
-    return route;
+    return result;
   }
 
-  /** Nobody uses this answer of `matchAside` any more. */
-  release(route: Route): void {
-    if (!route.isScratch || this.spares.length >= sparesMax) return;
-    route.clear();
-    this.spares.push(route);
+  /** Nobody uses this answer of `matchUncached` any more. */
+  release(result: MatchResult): void {
+    if (!result.isScratch || this.spares.length >= sparesMax) return;
+    result.clear();
+    this.spares.push(result);
   }
 
   /** Is anybody interested in the subject? Leaves earlier answers alone. */
   hasInterest(subject: string): boolean {
     const bytes = Buffer.from(subject, 'latin1');
-    const route = this.matchAside(bytes, 0, bytes.length);
-    const interest = !route.isEmpty;
-    this.release(route);
+    const result = this.matchUncached(bytes, 0, bytes.length);
+    const interest = !result.isEmpty;
+    this.release(result);
     return interest;
   }
 
   /** `match` for a subject given as a latin1 string. */
-  matchString(subject: string): Route {
+  matchString(subject: string): MatchResult {
     if (subject.length + 8 > this.scratchBytes.length) {
       this.scratchBytes = Buffer.alloc(Math.max(256, subject.length * 2));
     }
@@ -243,21 +243,21 @@ export class Sublist {
 
   stats(): SublistStats {
     const { count, inserts, removes, matches, cacheHits } = this;
-    return { count, cache: this.routeCount, inserts, removes, matches, cacheHits };
+    return { count, cache: this.resultCount, inserts, removes, matches, cacheHits };
   }
 
-  /** Largest and mean number of receivers over the cached routes. */
-  fanout(): { max: number; total: number; routes: number } {
+  /** Largest and mean number of receivers over the cached results. */
+  fanout(): { max: number; total: number; results: number } {
     let max = 0;
     let total = 0;
     for (const head of this.tokenHeads) {
-      for (let route = head; route !== null; route = route.nextInToken) {
-        const size = route.plain.subs.length + route.groups.length;
+      for (let result = head; result !== null; result = result.nextInToken) {
+        const size = result.plain.subs.length + result.groups.length;
         total += size;
         if (size > max) max = size;
       }
     }
-    return { max, total, routes: this.routeCount };
+    return { max, total, results: this.resultCount };
   }
 
   private nodeFor(parent: TrieNode, token: string): TrieNode {
@@ -290,35 +290,35 @@ export class Sublist {
     return mix(hash);
   }
 
-  // ---- routes ----
+  // ---- results ----
 
   private openCache(): void {
     this.seen = new Int32Array(seenSlots);
-    this.tokenHeads = new Array<Route | null>(tokenBuckets).fill(null);
+    this.tokenHeads = new Array<MatchResult | null>(tokenBuckets).fill(null);
   }
 
-  private admit(buffer: Uint8Array, start: number, end: number, hash: number): Route {
-    // Nothing matches an empty token; a route for it would be patched by `>` all the same.
+  private admit(buffer: Uint8Array, start: number, end: number, hash: number): MatchResult {
+    // Nothing matches an empty token; a result for it would be patched by `>` all the same.
     if (this.tokenize(buffer, start, end) === 0)
       return this.matchInto(this.scratch, buffer, start, end);
-    if (this.routeCount >= this.routesMax) this.sweep();
-    if (this.routeCount >= this.routeTable.length) this.growRouteTable();
+    if (this.resultCount >= this.resultsMax) this.sweep();
+    if (this.resultCount >= this.resultTable.length) this.growResultTable();
     const subject = Buffer.from(
       buffer.buffer,
       buffer.byteOffset + start,
       end - start,
     ).latin1Slice();
-    const route = new Route(subject, hash, this.tokenBucketOf(subject));
-    this.matchInto(route, buffer, start, end);
-    const at = hash & (this.routeTable.length - 1);
-    route.nextInBucket = this.routeTable[at]!;
-    this.routeTable[at] = route;
-    const head = this.tokenHeads[route.tokenBucket]!;
-    route.nextInToken = head;
-    if (head !== null) head.prevInToken = route;
-    this.tokenHeads[route.tokenBucket] = route;
-    this.routeCount++;
-    return route;
+    const result = new MatchResult(subject, hash, this.tokenBucketOf(subject));
+    this.matchInto(result, buffer, start, end);
+    const at = hash & (this.resultTable.length - 1);
+    result.nextInBucket = this.resultTable[at]!;
+    this.resultTable[at] = result;
+    const head = this.tokenHeads[result.tokenBucket]!;
+    result.nextInToken = head;
+    if (head !== null) head.prevInToken = result;
+    this.tokenHeads[result.tokenBucket] = result;
+    this.resultCount++;
+    return result;
   }
 
   private tokenBucketOf(subject: string): number {
@@ -326,60 +326,60 @@ export class Sublist {
     return this.hashString(first < 0 ? subject : subject.slice(0, first)) & (tokenBuckets - 1);
   }
 
-  private growRouteTable(): void {
-    const table: (Route | null)[] = new Array(this.routeTable.length * 2).fill(null);
-    for (const head of this.routeTable) {
-      let route = head;
-      while (route !== null) {
-        const next: Route | null = route.nextInBucket;
-        const at = route.hash & (table.length - 1);
-        route.nextInBucket = table[at]!;
-        table[at] = route;
-        route = next;
+  private growResultTable(): void {
+    const table: (MatchResult | null)[] = new Array(this.resultTable.length * 2).fill(null);
+    for (const head of this.resultTable) {
+      let result = head;
+      while (result !== null) {
+        const next: MatchResult | null = result.nextInBucket;
+        const at = result.hash & (table.length - 1);
+        result.nextInBucket = table[at]!;
+        table[at] = result;
+        result = next;
       }
     }
-    this.routeTable = table;
+    this.resultTable = table;
   }
 
-  /** Evicts a quarter of the routes, those not used since the last sweep first. */
+  /** Evicts a quarter of the results, those not used since the last sweep first. */
   private sweep(): void {
-    const target = Math.floor(this.routesMax * 0.75);
-    for (let round = 0; round < 2 * tokenBuckets && this.routeCount > target; round++) {
-      let route = this.tokenHeads[this.sweepAt]!;
+    const target = Math.floor(this.resultsMax * 0.75);
+    for (let round = 0; round < 2 * tokenBuckets && this.resultCount > target; round++) {
+      let result = this.tokenHeads[this.sweepAt]!;
       this.sweepAt = (this.sweepAt + 1) & (tokenBuckets - 1);
-      while (route !== null && this.routeCount > target) {
-        const next = route.nextInToken!;
-        if (route.used) route.used = false;
-        else this.evict(route);
-        route = next;
+      while (result !== null && this.resultCount > target) {
+        const next = result.nextInToken!;
+        if (result.used) result.used = false;
+        else this.evict(result);
+        result = next;
       }
     }
   }
 
-  private evict(route: Route): void {
-    const at = route.hash & (this.routeTable.length - 1);
-    let link = this.routeTable[at]!;
-    if (link === route) this.routeTable[at] = route.nextInBucket;
+  private evict(result: MatchResult): void {
+    const at = result.hash & (this.resultTable.length - 1);
+    let link = this.resultTable[at]!;
+    if (link === result) this.resultTable[at] = result.nextInBucket;
     else {
-      while (link.nextInBucket !== route) link = link.nextInBucket!;
-      link.nextInBucket = route.nextInBucket;
+      while (link.nextInBucket !== result) link = link.nextInBucket!;
+      link.nextInBucket = result.nextInBucket;
     }
-    if (route.prevInToken !== null) route.prevInToken.nextInToken = route.nextInToken;
-    else this.tokenHeads[route.tokenBucket] = route.nextInToken;
-    if (route.nextInToken !== null) route.nextInToken.prevInToken = route.prevInToken;
-    retire(route);
-    this.routeCount--;
+    if (result.prevInToken !== null) result.prevInToken.nextInToken = result.nextInToken;
+    else this.tokenHeads[result.tokenBucket] = result.nextInToken;
+    if (result.nextInToken !== null) result.nextInToken.prevInToken = result.prevInToken;
+    retire(result);
+    this.resultCount--;
   }
 
-  private patchRoutes(sub: Subscription, tokens: string[], add: boolean): void {
+  private patchResults(sub: Subscription, tokens: string[], add: boolean): void {
     const literal = !tokens.includes('*') && tokens[tokens.length - 1] !== '>';
     if (literal) {
       const hash = this.hashString(sub.subject);
-      let route: Route | null = this.routeTable[hash & (this.routeTable.length - 1)]!;
-      while (route !== null && (route.hash !== hash || route.subject !== sub.subject)) {
-        route = route.nextInBucket;
+      let result: MatchResult | null = this.resultTable[hash & (this.resultTable.length - 1)]!;
+      while (result !== null && (result.hash !== hash || result.subject !== sub.subject)) {
+        result = result.nextInBucket;
       }
-      if (route !== null) this.patch(route, sub, add);
+      if (result !== null) this.patch(result, sub, add);
       return;
     }
     this.earnCredit();
@@ -402,46 +402,51 @@ export class Sublist {
 
   private evictAll(): void {
     for (const head of this.tokenHeads) {
-      let route = head;
-      while (route !== null) {
-        const next: Route | null = route.nextInToken;
-        retire(route);
-        route = next;
+      let result = head;
+      while (result !== null) {
+        const next: MatchResult | null = result.nextInToken;
+        retire(result);
+        result = next;
       }
     }
     this.tokenHeads.fill(null);
-    this.routeTable.fill(null);
-    this.routeCount = 0;
+    this.resultTable.fill(null);
+    this.resultCount = 0;
     this.walkCredit = walkCreditMax;
   }
 
   /**
-   * A removal searches the member; in a big route that is dearer than matching anew on the next
+   * A removal searches the member; in a big result that is dearer than matching anew on the next
    * publish, which costs no more than delivering to all of them.
    */
-  private patch(route: Route, sub: Subscription, add: boolean): void {
-    if (add) route.add(sub);
-    else if (route.size > patchedMembersMax) this.evict(route);
-    else route.remove(sub);
+  private patch(result: MatchResult, sub: Subscription, add: boolean): void {
+    if (add) result.add(sub);
+    else if (result.size > patchedMembersMax) this.evict(result);
+    else result.remove(sub);
   }
 
   private patchChain(bucket: number, sub: Subscription, tokens: string[], add: boolean): void {
-    let route = this.tokenHeads[bucket]!;
-    while (route !== null) {
-      const next = route.nextInToken!;
+    let result = this.tokenHeads[bucket]!;
+    while (result !== null) {
+      const next = result.nextInToken!;
       this.walkCredit--;
-      if (patternMatches(tokens, route.bytes)) this.patch(route, sub, add);
-      route = next;
+      if (patternMatches(tokens, result.bytes)) this.patch(result, sub, add);
+      result = next;
     }
   }
 
   // ---- the walk ----
 
-  private matchInto(route: Route, buffer: Uint8Array, start: number, end: number): Route {
-    route.clear();
+  private matchInto(
+    result: MatchResult,
+    buffer: Uint8Array,
+    start: number,
+    end: number,
+  ): MatchResult {
+    result.clear();
     const count = this.tokenize(buffer, start, end);
-    if (count > 0) this.walk(count, buffer, route);
-    return route;
+    if (count > 0) this.walk(count, buffer, result);
+    return result;
   }
 
   /** Fills the token arrays; 0 when a token is empty, which nothing matches. */
@@ -479,13 +484,13 @@ export class Sublist {
   }
 
   /** Without recursion: a subject may have more tokens than the stack has room for calls. */
-  private walk(count: number, buffer: Uint8Array, route: Route): void {
+  private walk(count: number, buffer: Uint8Array, result: MatchResult): void {
     const { waiting, waitingAt } = this;
     let node: TrieNode | undefined = this.root;
     let i = 0;
     while (node !== undefined) {
-      if (i === count) collect(node, route);
-      else if (node.fwc !== null) collect(node.fwc, route);
+      if (i === count) collect(node, result);
+      else if (node.fwc !== null) collect(node.fwc, result);
       const next: TrieNode | null =
         i < count ? node.childOf(buffer, this.starts[i]!, this.ends[i]!, this.hashes[i]!) : null;
       i++;
@@ -506,17 +511,17 @@ export class Sublist {
 }
 
 /** For answers that are not cached: nobody may remember it. */
-function newScratch(): Route {
-  const route = new Route('', 0, 0);
-  route.dead = true;
-  route.isScratch = true;
-  return route;
+function newScratch(): MatchResult {
+  const result = new MatchResult('', 0, 0);
+  result.dead = true;
+  result.isScratch = true;
+  return result;
 }
 
-/** A publisher may hold a dead route for ever: it must not hold others through its links. */
-function retire(route: Route): void {
-  route.dead = true;
-  route.nextInBucket = route.nextInToken = route.prevInToken = null;
+/** A publisher may hold a dead result for ever: it must not hold others through its links. */
+function retire(result: MatchResult): void {
+  result.dead = true;
+  result.nextInBucket = result.nextInToken = result.prevInToken = null;
 }
 
 function mix(hash: number): number {
@@ -527,17 +532,17 @@ function mix(hash: number): number {
   return h | 0;
 }
 
-function collect(node: TrieNode, route: Route): void {
-  const plain = route.plain.subs;
+function collect(node: TrieNode, result: MatchResult): void {
+  const plain = result.plain.subs;
   for (let sub = node.plain; sub !== null; sub = sub.next) {
-    if (sub.role === roles.remote) route.add(sub);
+    if (sub.role === roles.remote) result.add(sub);
     else plain.push(sub);
   }
   if (node.groups === null) return;
   for (const group of node.groups) {
-    const { members } = route.group(group.name);
+    const { members } = result.group(group.name);
     for (const sub of group.subs) {
-      if (sub.role === roles.remote) route.add(sub);
+      if (sub.role === roles.remote) result.add(sub);
       else members.add(sub);
     }
   }

@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { connect, type NatsConnection } from '@nats-io/transport-node';
-import { inLanes } from '../../src/base/in-lanes.ts';
+import { mapConcurrently } from '../../src/base/in-lanes.ts';
 import { nodePlatform } from '../../src/platform/node.ts';
 import { openCommitter } from '../../src/store/commit/open-committer.ts';
 import {
@@ -163,7 +163,7 @@ async function theirContents(nc: NatsConnection): Promise<Contents> {
   const contents: Contents = new Map();
   const info = await jsm.streams.info('S');
   const { first_seq: first, last_seq: last } = info.state;
-  await inLanes(
+  await mapConcurrently(
     Array.from({ length: last - first + 1 }, (_, i) => first + i),
     200,
     async (seq) => {

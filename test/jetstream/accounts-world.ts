@@ -137,7 +137,7 @@ export class AccountsWorld {
     const account = server.accounts.get(name);
     if (account?.spec === undefined) return;
     account.spec = { ...account.spec, jetstream: on ? unlimitedAccountJetStream() : undefined };
-    await server.jetstream?.useAccount(account);
+    await server.jetstream?.applyAccount(account);
   }
 
   async restart(accounts: readonly string[]): Promise<void> {

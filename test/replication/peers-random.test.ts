@@ -58,8 +58,8 @@ for (let seed = firstSeed; seed < firstSeed + times; seed++) {
       const groups = [...applied.all()].map(({ group }) => JSON.stringify(group));
       const members = cluster.nodes.flatMap(({ name, jetstream }) =>
         [...clusterOf(jetstream)!.groups.all.values()].slice(1).map(({ name: group, core }) => {
-          const { role, term, lastIndex, commit, isJoining, isInDoubt, isObserver } = core;
-          return `${name} ${group} ${JSON.stringify({ role, term, lastIndex, commit, isJoining, isInDoubt, isObserver })} ${core.members.peers.join()}`;
+          const { role, term, lastIndex, commitIndex, isJoining, isInDoubt, isObserver } = core;
+          return `${name} ${group} ${JSON.stringify({ role, term, lastIndex, commit: commitIndex, isJoining, isInDoubt, isObserver })} ${core.members.peers.join()}`;
         }),
       );
       throw new Error([...done, ...groups, ...members, (error as Error).message].join('\n'), {

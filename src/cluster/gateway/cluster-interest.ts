@@ -11,7 +11,7 @@
  */
 import type { Connection } from '../../connection/connection.ts';
 import { matchesSubject } from '../../subject/match.ts';
-import type { Route } from '../../subject/route.ts';
+import type { MatchResult } from '../../subject/route.ts';
 import { InvalidSubjectError } from '../../subject/sublist.ts';
 import { roles, Subscription } from '../../subject/subscription.ts';
 import type { RemoteInterest } from './gateway-lines.ts';
@@ -158,9 +158,13 @@ export class ClusterInterest {
    * Hot: would plain subscribers there get a message? `route` is the match of what all clusters want, `subject` is
    * called only where optimism needs it.
    */
-  wantsPlain(accountName: string, route: Route | undefined, subject: () => string): boolean {
-    if (route !== undefined && route.remotes.length > 0) {
-      for (const { owner } of route.remotes) if (owner === this.connection) return true;
+  wantsPlain(
+    accountName: string,
+    matched: MatchResult | undefined,
+    subject: () => string,
+  ): boolean {
+    if (matched !== undefined && matched.remotes.length > 0) {
+      for (const { owner } of matched.remotes) if (owner === this.connection) return true;
     }
     if (this.interestOnly) return false;
     const account = this.accounts.get(accountName);

@@ -19,7 +19,7 @@ import {
   wayLength,
   wayPrefix,
 } from '../../deliver/reply-way.ts';
-import type { Route } from '../../subject/route.ts';
+import type { MatchResult } from '../../subject/route.ts';
 import { Subscription } from '../../subject/subscription.ts';
 import type { InboundMsg } from '../../wire/inbound-msg.ts';
 import { revealSubject } from '../reveal-subject.ts';
@@ -63,14 +63,14 @@ export class GatewaySender implements Beyond {
     const end = apart ? msg.toEnd : msg.subjectEnd;
     if (outbound.length === 0 || start === end) return false;
     if (leadsBack(msg.buffer, start, end)) return this.sendBack(passage, start);
-    const route = parts.beyond.match(account.name, msg.buffer, start, end);
+    const matched = parts.beyond.match(account.name, msg.buffer, start, end);
     const subject = (): string => msg.buffer.latin1Slice(start, end);
     let taken = served;
     let way: string | undefined;
     let sent = false;
     for (const { interest, way: to } of outbound) {
-      const queues = this.queuesOf(to.owner, route, taken, passage);
-      const plain = interest.wantsPlain(account.name, route, subject);
+      const queues = this.queuesOf(to.owner, matched, taken, passage);
+      const plain = interest.wantsPlain(account.name, matched, subject);
       if (!plain && queues.length === 0) continue;
       if (queues.length > 0) taken = [...taken, ...queues];
       way ??= this.wayFor(account, msg);
@@ -80,22 +80,27 @@ export class GatewaySender implements Beyond {
   }
 
   wants({ name }: Account, subject: string, queue = ''): boolean {
-    const route = this.parts.beyond.match(name, Buffer.from(subject, 'latin1'), 0, subject.length);
-    if (queue !== '') return route?.groups.some((group) => group.name === queue) === true;
-    return this.outbound.some(({ interest }) => interest.wantsPlain(name, route, () => subject));
+    const matched = this.parts.beyond.match(
+      name,
+      Buffer.from(subject, 'latin1'),
+      0,
+      subject.length,
+    );
+    if (queue !== '') return matched?.groups.some((group) => group.name === queue) === true;
+    return this.outbound.some(({ interest }) => interest.wantsPlain(name, matched, () => subject));
   }
 
   /** Groups with members there that nobody nearer serves. */
   private queuesOf(
     to: object,
-    route: Route | undefined,
+    matched: MatchResult | undefined,
     served: readonly string[],
     { from, msg }: Passage,
   ): readonly string[] {
-    if (route === undefined || route.groups.length === 0) return noQueues;
+    if (matched === undefined || matched.groups.length === 0) return noQueues;
     // A leaf node has chosen the groups; another one may have served the rest.
     const chosen = from?.kind === leafKind && !this.parts.deliverer.throughService;
-    return route.groups
+    return matched.groups
       .filter(({ remotes }) => remotes.some(({ owner }) => owner === to))
       .map(({ name }) => name)
       .filter((name) => !served.includes(name) && (!chosen || msg.isForQueue(name)));
@@ -132,10 +137,10 @@ export class GatewaySender implements Beyond {
 
   /** To the server of this cluster that asked. */
   private passOn(from: Connection, member: Connection, account: Account, msg: InboundMsg): void {
-    const route = account.sublist.matchAside(msg.buffer, msg.subjectStart, msg.subjectEnd);
+    const matched = account.sublist.matchUncached(msg.buffer, msg.subjectStart, msg.subjectEnd);
     const to = new Subscription(member, '', '', '');
-    this.parts.deliverer.sendTo({ from, account, route, msg, origin: '' }, to, noQueues);
-    account.sublist.release(route);
+    this.parts.deliverer.sendTo({ from, account, route: matched, msg, origin: '' }, to, noQueues);
+    account.sublist.release(matched);
   }
 
   /** It goes on as if somebody here had published it. */
@@ -143,14 +148,14 @@ export class GatewaySender implements Beyond {
     const { deliverer } = this.parts;
     msg.subjectStart += wayLength;
     const { sublist } = account;
-    const route = sublist.matchAside(msg.buffer, msg.subjectStart, msg.subjectEnd);
+    const matched = sublist.matchUncached(msg.buffer, msg.subjectStart, msg.subjectEnd);
     hideReplyWay(msg);
     revealSubject(msg);
     const link = from.link!;
     link.messageReturns = true;
-    deliverer.deliver(from, account, route, msg);
+    deliverer.deliver(from, account, matched, msg);
     link.messageReturns = false;
-    sublist.release(route);
+    sublist.release(matched);
   }
 }
 

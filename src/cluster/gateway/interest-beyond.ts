@@ -4,7 +4,7 @@
  * belongs to the outbound connection over which it was announced.
  */
 import type { Random } from '../../platform/clock.ts';
-import type { Route } from '../../subject/route.ts';
+import type { MatchResult } from '../../subject/route.ts';
 import { Sublist } from '../../subject/sublist.ts';
 import type { Subscription } from '../../subject/subscription.ts';
 
@@ -54,7 +54,12 @@ export class InterestBeyond {
   }
 
   /** Who wants a message on the subject [start, end); valid until the next call. Undefined: nobody. */
-  match(accountName: string, buffer: Uint8Array, start: number, end: number): Route | undefined {
+  match(
+    accountName: string,
+    buffer: Uint8Array,
+    start: number,
+    end: number,
+  ): MatchResult | undefined {
     return this.sublists.get(accountName)?.match(buffer, start, end);
   }
 }

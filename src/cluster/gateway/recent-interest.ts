@@ -5,7 +5,7 @@
 import type { Account } from '../../account/account.ts';
 import { RecentMap } from '../../base/recent-map.ts';
 import type { Clock } from '../../platform/clock.ts';
-import type { RouteGroup } from '../../subject/route.ts';
+import type { QueueMatch } from '../../subject/route.ts';
 import type { Subscription } from '../../subject/subscription.ts';
 import type { InboundMsg } from '../../wire/inbound-msg.ts';
 
@@ -33,13 +33,15 @@ export class RecentInterest {
     if (subs.size === 0) return false;
     const nowMs = this.clock.monotonicMs();
     const isRecent = (sub: Subscription): boolean => subs.get(sub, nowMs) === true;
-    const inGroup = ({ members, remotes }: RouteGroup): boolean =>
+    const inGroup = ({ members, remotes }: QueueMatch): boolean =>
       members.subs.some(isRecent) || remotes.some(isRecent);
     const { sublist } = account;
-    const route = sublist.matchAside(buffer, replyStart, replyEnd);
+    const matched = sublist.matchUncached(buffer, replyStart, replyEnd);
     const found =
-      route.plain.subs.some(isRecent) || route.remotes.some(isRecent) || route.groups.some(inGroup);
-    sublist.release(route);
+      matched.plain.subs.some(isRecent) ||
+      matched.remotes.some(isRecent) ||
+      matched.groups.some(inGroup);
+    sublist.release(matched);
     return found;
   }
 }

@@ -60,7 +60,7 @@ export class AccountMoves {
   }
 
   /** A question or an answer of another server. */
-  onInfo(route: Route, info: PeerInfo): void {
+  onInfo(matched: Route, info: PeerInfo): void {
     const { route_account: name, route_acc_add_reqid: id } = info;
     if (name !== undefined) {
       const { table } = this;
@@ -74,14 +74,14 @@ export class AccountMoves {
       }
       this.forget(name);
       const answer = encodePeerInfo({ ...info, route_account: undefined });
-      route.connection.sendUtf8(answer);
+      matched.connection.sendUtf8(answer);
     } else if (id === this.asked.id && --this.asked.missing === 0) this.asked.done();
   }
 
   /** What the pool told of this account. */
   private forget(name: string): void {
-    for (const route of this.table.pooled()) {
-      if (!route.noPool) route.dropInterest((accountName) => accountName === name);
+    for (const matched of this.table.pooled()) {
+      if (!matched.noPool) matched.dropInterest((accountName) => accountName === name);
     }
   }
 }

@@ -18,14 +18,14 @@ export const gossipModes = {
 } as const;
 
 /** Tells the others of the server at the end of `route`, which said `info`. */
-export function tellOthers(table: RouteTable, route: Route, info: PeerInfo): void {
-  const learned = route.target !== undefined && !route.explicit;
+export function tellOthers(table: RouteTable, matched: Route, info: PeerInfo): void {
+  const learned = matched.target !== undefined && !matched.explicit;
   const { plain, disabled, override } = gossipModes;
-  if (learned && route.gossipMode !== override) return;
+  if (learned && matched.gossipMode !== override) return;
   if (info.gossip_mode === disabled) return;
   const tell = (to: Route): void => {
-    const named = route.target === undefined ? to.explicit : route.explicit;
-    const mode = named ? override : route.target === undefined ? disabled : plain;
+    const named = matched.target === undefined ? to.explicit : matched.explicit;
+    const mode = named ? override : matched.target === undefined ? disabled : plain;
     // The nonce was for this connection.
     const line = encodePeerInfo({ ...info, nonce: undefined, gossip_mode: mode }, false);
     to.connection.sendUtf8(line);

@@ -25,7 +25,7 @@ export interface RouteRegistry {
   /** False: it belongs to another cluster. This server takes over the name when its own was made up. */
   agreeOnCluster(claim: ClusterClaim): boolean;
   /** INFO of a route that is registered. */
-  update(route: Route, info: PeerInfo): void;
+  update(matched: Route, info: PeerInfo): void;
   /** Connects once more to the same server. */
-  dialNext(route: Route): void;
+  dialNext(matched: Route): void;
 }

@@ -25,26 +25,26 @@ export class RouteInterest {
   onAccount(account: Account): void {
     const isTold = (sub: Subscription) => isOurs(sub) && isTellable(sub, this.host.options);
     const announced = new AnnouncedInterest(account, isTold, (interest) => {
-      for (const route of this.table.carriers(account.name)) route.announce(interest);
+      for (const matched of this.table.carriers(account.name)) matched.announce(interest);
     });
     this.announced.set(account, announced);
-    for (const route of this.table.all()) route.placeInterest(account);
+    for (const matched of this.table.all()) matched.placeInterest(account);
   }
 
   /** Its clients go, too. What the others want of it waits for an account of the same name. */
   onRemoved(account: Account): void {
     const announced = this.announced.get(account);
     for (const interest of announced?.all() ?? []) {
-      for (const route of this.table.carriers(account.name)) route.retract(interest);
+      for (const matched of this.table.carriers(account.name)) matched.retract(interest);
     }
     announced?.close();
     this.announced.delete(account);
-    for (const route of this.table.all()) route.forgetAccount(account);
+    for (const matched of this.table.all()) matched.forgetAccount(account);
   }
 
-  *of(route: Route): Iterable<Interest> {
+  *of(matched: Route): Iterable<Interest> {
     for (const { name } of this.host.accounts.all()) {
-      if (this.table.carries(route, name)) yield* this.ofAccount(name);
+      if (this.table.carries(matched, name)) yield* this.ofAccount(name);
     }
   }
 
@@ -68,8 +68,8 @@ export class RouteInterest {
     return accounts.ensure(name);
   }
 
-  isMoving(accountName: string, route: Route): boolean {
-    return this.table.moving.has(accountName) && route.accountName === '' && !route.noPool;
+  isMoving(accountName: string, matched: Route): boolean {
+    return this.table.moving.has(accountName) && matched.accountName === '' && !matched.noPool;
   }
 }
 

@@ -44,23 +44,23 @@ export class RoutePlaces {
   // ---- who comes ----
 
   /** Both sides have told who they are. False: the connection is one too many, or closed. */
-  register(route: Route, info: PeerInfo): boolean {
+  register(matched: Route, info: PeerInfo): boolean {
     if (this.dialer.retries.stopped || this.rejecting) return false;
-    const { connection } = route;
-    this.completeAddress(route, info);
-    const problem = this.lacksAccount(route) || this.unfit(route, info);
+    const { connection } = matched;
+    this.completeAddress(matched, info);
+    const problem = this.lacksAccount(matched) || this.unfit(matched, info);
     if (problem !== '') {
       connection.logError(problem);
       connection.fail(problem, closeReasons.protocolViolation);
       return false;
     }
-    return route.accountName === '' ? this.addToPool(route, info) : this.addOwn(route, info);
+    return matched.accountName === '' ? this.addToPool(matched, info) : this.addOwn(matched, info);
   }
 
   /** Others need an address that they can connect to. */
-  private completeAddress(route: Route, info: PeerInfo): void {
-    route.url ??= readRouteUrl(`nats-route://${joinHostPort(info.host, info.port)}/`);
-    info.ip = urlOfPort(route, info);
+  private completeAddress(matched: Route, info: PeerInfo): void {
+    matched.url ??= readRouteUrl(`nats-route://${joinHostPort(info.host, info.port)}/`);
+    info.ip = urlOfPort(matched, info);
   }
 
   private lacksAccount({ accountName }: Route): string {
@@ -74,13 +74,13 @@ export class RoutePlaces {
   }
 
   /** Why the connection makes no sense; '' when it does. */
-  private unfit(route: Route, info: PeerInfo): string {
-    const { accountName, target } = route;
+  private unfit(matched: Route, info: PeerInfo): string {
+    const { accountName, target } = matched;
     const { route_pool_size: theirs = 0, route_pool_idx: index = 0 } = info;
     if (theirs <= 0 || this.host.options.cluster.poolSize < 0) {
-      route.noPool = accountName === '';
-      if (route.noPool) return '';
-      route.final = true;
+      matched.noPool = accountName === '';
+      if (matched.noPool) return '';
+      matched.final = true;
       return `Not possible to have a dedicated route for account ${goQuote(accountName)} between those servers`;
     }
     if (target !== undefined) {
@@ -95,29 +95,29 @@ export class RoutePlaces {
   }
 
   /** A connection for one account. */
-  private addOwn(route: Route, info: PeerInfo): boolean {
-    const routes = this.table.dedicated.get(route.accountName)!;
+  private addOwn(matched: Route, info: PeerInfo): boolean {
+    const routes = this.table.dedicated.get(matched.accountName)!;
     const known = routes.get(info.server_id);
     if (known !== undefined) {
-      giveWay(route, known, true);
+      giveWay(matched, known, true);
       return false;
     }
-    routes.set(info.server_id, route);
-    this.introduceSelf(route, 0);
-    if (routes.size > 1) tellOthers(this.table, route, info);
-    route.gossipMode = 0;
-    route.sendInterest();
+    routes.set(info.server_id, matched);
+    this.introduceSelf(matched, 0);
+    if (routes.size > 1) tellOthers(this.table, matched, info);
+    matched.gossipMode = 0;
+    matched.sendInterest();
     return true;
   }
 
-  private addToPool(route: Route, info: PeerInfo): boolean {
+  private addToPool(matched: Route, info: PeerInfo): boolean {
     const { table } = this;
-    const { noPool, target } = route;
+    const { noPool, target } = matched;
     const { route_pool_size: theirs = 0, route_pool_idx: told = 0 } = info;
     const size = Math.max(table.poolSize, theirs);
     let server = table.servers.get(info.server_id);
     if (noPool && server !== undefined) {
-      giveWay(route, server.pool[0], true);
+      giveWay(matched, server.pool[0], true);
       return false;
     }
     if (server === undefined) {
@@ -127,46 +127,46 @@ export class RoutePlaces {
     // The other side may have made its pool larger meanwhile.
     while (server.pool.length < size) server.pool.push(undefined);
     // Counts even when this connection is one too many.
-    if (target !== undefined) shareReason(route, server.routes);
+    if (target !== undefined) shareReason(matched, server.routes);
     const index = target === undefined ? told : server.pool.indexOf(undefined);
     if (index < 0) {
-      route.connection.logDebug(
+      matched.connection.logDebug(
         `Route pool size reached, closing extra connection to ${goQuote(server.id)}`,
       );
-      giveWay(route, undefined, true);
+      giveWay(matched, undefined, true);
       return false;
     }
     const known = server.pool[index];
     if (known !== undefined) {
-      giveWay(route, known, false);
+      giveWay(matched, known, false);
       return false;
     }
-    if (target === undefined) adoptReason(route, server.routes);
+    if (target === undefined) adoptReason(matched, server.routes);
     const isFirst = server.routes.length === 0;
-    server.pool[index] = route;
-    route.poolIndex = index;
+    server.pool[index] = matched;
+    matched.poolIndex = index;
     if (index === 0) server.poolSize = theirs;
-    this.introduceSelf(route, index);
-    if (isFirst) this.welcome(route, info);
-    route.sendInterest();
+    this.introduceSelf(matched, index);
+    if (isFirst) this.welcome(matched, info);
+    matched.sendInterest();
     // Its PONG proves that we were let in.
     if (!noPool && target !== undefined && server.routes.length !== size) {
-      route.dialsNext = true;
-      route.connection.sendPing();
+      matched.dialsNext = true;
+      matched.connection.sendPing();
     }
     return true;
   }
 
   /** Who dialled tells who it is only now that it knows the place of the connection. */
-  private introduceSelf(route: Route, index: number): void {
-    if (route.delaysInfo) route.sendInfo(route.compression, index, route.gossipMode);
+  private introduceSelf(matched: Route, index: number): void {
+    if (matched.delaysInfo) matched.sendInfo(matched.compression, index, matched.gossipMode);
   }
 
   /** The first connection to a server. */
-  private welcome(route: Route, info: PeerInfo): void {
-    if (this.table.servers.size > 1) tellOthers(this.table, route, info);
+  private welcome(matched: Route, info: PeerInfo): void {
+    if (this.table.servers.size > 1) tellOthers(this.table, matched, info);
     if (this.neighbours.gateways)
-      route.connection.sendUtf8(this.neighbours.gateways.onMember(info.gateway_url ?? ''));
+      matched.connection.sendUtf8(this.neighbours.gateways.onMember(info.gateway_url ?? ''));
     if (!this.host.options.cluster.noAdvertise) this.urls.add(info);
     this.neighbours.leafNodes?.onMember(leafNodeUrl(info));
   }
@@ -174,17 +174,17 @@ export class RoutePlaces {
   // ---- who goes ----
 
   /** The connection is gone. */
-  leave(route: Route): void {
+  leave(matched: Route): void {
     if (this.dialer.retries.stopped) return;
-    route.dropAll();
-    this.remove(route);
-    if (!route.final) this.reconnect(route);
+    matched.dropAll();
+    this.remove(matched);
+    if (!matched.final) this.reconnect(matched);
   }
 
   /** Whoever had a reason to connect connects again. */
-  private reconnect(route: Route): void {
+  private reconnect(matched: Route): void {
     const { host, table } = this;
-    const { explicit, solicited, retry, url, accountName, link } = route;
+    const { explicit, solicited, retry, url, accountName, link } = matched;
     if (url === undefined || !(solicited || retry)) return;
     const { logger, options } = host;
     const server = table.servers.get(link.remoteId);
@@ -200,24 +200,24 @@ export class RoutePlaces {
     }
   }
 
-  private remove(route: Route): void {
+  private remove(matched: Route): void {
     const { table } = this;
-    const { accountName, link, info, poolIndex } = route;
+    const { accountName, link, info, poolIndex } = matched;
     if (accountName !== '') {
       const routes = table.dedicated.get(accountName);
-      if (routes?.get(link.remoteId) === route) routes.delete(link.remoteId);
+      if (routes?.get(link.remoteId) === matched) routes.delete(link.remoteId);
       return;
     }
     const server = table.servers.get(link.remoteId);
-    if (server === undefined || poolIndex < 0 || server.pool[poolIndex] !== route) return;
+    if (server === undefined || poolIndex < 0 || server.pool[poolIndex] !== matched) return;
     server.pool[poolIndex] = undefined;
     if (server.routes.length > 0) return;
     table.servers.delete(server.id);
     if (!this.host.options.cluster.noAdvertise) this.urls.remove(info);
     this.neighbours.gateways?.onMemberGone(info.gateway_url ?? '');
     this.neighbours.leafNodes?.onMemberGone(leafNodeUrl(info));
-    if (route.noPool) this.askForPool(route);
-    this.host.onRoutesLost(link.remoteName, () => isGone(this.host, urlOfPort(route, info)));
+    if (matched.noPool) this.askForPool(matched);
+    this.host.onRoutesLost(link.remoteName, () => isGone(this.host, urlOfPort(matched, info)));
   }
 
   /** The server that knew no pool may be replaced by one that does. */

@@ -27,10 +27,10 @@ export class RouteReload {
     for (const url of old) {
       if (isIn(options.routes, url)) continue;
       // Also those whose handshake is under way: nobody would close them later.
-      for (const route of [...routes.opened]) {
-        if (!isDeepStrictEqual(route.url, url)) continue;
-        route.final = true;
-        route.connection.close(closeReasons.routeRemoved);
+      for (const matched of [...routes.opened]) {
+        if (!isDeepStrictEqual(matched.url, url)) continue;
+        matched.final = true;
+        matched.connection.close(closeReasons.routeRemoved);
         logger.notice(`Removed route ${redactUrl(url)}`);
       }
     }
@@ -59,22 +59,22 @@ export class RouteReload {
   private useCompression(): void {
     const { off, accept, notSupported } = compressionModes;
     const { mode } = this.host.options.cluster.compression;
-    for (const route of [...this.routes.opened]) {
-      const { compression, connection } = route;
+    for (const matched of [...this.routes.opened]) {
+      const { compression, connection } = matched;
       if (compression === notSupported || compression === mode) continue;
       // Who is about to agree was told the old mode.
       const agreeing = compression === '';
       // Only a new connection can agree on it.
       const anew = agreeing || compression === off || mode === off || mode === accept;
       if (anew) connection.close(closeReasons.clientClosed);
-      else route.useCompression();
+      else matched.useCompression();
     }
   }
 
   /** Who may not come in any more has to go. */
   private async admitAgain(): Promise<void> {
-    for (const route of [...this.routes.all()]) {
-      if (route.target === undefined) await route.admitAgain();
+    for (const matched of [...this.routes.all()]) {
+      if (matched.target === undefined) await matched.admitAgain();
     }
   }
 
@@ -86,17 +86,17 @@ export class RouteReload {
     const line = encodePeerInfo(routes.self.info());
     const knew = (subject: string): boolean => before?.canPublish(subject) !== false;
     const knows = (subject: string): boolean => now?.canPublish(subject) !== false;
-    for (const route of [...routes.all()]) {
-      if (route.protocol < 1) {
-        route.connection.close(closeReasons.routeRemoved);
+    for (const matched of [...routes.all()]) {
+      if (matched.protocol < 1) {
+        matched.connection.close(closeReasons.routeRemoved);
         continue;
       }
-      route.dropInterest((_account, subject) => now?.canSubscribe(subject) === false);
-      route.connection.sendUtf8(line);
-      for (const interest of routes.interest.of(route)) {
+      matched.dropInterest((_account, subject) => now?.canSubscribe(subject) === false);
+      matched.connection.sendUtf8(line);
+      for (const interest of routes.interest.of(matched)) {
         const { subject } = interest;
-        if (knows(subject) && !knew(subject)) route.announce(interest);
-        if (knew(subject) && !knows(subject)) route.retract(interest);
+        if (knows(subject) && !knew(subject)) matched.announce(interest);
+        if (knew(subject) && !knows(subject)) matched.retract(interest);
       }
     }
   }
@@ -114,9 +114,9 @@ export class RouteReload {
     await routes.moves.begin(added);
     const gone: Route[] = resized ? [...table.pooled()] : [];
     for (const name of removed) {
-      for (const route of table.dedicated.get(name)?.values() ?? []) {
-        route.final = true;
-        gone.push(route);
+      for (const matched of table.dedicated.get(name)?.values() ?? []) {
+        matched.final = true;
+        gone.push(matched);
       }
     }
     for (const { connection } of gone) connection.close(closeReasons.routeRemoved);
@@ -124,7 +124,7 @@ export class RouteReload {
     table.poolSize = Math.max(1, cluster.poolSize);
     for (const name of resized ? [] : removed) {
       for (const interest of routes.interest.ofAccount(name)) {
-        for (const route of table.carriers(name)) route.announce(interest);
+        for (const matched of table.carriers(name)) matched.announce(interest);
       }
     }
     routes.places.rejecting = false;

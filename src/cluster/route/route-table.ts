@@ -28,7 +28,7 @@ export class RemoteServer {
   }
 
   get routes(): Route[] {
-    return this.pool.filter((route) => route !== undefined);
+    return this.pool.filter((matched) => matched !== undefined);
   }
 }
 
@@ -54,7 +54,7 @@ export class RouteTable {
   /** One connection to each server. */
   *firsts(): Iterable<Route> {
     for (const { pool } of this.servers.values()) {
-      const first = pool.find((route) => route !== undefined);
+      const first = pool.find((matched) => matched !== undefined);
       if (first !== undefined) yield first;
     }
   }
@@ -72,19 +72,19 @@ export class RouteTable {
   /** Those over which interest of an account is told. */
   *carriers(accountName: string): Iterable<Route> {
     for (const server of this.servers.values()) {
-      const route = this.carrier(server, accountName);
-      if (route !== undefined) yield route;
+      const matched = this.carrier(server, accountName);
+      if (matched !== undefined) yield matched;
     }
     // A connection of its own may stand before the pool does.
-    for (const [id, route] of this.dedicated.get(accountName) ?? []) {
-      if (!this.servers.has(id)) yield route;
+    for (const [id, matched] of this.dedicated.get(accountName) ?? []) {
+      if (!this.servers.has(id)) yield matched;
     }
   }
 
-  carries(route: Route, accountName: string): boolean {
-    if (route.accountName !== '') return route.accountName === accountName;
-    if (route.noPool) return true;
+  carries(matched: Route, accountName: string): boolean {
+    if (matched.accountName !== '') return matched.accountName === accountName;
+    if (matched.noPool) return true;
     if (this.dedicated.has(accountName)) return false;
-    return poolIndexOf(accountName, this.poolSize) === route.poolIndex;
+    return poolIndexOf(accountName, this.poolSize) === matched.poolIndex;
   }
 }

@@ -132,17 +132,17 @@ export class Routes implements RouteRegistry, OwnCluster {
       accepted.stream.destroy();
       return;
     }
-    const route = this.open(accepted.stream, undefined);
+    const matched = this.open(accepted.stream, undefined);
     const { tls } = this.host.options.cluster;
     if (tls !== undefined) {
       const run = () => accepted.upgrade(tls.timeoutSeconds * 1000);
-      if (!(await this.secure(route, 'server', run))) return;
+      if (!(await this.secure(matched, 'server', run))) return;
     }
-    if (!route.connection.closed) route.start();
+    if (!matched.connection.closed) matched.start();
   }
 
   private async openDialled(target: RouteTarget, dialled: Dialled): Promise<void> {
-    const route = this.open(dialled.stream, target);
+    const matched = this.open(dialled.stream, target);
     const { tls } = this.host.options.cluster;
     if (tls !== undefined) {
       const { hostname } = target.url;
@@ -152,9 +152,9 @@ export class Routes implements RouteRegistry, OwnCluster {
         const wrongName = error.code === 'ERR_TLS_CERT_ALTNAME_INVALID';
         if (wrongName && this.tlsName === name) this.tlsName = '';
       };
-      if (!(await this.secure(route, 'client', run, forget))) return;
+      if (!(await this.secure(matched, 'client', run, forget))) return;
     }
-    if (!route.connection.closed) route.start();
+    if (!matched.connection.closed) matched.start();
   }
 
   /** False: the handshake failed, and the connection is closed. */
@@ -172,12 +172,12 @@ export class Routes implements RouteRegistry, OwnCluster {
     const { host, opened, places } = this;
     const id = host.nextConnectionId();
     const connection = new Connection(host, stream, id, connectionKinds.route, () => {
-      opened.delete(route);
-      places.leave(route);
+      opened.delete(matched);
+      places.leave(matched);
     });
-    const route = new Route(host, connection, this, target);
-    opened.add(route);
-    return route;
+    const matched = new Route(host, connection, this, target);
+    opened.add(matched);
+    return matched;
   }
 
   // ---- RouteRegistry ----
@@ -188,7 +188,7 @@ export class Routes implements RouteRegistry, OwnCluster {
     if (name === clusterName) return true;
     // Of two names that were made up the greater one stays.
     if (options.cluster.name !== '' || (isDynamic && clusterName >= name)) return false;
-    host.useClusterName(name);
+    host.setClusterName(name);
     if (isCaller && !isDynamic) options.cluster.name = name;
     for (const { connection, link } of [...this.table.all()]) {
       if (link.remoteId !== serverId) connection.close(closeReasons.clusterNameConflict);
@@ -202,22 +202,22 @@ export class Routes implements RouteRegistry, OwnCluster {
 
   // ---- INFO that comes later ----
 
-  update(route: Route, info: PeerInfo): void {
-    if (info.route_acc_add_reqid !== undefined) this.moves.onInfo(route, info);
-    else if (info.gateway !== undefined) this.learnGateway(route, info);
-    else if (info.server_id !== route.link.remoteId) this.learned.learn(route, info);
+  update(matched: Route, info: PeerInfo): void {
+    if (info.route_acc_add_reqid !== undefined) this.moves.onInfo(matched, info);
+    else if (info.gateway !== undefined) this.learnGateway(matched, info);
+    else if (info.server_id !== matched.link.remoteId) this.learned.learn(matched, info);
     else if (info.ldm === true) {
-      if (!this.host.options.cluster.noAdvertise) this.urls.remove(route.info);
-      route.info = { ...route.info, connect_urls: undefined, ws_connect_urls: undefined };
-    } else route.usePermissionsOf(info);
+      if (!this.host.options.cluster.noAdvertise) this.urls.remove(matched.info);
+      matched.info = { ...matched.info, connect_urls: undefined, ws_connect_urls: undefined };
+    } else matched.usePermissionsOf(info);
   }
 
-  private learnGateway(route: Route, info: PeerInfo): void {
+  private learnGateway(matched: Route, info: PeerInfo): void {
     if (this.gateways !== undefined) {
       this.gateways.learn(info);
       return;
     }
-    const { remoteId } = route.link;
+    const { remoteId } = matched.link;
     this.host.logger.error(
       `Received information about gateway ${goQuote(info.gateway ?? '')} from ${remoteId}, but gateway is not configured`,
     );

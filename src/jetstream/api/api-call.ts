@@ -14,8 +14,8 @@ import type { JetStream } from '../local/jetstream.ts';
 import type { JsAccount } from '../local/js-account.ts';
 import type { Stream } from '../local/stream.ts';
 
-export type ApiAnswer = Record<string, unknown>;
-export type Handled = ApiAnswer | undefined | Promise<ApiAnswer | undefined>;
+export type ApiResponse = Record<string, unknown>;
+export type Handled = ApiResponse | undefined | Promise<ApiResponse | undefined>;
 
 export class ApiCall {
   readonly js: JetStream;
@@ -27,7 +27,7 @@ export class ApiCall {
   /** Replaces the handler's type. */
   type: string | undefined;
   /** Headers of the answer; a complete block. */
-  answerHeader: Buffer | undefined;
+  responseHeader: Buffer | undefined;
   /** nats-server neither counts the answer nor tells of it. */
   unseen = false;
   /** Runs once the answer is sent. */

@@ -1,5 +1,5 @@
 /** One request of the API; api-table.ts has them all. */
-import type { ApiAnswer, ApiCall, Handled } from './api-call.ts';
+import type { ApiCall, ApiResponse, Handled } from './api-call.ts';
 import type { Catalog } from './catalog.ts';
 
 export interface ApiHandler {
@@ -8,11 +8,11 @@ export interface ApiHandler {
   /** `type` of the answer, without `io.nats.jetstream.api.v1.`. */
   readonly type: string;
   /** In a cluster: whose leader; the subject ends with the names of stream and consumer. Default: the meta leader. */
-  readonly answeredBy?: 'meta' | 'stream' | 'consumer';
+  readonly responder?: 'meta' | 'stream' | 'consumer';
   /** Reads only: need not wait for changes that were asked for before. */
   readonly reads?: boolean;
   /** What stands behind the error when the request fails: Go prints empty fields that are not omitted. */
-  readonly whenFailed?: ApiAnswer;
+  readonly whenFailed?: ApiResponse;
   /**
    * A change that may be under way beside others of other keys (change-lane.ts); undefined: beside no other. `tokens`:
    * of the subject, as in `subjects`.

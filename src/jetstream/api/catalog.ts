@@ -7,7 +7,7 @@
 import type { GoStructValue } from '../../base/go-struct-decode.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
-import type { ConsumerWish } from '../local/add-consumer.ts';
+import type { ConsumerRequest } from '../local/add-consumer.ts';
 import type { ApiCall, Handled } from './api-call.ts';
 
 export interface Catalog {
@@ -39,7 +39,7 @@ export interface StreamRequest {
   readonly namesStorage: boolean;
 }
 
-export interface ConsumerCreateRequest extends ConsumerWish {
+export interface ConsumerCreateRequest extends ConsumerRequest {
   readonly stream: string;
   /** Empty: the server names it. */
   readonly name: string;

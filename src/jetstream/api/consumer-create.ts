@@ -31,11 +31,11 @@ export const consumerCreate: ApiHandler = {
   before(call) {
     call.decode(consumerRequestShape);
   },
-  handle: (call, catalog) => catalog.createConsumer(call, askedCreate(call)),
+  handle: (call, catalog) => catalog.createConsumer(call, decodeCreateRequest(call)),
 };
 
 /** Throws ApiError for what is wrong with the request itself. */
-export function askedCreate(call: ApiCall): ConsumerCreateRequest {
+export function decodeCreateRequest(call: ApiCall): ConsumerCreateRequest {
   const request = call.decode(consumerRequestShape) as CreateRequest;
   const { action = '', pedantic = false } = request;
   const config = consumerConfigOf(request.config ?? {});

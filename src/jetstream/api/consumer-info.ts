@@ -1,7 +1,7 @@
 /** CONSUMER.INFO.<stream>.<consumer>: nothing → what the consumer is and where it stands. */
 
 import type { Consumer } from '../consumer/consumer.ts';
-import { toldInfo } from '../consumer/told-info.ts';
+import { reportedInfo } from '../consumer/told-info.ts';
 import { apiError } from '../errors/error-table.ts';
 import type { ApiCall } from './api-call.ts';
 import type { ApiHandler } from './api-handler.ts';
@@ -10,20 +10,20 @@ import { caughtUpStream } from './caught-up.ts';
 export const consumerInfoApi: ApiHandler = {
   subjects: ['CONSUMER.INFO.*.*'],
   type: 'consumer_info_response',
-  answeredBy: 'consumer',
+  responder: 'consumer',
   reads: true,
   before(call) {
     if (!call.isEmpty) throw apiError('JSNotEmptyRequest');
   },
   async handle(call) {
-    askedConsumer(call);
+    requestedConsumer(call);
     await caughtUpStream(call, call.token(2));
-    return { ...toldInfo(askedConsumer(call)) };
+    return { ...reportedInfo(requestedConsumer(call)) };
   },
 };
 
 /** By default that of `CONSUMER.<what>.<stream>.<consumer>`. Throws ApiError. */
-export function askedConsumer(
+export function requestedConsumer(
   call: ApiCall,
   streamName = call.token(2),
   name = call.token(3),

@@ -8,19 +8,19 @@ import { decodeLeniently } from '../../base/go-struct-decode.ts';
 import { isGroupName } from '../config/check-consumer-config.ts';
 import { apiError } from '../errors/error-table.ts';
 import type { ApiHandler } from './api-handler.ts';
-import { askedConsumer, besideOthers } from './consumer-info.ts';
+import { besideOthers, requestedConsumer } from './consumer-info.ts';
 import { shapes } from './request-shapes.ts';
 
 export const consumerUnpin: ApiHandler = {
   subjects: ['CONSUMER.UNPIN.*.*'],
   type: 'consumer_unpin_response',
-  answeredBy: 'consumer',
+  responder: 'consumer',
   alongside: besideOthers,
   handle(call) {
-    const group = askedGroup(call.request.payload);
+    const group = decodeUnpinRequest(call.request.payload);
     if (group === '') throw apiError('JSInvalidJSON', 'consumer group not specified');
     if (!isGroupName(group)) throw apiError('JSConsumerInvalidGroupName');
-    const consumer = askedConsumer(call);
+    const consumer = requestedConsumer(call);
     if (!(consumer.config.priority_groups ?? []).includes(group)) {
       throw apiError('JSConsumerInvalidPriorityGroup');
     }
@@ -30,7 +30,7 @@ export const consumerUnpin: ApiHandler = {
 };
 
 /** Never strictly, whatever the configuration says. */
-function askedGroup(payload: Buffer): string {
+function decodeUnpinRequest(payload: Buffer): string {
   try {
     const body: { group?: string } = decodeLeniently(payload, shapes.consumerUnpin);
     return body.group ?? '';

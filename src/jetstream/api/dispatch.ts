@@ -152,8 +152,8 @@ export class ApiDispatch {
   /** For streams and consumers that do not listen yet. */
   private passOn(account: JsAccount, { subject, reply, header, payload }: ApiRequest): void {
     const nobody = (): void => {
-      const told = Buffer.from(`NATS/1.0 503\r\nNats-Subject: ${subject}\r\n\r\n`, 'latin1');
-      if (reply !== '') account.publish(reply, noPayload, told);
+      const reported = Buffer.from(`NATS/1.0 503\r\nNats-Subject: ${subject}\r\n\r\n`, 'latin1');
+      if (reply !== '') account.publish(reply, noPayload, reported);
     };
     const work = async (): Promise<void> => {
       if (account.life.isClosed) nobody();
@@ -181,7 +181,7 @@ export class ApiDispatch {
   /** `refusal`: it is only answered. */
   private async run(task: Task, refusal?: ApiError): Promise<void> {
     try {
-      await this.answer(task, refusal);
+      await this.respond(task, refusal);
     } catch (error) {
       this.js.host.logger.error(
         `JetStream API request on "${task.request.subject}" failed: ${(error as Error).stack}`,
@@ -191,7 +191,7 @@ export class ApiDispatch {
     }
   }
 
-  private async answer(task: Task, refusal: ApiError | undefined): Promise<void> {
+  private async respond(task: Task, refusal: ApiError | undefined): Promise<void> {
     const { js } = this;
     const { handler, request, account } = task;
     const call = new ApiCall(js, account, request);
@@ -211,7 +211,7 @@ export class ApiDispatch {
       // Streams that go with their account are not missing.
       const ended = begun && handler.reads === true ? this.refusalOf(account) : undefined;
       members = {
-        error: (ended ?? this.toldError(error, request)).body(),
+        error: (ended ?? this.toApiError(error, request)).body(),
         ...handler.whenFailed,
       };
     }
@@ -219,7 +219,7 @@ export class ApiDispatch {
     const unseen = !failed && call.unseen;
     if (!unseen) this.count(account, failed);
     const json = goJson({ type: typePrefix + (call.type ?? handler.type), ...members });
-    this.send(request, json, call.answerHeader);
+    this.send(request, json, call.responseHeader);
     if (!unseen) this.audit(request, json);
     call.afterwards?.();
   }
@@ -261,7 +261,7 @@ export class ApiDispatch {
   }
 
   /** What is no API error is a failing disk, or a fault of ours; both are logged. */
-  private toldError(error: unknown, request: ApiRequest): ApiError {
+  private toApiError(error: unknown, request: ApiRequest): ApiError {
     if (error instanceof ApiError) return error;
     const { message, stack } = error as Error;
     this.js.host.logger.error(`JetStream API request on "${request.subject}": ${stack ?? message}`);
@@ -269,7 +269,7 @@ export class ApiDispatch {
   }
 
   /** nats-server knows nothing of who asks in the system account; that is `null` or empty. */
-  private toldClient(request: ApiRequest, response: string): object | null | undefined {
+  private auditedClient(request: ApiRequest, response: string): object | null | undefined {
     const { js } = this;
     if (request.account !== js.host.systemAccount || request.client !== undefined)
       return advisedClient(js, request);
@@ -281,7 +281,7 @@ export class ApiDispatch {
     const { account, subject, payload } = request;
     new Advisories(js, account).publish('$JS.EVENT.ADVISORY.API', advisoryTypes.apiAudit, () => ({
       server: js.host.serverName,
-      client: this.toldClient(request, response),
+      client: this.auditedClient(request, response),
       subject: utf8FromLatin1(subject),
       request: payload.length === 0 ? undefined : payload.utf8Slice(),
       response,

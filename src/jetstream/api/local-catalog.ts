@@ -1,11 +1,11 @@
 /** The catalog of a single server: its streams and consumers themselves. A change is answered when it is on disk. */
 
 import { utf8FromLatin1 } from '../../base/go-json.ts';
-import { setConsumerLevel, told } from '../config/asset-metadata.ts';
+import { reported, setConsumerLevel } from '../config/asset-metadata.ts';
 import { checkStreamConfig } from '../config/check-stream-config.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
-import { listedInfo, toldInfo } from '../consumer/told-info.ts';
+import { listedInfo, reportedInfo } from '../consumer/told-info.ts';
 import { Advisories } from '../context/advisories.ts';
 import { apiError } from '../errors/error-table.ts';
 import { checkNewStreamLimits } from '../local/account-limits.ts';
@@ -21,7 +21,7 @@ import { advisedClient } from './api-call.ts';
 import type { Catalog } from './catalog.ts';
 import { caughtUpStream } from './caught-up.ts';
 import { checkIdentity, keepUnchangeable, makeSourcingDurable } from './consumer-create.ts';
-import { askedConsumer, refuseOffline } from './consumer-info.ts';
+import { refuseOffline, requestedConsumer } from './consumer-info.ts';
 import { beginRestore } from './stream-restore.ts';
 
 export const localCatalog: Catalog = {
@@ -30,14 +30,14 @@ export const localCatalog: Catalog = {
   async createStream({ account }, { config, pedantic, namesStorage }) {
     checkNewStreamLimits(account, config, namesStorage);
     const stream = await addStream(account, config, pedantic);
-    return { ...streamInfo(stream, told(stream.config)), domain: undefined, did_create: true };
+    return { ...streamInfo(stream, reported(stream.config)), domain: undefined, did_create: true };
   },
 
   async updateStream(call, { config, pedantic }) {
     const stream = call.stream(config.name);
     await updateStream(stream, checkStreamUpdate(stream, config, pedantic));
     new Advisories(call.js, call.account.account).stream('UPDATED', config.name);
-    return { ...streamInfo(stream, told(stream.config)) };
+    return { ...streamInfo(stream, reported(stream.config)) };
   },
 
   async deleteStream(call, name) {
@@ -66,21 +66,21 @@ export const localCatalog: Catalog = {
     setConsumerLevel(config);
     const consumer = await addConsumer(stream, { config, action, pedantic });
     if (consumer.closed) throw apiError('JSConsumerCreate', 'consumer closed');
-    if (config.direct || config.sourcing) call.answerHeader = identityBlock(stream);
+    if (config.direct || config.sourcing) call.responseHeader = identityBlock(stream);
     if (consumer.isPaused) {
       call.afterwards = () => consumer.events.paused(true, consumer.config.pause_until);
     }
-    return { ...toldInfo(consumer) };
+    return { ...reportedInfo(consumer) };
   },
 
   async deleteConsumer(call, stream, name) {
-    const consumer = askedConsumer(call, stream, name);
+    const consumer = requestedConsumer(call, stream, name);
     await call.stream(stream).consumers.delete(consumer);
     return { success: true };
   },
 
   async changeConsumer(call, stream, name, change) {
-    const consumer = askedConsumer(call, stream, name);
+    const consumer = requestedConsumer(call, stream, name);
     const config = change(consumer.config);
     await updateConsumer(call.stream(stream), consumer, config).catch((error: Error) => {
       throw apiError('JSConsumerStoreFailed', error.message);

@@ -12,7 +12,7 @@ import { type MsgDeleteBody, shapes } from './request-shapes.ts';
 export const msgDelete: ApiHandler = {
   subjects: ['STREAM.MSG.DELETE.*'],
   type: 'stream_msg_delete_response',
-  answeredBy: 'stream',
+  responder: 'stream',
   alongside: besideOtherDeletes,
   async handle(call) {
     if (call.isEmpty) throw apiError('JSBadRequest');

@@ -17,7 +17,7 @@ import { type MsgGetBody, shapes } from './request-shapes.ts';
 export const msgGet: ApiHandler = {
   subjects: ['STREAM.MSG.GET.*'],
   type: 'stream_msg_get_response',
-  answeredBy: 'stream',
+  responder: 'stream',
   reads: true,
   async handle(call) {
     if (call.isEmpty) throw apiError('JSBadRequest');
@@ -29,7 +29,7 @@ export const msgGet: ApiHandler = {
     const msg = new StoredMsg();
     if (!(await find(store, asked, msg))) throw apiError('JSNoMessageFound');
     call.unseen = true;
-    return { message: toldMsg(msg, asked.no_hdr === true) };
+    return { message: reportedMsg(msg, asked.no_hdr === true) };
   },
 };
 
@@ -87,7 +87,7 @@ function sequenceAt(store: StreamStore, time: string): Promise<number> {
   return store.sequenceFromTime(at.hi, at.lo);
 }
 
-function toldMsg(msg: StoredMsg, withoutHeader: boolean): object {
+function reportedMsg(msg: StoredMsg, withoutHeader: boolean): object {
   const { timeHi: hi, timeLo: lo } = msg;
   const payload = msg.payload();
   return {

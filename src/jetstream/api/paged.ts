@@ -2,7 +2,7 @@
 
 import type { GoInt } from '../../base/go-struct-decode.ts';
 import { omitEmpty } from '../../base/omit-empty.ts';
-import type { ApiAnswer, ApiCall } from './api-call.ts';
+import type { ApiCall, ApiResponse } from './api-call.ts';
 import type { Catalog, Listed } from './catalog.ts';
 import { type NamesRequest, shapes } from './request-shapes.ts';
 
@@ -35,7 +35,7 @@ export async function describePage(
   { isClustered }: Catalog,
   key: 'streams' | 'consumers',
   { items, ...page }: Page<Listed>,
-): Promise<ApiAnswer> {
+): Promise<ApiResponse> {
   const all = await Promise.all(
     items.map(async (one) => ({ name: one.name, ...(await one.describe()) })),
   );

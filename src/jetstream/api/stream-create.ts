@@ -18,12 +18,12 @@ export const streamCreate: ApiHandler = {
   subjects: ['STREAM.CREATE.*'],
   type: 'stream_create_response',
   alongside: (tokens) => tokens[2],
-  handle: (call, catalog) => catalog.createStream(call, askedStream(call)),
+  handle: (call, catalog) => catalog.createStream(call, decodeStreamRequest(call)),
 };
 
 /** Throws ApiError for what is wrong with the request itself. */
-function askedStream(call: ApiCall): StreamRequest {
-  const request = askedConfig(call.decode(streamConfigRequestShape));
+function decodeStreamRequest(call: ApiCall): StreamRequest {
+  const request = decodeConfigRequest(call.decode(streamConfigRequestShape));
   const { config } = request;
   setStreamLevel(config);
   const name = call.token(2);
@@ -37,7 +37,7 @@ function askedStream(call: ApiCall): StreamRequest {
 }
 
 /** An empty placement is none; one with an empty list is told as `{}`. */
-export function askedConfig(value: GoStructValue): StreamRequest {
+export function decodeConfigRequest(value: GoStructValue): StreamRequest {
   const placement = value.placement as Placement | undefined;
   if (placement !== undefined && isNone(placement)) value.placement = undefined;
   return {

@@ -5,7 +5,7 @@
 
 import type { GoInt } from '../../base/go-struct-decode.ts';
 import { wireSubject } from '../../subject/tokens.ts';
-import { told } from '../config/asset-metadata.ts';
+import { reported } from '../config/asset-metadata.ts';
 import { addDeleted, addSubjects } from '../local/stream-details.ts';
 import { streamInfo } from '../local/stream-info.ts';
 import type { ApiHandler } from './api-handler.ts';
@@ -17,14 +17,14 @@ const subjectsLimit = 100_000;
 export const streamInfoApi: ApiHandler = {
   subjects: ['STREAM.INFO.*'],
   type: 'stream_info_response',
-  answeredBy: 'stream',
+  responder: 'stream',
   reads: true,
   whenFailed: { total: 0, offset: 0, limit: 0 },
   async handle(call) {
     if (call.header('Nats-Response-Type') === 'create') call.type = 'stream_create_response';
     const asked = call.hasObject ? (call.decode(shapes.info) as InfoRequest) : {};
     const stream = await caughtUpStream(call, call.token(2));
-    const info = streamInfo(stream, told(stream.config));
+    const info = streamInfo(stream, reported(stream.config));
     if (asked.deleted_details === true) await addDeleted(stream, info.state);
     const filter = wireSubject(asked.subjects_filter ?? '');
     let page: { total: number; offset: GoInt; limit: number } = { total: 0, offset: 0, limit: 0 };

@@ -11,7 +11,7 @@ import { type PurgeBody, shapes } from './request-shapes.ts';
 export const streamPurge: ApiHandler = {
   subjects: ['STREAM.PURGE.*'],
   type: 'stream_purge_response',
-  answeredBy: 'stream',
+  responder: 'stream',
   whenFailed: { purged: 0 },
   async handle(call) {
     const asked = call.hasObject ? (call.decode(shapes.purge) as PurgeBody) : {};

@@ -25,7 +25,7 @@ export const streamRestore: ApiHandler = {
   type: 'stream_restore_response',
   whenFailed: { deliver_subject: '' },
   handle(call, catalog) {
-    const { config, state } = askedRestore(call);
+    const { config, state } = decodeRestoreRequest(call);
     return catalog.restoreStream(call, config, state);
   },
 };
@@ -38,7 +38,7 @@ export function beginRestore(
   inCluster?: RestoreInCluster,
 ): RestoreSession {
   if (account.restores.size >= restoresMax) throw apiError('JSStreamRestore', 'too many restores');
-  const end = tellRestore(account, client, config.name);
+  const end = adviseRestore(account, client, config.name);
   const session = new RestoreSession(account, config.name, {
     open: () => StreamRestore.open(account, config, inCluster),
     onEnd() {
@@ -78,7 +78,7 @@ const requestShape = {
 } as const;
 
 /** Throws ApiError for what is wrong with the request itself. */
-function askedRestore(call: ApiCall): { config: StreamConfig; state: GoStructValue } {
+function decodeRestoreRequest(call: ApiCall): { config: StreamConfig; state: GoStructValue } {
   if (call.isEmpty) throw apiError('JSBadRequest');
   const { config: given = {}, state = {} } = call.decode(requestShape) as {
     config?: GoStructValue;
@@ -92,7 +92,7 @@ function askedRestore(call: ApiCall): { config: StreamConfig; state: GoStructVal
 }
 
 /** Tells that it begins; the function returned tells that it ended. */
-function tellRestore(
+function adviseRestore(
   account: JsAccount,
   client: object | undefined,
   stream: string,

@@ -22,11 +22,11 @@ const snapshotsMax = 64;
 export const streamSnapshot: ApiHandler = {
   subjects: ['STREAM.SNAPSHOT.*'],
   type: 'stream_snapshot_response',
-  answeredBy: 'stream',
+  responder: 'stream',
   handle(call) {
     if (call.isEmpty) throw apiError('JSBadRequest');
     const stream = call.stream(call.token(2));
-    const request = askedSnapshot(call);
+    const request = decodeSnapshotRequest(call);
     if (call.account.snapshots >= snapshotsMax) {
       throw apiError('JSStreamSnapshot', 'too many backups at a time');
     }
@@ -55,7 +55,7 @@ interface RequestBody {
 }
 
 /** Throws ApiError. */
-function askedSnapshot(call: ApiCall): SnapshotRequest {
+function decodeSnapshotRequest(call: ApiCall): SnapshotRequest {
   const body = call.decode(requestShape) as RequestBody;
   const deliverSubject = wireSubject(body.deliver_subject ?? '');
   if (!isValidPublishSubject(deliverSubject)) throw apiError('JSSnapshotDeliverSubjectInvalid');
@@ -76,7 +76,7 @@ async function backUp(
   const { account } = call;
   account.snapshots++;
   try {
-    const end = tellSnapshot(call, stream.name, state);
+    const end = adviseSnapshot(call, stream.name, state);
     end(await sendSnapshot(stream, request, state));
   } finally {
     account.snapshots--;
@@ -84,11 +84,11 @@ async function backUp(
 }
 
 /** Tells that it begins; the function returned tells that it ended, and why not well. */
-function tellSnapshot(
+function adviseSnapshot(
   call: ApiCall,
   stream: string,
   state: StreamStateInfo,
-): (problem: string | undefined) => void {
+): (error: string | undefined) => void {
   const { account, js, request } = call;
   const { clock, logger } = js.host;
   const advisories = new Advisories(js, account.account);
@@ -103,11 +103,11 @@ function tellSnapshot(
     state,
     client,
   }));
-  return (problem) => {
+  return (error) => {
     const endNs = clock.nowNs();
     const took = formatDuration(endNs - startNs);
-    if (problem !== undefined) {
-      logger.warn(`Snapshot for stream ${label} failed after ${took}: ${problem}`);
+    if (error !== undefined) {
+      logger.warn(`Snapshot for stream ${label} failed after ${took}: ${error}`);
     } else {
       const size = friendlyBytes(state.bytes);
       logger.notice(`Completed snapshot of ${size} for stream ${label} in ${took}`);
@@ -118,7 +118,7 @@ function tellSnapshot(
       ...times,
       client,
       domain,
-      error: problem,
+      error: error,
     }));
   };
 }

@@ -16,14 +16,14 @@ export class ArchiveFiles {
   bytes = 0;
   private readonly disk: Disk;
   private readonly streams: string;
-  private readonly aside: string;
+  private readonly quarantined: string;
   private made = false;
 
   /** `streams`: the directory of the account's streams; `id` is unique. */
   constructor(disk: Disk, streams: string, id: string) {
     this.disk = disk;
     this.streams = streams;
-    this.aside = `${streams}/.restore-${id}`;
+    this.quarantined = `${streams}/.restore-${id}`;
   }
 
   /** Durably. Throws RestoreError for a path that leads elsewhere. */
@@ -32,7 +32,7 @@ export class ArchiveFiles {
     if (parts.some((part) => part === '' || part === '.' || part === '..' || part.includes('\0'))) {
       throw new RestoreError('unexpected content');
     }
-    const file = `${this.aside}/${parts.join('/')}`;
+    const file = `${this.quarantined}/${parts.join('/')}`;
     await makeDirectory(this.disk, dirname(file), directoryPermissions);
     this.made = true;
     this.bytes += bytes.length;
@@ -41,20 +41,20 @@ export class ArchiveFiles {
 
   /** The definition of the stream. */
   async definition(): Promise<Buffer> {
-    const json = await readIfThere(this.disk, `${this.aside}/${storeNames.meta}`);
+    const json = await readIfThere(this.disk, `${this.quarantined}/${storeNames.meta}`);
     if (json === undefined) throw new RestoreError('the backup has no meta.inf');
     return json;
   }
 
   /** They become the directory of the stream, which must not be there. */
   async take(stream: string): Promise<void> {
-    await this.disk.rename(this.aside, `${this.streams}/${stream}`);
+    await this.disk.rename(this.quarantined, `${this.streams}/${stream}`);
     await this.disk.syncDirectory(this.streams);
     this.made = false;
   }
 
   async remove(): Promise<void> {
-    if (this.made) await removeTree(this.disk, this.aside);
+    if (this.made) await removeTree(this.disk, this.quarantined);
     this.made = false;
   }
 }

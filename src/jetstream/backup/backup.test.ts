@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 
 import { encodeS2Stream } from '../../codec/s2-stream.ts';
-import { type Answer, ApiWorld } from '../test-support/api-world.ts';
+import { type ApiReply, ApiWorld } from '../test-support/api-world.ts';
 import { backUp, begin, fill, restore } from '../test-support/backup-testing.ts';
 
 declare const __PROJECT_ROOT__: string;
@@ -111,10 +111,10 @@ test('what came to be meanwhile stands in the way', () =>
     await world.ask('STREAM.DELETE.S');
     const [subject, second] = [await begin(world, config), await begin(world, config)];
     await world.request(subject, archive);
-    const refused: Answer = JSON.parse((await world.request(second, archive)).text);
+    const refused: ApiReply = JSON.parse((await world.request(second, archive)).text);
     assert.equal(refused.error?.err_code, 10130);
     await world.ask('STREAM.CREATE.T', { name: 'T', subjects: ['s.*'] });
-    const last: Answer = JSON.parse((await world.request(subject, Buffer.alloc(0))).text);
+    const last: ApiReply = JSON.parse((await world.request(subject, Buffer.alloc(0))).text);
     assert.equal(last.error?.err_code, 10065);
     assert.deepEqual(world.platform.disk.namesSync('/store/A/streams'), ['T']);
   }));
@@ -134,7 +134,7 @@ test('a restore under way ends with the JetStream of its account, as a whole or 
       await world.sleep(ms);
       await world.offAndOn();
       const told = (await Promise.all(answers)).map(({ text }) => text);
-      const last: Answer = JSON.parse(told[2] as string);
+      const last: ApiReply = JSON.parse(told[2] as string);
       const { state } = await world.ask('STREAM.INFO.S');
       if (last.error === undefined) assert.equal(state?.messages, 295);
       else {
@@ -157,7 +157,7 @@ test('a stream that is made while a restore ends does not get between it and its
       const restored = world.request(subject, Buffer.alloc(0));
       await world.sleep(ms);
       const other = await world.ask('STREAM.CREATE.S', { ...config, max_msgs: 7 });
-      const { error }: Answer = JSON.parse((await restored).text);
+      const { error }: ApiReply = JSON.parse((await restored).text);
       // One of them has the name.
       assert.equal(error === undefined, other.error !== undefined);
       const { state } = await world.ask('STREAM.INFO.S');

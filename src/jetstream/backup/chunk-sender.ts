@@ -9,7 +9,7 @@ import { wireSubject } from '../../subject/tokens.ts';
 import type { JsAccount } from '../local/js-account.ts';
 
 const interestWaitMs = 2000;
-const answerWaitMs = 5000;
+const responseWaitMs = 5000;
 
 /** Its message is what follows the code of the status. */
 export class ChunkError extends Error {
@@ -35,8 +35,8 @@ export class ChunkSender {
   private readonly account: JsAccount;
   private readonly deliverSubject: string;
   private readonly chunkSize: number;
-  private readonly answerSubject: string;
-  private readonly answers: Subscription;
+  private readonly responseSubject: string;
+  private readonly responses: Subscription;
   /** Chunks that may still be sent unanswered. */
   private slots: number;
   private index = 1;
@@ -55,8 +55,8 @@ export class ChunkSender {
     this.chunkSize = clamp(rules.chunkSize || 128 * 1024, 1024 * 1024);
     const window = clamp(rules.windowSize || 8 * 1024 * 1024, 32 * 1024 * 1024);
     this.slots = Math.floor(Math.max(window, this.chunkSize) / this.chunkSize);
-    this.answerSubject = `$JS.SNAPSHOT.ACK.${wireSubject(rules.stream)}.${account.ids.next()}`;
-    this.answers = account.client.subscribe(`${this.answerSubject}.>`, () => {
+    this.responseSubject = `$JS.SNAPSHOT.ACK.${wireSubject(rules.stream)}.${account.ids.next()}`;
+    this.responses = account.client.subscribe(`${this.responseSubject}.>`, () => {
       this.slots++;
       this.wake();
     });
@@ -78,14 +78,14 @@ export class ChunkSender {
 
   private async sendChunk(): Promise<void> {
     while (this.slots === 0) {
-      if (!(await this.wait(answerWaitMs)))
+      if (!(await this.wait(responseWaitMs)))
         throw new ChunkError('408 No Flow Response', 'no flow response');
       this.checkInterest();
     }
     this.checkInterest();
     this.slots--;
     const chunk = this.take(this.chunkSize);
-    const reply = `${this.answerSubject}.${chunk.length}.${this.index++}`;
+    const reply = `${this.responseSubject}.${chunk.length}.${this.index++}`;
     this.account.publish(this.deliverSubject, chunk, undefined, reply);
   }
 
@@ -102,7 +102,7 @@ export class ChunkSender {
     const status = error?.status ?? (this.index > 1 ? '204' : undefined);
     const header = status === undefined ? undefined : Buffer.from(`NATS/1.0 ${status}\r\n\r\n`);
     account.publish(deliverSubject, Buffer.alloc(0), header);
-    account.client.unsubscribe(this.answers);
+    account.client.unsubscribe(this.responses);
     account.interest.unwatch(deliverSubject, this.onInterest);
     this.waiting = [];
   }

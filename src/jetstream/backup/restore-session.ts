@@ -92,11 +92,11 @@ export class RestoreSession {
     for (let chunk = this.queue[0]; chunk !== undefined && !this.ended; chunk = this.queue[0]) {
       this.timer.clear();
       try {
-        const answer = await this.take(chunk.payload);
+        const response = await this.take(chunk.payload);
         this.queue.shift();
         this.queuedBytes -= chunk.payload.length;
-        if (answer === undefined) this.account.publish(chunk.reply, Buffer.alloc(0));
-        else this.account.publishJson(chunk.reply, answer);
+        if (response === undefined) this.account.publish(chunk.reply, Buffer.alloc(0));
+        else this.account.publishJson(chunk.reply, response);
       } catch (error) {
         // Who waits for an answer gets it from there.
         void this.fail(error as Error);
@@ -119,11 +119,11 @@ export class RestoreSession {
     reader.finish();
     plan.target.finish();
     await plan.drain();
-    const answer = await plan.complete();
+    const response = await plan.complete();
     this.completed = true;
     this.end();
     this.parts.onEnd();
-    return answer;
+    return response;
   }
 
   private async begin() {
@@ -147,8 +147,8 @@ export class RestoreSession {
     if (this.completed) return;
     await this.begun?.plan.abort();
     const refused = error instanceof ApiError ? error : apiError('JSStreamRestore', error.message);
-    const answer = { type: createdType, error: refused.body() };
-    for (const { reply } of this.queue.splice(0)) this.account.publishJson(reply, answer);
+    const response = { type: createdType, error: refused.body() };
+    for (const { reply } of this.queue.splice(0)) this.account.publishJson(reply, response);
     this.parts.onEnd();
   }
 

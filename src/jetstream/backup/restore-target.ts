@@ -74,8 +74,8 @@ export class RestoreTarget implements ArchiveTarget {
       last_seq: given.last_seq ?? 0,
       consumer_count: given.consumer_count ?? 0,
     };
-    const problem = stateProblem(state);
-    if (problem !== undefined) throw new RestoreError(`invalid stream state: ${problem}`);
+    const error = stateError(state);
+    if (error !== undefined) throw new RestoreError(`invalid stream state: ${error}`);
     this.state = state;
     this.store = this.openStore(state);
     if (state.first_seq > 1) this.skipTo(state.first_seq);
@@ -169,7 +169,7 @@ export class RestoreTarget implements ArchiveTarget {
   }
 }
 
-function stateProblem(state: RestoredState): string | undefined {
+function stateError(state: RestoredState): string | undefined {
   const { messages, first_seq: first, last_seq: last, consumer_count: consumers } = state;
   const numbers = [messages, first, last, consumers];
   if (!numbers.every((n) => Number.isSafeInteger(n) && n >= 0)) return 'no valid numbers';

@@ -19,12 +19,12 @@ import { directoryPermissions, filePermissions } from '../../store/file/store-pa
 import { storeNames } from '../../store/format/meta-files.ts';
 import { convertFolder } from '../../store/keys/folder-conversion.ts';
 import { streamFolder } from '../../store/keys/keyed-folder.ts';
-import { told } from '../config/asset-metadata.ts';
+import { reported } from '../config/asset-metadata.ts';
 import { streamConfigShape } from '../config/config-shapes.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
 import { Advisories } from '../context/advisories.ts';
 import { apiError } from '../errors/error-table.ts';
-import { noRoomFor } from '../local/account-limits.ts';
+import { noCapacityFor } from '../local/account-limits.ts';
 import { addConsumer } from '../local/add-consumer.ts';
 import type { JsAccount } from '../local/js-account.ts';
 import { recoverConsumers } from '../local/recover-consumers.ts';
@@ -129,7 +129,7 @@ export class StreamRestore implements RestorePlan {
       await files.write(file);
     }
     const refused = account.usage.mayRestore(this.stream, files.bytes);
-    if (refused !== undefined) throw noRoomFor(this.config);
+    if (refused !== undefined) throw noCapacityFor(this.config);
     if (store.stagedBytes > stagedBytesMax || store.stagedCount > stagedCountMax) {
       await store.settled();
     }
@@ -142,7 +142,7 @@ export class StreamRestore implements RestorePlan {
     if (inCluster === undefined) return account.life.change(undefined, () => this.show());
     await account.life.change(this.config.name, () => this.handOver());
     await inCluster.spread(this.stream);
-    return this.tellCreated();
+    return this.notifyCreated();
   }
 
   private async handOver(): Promise<void> {
@@ -167,7 +167,7 @@ export class StreamRestore implements RestorePlan {
       restoring.add(config.name);
       throw error;
     }
-    return this.tellCreated();
+    return this.notifyCreated();
   }
 
   private async finish(): Promise<void> {
@@ -175,10 +175,10 @@ export class StreamRestore implements RestorePlan {
     if (this.config.storage === 'file') await markFinished(this.account, this.config.name);
   }
 
-  private tellCreated(): object {
+  private notifyCreated(): object {
     const { account, config } = this;
     new Advisories(account.js, account.account).stream('CREATED', config.name);
-    return { type: createdType, ...streamInfo(this.stream, told(config)) };
+    return { type: createdType, ...streamInfo(this.stream, reported(config)) };
   }
 
   private async completeStream(): Promise<void> {

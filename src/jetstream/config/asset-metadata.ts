@@ -56,7 +56,7 @@ export function setConsumerLevel(config: ConsumerConfig): void {
 }
 
 /** The same with what is only told. */
-export function told<Config extends { metadata?: Metadata }>(config: Config): Config {
+export function reported<Config extends { metadata?: Metadata }>(config: Config): Config {
   const metadata = new Map(config.metadata);
   metadata.set(versionKey, natsVersion);
   metadata.set(levelKey, String(apiLevel));

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import type { GoInt } from '../../base/go-struct-decode.ts';
 import { ApiError } from '../errors/api-error.ts';
 import { checkConsumerConfig } from './check-consumer-config.ts';
-import { checkConsumerRoom, type Neighbour } from './check-consumer-room.ts';
+import { checkConsumerCapacity, type Neighbour } from './check-consumer-room.ts';
 import { checkConsumerUpdate, sameConsumerConfig } from './check-consumer-update.ts';
 import type { ConsumerConfig } from './consumer-config.ts';
 import { setConsumerDefaults } from './consumer-defaults.ts';
@@ -45,7 +45,7 @@ function checked(given: Given, config: Partial<ConsumerConfig>): ConsumerConfig 
   try {
     setConsumerDefaults(complete, rules, given.pedantic === true);
     checkConsumerConfig(complete, rules);
-    checkConsumerRoom(complete, rules, () => given.others ?? []);
+    checkConsumerCapacity(complete, rules, () => given.others ?? []);
     return complete;
   } catch (error) {
     assert.ok(error instanceof ApiError);

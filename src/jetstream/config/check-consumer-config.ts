@@ -209,13 +209,13 @@ const int64Max = (1n << 63n) - 1n;
 function checkSampling(frequency: string): void {
   if (frequency === '') return;
   const digits = frequency.endsWith('%') ? frequency.slice(0, -1) : frequency;
-  const told = `strconv.Atoi: parsing ${goQuote(digits)}:`;
+  const reported = `strconv.Atoi: parsing ${goQuote(digits)}:`;
   if (!/^[+-]?\d+$/.test(digits)) {
-    throw apiError('JSConsumerInvalidSampling', `${told} invalid syntax`);
+    throw apiError('JSConsumerInvalidSampling', `${reported} invalid syntax`);
   }
   const value = BigInt(digits.replace('+', ''));
   if (value > int64Max || value < -int64Max - 1n) {
-    throw apiError('JSConsumerInvalidSampling', `${told} value out of range`);
+    throw apiError('JSConsumerInvalidSampling', `${reported} value out of range`);
   }
   if (value < 0n) throw apiError('JSConsumerInvalidSampling', '<nil>');
 }

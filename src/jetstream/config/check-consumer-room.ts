@@ -12,7 +12,7 @@ export interface Neighbour {
 }
 
 /** For a consumer that is new. Throws ApiError. */
-export function checkConsumerRoom(
+export function checkConsumerCapacity(
   config: ConsumerConfig,
   rules: ConsumerRules,
   neighbours: () => readonly Neighbour[],

@@ -8,19 +8,19 @@ import type { ConsumerConfig } from './consumer-config.ts';
 import { consumerConfigOf } from './decode-config.ts';
 
 /**
- * `isHeard`: somebody listens on the deliver subject there is. Throws ApiError: JSConsumerCreate with the
+ * `hasInterest`: somebody listens on the deliver subject there is. Throws ApiError: JSConsumerCreate with the
  * reason, or an error of its own.
  */
 export function checkConsumerUpdate(
   now: ConsumerConfig,
   next: ConsumerConfig,
-  isHeard: boolean,
+  hasInterest: boolean,
 ): void {
   if (sameConsumerConfig(now, next)) return;
   for (const [key, what] of fixed) {
     if (!isSame(now[key], next[key])) throw refused(`${what} can not be updated`);
   }
-  checkDeliverSubject(now.deliver_subject ?? '', next.deliver_subject ?? '', isHeard);
+  checkDeliverSubject(now.deliver_subject ?? '', next.deliver_subject ?? '', hasInterest);
   if (!isSame(now.max_waiting, next.max_waiting)) throw refused('max waiting can not be updated');
   checkBackoff(next);
 }
@@ -53,11 +53,11 @@ function refused(text: string): ApiError {
   return apiError('JSConsumerCreate', text);
 }
 
-function checkDeliverSubject(now: string, next: string, isHeard: boolean): void {
+function checkDeliverSubject(now: string, next: string, hasInterest: boolean): void {
   if (now === next) return;
   if (now === '') throw refused('can not update pull consumer to push based');
   if (next === '') throw refused('can not update push consumer to pull based');
-  if (isHeard) throw apiError('JSConsumerNameExist');
+  if (hasInterest) throw apiError('JSConsumerNameExist');
 }
 
 /** Equal in all but what servers write into the metadata; times as they were written. */

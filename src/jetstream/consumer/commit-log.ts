@@ -34,6 +34,6 @@ export interface CommitLog {
 
 /** Where messages leave; see `StoredDelivery`. */
 export interface Outlet {
-  readonly crowded: boolean;
+  readonly hasBackPressure: boolean;
   deliver(to: string, msg: StoredMsg, reply: NumberedReply, shown: Shown | undefined): number;
 }

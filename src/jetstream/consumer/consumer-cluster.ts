@@ -23,7 +23,7 @@ export function streamCaughtUp(stream: StreamContext): Promise<void> | undefined
   if (replica === undefined || stream.leads) return undefined;
   const { group } = replica;
   const { lastIndex } = group.core;
-  const isThere = () => !group.isCurrent || replica.lacks > 0 || group.applied >= lastIndex;
+  const isThere = () => !group.isCurrent || replica.lag > 0 || group.applied >= lastIndex;
   return group.changes
     .until(isThere, caughtUpMsMax)
     .then(() => stream.account.js.committer.settled());
@@ -31,5 +31,5 @@ export function streamCaughtUp(stream: StreamContext): Promise<void> | undefined
 
 /** A member whose replica of the stream is being filled leaves the lead to one that has the messages. */
 export function abstainWhileLacking({ replica, stream }: Member): void {
-  void replica?.group.abstain('lacks messages', (stream.replica?.lacks ?? 0) > 0);
+  void replica?.group.abstain('lacks messages', (stream.replica?.lag ?? 0) > 0);
 }

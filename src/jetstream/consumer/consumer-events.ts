@@ -28,15 +28,15 @@ export class ConsumerEvents {
   }
 
   created(): void {
-    this.tell('CREATED', 'consumer_action', () => ({ ...this.names(), action: 'create' }));
+    this.notify('CREATED', 'consumer_action', () => ({ ...this.names(), action: 'create' }));
   }
 
   deleted(): void {
-    this.tell('DELETED', 'consumer_action', () => ({ ...this.names(), action: 'delete' }));
+    this.notify('DELETED', 'consumer_action', () => ({ ...this.names(), action: 'delete' }));
   }
 
   paused(paused: boolean, until: string | undefined): void {
-    this.tell('PAUSE', 'consumer_pause', () => ({
+    this.notify('PAUSE', 'consumer_pause', () => ({
       ...this.names(),
       paused,
       pause_until: until ?? '0001-01-01T00:00:00Z',
@@ -44,7 +44,7 @@ export class ConsumerEvents {
   }
 
   exceeded(sequence: number, deliveries: number): void {
-    this.tell('MAX_DELIVERIES', 'max_deliver', () => ({
+    this.notify('MAX_DELIVERIES', 'max_deliver', () => ({
       ...this.names(),
       stream_seq: sequence,
       deliveries,
@@ -52,11 +52,11 @@ export class ConsumerEvents {
   }
 
   naked(of: Delivered): void {
-    this.tell('MSG_NAKED', 'nak', () => ({ ...this.names(), ...sequences(of) }));
+    this.notify('MSG_NAKED', 'nak', () => ({ ...this.names(), ...sequences(of) }));
   }
 
   terminated(of: Delivered, reason: string): void {
-    this.tell('MSG_TERMINATED', 'terminated', () => ({
+    this.notify('MSG_TERMINATED', 'terminated', () => ({
       ...this.names(),
       ...sequences(of),
       reason: omitEmpty(reason),
@@ -76,12 +76,12 @@ export class ConsumerEvents {
 
   pinned(group: string, id: string): void {
     const what = { group, pinned_id: id };
-    this.tell('PINNED', 'consumer_group_pinned', () => ({ ...this.inAccount(), ...what }), true);
+    this.notify('PINNED', 'consumer_group_pinned', () => ({ ...this.inAccount(), ...what }), true);
   }
 
   unpinned(group: string, reason: 'admin' | 'timeout'): void {
     const what = { group, reason };
-    this.tell(
+    this.notify(
       'UNPINNED',
       'consumer_group_unpinned',
       () => ({ ...this.inAccount(), ...what }),
@@ -109,7 +109,7 @@ export class ConsumerEvents {
     return `${wireSubject(this.consumer.stream.name)}.${wireSubject(this.consumer.name)}`;
   }
 
-  private tell(kind: string, type: string, build: () => object, withDomain = false): void {
+  private notify(kind: string, type: string, build: () => object, withDomain = false): void {
     const subject = `${advisory}.${kind}.${this.suffix()}`;
     this.publish(subject, advisoryType + type, build, withDomain);
   }
@@ -117,9 +117,9 @@ export class ConsumerEvents {
   private publish(subject: string, type: string, build: () => object, withDomain = false): void {
     const { account } = this.consumer;
     const { host } = account.js;
-    const isHeard =
+    const hasInterest =
       account.client.hasInterest(subject) || host.deliverer.beyond?.wants(account.account, subject);
-    if (!this.consumer.isLeader || !isHeard) return;
+    if (!this.consumer.isLeader || !hasInterest) return;
     const timestamp = rfc3339(host.clock.nowNs());
     const document = { type, id: account.ids.next(), timestamp, ...build() };
     const domain = withDomain ? {} : { domain: omitEmpty(this.domain) };

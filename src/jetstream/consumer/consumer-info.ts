@@ -63,7 +63,7 @@ export function consumerInfo(
     config,
     delivered: {
       consumer_seq: state.deliveredConsumer,
-      stream_seq: toldSequence(consumer, deliveredOf(consumer)),
+      stream_seq: reportedSequence(consumer, deliveredOf(consumer)),
       last_active: timeOf(consumer.marks.lastDeliveredMs),
     },
     ack_floor: {
@@ -71,7 +71,7 @@ export function consumerInfo(
       stream_seq:
         state.floorStream === consumer.marks.groupFloor
           ? 0
-          : toldSequence(consumer, state.floorStream),
+          : reportedSequence(consumer, state.floorStream),
       last_active: timeOf(consumer.marks.lastAckedMs),
     },
     num_ack_pending: state.pending.count,
@@ -89,8 +89,8 @@ export function consumerInfo(
 }
 
 /** Before a start that no number holds. */
-function toldSequence({ marks }: ConsumerContext, sequence: number): number | bigint {
-  return sequence === Number.MAX_SAFE_INTEGER - 1 ? marks.askedStart - 1n : sequence;
+function reportedSequence({ marks }: ConsumerContext, sequence: number): number | bigint {
+  return sequence === Number.MAX_SAFE_INTEGER - 1 ? marks.requestedStart - 1n : sequence;
 }
 
 /** What was passed over counts only while nothing of the consumer was ever written. */
@@ -106,7 +106,7 @@ function pendingOf({ count, state, stream }: ConsumerContext): number {
   const left = lastSequence - state.nextSequence + 1;
   if (left <= 0) count.value = 0;
   else count.value = Math.min(count.value, msgs, left);
-  return count.told;
+  return count.reported;
 }
 
 function groupsOf(

@@ -27,7 +27,7 @@ export async function resetConsumer(
       consumer.state.start(first);
       consumer.skipList.clear();
       consumer.marks.onReset();
-      consumer.marks.askedStart = start;
+      consumer.marks.requestedStart = start;
     };
     await log.reset(first, begin);
     await followUp(consumer).catch((error) => consumer.complain(error));

@@ -1,9 +1,9 @@
 /* Where nats-server's consumers tell or do what is not so, and ours do not: rows of DIFFERENCES.md. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Answer, ApiWorld } from '../test-support/api-world.ts';
+import { type ApiReply, ApiWorld } from '../test-support/api-world.ts';
 
-function consumer(world: ApiWorld, more: object = {}): Promise<Answer> {
+function consumer(world: ApiWorld, more: object = {}): Promise<ApiReply> {
   const config = { name: 'C', ack_policy: 'explicit', inactive_threshold: 600e9, ...more };
   return world.ask('CONSUMER.CREATE.S.C', { stream_name: 'S', config });
 }

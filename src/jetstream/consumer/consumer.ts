@@ -11,7 +11,7 @@ import { errorText } from '../../base/error-text.ts';
 import type { ConsumerStore } from '../../store/consumer-store.ts';
 import type { ConsumerState } from '../../store/format/consumer-state.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
-import { toldConfig, toldUpdate } from '../config/consumer-definition.ts';
+import { reportedConfig, reportedUpdate } from '../config/consumer-definition.ts';
 import type { ConsumerSettings } from '../config/consumer-settings.ts';
 import { settingsOf } from '../config/consumer-settings.ts';
 import type { AccountContext } from '../context/account-context.ts';
@@ -84,7 +84,7 @@ export class Consumer implements ConsumerContext {
     this.stream = parts.stream;
     this.name = parts.name;
     this.createdNs = parts.createdNs;
-    this.config = toldConfig(parts.config);
+    this.config = reportedConfig(parts.config);
     this.settings = settingsOf(parts.config);
     this.store = parts.store;
     this.committed = new DeliveryState(parts.config.ack_policy);
@@ -212,7 +212,7 @@ export class Consumer implements ConsumerContext {
 
   /** The sequence where a new consumer begins, with the sequences it delivers before. */
   startAt(position: StartPosition): void {
-    this.marks.askedStart = this.config.opt_start_seq ?? 0n;
+    this.marks.requestedStart = this.config.opt_start_seq ?? 0n;
     this.state.start(position.sequence);
     this.skipList.startAt(position);
   }
@@ -242,9 +242,9 @@ export class Consumer implements ConsumerContext {
   }
 
   /** A configuration that passed every check and is durable. Counts again when filters changed. */
-  async useConfig(config: ConsumerConfig): Promise<void> {
+  async applyConfig(config: ConsumerConfig): Promise<void> {
     const { config: oldConfig, settings: old } = this;
-    this.config = toldUpdate(config, oldConfig);
+    this.config = reportedUpdate(config, oldConfig);
     this.settings = settingsOf(config);
     this.ownLeader?.onConfig(oldConfig, old);
     if (old.filters.join(' ') === this.settings.filters.join(' ')) return;

@@ -60,9 +60,9 @@ export class LocalCommitLog implements CommitLog {
   private commit(kind: ConsumerDelta['kind'], sequence: number, reply: string): void {
     const { state } = this;
     const { store, account, retention } = this.consumer;
-    if (store === undefined) this.answerSoon(reply);
+    if (store === undefined) this.respondSoon(reply);
     else {
-      const answer = (error?: Error): void => {
+      const respond = (error?: Error): void => {
         if (error === undefined && reply !== '') account.publish(reply, noPayload);
       };
       const delta: ConsumerDelta = {
@@ -73,13 +73,13 @@ export class LocalCommitLog implements CommitLog {
         timeHi: 0,
         timeLo: 0,
       };
-      store.commit(delta, answer);
+      store.commit(delta, respond);
     }
     if (retention.active) retention.onAcked(sequence);
   }
 
   /** Without a store nothing has to become durable. */
-  private answerSoon(reply: string): void {
+  private respondSoon(reply: string): void {
     if (reply === '') return;
     const { account, host } = this.consumer;
     host.deliverer.afterwards(() => account.publish(reply, noPayload));

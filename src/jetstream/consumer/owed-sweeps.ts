@@ -41,14 +41,14 @@ class Debt {
   }
 }
 
-export class OwedSweeps {
+export class PendingSweeps {
   /** Those whose state here is a guess: they neither serve alone, nor have they heard from their group. */
   readonly unsettled = new Set<Retaining>();
   private readonly stream: StreamContext;
   private readonly cluster: ConsumerCluster | undefined;
   private readonly consumers: ReadonlySet<Retaining>;
   private readonly sweep: Sweep;
-  private readonly owed = new Debt();
+  private readonly pending = new Debt();
   /** Removals that may not be on disk yet. */
   private readonly unsure = new Debt();
   /** The pause after a failure. */
@@ -69,7 +69,7 @@ export class OwedSweeps {
     this.stream = stream;
     this.cluster = cluster;
     this.sweep = sweep;
-    if (this.cluster !== undefined) this.owed.add('acked', 1);
+    if (this.cluster !== undefined) this.pending.add('acked', 1);
   }
 
   get mayRemove(): boolean {
@@ -82,14 +82,14 @@ export class OwedSweeps {
   /** Whether the message may be removed now. If not, it is looked at later. */
   allows(sequence: number): boolean {
     if (this.mayRemove) return !this.awaits(sequence);
-    this.owed.add('acked', 1);
+    this.pending.add('acked', 1);
     return false;
   }
 
   /** Whether a message that no consumer here is interested in must be stored all the same. */
   keepsUnwanted(): boolean {
     if (this.cluster === undefined || this.cluster.knowsAll(this.stream)) return false;
-    this.owed.add('unwanted', 1);
+    this.pending.add('unwanted', 1);
     return true;
   }
 
@@ -131,12 +131,12 @@ export class OwedSweeps {
   }
 
   ask(kind: SweepKind): void {
-    this.owed.add(kind, 1);
+    this.pending.add(kind, 1);
     this.resume();
   }
 
   private askLater(kind: SweepKind, from: number): void {
-    this.owed.add(kind, from);
+    this.pending.add(kind, from);
     if (this.stream.closed) return;
     this.retry ??= this.stream.host.timers.after(retryMs, () => {
       this.retry = undefined;
@@ -147,7 +147,7 @@ export class OwedSweeps {
   /** What stood in the way may be gone. */
   resume(): void {
     const { config, account } = this.stream;
-    if (this.owed.kind === undefined || this.isRunning || config.retention === 'limits') return;
+    if (this.pending.kind === undefined || this.isRunning || config.retention === 'limits') return;
     this.isRunning = true;
     account.host.scheduler.yieldThen(() => void this.run());
   }
@@ -157,10 +157,10 @@ export class OwedSweeps {
   }
 
   private async run(): Promise<void> {
-    const { owed } = this;
-    while (owed.kind !== undefined && this.retry === undefined && this.mayRemove) {
-      const { kind, from } = owed;
-      owed.clear();
+    const { pending } = this;
+    while (pending.kind !== undefined && this.retry === undefined && this.mayRemove) {
+      const { kind, from } = pending;
+      pending.clear();
       try {
         await this.sweep(kind, from);
       } catch (error) {
@@ -169,7 +169,7 @@ export class OwedSweeps {
       }
       this.hasComplained = false;
       // It may have been cut short.
-      if (owed.kind !== undefined) owed.add(kind, from);
+      if (pending.kind !== undefined) pending.add(kind, from);
       for (const { committed } of this.consumers) this.awaits(committed.deliveredStream);
     }
     this.isRunning = false;

@@ -26,7 +26,7 @@ export class PendingCount {
   }
 
   /** Never below zero. */
-  get told(): number {
+  get reported(): number {
     return Math.max(0, this.value);
   }
 

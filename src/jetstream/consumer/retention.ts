@@ -8,7 +8,7 @@ import { StoredMsg } from '../../store/stored-msg.ts';
 import type { StreamContext } from '../stream/stream-context.ts';
 import type { ConsumerCluster } from './consumer-cluster.ts';
 import type { Retaining } from './owed-sweeps.ts';
-import { OwedSweeps, type SweepKind } from './owed-sweeps.ts';
+import { PendingSweeps, type SweepKind } from './owed-sweeps.ts';
 
 /** Up to so many consumers are asked before the subject of a message is looked up. */
 const askedMax = 8;
@@ -24,7 +24,7 @@ interface RetainingConsumers {
 
 export class Retention {
   private readonly consumers: RetainingConsumers;
-  readonly sweeps: OwedSweeps;
+  readonly sweeps: PendingSweeps;
   private readonly stream: StreamContext;
   private readonly msg = new StoredMsg();
 
@@ -35,7 +35,7 @@ export class Retention {
   ) {
     this.stream = stream;
     this.consumers = consumers;
-    this.sweeps = new OwedSweeps(stream, consumers.all, cluster, (kind, from) =>
+    this.sweeps = new PendingSweeps(stream, consumers.all, cluster, (kind, from) =>
       this.makeUpFor(kind, from),
     );
   }

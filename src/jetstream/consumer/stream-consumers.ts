@@ -26,7 +26,7 @@ import type { ConsumerCluster } from './consumer-cluster.ts';
 import { abstainWhileLacking, streamCaughtUp } from './consumer-cluster.ts';
 import { deliveryTurns } from './leader/delivery-turns.ts';
 import { Retention } from './retention.ts';
-import { recoveredStart, useState } from './state/recovered-state.ts';
+import { recoveredStart, restoreState } from './state/recovered-state.ts';
 import { firstMatch, startPosition } from './state/start-position.ts';
 
 export interface ConsumerOptions {
@@ -212,7 +212,7 @@ export class StreamConsumers implements StreamPart {
     const { store: kept } = consumer;
     const recovered = options.state ?? kept?.recovered;
     if (recovered !== undefined && !startsAnew(consumer.config, recovered)) {
-      useState(consumer.state, recovered);
+      restoreState(consumer.state, recovered);
       if (consumer.isLeader) await this.fit(consumer, options);
     } else {
       if (this.stream.replica !== undefined) await streamCaughtUp(this.stream);
@@ -272,7 +272,7 @@ export class StreamConsumers implements StreamPart {
     const { name, createdNs } = consumer;
     await consumer.store?.writeMeta(definitionJson(name, createdNs, config));
     if (!consumer.closed)
-      await consumer.useConfig(config).catch((error) => consumer.complain(error));
+      await consumer.applyConfig(config).catch((error) => consumer.complain(error));
   }
 
   /** The consumer has other filters. */

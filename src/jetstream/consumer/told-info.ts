@@ -1,13 +1,13 @@
 /** A consumer's info as the API tells it: with the versions in its metadata, and the keys in order. */
 
-import { told } from '../config/asset-metadata.ts';
+import { reported } from '../config/asset-metadata.ts';
 import { consumerConfigOf } from '../config/decode-config.ts';
 import type { ConsumerContext } from './consumer-context.ts';
 import type { ConsumerInfo } from './consumer-info.ts';
 
-export function toldInfo(consumer: Pick<ConsumerContext, 'config' | 'info'>): ConsumerInfo {
+export function reportedInfo(consumer: Pick<ConsumerContext, 'config' | 'info'>): ConsumerInfo {
   const info = consumer.info();
-  return { ...info, config: consumerConfigOf(told(consumer.config)) };
+  return { ...info, config: consumerConfigOf(reported(consumer.config)) };
 }
 
 /** As lists tell it, without the versions. */

@@ -9,7 +9,7 @@
  */
 
 import { apiError } from '../errors/error-table.ts';
-import { ChangeLane } from './change-lane.ts';
+import { ChangeQueue } from './change-lane.ts';
 
 /** Requests that wait for the streams of one account, and what they hold. */
 export const waitingMax = 1000;
@@ -17,7 +17,7 @@ export const waitingBytesMax = 8 << 20;
 
 export interface WaitingRequest {
   readonly bytes: number;
-  /** 'read': changes nothing; else what ChangeLane asks for. */
+  /** 'read': changes nothing; else what ChangeQueue asks for. */
   readonly kind: 'read' | 'change';
   readonly key: string | undefined;
   /** Begins when the account is open, or closed. Never rejects. */
@@ -26,7 +26,7 @@ export interface WaitingRequest {
 
 export class AccountLife {
   private state: 'coming' | 'open' | 'closed' = 'coming';
-  readonly changes = new ChangeLane();
+  readonly changes = new ChangeQueue();
   private recovery: Promise<void> | undefined;
   /** It is known which streams it has; also once it is open or closed. */
   readonly listed: Promise<void>;

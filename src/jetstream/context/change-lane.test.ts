@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ChangeLane } from './change-lane.ts';
+import { ChangeQueue } from './change-lane.ts';
 
 /** Works that end when they are told to. */
 class Works {
   readonly log: string[] = [];
   private readonly ends = new Map<string, () => void>();
-  readonly lane = new ChangeLane();
+  readonly lane = new ChangeQueue();
 
   add(name: string, key?: string): void {
     this.lane.enqueue(key, () => this.begin(name), !name.startsWith('kept'));

@@ -19,7 +19,7 @@ interface Change {
   readonly mayDrop: boolean;
 }
 
-export class ChangeLane {
+export class ChangeQueue {
   private waiting: Change[] = [];
   private readonly underWay = new Set<string>();
   private alone = false;

@@ -4,7 +4,7 @@ import type { Committer } from '../../store/committer.ts';
 export function commitFile(committer: Committer, path: string, bytes: Buffer): Promise<boolean> {
   return new Promise((resolve) =>
     committer.enlist({
-      collect: (group) => group.replace(path, bytes),
+      collect: (batch) => batch.replace(path, bytes),
       onCommitted: () => resolve(true),
       onFailed: () => resolve(false),
     }),

@@ -64,13 +64,13 @@ export class InterestWatch {
   private isListened(subject: string, queue: string): boolean {
     const { sublist } = this.account;
     const bytes = Buffer.from(subject, 'latin1');
-    const route = sublist.matchAside(bytes, 0, bytes.length);
-    const group = route.groups.find(({ name }) => name === queue);
-    const here = queue === '' ? route.plain : group?.members;
-    const elsewhere = queue === '' ? route.remotes : group?.remotes;
+    const matched = sublist.matchUncached(bytes, 0, bytes.length);
+    const group = matched.groups.find(({ name }) => name === queue);
+    const here = queue === '' ? matched.plain : group?.members;
+    const elsewhere = queue === '' ? matched.remotes : group?.remotes;
     const listening = [...(here?.subs ?? []), ...(elsewhere ?? [])];
     const interest = listening.some((sub) => sub.subject === subject);
-    sublist.release(route);
+    sublist.release(matched);
     return interest;
   }
 }

@@ -26,7 +26,7 @@ export interface GroupView {
 export interface GroupMembership {
   readonly group: GroupView;
   /** Why its data cannot be relied on now, in the words of /healthz. */
-  readonly problem: string | undefined;
+  readonly error: string | undefined;
   /** It has other data than the majority of its group, or no majority has the same. */
   readonly differs: boolean;
 }

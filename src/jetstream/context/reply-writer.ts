@@ -36,10 +36,10 @@ export class ReplyWriter {
   constructor(deliverer: Deliverer, account: Account) {
     this.deliverer = deliverer;
     this.account = account;
-    this.useBuffer();
+    this.setBuffer();
   }
 
-  private useBuffer(): void {
+  private setBuffer(): void {
     const { msg, buffer } = this;
     msg.buffer = buffer;
     msg.view = new DataView(buffer.buffer, buffer.byteOffset, buffer.length);
@@ -90,7 +90,7 @@ export class ReplyWriter {
     const need = length + size + lineSlack;
     if (need > this.buffer.length) {
       this.buffer = Buffer.allocUnsafeSlow(need * 2);
-      this.useBuffer();
+      this.setBuffer();
     }
     const { buffer, msg } = this;
     let pos = this.copy(from, view, at, length, 0);
@@ -127,7 +127,7 @@ export class ReplyWriter {
     buffer[at + 1] = 0x0a;
     msg.end = at + 2;
     if (!isValidLiteralSubjectBytes(buffer, 0, msg.subjectEnd)) return;
-    this.deliverer.deliverAside(null, this.account, msg);
+    this.deliverer.deliverUncached(null, this.account, msg);
   }
 }
 

@@ -7,7 +7,7 @@ import type { AccountJetStreamOptions } from '../../options/types.ts';
 import type { Usage } from './account-usage.ts';
 import type { JsAccount } from './js-account.ts';
 
-interface ToldLimits {
+interface ReportedLimits {
   max_memory: bigint;
   max_storage: bigint;
   max_streams: number;
@@ -25,7 +25,7 @@ export interface TierInfo {
   reserved_storage: bigint;
   streams: number;
   consumers: number;
-  limits: ToldLimits;
+  limits: ReportedLimits;
 }
 
 export interface AccountInfo extends TierInfo {
@@ -56,12 +56,12 @@ function tierInfo(usage: Usage, limits: AccountJetStreamOptions | undefined): Ti
     reserved_storage: usage.reservedStore,
     streams: usage.streams,
     consumers: usage.consumers,
-    limits: toldLimits(limits),
+    limits: reportedLimits(limits),
   };
 }
 
 /** Of an account with tiers the whole has none: zeros, as in nats-server. */
-function toldLimits(limits: AccountJetStreamOptions | undefined): ToldLimits {
+function reportedLimits(limits: AccountJetStreamOptions | undefined): ReportedLimits {
   return {
     max_memory: limits?.maxMemory ?? 0n,
     max_storage: limits?.maxStore ?? 0n,

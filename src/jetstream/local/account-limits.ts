@@ -86,25 +86,25 @@ export function checkLimits(
   const inMemory = config.storage === 'memory';
   const ofAccount = inMemory ? limits.maxMemory : limits.maxStore;
   const counted = reservationOf(tier, config.num_replicas, wantedBytes(config));
-  if (ofAccount >= 0n && reserved + counted > ofAccount) throw noRoomFor(config);
+  if (ofAccount >= 0n && reserved + counted > ofAccount) throw noCapacityFor(config);
   // In a cluster the servers that get the stream look for themselves.
-  if (!account.js.isClustered) checkServerRoom(account.js, config);
+  if (!account.js.isClustered) checkServerCapacity(account.js, config);
 }
 
 /** Whether this server can reserve max_bytes for one more stream. Throws ApiError. */
-export function checkServerRoom(js: JetStream, config: StreamConfig): void {
+export function checkServerCapacity(js: JetStream, config: StreamConfig): void {
   const inMemory = config.storage === 'memory';
   const ofServer = () => BigInt(inMemory ? js.maxMemory : js.maxStore);
   const wanted = reservedOfServer(js, config.storage) + wantedBytes(config);
-  if (wanted > ofServer() && !inMemory) js.findsMoreRoom();
-  if (wanted > ofServer()) throw noRoomFor(config);
+  if (wanted > ofServer() && !inMemory) js.findsMoreCapacity();
+  if (wanted > ofServer()) throw noCapacityFor(config);
 }
 
 function wantedBytes({ max_bytes }: StreamConfig): bigint {
   return max_bytes < 0n ? 1n : max_bytes;
 }
 
-export function noRoomFor({ storage }: StreamConfig): ApiError {
+export function noCapacityFor({ storage }: StreamConfig): ApiError {
   return apiError(
     storage === 'memory' ? 'JSMemoryResourcesExceeded' : 'JSStorageResourcesExceeded',
   );

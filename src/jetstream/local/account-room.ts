@@ -6,7 +6,7 @@ import type { JetStream } from './jetstream.ts';
 import { reservedOfServer } from './reserved-of-server.ts';
 
 /** Throws JSMemoryResourcesExceeded or JSStorageResourcesExceeded. */
-export function checkAccountRoom(js: JetStream, account: Account): void {
+export function checkAccountCapacity(js: JetStream, account: Account): void {
   // In a cluster the promise is kept by all servers together.
   if (!hasPromises(account) || js.cluster !== undefined) return;
   const promised = promisedTo(account.spec);

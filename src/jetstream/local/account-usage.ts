@@ -58,15 +58,15 @@ export class AccountUsage {
    * nats-server the message that goes over the limit of the server is the last one that is taken.
    */
   mayStore(stream: StoringStream, bytes: number): ApiError | undefined {
-    return this.problem(stream, stream.store.stagedBytes, bytes, 0);
+    return this.error(stream, stream.store.stagedBytes, bytes, 0);
   }
 
   /** The same for all that a backup brings, which must fit as a whole. */
   mayRestore(stream: StoringStream, bytes: number): ApiError | undefined {
-    return this.problem(stream, stream.store.stagedBytes, bytes, bytes);
+    return this.error(stream, stream.store.stagedBytes, bytes, bytes);
   }
 
-  private problem(
+  private error(
     { config }: StoringStream,
     staged: number,
     ofAccount: number,
@@ -88,7 +88,7 @@ export class AccountUsage {
     const ofAll = inMemory ? js.usedMemory : js.usedStore;
     const total = ofAll + staged + ofServer;
     if (total <= (inMemory ? js.maxMemory : js.maxStore)) return undefined;
-    if (!inMemory && js.findsMoreRoom() && total <= js.maxStore) return undefined;
+    if (!inMemory && js.findsMoreCapacity() && total <= js.maxStore) return undefined;
     js.warnOfLimits(`JetStream ${config.storage} resource limits exceeded for server`, 'error');
     return apiError('JSInsufficientResources');
   }

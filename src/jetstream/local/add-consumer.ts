@@ -9,7 +9,7 @@ import { wireSubject } from '../../subject/tokens.ts';
 import { byteLength, nameMax } from '../config/asset-names.ts';
 import { checkConsumerConfig } from '../config/check-consumer-config.ts';
 import {
-  checkConsumerRoom,
+  checkConsumerCapacity,
   isFilterUnique,
   type Neighbour,
 } from '../config/check-consumer-room.ts';
@@ -27,7 +27,7 @@ import type { Stream } from './stream.ts';
 /** '' makes what is not there and changes what is. */
 export type ConsumerAction = 'create' | 'update' | '';
 
-export interface ConsumerWish {
+export interface ConsumerRequest {
   readonly config: ConsumerConfig;
   readonly action: ConsumerAction;
   readonly pedantic: boolean;
@@ -41,27 +41,27 @@ export interface ConsumerSurroundings {
   known(name: string): ConsumerConfig | undefined;
   neighbours(): readonly Neighbour[];
   /** The subject is as on the wire. */
-  isHeard(deliverSubject: string): boolean;
+  hasInterest(deliverSubject: string): boolean;
 }
 
 /** Returns the complete configuration. Throws ApiError. */
-export function checkConsumerWish(
-  wish: ConsumerWish,
+export function checkConsumerRequest(
+  request: ConsumerRequest,
   around: ConsumerSurroundings,
 ): ConsumerConfig {
   const { rules } = around;
-  const config = consumerConfigOf(wish.config);
-  setConsumerDefaults(config, rules, wish.pedantic);
+  const config = consumerConfigOf(request.config);
+  setConsumerDefaults(config, rules, request.pedantic);
   checkConsumerConfig(config, rules);
   const complete = consumerConfigOf(config);
   const name = complete.durable_name ?? complete.name;
   const known = name === undefined ? undefined : around.known(name);
   if (known !== undefined) {
-    checkChange(known, complete, wish.action, around);
+    checkChange(known, complete, request.action, around);
     return complete;
   }
-  if (wish.action === 'update') throw apiError('JSConsumerDoesNotExist');
-  checkConsumerRoom(complete, rules, () => around.neighbours());
+  if (request.action === 'update') throw apiError('JSConsumerDoesNotExist');
+  checkConsumerCapacity(complete, rules, () => around.neighbours());
   if (byteLength(name) > nameMax) throw apiError('JSConsumerNameTooLong', nameMax);
   return complete;
 }
@@ -81,21 +81,21 @@ function checkChange(
   ) {
     throw apiError('JSConsumerWQConsumerNotUnique');
   }
-  checkConsumerUpdate(old, config, around.isHeard(wireSubject(old.deliver_subject ?? '')));
+  checkConsumerUpdate(old, config, around.hasInterest(wireSubject(old.deliver_subject ?? '')));
 }
 
 /** Durable when it resolves. Throws ApiError. */
-export async function addConsumer(stream: Stream, wish: ConsumerWish): Promise<Consumer> {
+export async function addConsumer(stream: Stream, request: ConsumerRequest): Promise<Consumer> {
   if (stream.closed) throw apiError('JSStreamInvalid');
   const { consumers, account } = stream;
-  const config = checkConsumerWish(wish, {
-    rules: consumerRules(stream, wish.config),
+  const config = checkConsumerRequest(request, {
+    rules: consumerRules(stream, request.config),
     known: (name) => consumers.get(name)?.config,
     neighbours: () => [...consumers.neighbours()],
-    isHeard: (subject) => account.client.hasInterest(subject),
+    hasInterest: (subject) => account.client.hasInterest(subject),
   });
   const consumer = consumers.get(config.durable_name ?? config.name ?? '');
-  if (consumer === undefined) return makeConsumer(stream, config, wish.restored);
+  if (consumer === undefined) return makeConsumer(stream, config, request.restored);
   await updateConsumer(stream, consumer, config);
   if (config.sourcing) await consumer.reset(0n);
   return consumer;
@@ -118,7 +118,7 @@ export async function updateConsumer(
 async function makeConsumer(
   stream: Stream,
   config: ConsumerConfig,
-  restored: ConsumerWish['restored'],
+  restored: ConsumerRequest['restored'],
 ): Promise<Consumer> {
   try {
     const consumer = await stream.consumers.create(config, restored);

@@ -110,7 +110,7 @@ export class JetStream implements JetStreamContext {
   }
 
   /** Whether the disk has got more room since `maxStore` was last found out. */
-  findsMoreRoom(): boolean {
+  findsMoreCapacity(): boolean {
     const nowMs = this.host.clock.monotonicMs();
     if (this.measureMaxStore === undefined || nowMs - this.measuredMs < measureEveryMs)
       return false;

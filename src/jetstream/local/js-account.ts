@@ -156,9 +156,9 @@ export class JsAccount implements AccountContext {
 
   onDamage(stream: Stream, report: DamageReport): void {
     const { file, what, quarantine } = report;
-    const aside = quarantine === undefined ? '' : `, kept in ${quarantine}`;
+    const quarantined = quarantine === undefined ? '' : `, kept in ${quarantine}`;
     this.host.logger.error(
-      `JetStream stream '${this.name} > ${stream.name}': ${what} in ${file}${aside}`,
+      `JetStream stream '${this.name} > ${stream.name}': ${what} in ${file}${quarantined}`,
     );
   }
 

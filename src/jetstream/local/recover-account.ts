@@ -78,7 +78,7 @@ function byName(one: FoundStore, other: FoundStore): number {
 
 async function recoverStream(
   account: JsAccount,
-  { name, config, createdNs, problem }: Definition,
+  { name, config, createdNs, error: failure }: Definition,
   held?: HeldReplicas,
 ): Promise<Stream | undefined> {
   if (account.life.isClosed) return undefined;
@@ -86,7 +86,7 @@ async function recoverStream(
   const label = `'${account.name} > ${name}'`;
   let stream: Stream | undefined;
   try {
-    if (config === undefined) throw new Error(problem);
+    if (config === undefined) throw new Error(failure);
     await held?.check(config);
     logger.notice(`  Starting restore for stream ${label}`);
     const beganMs = clock.monotonicMs();
@@ -107,7 +107,7 @@ async function recoverStream(
 
 /** A stream that was stopped and is to go on: it comes back as after a restart. */
 export async function reopenStream({ account, config, createdNs, name }: Stream): Promise<void> {
-  const definition = { name, config, createdNs, problem: undefined };
+  const definition = { name, config, createdNs, error: undefined };
   const stream = await recoverStream(account, definition);
   if (stream === undefined) return;
   account.streams.set(name, stream);
@@ -154,17 +154,17 @@ interface Definition {
   /** Undefined: there is a problem. */
   readonly config: StreamConfig | undefined;
   readonly createdNs: bigint;
-  readonly problem: string | undefined;
+  readonly error: string | undefined;
 }
 
-function readDefinition({ name, definition, problem }: FoundStore): Definition {
+function readDefinition({ name, definition, error: failure }: FoundStore): Definition {
   try {
-    if (definition === undefined) throw new Error(problem);
+    if (definition === undefined) throw new Error(failure);
     const { config, createdNs } = decodeDefinition(definition);
     if (config.name !== name) throw new Error('the definition has another name');
-    return { name, config, createdNs, problem: undefined };
+    return { name, config, createdNs, error: undefined };
   } catch (error) {
-    return { name, config: undefined, createdNs: 0n, problem: (error as Error).message };
+    return { name, config: undefined, createdNs: 0n, error: (error as Error).message };
   }
 }
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Answer, ApiWorld } from '../test-support/api-world.ts';
+import { type ApiReply, ApiWorld } from '../test-support/api-world.ts';
 
 const explicit = { ack_policy: 'explicit' };
 
@@ -10,7 +10,7 @@ async function streamWithConsumer(world: ApiWorld, more: object = {}): Promise<v
   await consumer(world, 'C');
 }
 
-function consumer(world: ApiWorld, name: string, more: object = {}): Promise<Answer> {
+function consumer(world: ApiWorld, name: string, more: object = {}): Promise<ApiReply> {
   const config = { name, durable_name: name, ...explicit, ...more };
   return world.ask(`CONSUMER.CREATE.S.${name}`, { stream_name: 'S', config });
 }
@@ -27,7 +27,7 @@ async function work(world: ApiWorld, batch: number): Promise<void> {
   await world.sleep(1000);
 }
 
-const places = ({ delivered, ack_floor, num_ack_pending, num_pending }: Answer) => ({
+const places = ({ delivered, ack_floor, num_ack_pending, num_pending }: ApiReply) => ({
   delivered: delivered?.stream_seq,
   floor: ack_floor?.stream_seq,
   ackPending: num_ack_pending,

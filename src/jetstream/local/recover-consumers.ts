@@ -17,7 +17,7 @@ import {
   type GoStructValue,
   goTime,
 } from '../../base/go-struct-decode.ts';
-import { inLanes } from '../../base/in-lanes.ts';
+import { mapConcurrently } from '../../base/in-lanes.ts';
 import { parseRfc3339 } from '../../base/rfc3339.ts';
 import { apiLevel } from '../../base/version.ts';
 import { type FoundStore, findConsumers } from '../../store/consumer/find-stores.ts';
@@ -58,7 +58,7 @@ export async function recoverConsumers(stream: Stream): Promise<void> {
     const label = `'${account.name} > ${stream.name}'`;
     host.logger.notice(`  Recovering ${found.length} consumers for stream - ${label}`);
   }
-  const stops = await inLanes(found, parallel, (one) => recoverOne(stream, one));
+  const stops = await mapConcurrently(found, parallel, (one) => recoverOne(stream, one));
   for (const stop of stops) if (stop !== undefined) await stopStream(stream, stop);
   await consumers.recovered();
 }
@@ -98,8 +98,8 @@ async function recoverOne(stream: Stream, found: FoundStore): Promise<string | u
 /** The definition is of a newer server. */
 class Unsupported extends Error {}
 
-function readDefinition({ name, definition, problem }: FoundStore): Definition {
-  if (definition === undefined) throw new Error(problem);
+function readDefinition({ name, definition, error }: FoundStore): Definition {
+  if (definition === undefined) throw new Error(error);
   const { value, unknown } = decoded(definition);
   const { Created: created } = value as { Created?: string };
   const config = consumerConfigOf(value);

@@ -13,9 +13,9 @@ import { SubjectsJson } from './subjects-json.ts';
 
 /** Deleted sequences told at most. */
 const deletedMax = 1_000_000;
-const answersAtOnce = 4;
+const responsesAtOnce = 4;
 /** For all of a server. */
-const longAnswers = fewPerOwner(answersAtOnce);
+const longResponses = fewPerOwner(responsesAtOnce);
 
 /** Subjects from `offset` on; resolves with how many there are in all. */
 export function addSubjects(
@@ -25,7 +25,7 @@ export function addSubjects(
   offset: number,
   limit: number,
 ): Promise<number> {
-  return longAnswers(stream.account.js).run(async () => {
+  return longResponses(stream.account.js).run(async () => {
     const json = new SubjectsJson();
     const total = await stream.store.subjects(filter, {
       offset,
@@ -44,7 +44,7 @@ export async function addDeleted(stream: Stream, state: StreamStateInfo): Promis
     state.num_deleted = 1;
     state.deleted = new JsonText('[0]');
   } else if (state.num_deleted !== undefined) {
-    state.deleted = await longAnswers(stream.account.js).run(() => deletedJson(stream));
+    state.deleted = await longResponses(stream.account.js).run(() => deletedJson(stream));
   }
 }
 

@@ -201,12 +201,12 @@ export async function changeConfig(
   // A follower may be passing through configurations of the past.
   const cleanUp = stream.replica?.group.leads === false ? undefined : prepareCleanup(stream);
   await stream.store.updateConfig(storeConfigOf(config), {
-    collect(group) {
-      collect(group);
-      alongside?.(group);
+    collect(batch) {
+      collect(batch);
+      alongside?.(batch);
     },
     apply() {
-      stream.useConfig(config);
+      stream.applyConfig(config);
       followMirror(stream);
     },
   });

@@ -103,7 +103,7 @@ export class Stream implements StreamContext, StoreListener {
   }
 
   /** The new configuration is durable and the store follows it. */
-  useConfig(config: StreamConfig): void {
+  applyConfig(config: StreamConfig): void {
     const old = this.config;
     this.config = config;
     for (const part of this.parts) part.onConfig?.(old);

@@ -15,17 +15,17 @@ const noPayload = Buffer.alloc(0);
 const announcedMs = { own: 1000, others: 100 } as const;
 const withdrawnMs = 500;
 
-interface AnswerParts {
+interface ResponseParts {
   readonly js: JetStream;
   readonly host: Pick<JetStreamClusterHost, 'routesOf'>;
   readonly delays: Delays;
   readonly api: { readonly dispatch: Pick<ApiDispatch, 'count' | 'reply'> };
 }
 
-export class ClusterAnswers {
-  private readonly cluster: AnswerParts;
+export class ClusterResponses {
+  private readonly cluster: ResponseParts;
 
-  constructor(cluster: AnswerParts) {
+  constructor(cluster: ResponseParts) {
     this.cluster = cluster;
   }
 

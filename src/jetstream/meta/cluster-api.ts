@@ -9,7 +9,7 @@ import { requesterIn } from '../../deliver/service-imports.ts';
 import { ApiCall } from '../api/api-call.ts';
 import type { ApiHandler } from '../api/api-handler.ts';
 import { apiHandlers } from '../api/api-table.ts';
-import { askedCreate, consumerCreate } from '../api/consumer-create.ts';
+import { consumerCreate, decodeCreateRequest } from '../api/consumer-create.ts';
 import { consumerInfoApi } from '../api/consumer-info.ts';
 import { ApiDispatch } from '../api/dispatch.ts';
 import { localCatalog } from '../api/local-catalog.ts';
@@ -23,14 +23,14 @@ import { type ApiRequest, apiPrefix } from '../local/api-listener.ts';
 import { metaCatalog } from './assign/meta-catalog.ts';
 import type { ClusterContext } from './cluster-context.ts';
 import { accountOf } from './group/assignment.ts';
-import { type Addressee, type Duty, dutyFor, suspicionMs } from './who-answers.ts';
+import { type Addressee, type Disposition, dispositionFor, suspicionMs } from './who-answers.ts';
 
 type ClusterView = Pick<
   ClusterContext,
   'js' | 'host' | 'self' | 'meta' | 'assets' | 'peers' | 'infos' | 'changes' | 'isStopped'
 >;
 
-interface Asked {
+interface AddressedRequest {
   readonly handler: ApiHandler;
   /** Still with the system account as its account. */
   readonly request: ApiRequest;
@@ -74,10 +74,15 @@ export class ClusterApi {
     const handler = this.dispatch.find(heard.subject.slice(apiPrefix.length));
     if (handler === undefined) return;
     const asked = this.address(handler, { ...heard, client }, accountOf({ client }));
-    const duty = dutyFor(this.cluster, asked.to);
-    if (duty === 'none' || (duty === 'unsettled' && !repeatable.includes(asked.handler))) return;
-    const isSure = duty === 'handle' || (typeof duty === 'object' && !duty.isSuspected);
-    if (isSure && js.account(asked.to.account) !== undefined) this.carryOut(asked, duty);
+    const disposition = dispositionFor(this.cluster, asked.to);
+    if (
+      disposition === 'none' ||
+      (disposition === 'unsettled' && !repeatable.includes(asked.handler))
+    )
+      return;
+    const isSure =
+      disposition === 'handle' || (typeof disposition === 'object' && !disposition.isSuspected);
+    if (isSure && js.account(asked.to.account) !== undefined) this.carryOut(asked, disposition);
     else void this.processLater(asked, isSure);
   }
 
@@ -87,15 +92,15 @@ export class ClusterApi {
     this.system.process(request);
   }
 
-  private address(handler: ApiHandler, request: ApiRequest, account: string): Asked {
+  private address(handler: ApiHandler, request: ApiRequest, account: string): AddressedRequest {
     const direct = handler === consumerCreate ? this.streamOfDirect(request, account) : undefined;
     if (direct !== undefined)
       return { handler: directCreate, request, to: { account, stream: direct } };
-    const { answeredBy = 'meta' } = handler;
-    if (answeredBy === 'meta') return { handler, request, to: { account } };
+    const { responder = 'meta' } = handler;
+    if (responder === 'meta') return { handler, request, to: { account } };
     const [stream, consumer] = utf8FromLatin1(request.subject)
       .split('.')
-      .slice(answeredBy === 'stream' ? -1 : -2);
+      .slice(responder === 'stream' ? -1 : -2);
     return { handler, request, to: { account, stream, consumer } };
   }
 
@@ -105,7 +110,7 @@ export class ClusterApi {
     // Every server hears every request: most need not read it. A key may be written with escapes.
     if (!/direct|\\u/i.test(request.payload.latin1Slice())) return undefined;
     try {
-      const { config, stream } = askedCreate(new ApiCall(js, undefined, request));
+      const { config, stream } = decodeCreateRequest(new ApiCall(js, undefined, request));
       const retention = meta.proposed.stream(account, stream)?.config.retention;
       const becomesDurable = config.sourcing && config.name !== undefined && retention !== 'limits';
       return config.direct && !becomesDurable ? stream : undefined;
@@ -115,36 +120,40 @@ export class ClusterApi {
     }
   }
 
-  private async processLater(asked: Asked, isSure: boolean): Promise<void> {
+  private async processLater(asked: AddressedRequest, isSure: boolean): Promise<void> {
     const { cluster, waiting } = this;
     const { payload, header } = asked.request;
     const bytes = payload.length + (header?.length ?? 0);
     if (waiting.count >= waitingMax.count || waiting.bytes >= waitingMax.bytes) return;
     waiting.count++;
     waiting.bytes += bytes;
-    const duty = (): Duty => dutyFor(cluster, asked.to);
-    const first = duty();
+    const disposition = (): Disposition => dispositionFor(cluster, asked.to);
+    const first = disposition();
     const isRepeatable = repeatable.includes(asked.handler);
     if (!isSure) {
-      const isOver = (): boolean => isRepeatable && (duty() === 'handle' || duty() === 'none');
+      const isOver = (): boolean =>
+        isRepeatable && (disposition() === 'handle' || disposition() === 'none');
       await cluster.changes.until(isOver, first === 'unsettled' ? electionMs : suspicionMs);
     }
     await cluster.host.lookUpAccount(asked.to.account);
     waiting.count--;
     waiting.bytes -= bytes;
     // A change that another leader may have made is not made again.
-    if (!cluster.isStopped) this.carryOut(asked, isSure || isRepeatable ? duty() : first);
+    if (!cluster.isStopped) this.carryOut(asked, isSure || isRepeatable ? disposition() : first);
   }
 
-  private carryOut({ handler, request: heard, to }: Asked, duty: Duty): void {
+  private carryOut(
+    { handler, request: heard, to }: AddressedRequest,
+    disposition: Disposition,
+  ): void {
     const { js, meta } = this.cluster;
-    if (duty === 'none' || duty === 'unsettled') return;
+    if (disposition === 'none' || disposition === 'unsettled') return;
     if (to.stream === undefined && !handler.reads && this.dispatch.dropsBehind(meta.inFlight))
       return;
     // One that this server does not know has as little JetStream as the system account.
     const request = { ...heard, account: js.host.account(to.account) ?? heard.account };
-    if (typeof duty === 'object') this.dispatch.refuse(handler, request, duty.error);
-    else if (duty === 'leaderless' && handler !== streamInfoApi) {
+    if (typeof disposition === 'object') this.dispatch.refuse(handler, request, disposition.error);
+    else if (disposition === 'leaderless' && handler !== streamInfoApi) {
       this.dispatch.refuse(handler, request, apiError('JSClusterNotAvail'));
     } else this.dispatch.start(this.ordered(handler, to), request);
   }

@@ -11,7 +11,7 @@ import type { CheckExchange } from '../replication/check/check-exchange.ts';
 import type { AccountTransports } from '../replication/driver/account-transports.ts';
 import type { RaftGroups } from '../replication/driver/raft-groups.ts';
 import type { AssetInfos } from './assets/asset-infos.ts';
-import type { ClusterAnswers } from './cluster-answers.ts';
+import type { ClusterResponses } from './cluster-answers.ts';
 import type { JetStreamClusterHost } from './cluster-host.ts';
 import type { ClusterPart, LocalAsset } from './cluster-part.ts';
 import type { Delays } from './delays.ts';
@@ -44,7 +44,7 @@ export interface ClusterContext {
   readonly assets: AssetDirectory;
   readonly peers: PeerDirectory;
   readonly infos: AssetInfos;
-  readonly answers: ClusterAnswers;
+  readonly responses: ClusterResponses;
   readonly questions: Questions;
   readonly delays: Delays;
   /** Notified when the assignments, or what runs on this server, may have changed. */
@@ -53,7 +53,7 @@ export interface ClusterContext {
   readonly isStopped: boolean;
   /** The part hears what happens from now on. */
   add<Part extends ClusterPart>(part: Part): Part;
-  tell(event: (part: ClusterPart) => void): void;
+  notify(event: (part: ClusterPart) => void): void;
   /** This server was removed from the cluster. */
   leave(): void;
 }
@@ -64,7 +64,7 @@ export interface AssetDirectory {
   of(assignment: Assignment): LocalAsset | undefined;
   all(): Iterable<LocalAsset>;
   /** Why this server has failed to follow the assignment. */
-  problemOf(assignment: Assignment): string | undefined;
+  errorOf(assignment: Assignment): string | undefined;
   /** Why it does not run here, and will not in a moment. */
   offlineReasonOf(assignment: Assignment): string | undefined;
   /** This server is taking the backup from which its stream is made. */

@@ -37,7 +37,7 @@ export interface CrashWatchParts {
 interface Report {
   readonly witness: PeerId;
   readonly gone: PeerId;
-  readonly heardMs: number;
+  readonly lastContactMs: number;
 }
 
 export class CrashWatch {
@@ -88,10 +88,10 @@ export class CrashWatch {
     const { reports } = this;
     const key = payload.latin1Slice();
     const gone = readPeer(payload, peerIdBytes);
-    const heardMs = this.parts.clock.monotonicMs();
+    const lastContactMs = this.parts.clock.monotonicMs();
     reports.delete(key);
     if (reports.size >= reportsMax) reports.delete(reports.keys().next().value!);
-    reports.set(key, { witness: readPeer(payload, 0), gone, heardMs });
+    reports.set(key, { witness: readPeer(payload, 0), gone, lastContactMs });
     this.hurryElections(gone);
   }
 
@@ -100,8 +100,8 @@ export class CrashWatch {
     const loss = this.gone.get(peer);
     if (loss === undefined || this.parts.isRouted(loss.name)) return;
     const witnesses = new Set([self]);
-    for (const { witness, gone, heardMs } of this.reports.values()) {
-      if (gone === peer && clock.monotonicMs() - heardMs < validMs) witnesses.add(witness);
+    for (const { witness, gone, lastContactMs } of this.reports.values()) {
+      if (gone === peer && clock.monotonicMs() - lastContactMs < validMs) witnesses.add(witness);
     }
     for (const group of this.ledBy(peer)) {
       const { members, quorum } = group.core;

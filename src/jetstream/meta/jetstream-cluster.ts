@@ -20,7 +20,7 @@ import { SubjectTransport } from '../replication/driver/raft-transport.ts';
 import { AssetInfos } from './assets/asset-infos.ts';
 import { LocalAssets } from './assets/local-assets.ts';
 import { MemberRequests } from './assign/member-requests.ts';
-import { ClusterAnswers } from './cluster-answers.ts';
+import { ClusterResponses } from './cluster-answers.ts';
 import { ClusterApi } from './cluster-api.ts';
 import type { ClusterContext } from './cluster-context.ts';
 import type { JetStreamClusterHost } from './cluster-host.ts';
@@ -48,7 +48,7 @@ export class JetStreamCluster implements ClusterContext {
   readonly meta: MetaGroup;
   readonly assets: LocalAssets;
   readonly infos: AssetInfos;
-  readonly answers: ClusterAnswers;
+  readonly responses: ClusterResponses;
   readonly questions: Questions;
   readonly delays: Delays;
   readonly changes: Condition;
@@ -80,7 +80,7 @@ export class JetStreamCluster implements ClusterContext {
     this.changes = new Condition(js.host);
     this.questions = this.add(new Questions(this.system, js.host));
     this.checks = this.add(new CheckExchange(this.self, this.system, timers));
-    this.answers = new ClusterAnswers(this);
+    this.responses = new ClusterResponses(this);
     this.meta = new MetaGroup(this);
     this.assets = new LocalAssets(this);
     this.infos = new AssetInfos(this);
@@ -130,7 +130,7 @@ export class JetStreamCluster implements ClusterContext {
     return part;
   }
 
-  tell(event: (part: ClusterPart) => void): void {
+  notify(event: (part: ClusterPart) => void): void {
     if (this.isStopped) return;
     for (const part of this.parts) event(part);
     this.changes.notify();
@@ -172,10 +172,10 @@ export class JetStreamCluster implements ClusterContext {
 
   /** Nothing begins any more, and others lead. */
   async stop(): Promise<void> {
-    this.tell((part) => part.stop?.());
+    this.notify((part) => part.stop?.());
     this.isStopped = true;
     this.changes.close();
-    await this.groups.handOver();
+    await this.groups.transferLeadership();
   }
 
   async close(): Promise<void> {

@@ -23,21 +23,21 @@ export class Questions {
   }
 
   /**
-   * Resolves when `onAnswer` says that it has enough, or the time is over. `subject` is a wire subject.
+   * Resolves when `onResponse` says that it has enough, or the time is over. `subject` is a wire subject.
    * `againAfterMs`: for who may not listen yet it is repeated, less and less often.
    */
   async ask(
     subject: string,
     payload: Buffer,
     timeoutMs: number,
-    onAnswer: (payload: Buffer) => boolean,
+    onResponse: (payload: Buffer) => boolean,
     againAfterMs = timeoutMs,
   ): Promise<void> {
     if (this.open.size >= openMax) return;
     const reply = this.prefix + String(++this.asked);
     const enough = new Promise<void>((resolve) => {
-      this.open.set(reply, (answer) => {
-        if (!onAnswer(answer)) return;
+      this.open.set(reply, (response) => {
+        if (!onResponse(response)) return;
         this.open.delete(reply);
         resolve();
       });

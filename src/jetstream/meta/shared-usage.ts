@@ -21,7 +21,7 @@ import {
 
 type ClusterView = Pick<ClusterContext, 'js' | 'self' | 'system' | 'meta'>;
 
-const lookEveryMs = 250;
+const pollEveryMs = 250;
 /** Looks after which it is told again though nothing has changed. */
 const repeatEvery = 6;
 
@@ -33,7 +33,7 @@ class AccountShares implements UsageOfCluster {
   private readonly cluster: ClusterView;
   /** By tier: how much more it held in the cluster than all tiers here, when that was last counted. */
   private readonly beyond = new Map<string, HeldBytes>();
-  private told = '';
+  private reported = '';
 
   constructor(cluster: ClusterView, account: JsAccount) {
     this.cluster = cluster;
@@ -51,13 +51,17 @@ class AccountShares implements UsageOfCluster {
     return `$JSC.ARU.${this.account.account.wireName}.${peer}`;
   }
 
-  tell(isRepeated: boolean): void {
+  notify(isRepeated: boolean): void {
     const { usage, apiTotal, apiErrors } = this.account;
-    if (this.told === '' && usage.memory + usage.store + apiTotal === 0 && !this.isUsedElsewhere)
+    if (
+      this.reported === '' &&
+      usage.memory + usage.store + apiTotal === 0 &&
+      !this.isUsedElsewhere
+    )
       return;
     const now = `${usage.memory} ${usage.store} ${apiTotal}`;
-    if (now === this.told && !isRepeated) return;
-    this.told = now;
+    if (now === this.reported && !isRepeated) return;
+    this.reported = now;
     this.beyond.clear();
     const report = encodeUsageReport({ tiers: this.ownTiers(), apiTotal, apiErrors });
     this.cluster.system.publish(this.subjectOf(this.cluster.self), report);
@@ -96,13 +100,13 @@ class AccountShares implements UsageOfCluster {
     const limit = kind === 'memory' ? limits.maxMemory : limits.maxStore;
     if (limit < 0n) return true;
     // The limit of a tier is for one copy; without tiers every copy counts.
-    const room = Number(limit) * (tier === '' ? 1 : replicas) - bytes * replicas;
+    const capacity = Number(limit) * (tier === '' ? 1 : replicas) - bytes * replicas;
     const { usage } = this.account;
     const beyond = this.beyond.get(tier);
-    if (beyond !== undefined && usage[kind] + beyond[kind] <= room) return true;
+    if (beyond !== undefined && usage[kind] + beyond[kind] <= capacity) return true;
     const held = this.held(tier);
     this.beyond.set(tier, { memory: held.memory - usage.memory, store: held.store - usage.store });
-    return held[kind] <= room;
+    return held[kind] <= capacity;
   }
 
   of(tier: string): Usage {
@@ -139,10 +143,10 @@ export class SharedUsage implements ClusterPart {
 
   constructor(cluster: ClusterView) {
     this.cluster = cluster;
-    let looks = 0;
-    this.timer = cluster.js.host.timers.every(lookEveryMs, () => {
-      looks++;
-      for (const shares of this.accounts.values()) shares.tell(looks % repeatEvery === 0);
+    let polls = 0;
+    this.timer = cluster.js.host.timers.every(pollEveryMs, () => {
+      polls++;
+      for (const shares of this.accounts.values()) shares.notify(polls % repeatEvery === 0);
     });
   }
 

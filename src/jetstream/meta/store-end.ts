@@ -5,7 +5,7 @@ import type { PeerId } from '../../raft/words.ts';
 export const storeEndQuestion = Buffer.from('{"state":true}');
 
 /** The peer is empty in what cannot be read. */
-export function decodeStoreEnd(answer: Buffer): { peer: PeerId; lastSequence: number } {
-  const { peer, state } = parseObject(answer.toString('utf8')) ?? {};
+export function decodeStoreEnd(response: Buffer): { peer: PeerId; lastSequence: number } {
+  const { peer, state } = parseObject(response.toString('utf8')) ?? {};
   return { peer: textOf(peer), lastSequence: countOf(objectOf(state).last_seq) };
 }

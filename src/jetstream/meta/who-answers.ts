@@ -20,7 +20,7 @@ export interface Addressee {
  * `unsettled`: it is assigned to this server, which may lead it in a moment. `leaderless`: nobody has led it for a while.
  * What is only `suspected` is said late, so that a leader which this server does not know can be first.
  */
-export type Duty =
+export type Disposition =
   | 'handle'
   | 'none'
   | 'unsettled'
@@ -29,7 +29,10 @@ export type Duty =
 
 export const suspicionMs = 500;
 
-export function dutyFor(cluster: ClusterView, { account, stream, consumer }: Addressee): Duty {
+export function dispositionFor(
+  cluster: ClusterView,
+  { account, stream, consumer }: Addressee,
+): Disposition {
   const { meta } = cluster;
   if (stream === undefined) return meta.leads ? 'handle' : withoutMetaLeader(cluster);
   const ofStream = meta.proposed.stream(account, stream);
@@ -43,17 +46,18 @@ export function dutyFor(cluster: ClusterView, { account, stream, consumer }: Add
       isSuspected: false,
     };
   }
-  if (assignment.group.peers.includes(cluster.self)) return dutyOfMember(cluster, assignment);
+  if (assignment.group.peers.includes(cluster.self))
+    return dispositionOfMember(cluster, assignment);
   if (meta.leads && isOffline(cluster, assignment))
     return { error: offlineError(assignment), isSuspected: true };
   return withoutMetaLeader(cluster);
 }
 
-function withoutMetaLeader({ meta }: ClusterView): Duty {
+function withoutMetaLeader({ meta }: ClusterView): Disposition {
   return meta.isLeaderless ? { error: apiError('JSClusterNotAvail'), isSuspected: true } : 'none';
 }
 
-function dutyOfMember(cluster: ClusterView, assignment: Assignment): Duty {
+function dispositionOfMember(cluster: ClusterView, assignment: Assignment): Disposition {
   const asset = cluster.assets.of(assignment);
   if (asset?.leads) return 'handle';
   const group = asset?.replica?.group;

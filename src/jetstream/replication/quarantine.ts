@@ -3,7 +3,7 @@
  * speaks and no tombstone, go to `<store>.quarantine/strays/<time>/`, from where `tnatsd store` brings them back.
  * nats-server deletes them, and so all streams when the meta group has lost its state.
  */
-import { inLanes } from '../../base/in-lanes.ts';
+import { mapConcurrently } from '../../base/in-lanes.ts';
 import { rfc3339 } from '../../base/rfc3339.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Disk } from '../../platform/disk.ts';
@@ -62,7 +62,7 @@ export class Quarantine {
     // What only the journal has must be in the files before they leave it.
     await this.retire(path);
     await committer.remove([path], () => moveTree(disk, `${storeDir}/${path}`, to));
-    if (why !== undefined) this.tell(why, to);
+    if (why !== undefined) this.notify(why, to);
     return to;
   }
 
@@ -72,7 +72,7 @@ export class Quarantine {
     const to = await this.placeFor(path);
     if (to === undefined) return;
     await copyTree(disk, `${storeDir}/${path}`, to);
-    this.tell(why, to);
+    this.notify(why, to);
   }
 
   /** Deletes it. */
@@ -99,12 +99,12 @@ export class Quarantine {
     const { disk, storeDir, committer } = this.parts;
     if ((await disk.stat(`${storeDir}/${path}`))?.isDirectory !== true)
       return committer.retire(path);
-    await inLanes(await disk.readdir(`${storeDir}/${path}`), filesTogether, (name) =>
+    await mapConcurrently(await disk.readdir(`${storeDir}/${path}`), filesTogether, (name) =>
       this.retire(`${path}/${name}`),
     );
   }
 
-  private tell(why: string, to: string): void {
+  private notify(why: string, to: string): void {
     this.parts.logger.warn(`${why} (see "tnatsd store list"): its files are kept in ${to}`);
   }
 }

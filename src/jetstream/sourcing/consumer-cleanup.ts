@@ -92,7 +92,7 @@ class Cleanup {
   private readonly onEnd: () => void;
   private readonly sub: Subscription;
   private timer: Timer | undefined;
-  private problem = 'nobody answers';
+  private error = 'nobody answers';
 
   constructor(reader: Reader, subject: string, onEnd: () => void) {
     const { client, js } = reader.account;
@@ -101,7 +101,7 @@ class Cleanup {
     this.onEnd = onEnd;
     this.sub = client.subscribe(
       `$JSC.R.${randomLetters(js.host.random)}`,
-      (_subject, _reply, _header, payload) => this.onAnswer(payload),
+      (_subject, _reply, _header, payload) => this.onResponse(payload),
     );
   }
 
@@ -117,11 +117,11 @@ class Cleanup {
     account.publish(this.subject, emptyPayload, undefined, this.sub.subject);
   }
 
-  private onAnswer(payload: Buffer): void {
-    const answer = parseObject(payload.toString('utf8'));
-    const error = decodeApiError(answer?.error);
-    if (answer?.success === true || goneCodes.includes(error?.err_code ?? 0)) this.end();
-    else this.problem = error?.description ?? 'the answer cannot be read';
+  private onResponse(payload: Buffer): void {
+    const response = parseObject(payload.toString('utf8'));
+    const error = decodeApiError(response?.error);
+    if (response?.success === true || goneCodes.includes(error?.err_code ?? 0)) this.end();
+    else this.error = error?.description ?? 'the answer cannot be read';
   }
 
   private giveUp(): void {
@@ -129,7 +129,7 @@ class Cleanup {
     this.end();
     account.js.warnOfLimits(
       `JetStream could not delete a consumer that stream '${account.name} > ${name}' has read with ` +
-        `(${utf8FromLatin1(this.subject)}): ${this.problem}. If its stream is a work queue or ` +
+        `(${utf8FromLatin1(this.subject)}): ${this.error}. If its stream is a work queue or ` +
         'keeps messages by interest, delete it there',
     );
   }

@@ -23,7 +23,7 @@ const ackWaitNs = 22n * 3_600_000_000_000n;
 /** The consumer goes by itself when nobody has listened for so long. */
 const inactiveNs = 10_000_000_000n;
 
-export interface ConsumerRequest {
+export interface UpstreamRequest {
   readonly subject: string;
   readonly header: Buffer | undefined;
   readonly payload: Buffer;
@@ -34,11 +34,11 @@ export function randomLetters(random: Random): string {
 }
 
 /** `level`: the API level that the other server is asked to have; 0: any. */
-export function consumerRequest(
+export function upstreamRequest(
   stream: StreamView,
   rules: UpstreamRules,
   level: number,
-): ConsumerRequest {
+): UpstreamRequest {
   const { source } = rules;
   const header = requestHeader(rules, level);
   if (source.consumer !== undefined) {

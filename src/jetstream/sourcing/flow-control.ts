@@ -19,7 +19,7 @@ export class FlowControl {
   private readonly upstream: Upstream;
   /** The reply that leaves when everything is durable. */
   private due = '';
-  private answered = false;
+  private responded = false;
   private stalled = '';
   private stalledReplies = 0;
 
@@ -30,20 +30,20 @@ export class FlowControl {
   /** Another consumer. */
   restart(): void {
     this.due = '';
-    this.answered = false;
+    this.responded = false;
     this.stalled = '';
     this.stalledReplies = 0;
   }
 
   /** `delivery` and `sequence`: the last message that came, in the numberings of the consumer and of its stream. */
-  answer(reply: string, inflow: SourceInflow, delivery: number, sequence: number): void {
-    if (this.answered) this.onHeard();
+  respond(reply: string, inflow: SourceInflow, delivery: number, sequence: number): void {
+    if (this.responded) this.onHeard();
     const lines = `Nats-Last-Consumer: ${delivery}\r\nNats-Last-Stream: ${sequence}\r\n`;
     const header = Buffer.from(`NATS/1.0\r\n${lines}\r\n`, 'latin1');
     this.due = reply;
     inflow.whenDurable(() => {
       if (this.due === reply) this.due = '';
-      this.answered = true;
+      this.responded = true;
       this.publish(reply, header);
     });
   }
@@ -59,7 +59,7 @@ export class FlowControl {
   onHeartbeat(reply: string): void {
     if (reply === '') {
       this.stalled = '';
-      if (this.answered) this.onHeard();
+      if (this.responded) this.onHeard();
     } else if (reply !== this.due && reply.startsWith(replyPrefix)) this.onStalled(reply);
   }
 

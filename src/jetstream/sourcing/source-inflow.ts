@@ -13,7 +13,7 @@ export type SourcedMsg = InternalMsg & { readonly inflow: SourceInflow; readonly
 interface InflowEvents {
   /** `origin`: its sequence in the stream that it comes from; `sequence`: in this one, 0 when there was no need for it. */
   onTaken(origin: number, sequence: number): void;
-  onRefused(problem: Error): void;
+  onRefused(error: Error): void;
 }
 
 export class SourceInflow implements Inflow {
@@ -21,7 +21,7 @@ export class SourceInflow implements Inflow {
   private readonly stream: StreamView;
   private readonly events: InflowEvents;
   private handed = 0;
-  private judged = 0;
+  private validated = 0;
   /** Who wants to know when the first `after` messages are durable. */
   private readonly waiting: { readonly after: number; readonly then: () => void }[] = [];
 
@@ -41,20 +41,20 @@ export class SourceInflow implements Inflow {
   }
 
   onTaken({ origin }: InternalMsg, sequence: number): void {
-    this.judged++;
+    this.validated++;
     this.events.onTaken(origin!, sequence);
-    while (this.waiting[0] !== undefined && this.waiting[0].after <= this.judged) {
+    while (this.waiting[0] !== undefined && this.waiting[0].after <= this.validated) {
       this.confirm(this.waiting.shift()!.then);
     }
   }
 
-  onRefused(_msg: InternalMsg, problem: Error): void {
-    this.events.onRefused(problem);
+  onRefused(_msg: InternalMsg, error: Error): void {
+    this.events.onRefused(error);
   }
 
   /** Runs `then` once all that was handed over so far is durable; never when some of it will not be. */
   whenDurable(then: () => void): void {
-    if (this.judged === this.handed) this.confirm(then);
+    if (this.validated === this.handed) this.confirm(then);
     else this.waiting.push({ after: this.handed, then });
   }
 

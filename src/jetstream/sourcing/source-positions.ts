@@ -8,7 +8,7 @@
  */
 
 import { headerValue } from '../../deliver/message-header.ts';
-import type { CommitGroup, CommitParticipant, Committer } from '../../store/committer.ts';
+import type { CommitBatch, CommitParticipant, Committer } from '../../store/committer.ts';
 import { decodeSourcesDb, encodeSourcesDb } from '../../store/format/sources-db.ts';
 import { StoredMsg } from '../../store/stored-msg.ts';
 import { everything } from '../../store/stream-store.ts';
@@ -88,19 +88,19 @@ export class SourcePositions implements CommitParticipant {
 
   // ---- groups ----
 
-  collect(group: CommitGroup): void {
+  collect(batch: CommitBatch): void {
     this.collected = this.noted;
     this.noted = new Map();
     if (this.stream.config.storage !== 'file' || this.state !== 'known') return;
     if (this.writesFile) {
       const all = new Map([...this.durable, ...this.collected]);
       const through = Math.max(this.lastSequence, this.notedThrough);
-      group.replace(this.path, encode(all, through + 1));
-      group.voidNotes(this.path);
+      batch.replace(this.path, encode(all, through + 1));
+      batch.voidNotes(this.path);
       this.writesFile = false;
       this.carried = 'file';
     } else if (this.collected.size > 0) {
-      group.note(this.path, encode(this.collected, 0));
+      batch.note(this.path, encode(this.collected, 0));
       this.notes++;
       this.carried = 'note';
     }

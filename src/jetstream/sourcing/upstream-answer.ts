@@ -1,7 +1,7 @@
 /** What an origin answers to the requests of mirrors and sources. Any client may answer in its place. */
 import { decodeLeniently, field, type GoShape, pointerTo } from '../../base/go-struct-decode.ts';
 
-export interface UpstreamAnswer {
+export interface UpstreamResponse {
   /** For `decodeApiError`. */
   readonly error?: object;
   /** The rest is of a consumer. */
@@ -36,6 +36,6 @@ const shape: GoShape = {
 };
 
 /** Throws GoDecodeError. */
-export function decodeUpstreamAnswer(payload: Buffer): UpstreamAnswer {
+export function decodeUpstreamResponse(payload: Buffer): UpstreamResponse {
   return decodeLeniently(payload, shape);
 }

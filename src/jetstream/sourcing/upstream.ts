@@ -25,11 +25,11 @@ import { type ApiErrorBody, decodeApiError } from '../errors/api-error.ts';
 import { apiError } from '../errors/error-table.ts';
 import type { StreamContext } from '../stream/stream-context.ts';
 import { type AckReply, parseAckReply } from './ack-reply.ts';
-import { consumerRequest, randomLetters } from './consumer-request.ts';
+import { randomLetters, upstreamRequest } from './consumer-request.ts';
 import { FlowControl } from './flow-control.ts';
 import { RetryPace } from './retry-pace.ts';
 import { type SourcedMsg, SourceInflow } from './source-inflow.ts';
-import { decodeUpstreamAnswer, type UpstreamAnswer } from './upstream-answer.ts';
+import { decodeUpstreamResponse, type UpstreamResponse } from './upstream-answer.ts';
 
 type StreamView = Pick<
   StreamContext,
@@ -118,7 +118,7 @@ export class Upstream {
   private health: Timer | undefined;
   private hurried = false;
   /** When something was last heard; undefined: never. */
-  private heardMs: number | undefined;
+  private lastContactMs: number | undefined;
   /** When there was reason to believe that the consumer is gone. */
   private suspectedMs = Number.NEGATIVE_INFINITY;
   /** What the other server is asked to know; lowered for older ones. */
@@ -133,8 +133,8 @@ export class Upstream {
 
   /** Nanoseconds since something was heard; -1: never. */
   get activeNs(): bigint {
-    if (this.heardMs === undefined) return -1n;
-    return BigInt(Math.round((this.host.clock.monotonicMs() - this.heardMs) * 1e6));
+    if (this.lastContactMs === undefined) return -1n;
+    return BigInt(Math.round((this.host.clock.monotonicMs() - this.lastContactMs) * 1e6));
   }
 
   get isOpen(): boolean {
@@ -225,11 +225,11 @@ export class Upstream {
   }
 
   private checkHealth(): void {
-    const { state, heardMs, suspectedMs } = this;
-    if (state !== 'open' || heardMs === undefined) return;
+    const { state, lastContactMs, suspectedMs } = this;
+    if (state !== 'open' || lastContactMs === undefined) return;
     const nowMs = this.host.clock.monotonicMs();
-    const isGone = heardMs < suspectedMs && nowMs - suspectedMs > suspectMs;
-    if (isGone || nowMs - heardMs > stalledMs) this.again();
+    const isGone = lastContactMs < suspectedMs && nowMs - suspectedMs > suspectMs;
+    if (isGone || nowMs - lastContactMs > stalledMs) this.again();
   }
 
   // ---- the request ----
@@ -252,13 +252,13 @@ export class Upstream {
     const durable = this.rules.source.consumer !== undefined;
     const reply = `$JSC.R.${randomLetters(this.host.random)}`;
     this.replySub = this.client.subscribe(reply, (_subject, _reply, header, payload) =>
-      this.onAnswer(header, payload),
+      this.onResponse(header, payload),
     );
     this.timer = this.host.timers.after(durable ? resetWaitMs : this.createWaitMs, () => {
       this.fail(undefined);
       if (durable) this.probe();
     });
-    const { subject, header, payload } = consumerRequest(this.stream, this.rules, level);
+    const { subject, header, payload } = upstreamRequest(this.stream, this.rules, level);
     const rest = header === undefined ? { reply } : { reply, header };
     const receivers = this.client.publish(subject, payload, rest);
     this.pace.asked(receivers);
@@ -272,28 +272,28 @@ export class Upstream {
 
   // ---- the answer ----
 
-  private onAnswer(header: Buffer | undefined, payload: Buffer): void {
+  private onResponse(header: Buffer | undefined, payload: Buffer): void {
     if (this.state !== 'asking') return;
-    let answer: UpstreamAnswer;
+    let response: UpstreamResponse;
     try {
-      answer = decodeUpstreamAnswer(payload);
+      response = decodeUpstreamResponse(payload);
     } catch (error) {
       this.host.logger.warn(`JetStream bad ${this.rules.kind} consumer create response`);
       this.fail(apiError('JSInvalidJSON', (error as Error).message).body());
       return;
     }
     const identity = (header && headerValue(header, 'Nats-Stream-Identity')) ?? '';
-    const { config, delivered } = answer;
+    const { config, delivered } = response;
     const subject = this.rules.source.consumer?.deliver_subject ?? config?.deliver_subject ?? '';
     const opened = {
-      name: answer.name ?? '',
+      name: response.name ?? '',
       ackPolicy: config?.ack_policy,
       deliverSubject: wireSubject(subject),
       delivered: Number(delivered?.stream_seq ?? 0n),
       identity,
     };
-    if (answer.error === undefined && config !== undefined && isUsable(opened)) this.open(opened);
-    else this.onRefusal(decodeApiError(answer.error));
+    if (response.error === undefined && config !== undefined && isUsable(opened)) this.open(opened);
+    else this.onRefusal(decodeApiError(response.error));
   }
 
   private onRefusal(error: ApiErrorBody | undefined): void {
@@ -308,12 +308,12 @@ export class Upstream {
       this.ask(this.askedLevel > 4 ? 4 : 0);
       return;
     }
-    const told = error ?? this.setupFailed('invalid consumer create response');
+    const reported = error ?? this.setupFailed('invalid consumer create response');
     this.host.logger.warn(
       `JetStream error response for stream ${this.stream.name} create ${kind} consumer ` +
-        `${this.rules.source.name}: ${told.description ?? ''} (${told.err_code})`,
+        `${this.rules.source.name}: ${reported.description ?? ''} (${reported.err_code})`,
     );
-    this.fail(told);
+    this.fail(reported);
   }
 
   private setupFailed(text: string): ApiErrorBody {
@@ -337,10 +337,10 @@ export class Upstream {
     this.consumerSequence = 0;
     this.deliveredSequence = 0;
     this.flow.restart();
-    this.heardMs = this.host.clock.monotonicMs();
+    this.lastContactMs = this.host.clock.monotonicMs();
     this.inflow = new SourceInflow(this.stream, {
       onTaken: (origin, sequence) => this.rules.onTaken(origin, sequence),
-      onRefused: (problem) => this.onRefused(problem),
+      onRefused: (error) => this.onRefused(error),
     });
     this.streamSequence = this.rules.onOpen(delivered, identity);
     this.deliverSub = this.client.subscribe(deliverSubject, (subject, reply, header, payload) =>
@@ -364,7 +364,7 @@ export class Upstream {
     payload: Buffer,
   ): void {
     if (this.state !== 'open') return;
-    this.heardMs = this.host.clock.monotonicMs();
+    this.lastContactMs = this.host.clock.monotonicMs();
     if (payload.length === 0 && header?.latin1Slice(0, 13) === 'NATS/1.0 100 ') {
       if (reply === '') this.onHeartbeat(header);
       else this.onFlowControl(reply);
@@ -413,7 +413,7 @@ export class Upstream {
    */
   private onFlowControl(reply: string): void {
     const sequence = this.deliveredSequence || this.streamSequence;
-    this.flow.answer(reply, this.inflow!, this.consumerSequence, sequence);
+    this.flow.respond(reply, this.inflow!, this.consumerSequence, sequence);
   }
 }
 

@@ -17,7 +17,7 @@ type StreamView = Pick<StreamContext, 'account' | 'host' | 'name' | 'store'>;
 
 const tooManyHeader = Buffer.from('NATS/1.0 429 Too Many Requests\r\n\r\n', 'latin1');
 
-export class Answers {
+export class PublishResponses {
   readonly queue = new ReplyQueue();
   /** The stream acknowledges. */
   on = true;
@@ -80,10 +80,10 @@ export class Answers {
   }
 
   /** Tells the error once what it was judged against is durable. */
-  error(reply: string, problem: ApiError): void {
+  error(reply: string, error: ApiError): void {
     if (!this.on || reply === '') return;
-    const body = errorBody(this.stream.name, problem);
-    if (problem === publishErrors.tooManyRequests) {
+    const body = errorBody(this.stream.name, error);
+    if (error === publishErrors.tooManyRequests) {
       const whole = Buffer.concat([tooManyHeader, body]);
       this.queue.message(replyKinds.error, 0, 0, reply, whole, tooManyHeader.length);
     } else {
@@ -167,6 +167,6 @@ function ackPrefix(name: string, domain: string): Piece {
   return new Piece(`{"stream":${goQuote(name)}${where},"seq":`);
 }
 
-function errorBody(stream: string, problem: ApiError): Buffer {
-  return Buffer.from(goJson({ error: problem.body(), stream, seq: 0 }), 'utf8');
+function errorBody(stream: string, error: ApiError): Buffer {
+  return Buffer.from(goJson({ error: error.body(), stream, seq: 0 }), 'utf8');
 }

@@ -13,7 +13,7 @@ test('publishers pause while much waits for the disk', async () => {
   const { sublist } = f.client.account;
   const publish = (): void => {
     const msg = buildMsg('s.x', '', Buffer.from('x'), undefined);
-    const route = sublist.matchAside(msg.buffer, 0, msg.subjectEnd);
+    const route = sublist.matchUncached(msg.buffer, 0, msg.subjectEnd);
     f.deliverer.deliver(publisher, f.client.account, route, msg);
     sublist.release(route);
   };

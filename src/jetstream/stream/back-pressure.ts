@@ -20,14 +20,15 @@ export class BackPressure {
   }
 
   /** Publishers should wait. */
-  isCrowded(store: StreamStore): boolean {
+  hasBackPressure(store: StreamStore): boolean {
     return store.stagedCount >= this.maxMsgs / 4 || store.stagedBytes >= this.maxBytes / 2;
   }
 
-  /** What comes now is refused. `lateMsgs`, `lateBytes`: what is not staged yet. */
-  isFull(store: StreamStore, lateMsgs: number, lateBytes: number): boolean {
+  /** What comes now is refused. `deferredMsgs`, `deferredBytes`: what is not staged yet. */
+  isFull(store: StreamStore, deferredMsgs: number, deferredBytes: number): boolean {
     return (
-      store.stagedCount + lateMsgs >= this.maxMsgs || store.stagedBytes + lateBytes >= this.maxBytes
+      store.stagedCount + deferredMsgs >= this.maxMsgs ||
+      store.stagedBytes + deferredBytes >= this.maxBytes
     );
   }
 

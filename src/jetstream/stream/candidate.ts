@@ -57,19 +57,19 @@ export class Candidate {
     this.counter = undefined;
     this.duplicateOf = 0;
     this.ackTail = '';
-    this.useHeader(header);
+    this.setHeader(header);
     return this;
   }
 
   /** Another block; the scan follows. */
-  useHeader(header: Buffer | undefined): void {
+  setHeader(header: Buffer | undefined): void {
     this.header = header;
     if (header === undefined) this.scan.clear();
     else this.scan.scan(header, 0, header.length);
   }
 
   rescan(): void {
-    this.useHeader(this.header);
+    this.setHeader(this.header);
   }
 
   get headerSize(): number {

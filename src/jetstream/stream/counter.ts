@@ -28,7 +28,7 @@ export function applyCounter(c: Candidate, last: LastMessage | undefined): ApiEr
   c.payload = Buffer.from(`{"val":"${c.counter}"}`, 'latin1');
   if (sources.size > 0) {
     const json = Buffer.from(goJson(sources), 'utf8').latin1Slice();
-    c.useHeader(withHeaderSet(c.header, headerNames[headers.counterSources]!, json));
+    c.setHeader(withHeaderSet(c.header, headerNames[headers.counterSources]!, json));
   }
   return undefined;
 }
@@ -44,7 +44,7 @@ function applyOrigin(c: Candidate, origin: string, sources: CounterSources): boo
   if (known === undefined) sources.set(stream, (known = new Map()));
   c.increment = value - (decimal(known.get(subject) ?? '') ?? 0n);
   known.set(subject, String(value));
-  c.useHeader(withHeaderSet(c.header, headerNames[headers.incr]!, String(c.increment)));
+  c.setHeader(withHeaderSet(c.header, headerNames[headers.incr]!, String(c.increment)));
   return true;
 }
 

@@ -25,7 +25,7 @@ export async function markDamaged(
   const { committer, path } = account.storeParts(config.name);
   await new Promise<void>((done) =>
     committer.enlist({
-      collect: (group) => group.replace(`${path}/${name}`, Buffer.from('to be repaired\n')),
+      collect: (batch) => batch.replace(`${path}/${name}`, Buffer.from('to be repaired\n')),
       onCommitted: done,
       onFailed: () => done(),
     }),

@@ -113,12 +113,12 @@ export class HeaderScan {
         buffer[at + 2] === 0x74 &&
         buffer[at + 3] === 0x73 &&
         buffer[at + 4] === 0x2d;
-      at = (ours ? this.look(buffer, at, end) : lineEnd(buffer, at, end)) + 2;
+      at = (ours ? this.poll(buffer, at, end) : lineEnd(buffer, at, end)) + 2;
     }
   }
 
   /** A line that begins with `Nats-`; returns its end. */
-  private look(buffer: Buffer, at: number, end: number): number {
+  private poll(buffer: Buffer, at: number, end: number): number {
     const colon = nameEnd(buffer, at + 5, end);
     const lineStop = lineEnd(buffer, Math.min(colon, end), end);
     if (buffer[colon] !== 0x3a || colon >= end) return lineStop;

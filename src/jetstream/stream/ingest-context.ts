@@ -3,8 +3,8 @@
 import type { Deliverer } from '../../deliver/deliver.ts';
 import type { StreamStore } from '../../store/stream-store.ts';
 import type { ApiError } from '../errors/api-error.ts';
-import type { Answers } from './answers.ts';
-import type { BatchRoom } from './batches/batch-checks.ts';
+import type { PublishResponses } from './answers.ts';
+import type { BatchCapacity } from './batches/batch-checks.ts';
 import type { Candidate } from './candidate.ts';
 import type { DedupeWindow } from './dedupe-window.ts';
 import type { IngestClock } from './ingest-clock.ts';
@@ -18,7 +18,7 @@ export interface IngestContext extends Tail {
   readonly store: StreamStore;
   readonly rules: IngestRules;
   readonly dedupe: DedupeWindow;
-  readonly answers: Answers;
+  readonly responses: PublishResponses;
   readonly clock: IngestClock;
   readonly stager: Stager;
   readonly deliverer: Deliverer;
@@ -26,9 +26,9 @@ export interface IngestContext extends Tail {
   readonly mayMakeRoom: boolean;
   isWanted(subject: string): boolean;
   refusal(subject: string, header: number, payload: number, rollup: boolean): ApiError | undefined;
-  accountProblem(c: Candidate): ApiError | undefined;
+  accountError(c: Candidate): ApiError | undefined;
   checkLast(c: Candidate): ApiError | undefined;
   admitChecked(c: Candidate): number;
-  batchRoom(): BatchRoom | undefined;
+  batchCapacity(): BatchCapacity | undefined;
   noteMsgId(msgId: string, sequence: number): void;
 }

@@ -25,9 +25,9 @@ import { isLiteral } from '../../subject/tokens.ts';
 import type { InboundMsg } from '../../wire/inbound-msg.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
 import type { ApiError } from '../errors/api-error.ts';
-import { Answers } from './answers.ts';
+import { PublishResponses } from './answers.ts';
 import { BackPressure } from './back-pressure.ts';
-import type { BatchRoom } from './batches/batch-checks.ts';
+import type { BatchCapacity } from './batches/batch-checks.ts';
 import { type Candidate, emptyPayload } from './candidate.ts';
 import { DedupeWindow } from './dedupe-window.ts';
 import { withHeaderSet } from './header-edit.ts';
@@ -36,15 +36,15 @@ import { IngestClock, nextPlace } from './ingest-clock.ts';
 import type { IngestContext } from './ingest-context.ts';
 import { headerMax, IngestRules, recordMax, recordSize } from './ingest-rules.ts';
 import type { InternalMsg } from './internal-msg.ts';
-import { headerOf, Judge } from './judge.ts';
+import { headerOf, PublishValidator } from './judge.ts';
 import { LastSubject } from './last-subject.ts';
-import { LateMsgs } from './late-msgs.ts';
+import { DeferredMsgs } from './late-msgs.ts';
 import { ColdRead, checkTtl, type LastMessage } from './publish-checks.ts';
 import { commitFailed, publishErrors, refusalTexts, storeFailed } from './publish-errors.ts';
 import { recoverMsgIds, saveMsgIds } from './recover-msg-ids.ts';
 import { replyKinds } from './reply-queue.ts';
 import { Stager } from './stager.ts';
-import { StreamClockwork } from './stream-clockwork.ts';
+import { StreamTimers } from './stream-clockwork.ts';
 import type { StreamContext, StreamPart } from './stream-context.ts';
 
 const msgIdOnly = 1 << headers.msgId;
@@ -55,14 +55,14 @@ export class StreamIngest implements StreamPart, IngestContext {
   readonly stream: StreamContext;
   rules: IngestRules;
   readonly dedupe: DedupeWindow;
-  readonly answers: Answers;
+  readonly responses: PublishResponses;
   readonly clock: IngestClock;
   /** Of the last message, staged ones included; '' when it had none. */
   lastMsgId = '';
-  private readonly clockwork: StreamClockwork;
+  private readonly timers: StreamTimers;
   readonly stager: Stager;
-  private readonly judge: Judge;
-  private readonly late: LateMsgs;
+  private readonly validator: PublishValidator;
+  private readonly deferred: DeferredMsgs;
   private readonly pressure: BackPressure;
   readonly deliverer: Deliverer;
   private readonly scan = new HeaderScan();
@@ -76,13 +76,13 @@ export class StreamIngest implements StreamPart, IngestContext {
     const { host } = stream.account.js;
     this.rules = new IngestRules(stream.config, host.random);
     this.dedupe = new DedupeWindow(this.rules.windowMs);
-    this.answers = new Answers(stream);
-    this.answers.on = this.rules.ack;
+    this.responses = new PublishResponses(stream);
+    this.responses.on = this.rules.ack;
     this.clock = new IngestClock(host.clock, host.scheduler);
-    this.clockwork = new StreamClockwork(stream, this);
+    this.timers = new StreamTimers(stream, this);
     this.stager = new Stager(this);
-    this.judge = new Judge(this);
-    this.late = new LateMsgs(this.judge);
+    this.validator = new PublishValidator(this);
+    this.deferred = new DeferredMsgs(this.validator);
     this.pressure = new BackPressure(host.options);
     this.deliverer = host.deliverer;
   }
@@ -100,7 +100,7 @@ export class StreamIngest implements StreamPart, IngestContext {
 
   private findEnd(): void {
     const { store } = this.stream;
-    this.answers.start();
+    this.responses.start();
     this.clock.startAfter(store.stagedLastTimeHi, store.stagedLastTimeLo);
   }
 
@@ -108,7 +108,7 @@ export class StreamIngest implements StreamPart, IngestContext {
   start(): void {
     this.listens = true;
     this.subscribe();
-    this.clockwork.start();
+    this.timers.start();
   }
 
   onLeader(leads: boolean): void {
@@ -135,15 +135,15 @@ export class StreamIngest implements StreamPart, IngestContext {
 
   /** Messages wait until the function returned is called. */
   hold(): () => void {
-    return this.late.hold();
+    return this.deferred.hold();
   }
 
   /** Another leader decides what becomes of the messages that were proposed: their publishers hear nothing. */
   abandon(): void {
-    this.judge.atomic.clear();
-    this.judge.fast.clear();
-    this.late.clear();
-    this.answers.queue.clear();
+    this.validator.atomic.clear();
+    this.validator.fast.clear();
+    this.deferred.clear();
+    this.responses.queue.clear();
     this.forgetAfter(this.store.tailSequence);
   }
 
@@ -162,7 +162,7 @@ export class StreamIngest implements StreamPart, IngestContext {
         subject,
         (from, msg) => this.takeOrRefuse(from, msg),
         '',
-        (_from, msg) => this.judge.judgeOnly(msg),
+        (_from, msg) => this.validator.validateOnly(msg),
         this.scope,
       );
       this.subs.set(subject, sub);
@@ -172,25 +172,26 @@ export class StreamIngest implements StreamPart, IngestContext {
   onConfig(_old: StreamConfig): void {
     const rules = new IngestRules(this.stream.config, this.stream.host.random);
     this.rules = rules;
-    this.answers.on = rules.ack;
+    this.responses.on = rules.ack;
     this.dedupe.windowMs = rules.windowMs;
     if (rules.windowMs <= 0) this.dedupe.clear();
     this.subscribe();
-    this.clockwork.onConfig();
-    if (!rules.allowAtomic) this.judge.atomic.clear();
-    if (!rules.allowFast) this.judge.fast.clear();
+    this.timers.onConfig();
+    if (!rules.allowAtomic) this.validator.atomic.clear();
+    if (!rules.allowFast) this.validator.fast.clear();
   }
 
   /** Whoever published before gets an answer: what is staged comes to its end first. */
   async stop(deleted: boolean): Promise<void> {
     this.unsubscribe();
-    this.clockwork.stop();
-    this.judge.atomic.clear();
-    this.judge.fast.clear();
-    for (const { reply } of this.late.clear()) this.answers.error(reply, publishErrors.closed);
+    this.timers.stop();
+    this.validator.atomic.clear();
+    this.validator.fast.clear();
+    for (const { reply } of this.deferred.clear())
+      this.responses.error(reply, publishErrors.closed);
     this.pressure.release();
     await this.store.settled().catch(() => {});
-    this.answers.stop();
+    this.responses.stop();
     if (!deleted) await saveMsgIds(this);
   }
 
@@ -201,8 +202,8 @@ export class StreamIngest implements StreamPart, IngestContext {
     try {
       return this.take(from, msg);
     } catch (error) {
-      this.judge.tellBroken(error as Error);
-      this.answers.error(msg.reply(), commitFailed(error as Error));
+      this.validator.logBroken(error as Error);
+      this.responses.error(msg.reply(), commitFailed(error as Error));
       return true;
     }
   }
@@ -211,9 +212,9 @@ export class StreamIngest implements StreamPart, IngestContext {
   private take(from: Connection | null, msg: InboundMsg): boolean {
     const { stream, rules, scan } = this;
     if (stream.closed) return false;
-    if (from !== null && this.pressure.isCrowded(stream.store)) this.pressure.hold(from);
+    if (from !== null && this.pressure.hasBackPressure(stream.store)) this.pressure.hold(from);
     const { headerSize } = msg;
-    const prompt = rules.simple && this.late.isIdle && this.deliverer.trace === null;
+    const prompt = rules.simple && this.deferred.isIdle && this.deliverer.trace === null;
     const fast = isFastReply(msg);
     let plain = prompt && !fast;
     let msgId = '';
@@ -229,44 +230,44 @@ export class StreamIngest implements StreamPart, IngestContext {
   }
 
   private takePlain(msg: InboundMsg, subject: string, msgId: string): void {
-    const { answers, clock } = this;
+    const { responses, clock } = this;
     const { size } = msg;
     const headerSize = Math.max(msg.headerSize, 0);
     clock.read();
     const first = msgId === '' ? 0 : this.dedupe.find(msgId, clock.nowMs);
-    const problem =
-      this.plainProblem(subject.length, headerSize, size) ??
-      (first > 0 ? undefined : this.roomProblem(subject, headerSize, size - headerSize));
-    if (problem !== undefined) {
+    const error =
+      this.plainError(subject.length, headerSize, size) ??
+      (first > 0 ? undefined : this.capacityError(subject, headerSize, size - headerSize));
+    if (error !== undefined) {
       if (this.mayMakeRoom) this.takeCopy(msg);
-      else if (msg.hasReply) answers.error(msg.reply(), problem);
+      else if (msg.hasReply) responses.error(msg.reply(), error);
       return;
     }
     const sequence = first > 0 ? first : this.stagePlain(msg, subject, headerSize, msgId);
-    if (!answers.on || msg.replyEnd <= msg.replyStart) return;
+    if (!responses.on || msg.replyEnd <= msg.replyStart) return;
     const kind = first > 0 ? replyKinds.duplicate : replyKinds.ack;
-    answers.queue.ack(kind, sequence, sequence, msg.view, msg.replyStart, msg.replyEnd);
-    if (first > 0) answers.askFlush();
+    responses.queue.ack(kind, sequence, sequence, msg.view, msg.replyStart, msg.replyEnd);
+    if (first > 0) responses.askFlush();
   }
 
   /** A message of a fast batch. False: it has to wait for something. */
   private takeFast(msg: InboundMsg): boolean {
     if (this.isFull()) return false;
-    return this.judge.processFast(this.subjects.of(msg), msg);
+    return this.validator.processFast(this.subjects.of(msg), msg);
   }
 
   private stagePlain(msg: InboundMsg, subject: string, headerSize: number, msgId: string): number {
     const staged = this.stager.msg;
     this.clock.stamp(nextPlace, staged);
     const payload = msg.size > headerSize ? msg.payload() : emptyPayload;
-    staged.usePlain(subject, headerSize > 0 ? msg.header() : undefined, payload);
+    staged.setPlain(subject, headerSize > 0 ? msg.header() : undefined, payload);
     const sequence = this.stream.store.stage(staged);
     this.noteMsgId(msgId, sequence);
     return sequence;
   }
 
   /** What the message's sizes alone exclude, and too much that waits. */
-  private plainProblem(subject: number, header: number, size: number): ApiError | undefined {
+  private plainError(subject: number, header: number, size: number): ApiError | undefined {
     const { maxMsgSize, file } = this.rules;
     if (this.isFull()) return publishErrors.tooManyRequests;
     if (file && recordSize(subject, header, size - header) > recordMax) {
@@ -277,7 +278,7 @@ export class StreamIngest implements StreamPart, IngestContext {
   }
 
   /** What the account's limits and discard new say; undefined: there is room. */
-  private roomProblem(subject: string, header: number, payload: number): ApiError | undefined {
+  private capacityError(subject: string, header: number, payload: number): ApiError | undefined {
     const size = recordSize(subject.length, header, payload);
     return (
       this.mayStore(size) ??
@@ -287,9 +288,9 @@ export class StreamIngest implements StreamPart, IngestContext {
 
   private mayStore(bytes: number): ApiError | undefined {
     const { stream } = this;
-    const problem = stream.account.mayStore(stream, bytes);
-    if (problem !== undefined) stream.replica?.onRefused(problem);
-    return problem;
+    const error = stream.account.mayStore(stream, bytes);
+    if (error !== undefined) stream.replica?.onRefused(error);
+    return error;
   }
 
   /** What is staged may push out others of its subject: there may be more room than the store says. */
@@ -304,8 +305,8 @@ export class StreamIngest implements StreamPart, IngestContext {
   }
 
   private isFull(): boolean {
-    const { late } = this;
-    return this.pressure.isFull(this.stream.store, late.length, late.bytes);
+    const { deferred } = this;
+    return this.pressure.isFull(this.stream.store, deferred.length, deferred.bytes);
   }
 
   /** The message with this id was staged. */
@@ -330,7 +331,7 @@ export class StreamIngest implements StreamPart, IngestContext {
   private takeCopy(inbound: InboundMsg): void {
     const reply = this.replyOf(inbound);
     if (this.isFull()) {
-      this.answers.error(reply, publishErrors.tooManyRequests);
+      this.responses.error(reply, publishErrors.tooManyRequests);
       return;
     }
     const { trace } = this.deliverer;
@@ -340,7 +341,7 @@ export class StreamIngest implements StreamPart, IngestContext {
     const traced = trace?.addJetStream(this.stream.name);
     const payload = Buffer.from(inbound.payload());
     const subject = this.subjects.of(inbound);
-    this.late.add({ subject, reply, header, payload, internal: false, traced, ...nextPlace });
+    this.deferred.add({ subject, reply, header, payload, internal: false, traced, ...nextPlace });
   }
 
   /** Takes a message of the server's own, perhaps later: its inflow hears of it. */
@@ -348,7 +349,7 @@ export class StreamIngest implements StreamPart, IngestContext {
     if (this.stream.closed || this.stream.replica?.group.leads === false) return;
     // Written out: a spread takes a tenth of the time of a message that comes from another stream.
     const { subject, header, payload, sequence, timeHi, timeLo, inflow, origin, isMarker } = msg;
-    this.late.add({
+    this.deferred.add({
       subject,
       reply: '',
       header,
@@ -374,14 +375,14 @@ export class StreamIngest implements StreamPart, IngestContext {
 
   // ---- for batches ----
 
-  accountProblem(c: Candidate): ApiError | undefined {
+  accountError(c: Candidate): ApiError | undefined {
     const size = recordSize(c.subject.length, c.headerSize, c.payload.length);
     return this.mayStore(size);
   }
 
   /** What is left to be checked before a message is staged. */
   checkLast(c: Candidate): ApiError | undefined {
-    return this.accountProblem(c) ?? checkTtl(c, this.rules);
+    return this.accountError(c) ?? checkTtl(c, this.rules);
   }
 
   /** Stages a message that passed every check; returns its sequence. */
@@ -392,7 +393,7 @@ export class StreamIngest implements StreamPart, IngestContext {
   }
 
   /** Of a stream that discards new messages: what there is room for. */
-  batchRoom(): BatchRoom | undefined {
+  batchCapacity(): BatchCapacity | undefined {
     if (!this.rules.discardNew) return undefined;
     const { store, config } = this.stream;
     const { msgs, bytes, lastSequence } = store.state();
@@ -440,19 +441,19 @@ export class StreamIngest implements StreamPart, IngestContext {
   // ---- what the store says ----
 
   onStored(sequence: number): void {
-    this.answers.onStored(sequence);
+    this.responses.onStored(sequence);
   }
 
   onCommitted(): void {
-    this.answers.onCommitted();
+    this.responses.onCommitted();
     this.pressure.release();
-    this.stager.onCommitted(this.answers.durableSequence);
+    this.stager.onCommitted(this.responses.durableSequence);
     this.dedupe.expire(this.clock.nowMs, dedupeSweep);
-    this.clockwork.onCommitted();
+    this.timers.onCommitted();
   }
 
   onMarkerDue(subject: string): void {
-    this.clockwork.onMarkerDue(subject);
+    this.timers.onMarkerDue(subject);
   }
 
   private forgetAfter(lastSequence: number): void {
@@ -465,9 +466,9 @@ export class StreamIngest implements StreamPart, IngestContext {
   onFailed(error: Error): void {
     const { lastSequence } = this.stream.store.state();
     this.forgetAfter(lastSequence);
-    this.judge.fast.onFailed(error, lastSequence);
-    this.answers.onFailed(error, lastSequence);
-    this.clockwork.onFailed();
+    this.validator.fast.onFailed(error, lastSequence);
+    this.responses.onFailed(error, lastSequence);
+    this.timers.onFailed();
   }
 }
 

@@ -7,7 +7,7 @@ export interface Inflow {
   /** The message is staged under this sequence, or there is no need for it: 0. Durable with the next commit. */
   onTaken(msg: InternalMsg, sequence: number): void;
   /** Checks, limits or the disk are against it. */
-  onRefused(msg: InternalMsg, problem: Error): void;
+  onRefused(msg: InternalMsg, error: Error): void;
 }
 
 /** A message of the server's own: from another stream, a schedule, a marker. */

@@ -18,13 +18,13 @@ import { withoutHeader, withoutStatus } from './header-edit.ts';
 import { headerNames, headers } from './header-scan.ts';
 import type { IngestContext } from './ingest-context.ts';
 import { transformed } from './ingest-rules.ts';
-import type { LateHost, LateMsg } from './late-msgs.ts';
+import type { DeferredMsg, LateHost } from './late-msgs.ts';
 import { ColdRead, checkReplicated, checkSingle } from './publish-checks.ts';
 import { commitFailed } from './publish-errors.ts';
 import { replyKinds } from './reply-queue.ts';
 import { traceError } from './trace-error.ts';
 
-export class Judge implements LateHost {
+export class PublishValidator implements LateHost {
   readonly atomic: AtomicBatches;
   readonly fast: FastBatches;
   private readonly ingest: IngestContext;
@@ -46,30 +46,30 @@ export class Judge implements LateHost {
   }
 
   /** Judges and stages a message, and tells its inflow. Throws ColdRead. */
-  process(msg: LateMsg): void {
+  process(msg: DeferredMsg): void {
     const { inflow, sequence } = msg;
     const { store } = this;
     if (msg.isMarker === true && store.stagedSubjectSequence(msg.subject) > 0) return;
     if (inflow === undefined) {
-      this.judge(msg);
+      this.validate(msg);
       return;
     }
     if (!inflow.open) return;
     // A purge may have gone beyond it.
     const before = store.tailSequence;
     const isPast = sequence > 0 && sequence <= before;
-    const problem = isPast ? undefined : this.judge(msg);
-    if (problem !== undefined) inflow.onRefused(msg, problem);
+    const error = isPast ? undefined : this.validate(msg);
+    if (error !== undefined) inflow.onRefused(msg, error);
     else inflow.onTaken(msg, store.tailSequence > before ? store.tailSequence : 0);
   }
 
-  private judge(msg: LateMsg): ApiError | undefined {
+  private validate(msg: DeferredMsg): ApiError | undefined {
     const c = this.candidate.use(msg.subject, msg.reply, msg.header, msg.payload);
     c.sourced = msg.internal;
     this.ingest.clock.read();
     const fast = msg.internal ? undefined : this.fastReplies.parse(sentReply(c));
     if (c.scan.has(headers.requestInfo)) {
-      c.useHeader(withoutHeader(c.header!, headerNames[headers.requestInfo]!));
+      c.setHeader(withoutHeader(c.header!, headerNames[headers.requestInfo]!));
     }
     if (fast === undefined && !msg.internal && c.scan.length(headers.batchId) > 0) {
       this.atomic.process(c);
@@ -82,28 +82,28 @@ export class Judge implements LateHost {
   }
 
   /** Why it was not taken. */
-  private processSingle(c: Candidate, place: LateMsg): ApiError | undefined {
-    const { rules, answers, stager } = this.ingest;
+  private processSingle(c: Candidate, place: DeferredMsg): ApiError | undefined {
+    const { rules, responses, stager } = this.ingest;
     const { traced } = place;
     const check = this.ingest.stream.replica === undefined ? checkSingle : checkReplicated;
-    let problem = check(c, rules, this.ingest);
-    if (traced !== undefined) this.note(traced, c, problem);
-    if (problem === undefined && c.duplicateOf > 0) {
-      answers.ack(c, replyKinds.duplicate, c.duplicateOf);
+    let error = check(c, rules, this.ingest);
+    if (traced !== undefined) this.note(traced, c, error);
+    if (error === undefined && c.duplicateOf > 0) {
+      responses.ack(c, replyKinds.duplicate, c.duplicateOf);
       return undefined;
     }
-    if (problem === undefined && !this.ingest.isWanted(c.subject)) {
+    if (error === undefined && !this.ingest.isWanted(c.subject)) {
       stager.skip(c, place);
       return undefined;
     }
-    problem ??= this.ingest.checkLast(c);
-    if (problem === undefined && rules.discardNew) {
-      problem = this.ingest.refusal(c.subject, c.headerSize, c.payload.length, c.rollup !== '');
-      if (problem !== undefined && this.ingest.mayMakeRoom) throw new ColdRead(0);
+    error ??= this.ingest.checkLast(c);
+    if (error === undefined && rules.discardNew) {
+      error = this.ingest.refusal(c.subject, c.headerSize, c.payload.length, c.rollup !== '');
+      if (error !== undefined && this.ingest.mayMakeRoom) throw new ColdRead(0);
     }
-    if (problem === undefined) stager.stage(c, place);
-    else answers.error(c.reply, problem);
-    return problem;
+    if (error === undefined) stager.stage(c, place);
+    else responses.error(c.reply, error);
+    return error;
   }
 
   /** A message of a fast batch, without a header and without a copy. False: it has to wait for something. */
@@ -120,7 +120,7 @@ export class Judge implements LateHost {
   }
 
   /** The message is only traced: what would become of it? */
-  judgeOnly(inbound: InboundMsg): boolean {
+  validateOnly(inbound: InboundMsg): boolean {
     const traced = this.ingest.deliverer.trace?.addJetStream(this.ingest.stream.name);
     if (this.ingest.stream.closed || traced === undefined) return true;
     const reply = inbound.reply();
@@ -128,17 +128,17 @@ export class Judge implements LateHost {
     this.transform(c);
     this.ingest.clock.read();
     try {
-      const problem = checkSingle(c, this.ingest.rules, this.ingest);
-      this.note(traced, c, problem);
-      if (problem !== undefined) this.ingest.answers.error(reply, problem);
+      const error = checkSingle(c, this.ingest.rules, this.ingest);
+      this.note(traced, c, error);
+      if (error !== undefined) this.ingest.responses.error(reply, error);
     } catch (error) {
       if (!(error instanceof ColdRead)) throw error;
     }
     return true;
   }
 
-  private note(traced: JetStreamEvent, c: Candidate, problem: ApiError | undefined): void {
-    const error = traceError(c, problem);
+  private note(traced: JetStreamEvent, c: Candidate, failure: ApiError | undefined): void {
+    const error = traceError(c, failure);
     if (error !== undefined) {
       traced.error = error;
       return;
@@ -152,18 +152,18 @@ export class Judge implements LateHost {
     if (transform !== undefined) c.subject = transformed(transform, c.subject) ?? c.subject;
   }
 
-  onLost(msg: LateMsg, error: Error): void {
+  onLost(msg: DeferredMsg, error: Error): void {
     this.atomic.onLost();
-    this.ingest.answers.error(msg.reply, commitFailed(error));
+    this.ingest.responses.error(msg.reply, commitFailed(error));
     if (msg.inflow?.open) msg.inflow.onRefused(msg, error);
   }
 
-  onBroken(msg: LateMsg, error: Error): void {
-    this.tellBroken(error);
+  onBroken(msg: DeferredMsg, error: Error): void {
+    this.logBroken(error);
     this.onLost(msg, error);
   }
 
-  tellBroken({ stack }: Error): void {
+  logBroken({ stack }: Error): void {
     const { account, name } = this.ingest.stream;
     account.host.logger.error(
       `JetStream stream '${account.name} > ${name}' could not judge a message: ${stack}`,

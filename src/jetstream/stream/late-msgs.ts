@@ -9,7 +9,7 @@ import type { StreamStore } from '../../store/stream-store.ts';
 import type { InternalMsg } from './internal-msg.ts';
 import { ColdRead } from './publish-checks.ts';
 
-export interface LateMsg extends InternalMsg {
+export interface DeferredMsg extends InternalMsg {
   readonly reply: string;
   /** Of the server's own. */
   readonly internal: boolean;
@@ -21,16 +21,16 @@ export interface LateHost {
   readonly store: StreamStore;
   readonly closed: boolean;
   /** Throws ColdRead. */
-  process(msg: LateMsg): void;
+  process(msg: DeferredMsg): void;
   /** What it needed cannot be read. */
-  onLost(msg: LateMsg, error: Error): void;
+  onLost(msg: DeferredMsg, error: Error): void;
   /** It could not be judged, which is nobody's fault but ours. */
-  onBroken(msg: LateMsg, error: Error): void;
+  onBroken(msg: DeferredMsg, error: Error): void;
 }
 
-export class LateMsgs {
+export class DeferredMsgs {
   private readonly host: LateHost;
-  private msgs: LateMsg[] = [];
+  private msgs: DeferredMsg[] = [];
   private gate: Promise<void> | undefined;
   bytes = 0;
 
@@ -58,7 +58,7 @@ export class LateMsgs {
   }
 
   /** Now, or when what it waits for is there. */
-  add(msg: LateMsg): void {
+  add(msg: DeferredMsg): void {
     if (this.msgs.length === 0) {
       const cold = this.attempt(msg);
       if (cold === undefined) return;
@@ -69,7 +69,7 @@ export class LateMsgs {
   }
 
   /** What it has to wait for; undefined: it is done with. */
-  private attempt(msg: LateMsg): Promise<void> | undefined {
+  private attempt(msg: DeferredMsg): Promise<void> | undefined {
     if (this.gate !== undefined) return this.gate;
     try {
       this.host.process(msg);
@@ -111,14 +111,14 @@ export class LateMsgs {
     return undefined;
   }
 
-  private shift(): LateMsg | undefined {
+  private shift(): DeferredMsg | undefined {
     const msg = this.msgs.shift();
     if (msg !== undefined) this.bytes -= sizeOf(msg);
     return msg;
   }
 
   /** Returns those that will not be judged. */
-  clear(): readonly LateMsg[] {
+  clear(): readonly DeferredMsg[] {
     const { msgs } = this;
     this.msgs = [];
     this.bytes = 0;
@@ -126,6 +126,6 @@ export class LateMsgs {
   }
 }
 
-function sizeOf({ subject, reply, header, payload }: LateMsg): number {
+function sizeOf({ subject, reply, header, payload }: DeferredMsg): number {
   return subject.length + reply.length + (header?.length ?? 0) + payload.length;
 }

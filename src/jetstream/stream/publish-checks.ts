@@ -76,13 +76,13 @@ export function checkReplicated(
   rules: IngestRules,
   tail: Tail,
 ): ApiError | undefined {
-  const problem =
+  const error =
     checkFit(c, rules) ??
     checkIncrement(c, rules) ??
     checkExpectedStream(c, rules) ??
     (c.sourced ? undefined : checkTtlGiven(c, rules)) ??
     findDuplicate(c, rules, tail);
-  if (problem !== undefined || c.duplicateOf > 0) return problem;
+  if (error !== undefined || c.duplicateOf > 0) return error;
   return (
     checkSource(c) ??
     checkCounter(c, rules, tail) ??
@@ -203,9 +203,8 @@ export function checkSchedule(c: Candidate, rules: IngestRules, tail: Tail): Api
   if (c.sourced || (!scan.has(headers.schedule) && !scan.has(headers.scheduleTimeZone))) {
     return undefined;
   }
-  const problem = checkPattern(c, tail);
-  if (problem !== undefined)
-    return rules.allowSchedules ? problem : publishErrors.schedulesDisabled;
+  const error = checkPattern(c, tail);
+  if (error !== undefined) return rules.allowSchedules ? error : publishErrors.schedulesDisabled;
   if (!c.isSchedule) return undefined;
   if (!rules.allowSchedules) return publishErrors.schedulesDisabled;
   const ttl = scan.text(headers.scheduleTtl);
@@ -244,7 +243,7 @@ function addRollup(c: Candidate): ApiError | undefined {
   const rollup = c.scan.text(headers.rollup).toLowerCase();
   if (rollup === 'sub') return undefined;
   if (rollup !== '') return publishErrors.scheduleRollup;
-  c.useHeader(withHeaderAdded(c.header, headerNames[headers.rollup]!, 'sub'));
+  c.setHeader(withHeaderAdded(c.header, headerNames[headers.rollup]!, 'sub'));
   return undefined;
 }
 
@@ -317,8 +316,8 @@ export function checkRollup(c: Candidate, { allowRollup }: IngestRules): ApiErro
 export function checkCounter(c: Candidate, rules: IngestRules, tail: Tail): ApiError | undefined {
   if (rules.allowCounter) {
     if (c.increment === undefined) return publishErrors.incrMissing;
-    const problem = applyCounter(c, tail.lastMessage(c.subject));
-    if (problem !== undefined) return problem;
+    const error = applyCounter(c, tail.lastMessage(c.subject));
+    if (error !== undefined) return error;
     if (c.headerSize + c.payload.length > tail.maxPayload) return publishErrors.tooLarge;
     return checkMaxSize(c, rules);
   }
@@ -335,7 +334,7 @@ export function checkTtl(c: Candidate, { minTtl }: IngestRules): ApiError | unde
   if (ttl > 0 && ttl < minTtl) {
     c.ttl = minTtl;
     const name = headerNames[headers.ttl]!;
-    c.useHeader(withHeaderAdded(withoutHeader(c.header!, name), name, String(minTtl)));
+    c.setHeader(withHeaderAdded(withoutHeader(c.header!, name), name, String(minTtl)));
   }
   return undefined;
 }

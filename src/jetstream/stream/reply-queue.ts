@@ -175,19 +175,19 @@ export class ReplyQueue {
     const used = this.end - first;
     const need = used + byteLength + slack;
     const from = this.bytes;
-    if (need * 2 > from.length) this.useBytes(need * 2);
+    if (need * 2 > from.length) this.setBytes(need * 2);
     from.copy(this.bytes, 0, first - this.base, this.end - this.base);
     this.base = first;
   }
 
-  private useBytes(size: number): void {
+  private setBytes(size: number): void {
     this.bytes = Buffer.allocUnsafeSlow(size);
     this.view = viewOf(this.bytes);
   }
 
   private forgetBytes(): void {
     this.base = this.end;
-    if (this.bytes.length > keptBytes) this.useBytes(minimumBytes);
+    if (this.bytes.length > keptBytes) this.setBytes(minimumBytes);
   }
 
   private grow(): void {

@@ -17,7 +17,7 @@ import { type IngestRules, transformed } from './ingest-rules.ts';
 import { ColdRead, type LastMessage, scheduleOf } from './publish-checks.ts';
 import { replyKinds } from './reply-queue.ts';
 
-type IngestView = Pick<IngestContext, 'stream' | 'rules' | 'answers' | 'clock' | 'noteMsgId'>;
+type IngestView = Pick<IngestContext, 'stream' | 'rules' | 'responses' | 'clock' | 'noteMsgId'>;
 
 /** The message to stage; one record for all. */
 export class StagedMsg implements NewMsg {
@@ -37,7 +37,7 @@ export class StagedMsg implements NewMsg {
   batch: BatchPlace | undefined = undefined;
 
   /** The next message, of which nothing special is known. Its time stays. */
-  usePlain(subject: string, header: Buffer | undefined, payload: Buffer): void {
+  setPlain(subject: string, header: Buffer | undefined, payload: Buffer): void {
     this.subject = subject;
     this.header = header;
     this.payload = payload;
@@ -53,7 +53,7 @@ export class StagedMsg implements NewMsg {
   }
 
   /** When it expires, and when it is due as a schedule. */
-  useTimes(ttl: number, scan: HeaderScan, { rules, clock }: IngestView): void {
+  setTimes(ttl: number, scan: HeaderScan, { rules, clock }: IngestView): void {
     this.expiresSeconds = expiryOf(ttl, this.timeHi, this.timeLo);
     if (!rules.allowSchedules || !scan.has(headers.schedule)) return;
     const next = scheduleOf(scan, nanosToBigInt(this.timeHi, this.timeLo), clock.nowNs());
@@ -102,7 +102,7 @@ export class Stager {
     ingest.clock.stamp(place, msg);
     const sequence = place.sequence > 0 ? place.sequence : store.stagedLastSequence + 1;
     store.stageSkip(sequence, msg.timeHi, msg.timeLo);
-    ingest.answers.skips = true;
+    ingest.responses.skips = true;
     this.finish(c, sequence, 0);
   }
 
@@ -113,8 +113,8 @@ export class Stager {
     const before = republishAs === undefined ? 0 : store.stagedSubjectSequence(c.subject);
     if (place.sequence > 0) this.skipThrough(place.sequence - 1);
     ingest.clock.stamp(place, msg);
-    msg.usePlain(c.subject, c.header, c.payload);
-    msg.useTimes(c.ttl, c.scan, ingest);
+    msg.setPlain(c.subject, c.header, c.payload);
+    msg.setTimes(c.ttl, c.scan, ingest);
     msg.sequence = place.sequence;
     msg.apart = false;
     msg.sentAs = c.sentAs;
@@ -123,7 +123,7 @@ export class Stager {
     msg.batch = c.batch;
     const emptied = this.rollsUp && c.rollup === 'all' ? this.purgeAll() : undefined;
     const sequence = store.stage(msg);
-    if (emptied !== undefined) ingest.answers.holdFor(sequence, emptied);
+    if (emptied !== undefined) ingest.responses.holdFor(sequence, emptied);
     if (rules.allowCounter || rules.allowSchedules) {
       this.staged.set(c.subject, { sequence, header: c.header, payload: c.payload });
     }
@@ -140,7 +140,7 @@ export class Stager {
   private finish(c: Candidate, sequence: number, keep: number): void {
     this.ingest.noteMsgId(c.msgId, sequence);
     if (this.rollsUp) this.rollUp(c, sequence, keep);
-    this.ingest.answers.ack(c, replyKinds.ack, sequence);
+    this.ingest.responses.ack(c, replyKinds.ack, sequence);
   }
 
   // ---- rollups ----
@@ -164,8 +164,8 @@ export class Stager {
   }
 
   private purge(filter: string, sequence: number, keep: number): void {
-    const { stream, answers } = this.ingest;
-    answers.holdFor(sequence, stream.purge({ filter, below: 0, keep }));
+    const { stream, responses } = this.ingest;
+    responses.holdFor(sequence, stream.purge({ filter, below: 0, keep }));
   }
 
   // ---- republish ----
@@ -187,7 +187,7 @@ export class Stager {
       c.header === undefined ? 'NATS/1.0\r\n' : c.header.latin1Slice(0, c.header.length - 2);
     const header = Buffer.from(`${first}${lines}\r\n`, 'latin1');
     const body = rules.republishHeadersOnly ? header : Buffer.concat([header, c.payload]);
-    const { queue } = this.ingest.answers;
+    const { queue } = this.ingest.responses;
     queue.message(replyKinds.message, sequence, sequence, to, body, header.length);
   }
 

@@ -74,7 +74,7 @@ class Alarm {
   }
 }
 
-export class StreamClockwork implements StreamPart {
+export class StreamTimers implements StreamPart {
   private readonly ingest: IngestView;
   private readonly stream: StreamView;
   private readonly expiry: Alarm;
@@ -222,13 +222,13 @@ export class StreamClockwork implements StreamPart {
     stream.publishInternal({ ...made, ...anywhere });
   }
 
-  private async load(look: () => string, sequence: number, subject = ''): Promise<boolean> {
+  private async load(poll: () => string, sequence: number, subject = ''): Promise<boolean> {
     const { store } = this.stream;
-    let result = look();
+    let result = poll();
     for (let tries = 0; result === 'cold' && tries < warmTries; tries++) {
       await (subject === '' ? store.warm(sequence) : store.warmLast(subject));
       if (this.stream.closed) return false;
-      result = look();
+      result = poll();
     }
     return result === 'ok';
   }

@@ -50,7 +50,7 @@ export interface StreamMembership extends GroupMembership {
   readonly store: StreamStore;
   readonly config: { readonly expiresByClock: boolean };
   /** Sequences that are still to be fetched; not 0 while the store is damaged. */
-  readonly lacks: number;
+  readonly lag: number;
   /** The same of a follower, as its leader knows it. */
   lagOf(peer: PeerId): number;
   /** A follower's log has more than its store. */

@@ -6,13 +6,13 @@ import { headers } from './header-scan.ts';
 import { publishErrors } from './publish-errors.ts';
 
 /** Undefined: nothing was against it. */
-export function traceError(c: Candidate, problem: ApiError | undefined): string | undefined {
-  if (problem === undefined) return c.duplicateOf > 0 ? 'msgid is duplicate' : undefined;
-  const { message, errCode } = problem;
+export function traceError(c: Candidate, error: ApiError | undefined): string | undefined {
+  if (error === undefined) return c.duplicateOf > 0 ? 'msgid is duplicate' : undefined;
+  const { message, errCode } = error;
   const { tooLarge, headerTooLarge, ttlDisabled, otherStream } = publishErrors;
-  if (problem === tooLarge || problem === headerTooLarge) return 'maximum payload exceeded';
-  if (problem === ttlDisabled) return 'message TTL disabled';
-  if (problem === otherStream || errCode === 10077 || errCode === 10111) return message;
+  if (error === tooLarge || error === headerTooLarge) return 'maximum payload exceeded';
+  if (error === ttlDisabled) return 'message TTL disabled';
+  if (error === otherStream || errCode === 10077 || errCode === 10111) return message;
   if (errCode === 10071) return wrongSequence(c, message.slice(message.lastIndexOf(' ') + 1));
   if (errCode === 10070) {
     const quoted = (id: string): string => goQuote(Buffer.from(id, 'latin1'));

@@ -21,7 +21,7 @@ const target = { buffer: Buffer.alloc(128), headroom: 0, capacity: 64 };
 export const storeDirectory = '/store';
 
 /** What tests look at. */
-export interface Answer {
+export interface ApiReply {
   readonly error?: { readonly err_code: number; readonly description: string };
   readonly config?: Readonly<Record<string, unknown>>;
   readonly created?: string;
@@ -132,7 +132,7 @@ export class ApiWorld {
   }
 
   /** Rejects when nobody answers. */
-  async ask(subject: string, body: object | string = '', header?: string): Promise<Answer> {
+  async ask(subject: string, body: object | string = '', header?: string): Promise<ApiReply> {
     const text = typeof body === 'string' ? body : JSON.stringify(body);
     return JSON.parse((await this.request(`$JS.API.${subject}`, Buffer.from(text), header)).text);
   }
@@ -164,7 +164,7 @@ export class ApiWorld {
   }
 
   /** Resolves with the answer of the stream. */
-  async publish(subject: string, payload = 'x', header?: string): Promise<Answer> {
+  async publish(subject: string, payload = 'x', header?: string): Promise<ApiReply> {
     return JSON.parse((await this.request(subject, Buffer.from(payload), header)).text);
   }
 

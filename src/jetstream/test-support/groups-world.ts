@@ -29,7 +29,7 @@ export class TextMachine implements StateMachine {
     return Buffer.from(JSON.stringify(this.texts));
   }
 
-  useState(state: Buffer): void {
+  restoreSnapshot(state: Buffer): void {
     this.texts = JSON.parse(state.toString()) as string[];
   }
 

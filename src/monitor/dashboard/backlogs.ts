@@ -39,7 +39,9 @@ export class Backlogs {
     const { msgs, lastSequence } = consumer.stream.store.state();
     const most = Math.min(msgs, lastSequence - nextOf(consumer) + 1);
     if (most <= 0) return 0;
-    return consumer.isLeader ? Math.min(most, consumer.count.told) : this.findingOf(consumer)?.lag;
+    return consumer.isLeader
+      ? Math.min(most, consumer.count.reported)
+      : this.findingOf(consumer)?.lag;
   }
 
   sinceMsOf(consumer: Consumer): number | undefined {
@@ -97,7 +99,7 @@ function oldestOf(consumer: Consumer): number {
 function positionOf(consumer: Consumer): string {
   const { firstSequence, lastSequence, numDeleted } = consumer.stream.store.state();
   const counted = consumer.isLeader
-    ? [consumer.count.told + consumer.state.pending.count > 0]
+    ? [consumer.count.reported + consumer.state.pending.count > 0]
     : [nextOf(consumer), lastSequence];
   return [
     oldestOf(consumer),

@@ -17,7 +17,7 @@ import { isForbiddenRequest } from './device-rights.ts';
 const dollar = 0x24;
 
 /** Checks them, and enters the response topic into the message. */
-export function useProperties(message: Message, properties: Readonly<Properties>): number {
+export function setProperties(message: Message, properties: Readonly<Properties>): number {
   const { responseTopic, payloadFormat } = properties;
   if (payloadFormat === 1 && !isUtf8(message.payload.bytes())) return reasons.badPayloadFormat;
   if (responseTopic === undefined) return 0;

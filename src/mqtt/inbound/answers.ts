@@ -14,7 +14,7 @@ export const openMax = 1024;
 const openBytesMax = 8 * 1024 * 1024;
 
 /** Counts what is being stored for one message. */
-export class Answer implements Waiter {
+export class PendingAck implements Waiter {
   /** Of the packet to send; 0: none. */
   readonly type: number;
   readonly packetId: number;
@@ -23,10 +23,10 @@ export class Answer implements Waiter {
   error: unknown;
   /** One for who made it, and one for each thing that it waits for. */
   due = 1;
-  next: Answer | null = null;
-  private readonly owner: { onDone(answer: Answer): void };
+  next: PendingAck | null = null;
+  private readonly owner: { onDone(response: PendingAck): void };
 
-  constructor(owner: Answer['owner'], type = 0, packetId = 0, bytes = 0) {
+  constructor(owner: PendingAck['owner'], type = 0, packetId = 0, bytes = 0) {
     this.owner = owner;
     this.type = type;
     this.packetId = packetId;
@@ -34,13 +34,13 @@ export class Answer implements Waiter {
   }
 
   /** Resolves when all is stored that `begin` has made an answer wait for. */
-  static awaited(begin: (answer: Answer) => void): Promise<void> {
+  static awaited(begin: (response: PendingAck) => void): Promise<void> {
     return new Promise((resolve, reject) => {
-      const answer = new Answer({
+      const response = new PendingAck({
         onDone: ({ error }) => (error === undefined ? resolve() : reject(error)),
       });
-      begin(answer);
-      answer.settle();
+      begin(response);
+      response.settle();
     });
   }
 
@@ -74,71 +74,75 @@ export class Answer implements Waiter {
   }
 }
 
-export class Answers {
+export class InboundResponses {
   private readonly channel: Channel;
-  private first: Answer | null = null;
-  private last: Answer | null = null;
+  private first: PendingAck | null = null;
+  private last: PendingAck | null = null;
   private count = 0;
   private bytes = 0;
   /** After a failure nothing is acknowledged, so that the client repeats in order. */
   private failed = false;
-  private onRoom: (() => void) | undefined;
+  private onCapacity: (() => void) | undefined;
 
   constructor(channel: Channel) {
     this.channel = channel;
   }
 
   /** The caller settles it once. */
-  add(type: number, packetId: number, bytes: number): Answer {
-    const answer = this.append(new Answer(this, type, packetId, bytes));
-    if (this.isFull && this.onRoom === undefined) {
-      this.channel.waitFor(new Promise<void>((resolve) => (this.onRoom = resolve)));
+  add(type: number, packetId: number, bytes: number): PendingAck {
+    const response = this.append(new PendingAck(this, type, packetId, bytes));
+    if (this.isFull && this.onCapacity === undefined) {
+      this.channel.waitFor(new Promise<void>((resolve) => (this.onCapacity = resolve)));
     }
-    return answer;
+    return response;
   }
 
   /** For a connection that has ended: resolves when nothing is open. */
   async settled(): Promise<void> {
-    while (this.count > 0) await new Promise<void>((resolve) => (this.onRoom = resolve));
+    while (this.count > 0) await new Promise<void>((resolve) => (this.onCapacity = resolve));
   }
 
   onDone(): void {
-    for (let answer = this.first; answer !== null && answer.due === 0; answer = this.first) {
-      this.first = answer.next;
-      answer.next = null;
+    for (
+      let response = this.first;
+      response !== null && response.due === 0;
+      response = this.first
+    ) {
+      this.first = response.next;
+      response.next = null;
       this.count--;
-      this.bytes -= answer.bytes;
-      if (answer.error !== undefined) this.judgeError(answer);
-      if (answer.type !== 0 && !this.failed)
-        sendAck(this.channel, answer.type, answer.packetId, answer.reason);
+      this.bytes -= response.bytes;
+      if (response.error !== undefined) this.checkError(response);
+      if (response.type !== 0 && !this.failed)
+        sendAck(this.channel, response.type, response.packetId, response.reason);
     }
-    if (this.onRoom === undefined || this.isFull) return;
-    this.onRoom();
-    this.onRoom = undefined;
+    if (this.onCapacity === undefined || this.isFull) return;
+    this.onCapacity();
+    this.onCapacity = undefined;
   }
 
-  private append(answer: Answer): Answer {
-    if (this.first === null) this.first = answer;
-    else this.last!.next = answer;
-    this.last = answer;
+  private append(response: PendingAck): PendingAck {
+    if (this.first === null) this.first = response;
+    else this.last!.next = response;
+    this.last = response;
     this.count++;
-    this.bytes += answer.bytes;
-    return answer;
+    this.bytes += response.bytes;
+    return response;
   }
 
   private get isFull(): boolean {
     return this.count > openMax || this.bytes > openBytesMax;
   }
 
-  private judgeError(answer: Answer): void {
-    const { error, type } = answer;
+  private checkError(response: PendingAck): void {
+    const { error, type } = response;
     if (
       this.channel.v5 &&
       type !== packetTypes.pubcomp &&
       error instanceof JsError &&
       error.isLimit
     ) {
-      answer.reason = reasons.quotaExceeded;
+      response.reason = reasons.quotaExceeded;
     } else if (!this.failed) {
       this.failed = true;
       this.channel.fail(error);

@@ -19,7 +19,7 @@ import { JsError } from '../stored/js-error.ts';
 import { heldSubject, streams } from '../stored/names.ts';
 import { packetTypes, protocolError, Refusal, reasons } from '../wire/codes.ts';
 import { mayPublish } from './admission.ts';
-import { Answer, openMax } from './answers.ts';
+import { openMax, PendingAck } from './answers.ts';
 import type { Publisher } from './publisher.ts';
 
 /** Beyond this, messages are read from the stream again when they are released. */
@@ -69,9 +69,9 @@ export class HeldMessages {
         `more than ${openMax} QoS 2 messages wait for PUBREL`,
       );
     }
-    const answer = this.publisher.answers.add(packetTypes.pubrec, packetId, message.weight);
-    if (isNew) answer.waitFor(this.store(message.copy(), lines, packetId));
-    answer.settle();
+    const response = this.publisher.responses.add(packetTypes.pubrec, packetId, message.weight);
+    if (isNew) response.waitFor(this.store(message.copy(), lines, packetId));
+    response.settle();
   }
 
   processPubRel(packetId: number): void {
@@ -80,19 +80,19 @@ export class HeldMessages {
       throw protocolError(`QoS2 PUBREL (pi=${packetId}) received before its PUBREC was sent`);
     this.open.delete(packetId);
     this.keptBytes -= held?.message?.weight ?? 0;
-    const answer = this.publisher.answers.add(
+    const response = this.publisher.responses.add(
       packetTypes.pubcomp,
       packetId,
       held?.message?.weight ?? 0,
     );
-    if (held?.message !== undefined) this.release(held.message, held.sequence, answer);
+    if (held?.message !== undefined) this.release(held.message, held.sequence, response);
     else if (!this.releasing.has(packetId)) {
       // Later messages must not pass it.
-      const loading = this.releaseStored(answer);
-      answer.waitFor(loading);
+      const loading = this.releaseStored(response);
+      response.waitFor(loading);
       this.channel.waitFor(loading);
     }
-    answer.settle();
+    response.settle();
   }
 
   private async store(message: Message, lines: string, packetId: number): Promise<void> {
@@ -118,24 +118,24 @@ export class HeldMessages {
     this.keptBytes += message.weight;
   }
 
-  private async releaseStored(answer: Answer): Promise<void> {
+  private async releaseStored(response: PendingAck): Promise<void> {
     const loaded = await this.js.loadLast(
       streams.held,
-      heldSubject(this.clientId, answer.packetId),
+      heldSubject(this.clientId, response.packetId),
     );
     if (loaded === undefined) {
-      answer.reason = reasons.unknownPacketId;
+      response.reason = reasons.unknownPacketId;
       return;
     }
     const subject = lineValue(loaded.lines, 'Nmqtt-Subject') ?? '';
     const message = storedMessage(subject, loaded.lines, loaded.payload);
     // nats-server holds a message before it asks for permission.
     const isAllowed = isSendable(subject) && mayPublish(this.channel.connection, message);
-    this.release(isAllowed ? message : undefined, loaded.sequence, answer);
+    this.release(isAllowed ? message : undefined, loaded.sequence, response);
   }
 
-  private release(message: Message | undefined, sequence: number, answer: Answer): void {
-    const released = Answer.awaited((stored) => {
+  private release(message: Message | undefined, sequence: number, response: PendingAck): void {
+    const released = PendingAck.awaited((stored) => {
       if (message !== undefined)
         this.publisher.publish(message, stored, line('Nats-Msg-Id', `q2-${sequence}`));
     }).then(() => this.js.remove(streams.held, sequence));
@@ -143,9 +143,9 @@ export class HeldMessages {
       this.mayHaveMore = true;
     };
     this.releasing.set(
-      answer.packetId,
-      released.then(() => this.releasing.delete(answer.packetId), onFailure),
+      response.packetId,
+      released.then(() => this.releasing.delete(response.packetId), onFailure),
     );
-    answer.waitFor(released);
+    response.waitFor(released);
   }
 }

@@ -21,10 +21,10 @@ import {
   isTooLong,
   mapSubject,
   mayPublish,
-  useProperties,
+  setProperties,
   withdrawReply,
 } from './admission.ts';
-import { type Answer, Answers } from './answers.ts';
+import { InboundResponses, type PendingAck } from './answers.ts';
 import { noAckLine, respondersOf } from './device-rights.ts';
 import { HeldMessages, heldLines } from './held-messages.ts';
 import { isRetained, type Router } from './router.ts';
@@ -33,13 +33,13 @@ export const topicAliasMax = 64;
 const subscribeWait = { msMax: 200, everyMs: 1000 };
 
 /** By QoS. */
-const answerTypes = [0, packetTypes.puback, packetTypes.pubrec];
+const responseTypes = [0, packetTypes.puback, packetTypes.pubrec];
 /** The packet that is being processed. */
 const current = new Message();
 const currentTopic = new Span();
 
 export class Publisher {
-  readonly answers: Answers;
+  readonly responses: InboundResponses;
   readonly held: HeldMessages;
   /** The message that is being delivered has the retain flag. */
   retains = false;
@@ -56,7 +56,7 @@ export class Publisher {
     this.channel = channel;
     this.account = account;
     this.subjectBytesMax = subjectBytesMax(channel.host.options);
-    this.answers = new Answers(channel);
+    this.responses = new InboundResponses(channel);
     this.held = new HeldMessages(channel, account.js, clientId, this);
   }
 
@@ -88,7 +88,7 @@ export class Publisher {
     const reason = this.complete(current, topic, properties);
     if (connection.trace) this.trace(topic, flags, packetId);
     if (reason === 0) this.accept(current, packetId);
-    else if (v5 && qos > 0) this.answerAtOnce(qos, packetId, reason);
+    else if (v5 && qos > 0) this.respondAtOnce(qos, packetId, reason);
     else
       throw new Refusal(
         reason,
@@ -97,10 +97,10 @@ export class Publisher {
   }
 
   /** A message that was admitted. `lines` are for its stored copy. */
-  publish(message: Message, answer: Answer, lines = ''): void {
+  publish(message: Message, response: PendingAck, lines = ''): void {
     const { router } = this.account;
     const { connection, v5 } = this.channel;
-    if (isRetained(message)) router.retain(message, connection.options.user, answer);
+    if (isRetained(message)) router.retain(message, connection.options.user, response);
     this.imported = undefined;
     router.subscribing = undefined;
     this.retains = message.retain;
@@ -109,9 +109,9 @@ export class Publisher {
     if (message.qos === 0) return;
     const subscribing = router.takeSubscribing();
     if (subscribing !== undefined && this.mayWait())
-      this.storeBehind(subscribing, message.copy(), lines, answer);
-    else router.store(message, lines + this.ownLine, answer);
-    this.storeImported(message, answer);
+      this.storeBehind(subscribing, message.copy(), lines, response);
+    else router.store(message, lines + this.ownLine, response);
+    this.storeImported(message, response);
   }
 
   /** A busy publisher is not slowed down by subscribers that come and go. */
@@ -127,24 +127,24 @@ export class Publisher {
     subscribing: Promise<unknown>,
     message: Message,
     lines: string,
-    answer: Answer,
+    response: PendingAck,
   ): void {
-    const store = (): void => this.account.router.store(message, lines + this.ownLine, answer);
+    const store = (): void => this.account.router.store(message, lines + this.ownLine, response);
     const stored = Promise.race([subscribing, pause(this.channel.host, subscribeWait.msMax)]).then(
       store,
       store,
     );
-    answer.waitFor(stored);
+    response.waitFor(stored);
     this.channel.waitFor(stored);
   }
 
-  private storeImported(message: Message, answer: Answer): void {
+  private storeImported(message: Message, response: PendingAck): void {
     if (this.imported === undefined) return;
     for (const { router, subject } of this.imported) {
       const copy = message.copy(subject);
       // It would be a subject of the other account.
       copy.reply = '';
-      router.store(copy, '', answer);
+      router.store(copy, '', response);
     }
   }
 
@@ -178,7 +178,7 @@ export class Publisher {
     if (!topicToSubject(topic, message.subject)) return reasons.badTopic;
     let reason = 0;
     if (properties !== noProperties) {
-      reason = useProperties(message, properties);
+      reason = setProperties(message, properties);
       const { nowMs } = this.channel.host.deliverer;
       message.lines = linesOfProperties(properties) + expiryLine(properties.messageExpiry, nowMs);
     }
@@ -195,17 +195,17 @@ export class Publisher {
     const isKept = mapSubject(connection, message);
     const lines = qos === 2 ? heldLines(message, published) : '';
     const size = this.count(message, lines);
-    if (!isKept) this.answerAtOnce(qos, packetId, reasons.success);
+    if (!isKept) this.respondAtOnce(qos, packetId, reasons.success);
     else if (!mayPublish(connection, message))
-      this.answerAtOnce(qos, packetId, reasons.notAuthorized);
+      this.respondAtOnce(qos, packetId, reasons.notAuthorized);
     else if (qos === 2) this.held.hold(message, lines, packetId);
     else if (qos === 0 && !isRetained(message)) {
       this.account.router.deliver(connection, message, false);
       this.imported = undefined;
     } else {
-      const answer = this.answers.add(answerTypes[qos]!, packetId, size);
-      this.publish(message, answer);
-      answer.settle();
+      const response = this.responses.add(responseTypes[qos]!, packetId, size);
+      this.publish(message, response);
+      response.settle();
     }
   }
 
@@ -220,11 +220,11 @@ export class Publisher {
     return size;
   }
 
-  private answerAtOnce(qos: number, packetId: number, reason: number): void {
+  private respondAtOnce(qos: number, packetId: number, reason: number): void {
     if (qos === 0) return;
-    const answer = this.answers.add(answerTypes[qos]!, packetId, 0);
-    answer.reason = reason;
-    answer.settle();
+    const response = this.responses.add(responseTypes[qos]!, packetId, 0);
+    response.reason = reason;
+    response.settle();
   }
 
   private trace(topic: Span, flags: number, packetId: number): void {

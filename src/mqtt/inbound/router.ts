@@ -4,7 +4,7 @@
  */
 
 import type { Connection } from '../../connection/connection.ts';
-import type { Route } from '../../subject/route.ts';
+import type { MatchResult } from '../../subject/route.ts';
 import { publishHeader, storedLines } from '../message/headers.ts';
 import type { Message } from '../message/message.ts';
 import { msgWriter } from '../message/msg-writer.ts';
@@ -14,7 +14,7 @@ import { JsError } from '../stored/js-error.ts';
 import { prefixes } from '../stored/names.ts';
 import type { Retained } from '../stored/retained.ts';
 import { Span } from '../wire/span.ts';
-import { Answer } from './answers.ts';
+import { PendingAck } from './answers.ts';
 import { noAckLine } from './device-rights.ts';
 
 const storedPrefix = Span.of(prefixes.messages);
@@ -26,7 +26,7 @@ export const isRetained = (message: Message): boolean =>
 export class Router {
   private readonly js: JsClient;
   private readonly retained: Retained;
-  private lastRoute: Route | null = null;
+  private lastRoute: MatchResult | null = null;
   /** Set during a delivery: a subscription wants the message, and its consumer is made when this ends. */
   subscribing: Promise<unknown> | undefined = undefined;
 
@@ -40,14 +40,14 @@ export class Router {
     const { account, host } = this.js;
     const { subject, reply, payload } = message;
     const way = from?.waysBack?.find(subject.text(), host.deliverer.nowMs) ?? '';
-    const route = this.routeOf(subject);
-    if (way === '' && !host.deliverer.reaches(route)) return;
+    const matched = this.routeOf(subject);
+    if (way === '' && !host.deliverer.reaches(matched)) return;
     const lines = message.lines + noAckLine(from?.permissions, reply);
     const header = publishHeader(message, lines, showsRetain && message.retain);
     msgWriter.begin(subject.length + reply.length + header.length + payload.length);
     const msg = msgWriter.span(subject).endSubject().text(reply).end(header, payload);
-    if (way === '') host.deliverer.deliver(from, account, route, msg);
-    else host.deliverer.answer(from, account, msg, way);
+    if (way === '') host.deliverer.deliver(from, account, matched, msg);
+    else host.deliverer.respond(from, account, msg, way);
   }
 
   takeSubscribing(): Promise<unknown> | undefined {
@@ -57,13 +57,13 @@ export class Router {
   }
 
   /** For the consumers of sessions. `lines` are headers that only this copy has. */
-  store(message: Message, lines: string, answer: Answer): void {
+  store(message: Message, lines: string, response: PendingAck): void {
     const header = publishHeader(message, lines + storedLines(message), message.retain);
-    this.js.store(storedPrefix, message.subject, header, message.payload, answer.waiter());
+    this.js.store(storedPrefix, message.subject, header, message.payload, response.waiter());
   }
 
   /** For a message that `isRetained`. A limit is only logged, as in nats-server; after other failures the client repeats. */
-  retain(message: Message, user: string, answer: Answer): void {
+  retain(message: Message, user: string, response: PendingAck): void {
     const { js } = this;
     const kept = message.retain
       ? message
@@ -74,7 +74,7 @@ export class Router {
       if (isPromised && !(error instanceof JsError && error.isLimit)) throw error;
       js.complain('store retained message')(error);
     };
-    answer.waitFor(this.retained.store(kept, user).catch(onFailure));
+    response.waitFor(this.retained.store(kept, user).catch(onFailure));
   }
 
   /** It was permitted and mapped when its connection ended. */
@@ -84,18 +84,18 @@ export class Router {
     user: string,
     showsRetain = true,
   ): Promise<void> {
-    return Answer.awaited((answer) => {
-      if (isRetained(will)) this.retain(will, user, answer);
+    return PendingAck.awaited((response) => {
+      if (isRetained(will)) this.retain(will, user, response);
       this.deliver(from, will, showsRetain);
-      if (will.qos > 0) this.store(will, '', answer);
+      if (will.qos > 0) this.store(will, '', response);
     }).catch(this.js.complain('store a will'));
   }
 
-  private routeOf({ buffer, start, end }: Span): Route {
+  private routeOf({ buffer, start, end }: Span): MatchResult {
     const last = this.lastRoute;
     if (last !== null && !last.dead && last.matches(buffer, start, end)) return last;
-    const route = this.js.account.sublist.match(buffer, start, end);
-    if (!route.dead) this.lastRoute = route;
-    return route;
+    const matched = this.js.account.sublist.match(buffer, start, end);
+    if (!matched.dead) this.lastRoute = matched;
+    return matched;
   }
 }

@@ -1,17 +1,17 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Flights } from './flights.ts';
-import { ParkedFlights } from './parked-flights.ts';
+import { InFlightMessages } from './flights.ts';
+import { ParkedMessages } from './parked-flights.ts';
 
 /** 0: it has to wait. */
-function idOf(flights: Flights, sequence: number, qos: number, taken = new Map()): number {
+function idOf(flights: InFlightMessages, sequence: number, qos: number, taken = new Map()): number {
   const flight = Object.assign(flights.add('c', sequence), { qos });
   flights.identify(flight, true, taken);
   return flight.packetId;
 }
 
 test('identifiers count up, wrap, and skip those in use', () => {
-  const flights = new Flights();
+  const flights = new InFlightMessages();
   for (let n = 1; n <= 0xffff; n++) assert.equal(idOf(flights, n, 1), n);
   assert.equal(idOf(flights, 70_000, 1), 0);
   for (const id of [7, 9]) flights.remove(flights.byId.get(id)!);
@@ -19,17 +19,17 @@ test('identifiers count up, wrap, and skip those in use', () => {
 });
 
 test('a QoS 2 message has the same identifier on every server, and waits rather than take another', () => {
-  const flights = new Flights();
+  const flights = new InFlightMessages();
   idOf(flights, 4, 2);
   const id = idOf(flights, 5, 2);
-  assert.equal(idOf(new Flights(), 5, 2), id);
+  assert.equal(idOf(new InFlightMessages(), 5, 2), id);
   assert.equal(idOf(flights, 5 + 0x8000, 2), 0);
 });
 
 test('parked identifiers are forgotten when there are too many, or the session was elsewhere', () => {
-  const parked = new ParkedFlights();
+  const parked = new ParkedMessages();
   for (let n = 0; n < 20_000; n++) {
-    const flights = new Flights();
+    const flights = new InFlightMessages();
     idOf(flights, 1, 1);
     parked.park(`s${n}`, 3, flights);
   }

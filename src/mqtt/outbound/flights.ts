@@ -7,18 +7,18 @@
  */
 
 import type { Message } from '../message/message.ts';
-import type { Tap } from './taps.ts';
+import type { MqttSubscription } from './taps.ts';
 
 const idMax = 0xffff;
 const computedFrom = 0x8000;
 
-export class Flight {
+export class InFlightMessage {
   /** `received`: PUBREC has come. `absent`: it was sent on an earlier connection and is expected from its consumer. */
   state: 'waiting' | 'sent' | 'received' | 'absent' | 'done' = 'waiting';
   /** Empty for what no consumer delivers: QoS 0 and retained messages. */
   readonly consumer: string;
   readonly sequence: number;
-  tap: Tap | undefined = undefined;
+  subscription: MqttSubscription | undefined = undefined;
   /** Of its tap, while it is absent. */
   sid = '';
   ackSubject = '';
@@ -37,35 +37,35 @@ export class Flight {
   }
 }
 
-export class Flights {
-  readonly byId = new Map<number, Flight>();
-  private readonly byConsumer = new Map<string, Map<number, Flight>>();
+export class InFlightMessages {
+  readonly byId = new Map<number, InFlightMessage>();
+  private readonly byConsumer = new Map<string, Map<number, InFlightMessage>>();
   private lastId = 0;
 
   get isUnused(): boolean {
     return this.lastId === 0 && this.byId.size === 0;
   }
 
-  find(consumer: string, sequence: number): Flight | undefined {
+  find(consumer: string, sequence: number): InFlightMessage | undefined {
     return this.byConsumer.get(consumer)?.get(sequence);
   }
 
-  of(consumer: string): Flight[] {
+  of(consumer: string): InFlightMessage[] {
     return [...(this.byConsumer.get(consumer)?.values() ?? [])];
   }
 
-  add(consumer: string, sequence: number): Flight {
-    const flight = new Flight(consumer, sequence);
+  add(consumer: string, sequence: number): InFlightMessage {
+    const inFlight = new InFlightMessage(consumer, sequence);
     const known = this.byConsumer.get(consumer);
-    if (known === undefined) this.byConsumer.set(consumer, new Map([[sequence, flight]]));
-    else known.set(sequence, flight);
-    return flight;
+    if (known === undefined) this.byConsumer.set(consumer, new Map([[sequence, inFlight]]));
+    else known.set(sequence, inFlight);
+    return inFlight;
   }
 
-  remove(flight: Flight): void {
-    flight.state = 'done';
-    this.byId.delete(flight.packetId);
-    this.byConsumer.get(flight.consumer)?.delete(flight.sequence);
+  remove(inFlight: InFlightMessage): void {
+    inFlight.state = 'done';
+    this.byId.delete(inFlight.packetId);
+    this.byConsumer.get(inFlight.consumer)?.delete(inFlight.sequence);
   }
 
   /** It delivers to this session no more. */
@@ -74,18 +74,22 @@ export class Flights {
   }
 
   /** Gives the flight an identifier unless it has one. False: it has to wait for one. `taken` are in use elsewhere. */
-  identify(flight: Flight, lasts: boolean, taken: ReadonlyMap<number, unknown>): boolean {
-    if (flight.packetId !== 0) return true;
-    const isComputed = lasts && flight.qos === 2 && flight.consumer !== '';
+  identify(
+    inFlight: InFlightMessage,
+    lasts: boolean,
+    taken: ReadonlyMap<number, unknown>,
+  ): boolean {
+    if (inFlight.packetId !== 0) return true;
+    const isComputed = lasts && inFlight.qos === 2 && inFlight.consumer !== '';
     for (let tries = isComputed ? 1 : idMax; tries > 0; tries--) {
-      const id = isComputed ? computedId(flight) : (this.lastId = (this.lastId % idMax) + 1);
+      const id = isComputed ? computedId(inFlight) : (this.lastId = (this.lastId % idMax) + 1);
       const holder = this.byId.get(id);
       if ((holder !== undefined && holder.state !== 'absent') || (taken.size > 0 && taken.has(id)))
         continue;
       // Its consumer has not brought it back in all this time.
       if (holder !== undefined) this.remove(holder);
-      flight.packetId = id;
-      this.byId.set(id, flight);
+      inFlight.packetId = id;
+      this.byId.set(id, inFlight);
       return true;
     }
     return false;
@@ -94,20 +98,21 @@ export class Flights {
   /** The connection has ended: only what has an identifier stays. Returns about the bytes that this takes. */
   park(): number {
     let weight = 1024;
-    for (const flights of this.byConsumer.values()) {
-      for (const flight of flights.values()) if (flight.packetId === 0) this.remove(flight);
+    for (const inFlightMessages of this.byConsumer.values()) {
+      for (const inFlight of inFlightMessages.values())
+        if (inFlight.packetId === 0) this.remove(inFlight);
     }
-    for (const flight of this.byId.values()) {
-      const message = flight.consumer === '' ? flight.message : undefined;
-      flight.sid = flight.tap?.part.sid ?? flight.sid;
-      Object.assign(flight, { state: 'absent', isOpen: false, tap: undefined, message });
+    for (const inFlight of this.byId.values()) {
+      const message = inFlight.consumer === '' ? inFlight.message : undefined;
+      inFlight.sid = inFlight.subscription?.part.sid ?? inFlight.sid;
+      Object.assign(inFlight, { state: 'absent', isOpen: false, subscription: undefined, message });
       weight += message?.weight ?? 256;
     }
     return weight;
   }
 }
 
-function computedId({ consumer, sequence }: Flight): number {
+function computedId({ consumer, sequence }: InFlightMessage): number {
   let offset = 0;
   for (let i = 0; i < consumer.length; i++)
     offset = (offset * 31 + consumer.charCodeAt(i)) % computedFrom;

@@ -1,4 +1,4 @@
-import { Flights } from './flights.ts';
+import { InFlightMessages } from './flights.ts';
 
 const weightMax = 16 * 1024 * 1024;
 
@@ -6,19 +6,19 @@ const weightMax = 16 * 1024 * 1024;
  * The packet identifiers of sessions whose clients may come back to this server. Beyond the limit the oldest are
  * forgotten: their messages come again from the consumers, those of QoS 1 under other identifiers.
  */
-export class ParkedFlights {
+export class ParkedMessages {
   private readonly parked = new Map<
     string,
-    { flights: Flights; sequence: number; weight: number }
+    { inFlightMessages: InFlightMessages; sequence: number; weight: number }
   >();
   private weight = 0;
 
   /** `sequence` is that of the session's record. */
-  park(hash: string, sequence: number, flights: Flights): void {
-    if (flights.isUnused) return;
-    const weight = flights.park();
+  park(hash: string, sequence: number, inFlightMessages: InFlightMessages): void {
+    if (inFlightMessages.isUnused) return;
+    const weight = inFlightMessages.park();
     this.forget(hash);
-    this.parked.set(hash, { flights, sequence, weight });
+    this.parked.set(hash, { inFlightMessages, sequence, weight });
     this.weight += weight;
     for (const oldest of this.parked.keys()) {
       if (this.weight <= weightMax) break;
@@ -27,10 +27,10 @@ export class ParkedFlights {
   }
 
   /** New ones if the record has changed: the session was elsewhere meanwhile. */
-  take(hash: string, sequence: number): Flights {
+  take(hash: string, sequence: number): InFlightMessages {
     const found = this.parked.get(hash);
     this.forget(hash);
-    return found?.sequence === sequence ? found.flights : new Flights();
+    return found?.sequence === sequence ? found.inFlightMessages : new InFlightMessages();
   }
 
   private forget(hash: string): void {

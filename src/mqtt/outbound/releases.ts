@@ -12,35 +12,35 @@ import { nothing } from '../message/msg-writer.ts';
 import { afterDelivery } from '../mqtt-host.ts';
 import { prefixes } from '../stored/names.ts';
 import { packetTypes, reasons } from '../wire/codes.ts';
-import type { Flight } from './flights.ts';
-import type { Taps } from './taps.ts';
+import type { InFlightMessage } from './flights.ts';
+import type { MqttSubscriptions } from './taps.ts';
 import type { Window } from './window.ts';
 
 const ack = new AckSubject();
 
 export class Releases {
   private readonly window: Window;
-  private readonly taps: Taps;
+  private readonly subscriptions: MqttSubscriptions;
   private readonly hash: string;
   /** PUBRELs leave in the order of their marks. */
   private last: Promise<unknown> | undefined;
 
-  constructor(window: Window, taps: Taps, hash: string) {
+  constructor(window: Window, subscriptions: MqttSubscriptions, hash: string) {
     this.window = window;
-    this.taps = taps;
+    this.subscriptions = subscriptions;
     this.hash = hash;
   }
 
   processPubRec(packetId: number, reason: number): void {
     const { window } = this;
-    const { channel, flights } = window.parts;
-    const flight = flights.byId.get(packetId);
+    const { channel, inFlightMessages } = window.parts;
+    const inFlight = inFlightMessages.byId.get(packetId);
     const release = window.releases.get(packetId);
-    if (release !== undefined || flight?.state === 'received') {
+    if (release !== undefined || inFlight?.state === 'received') {
       if (release?.isSent) sendAck(channel, packetTypes.pubrel, packetId);
     } else if (reason >= reasons.unspecified) {
-      if (flight !== undefined) window.acknowledge(flight);
-    } else if (flight?.qos === 2) this.mark(flight);
+      if (inFlight !== undefined) window.acknowledge(inFlight);
+    } else if (inFlight?.qos === 2) this.mark(inFlight);
     else sendAck(channel, packetTypes.pubrel, packetId, reasons.unknownPacketId);
   }
 
@@ -50,7 +50,7 @@ export class Releases {
     if (!release?.isSent) return;
     window.releases.delete(packetId);
     window.parts.js.tell(release.ackSubject);
-    if (release.flight !== undefined) window.end(release.flight);
+    if (release.inFlight !== undefined) window.end(release.inFlight);
     window.advance();
   }
 
@@ -65,11 +65,11 @@ export class Releases {
     afterDelivery(() => this.onMark(header, ackSubject, sequence));
   }
 
-  private mark(flight: Flight): void {
+  private mark(inFlight: InFlightMessage): void {
     const { js, channel } = this.window.parts;
-    const { packetId, ackSubject } = flight;
-    flight.state = 'received';
-    this.window.forgetMessage(flight);
+    const { packetId, ackSubject } = inFlight;
+    inFlight.state = 'received';
+    this.window.forgetMessage(inFlight);
     const lines =
       line('Nmqtt-PubRel', packetId) + (ackSubject === '' ? '' : line('Nmqtt-Ack', ackSubject));
     js.put(prefixes.releases + this.hash, lines, nothing).catch((error: unknown) =>
@@ -95,21 +95,21 @@ export class Releases {
     mark: { ackSubject: string; sequence: number },
     messageAck: string,
   ): void {
-    const { js, channel, flights, lasts } = this.window.parts;
-    const named = this.flightOf(messageAck);
-    const holder = flights.byId.get(packetId);
-    const flight = named ?? (holder?.state === 'received' ? holder : undefined);
-    const release = { ...mark, flight, isSent: false };
+    const { js, channel, inFlightMessages, lasts } = this.window.parts;
+    const named = this.inFlightOf(messageAck);
+    const holder = inFlightMessages.byId.get(packetId);
+    const inFlight = named ?? (holder?.state === 'received' ? holder : undefined);
+    const release = { ...mark, inFlight, isSent: false };
     this.window.releases.set(packetId, release);
-    if (flight !== undefined) flight.state = 'received';
+    if (inFlight !== undefined) inFlight.state = 'received';
     const waits = named !== undefined && lasts;
-    if (!waits && flight?.ackSubject) js.tell(flight.ackSubject);
+    if (!waits && inFlight?.ackSubject) js.tell(inFlight.ackSubject);
     const send = (): void => {
       release.isSent = true;
       sendAck(channel, packetTypes.pubrel, packetId);
     };
     const onFailure = (error: unknown): void =>
-      this.flightOf(messageAck) === undefined ? send() : channel.fail(error);
+      this.inFlightOf(messageAck) === undefined ? send() : channel.fail(error);
     this.last = Promise.all([waits ? js.acknowledge(messageAck) : undefined, this.last]).then(
       send,
       onFailure,
@@ -117,7 +117,7 @@ export class Releases {
   }
 
   /** Of a consumer that the session still has. It is made if need be, so that a redelivery goes no further. */
-  private flightOf(ackSubject: string): Flight | undefined {
+  private inFlightOf(ackSubject: string): InFlightMessage | undefined {
     const bytes = Buffer.from(ackSubject, 'latin1');
     if (
       !ackSubject.startsWith('$JS.ACK.') ||
@@ -127,10 +127,13 @@ export class Releases {
       return undefined;
     const tokens = ackSubject.split('.');
     const consumer = tokens[tokens.length === 9 ? 3 : 5]!;
-    const { flights } = this.window.parts;
-    const known = flights.find(consumer, ack.sequence);
-    if (known !== undefined || ![...this.taps.all()].some((tap) => tap.consumer === consumer))
+    const { inFlightMessages } = this.window.parts;
+    const known = inFlightMessages.find(consumer, ack.sequence);
+    if (
+      known !== undefined ||
+      ![...this.subscriptions.all()].some((subscription) => subscription.consumer === consumer)
+    )
       return known;
-    return Object.assign(flights.add(consumer, ack.sequence), { ackSubject });
+    return Object.assign(inFlightMessages.add(consumer, ack.sequence), { ackSubject });
   }
 }

@@ -7,14 +7,14 @@ import { pause } from '../mqtt-host.ts';
 import type { Retained } from '../stored/retained.ts';
 import { Span } from '../wire/span.ts';
 import type { Receiver } from './receiver.ts';
-import type { Tap } from './taps.ts';
+import type { MqttSubscription } from './taps.ts';
 
 const lookAgainMs = 5;
 
 export class Replay {
   private readonly receiver: Receiver;
   private readonly retained: Retained;
-  private readonly due = new Set<Tap>();
+  private readonly due = new Set<MqttSubscription>();
   private isRunning = false;
 
   constructor(receiver: Receiver, retained: Retained) {
@@ -23,8 +23,8 @@ export class Replay {
   }
 
   /** Resolves when all is sent, or the client has to read and acknowledge first. */
-  send(taps: readonly Tap[]): Promise<void> {
-    for (const tap of taps) this.due.add(tap);
+  send(subscriptions: readonly MqttSubscription[]): Promise<void> {
+    for (const subscription of subscriptions) this.due.add(subscription);
     if (this.isRunning) return Promise.resolve();
     return new Promise((resolve) => {
       this.run(resolve).then(resolve, (error: unknown) =>
@@ -35,28 +35,31 @@ export class Replay {
 
   private async run(onWaiting: () => void): Promise<void> {
     this.isRunning = true;
-    for (const tap of this.due) {
-      this.due.delete(tap);
-      await this.sendTo(tap, onWaiting);
+    for (const subscription of this.due) {
+      this.due.delete(subscription);
+      await this.sendTo(subscription, onWaiting);
       if (this.receiver.window.parts.channel.connection.closed) return;
-      this.receiver.window.open(tap);
+      this.receiver.window.open(subscription);
     }
     this.isRunning = false;
   }
 
-  private async sendTo(tap: Tap, onWaiting: () => void): Promise<void> {
+  private async sendTo(subscription: MqttSubscription, onWaiting: () => void): Promise<void> {
     const { window } = this.receiver;
     const { connection, host } = window.parts.channel;
-    const wants = (subject: string): boolean => tap.wants(Span.of(subject));
-    for await (const { message } of this.retained.matching(tap.part.subject, wants)) {
-      while (window.isBusy && !connection.closed && !tap.closed) {
+    const wants = (subject: string): boolean => subscription.wants(Span.of(subject));
+    for await (const { message } of this.retained.matching(subscription.part.subject, wants)) {
+      while (window.isBusy && !connection.closed && !subscription.closed) {
         onWaiting();
         await pause(host, lookAgainMs);
       }
-      if (connection.closed || tap.closed) return;
-      if (Math.min(message.qos, tap.filter.qos) === 2 && host.options.mqtt.rejectQoS2Publish)
+      if (connection.closed || subscription.closed) return;
+      if (
+        Math.min(message.qos, subscription.filter.qos) === 2 &&
+        host.options.mqtt.rejectQoS2Publish
+      )
         continue;
-      this.receiver.deliverRetained(tap, message);
+      this.receiver.deliverRetained(subscription, message);
     }
   }
 }

@@ -8,20 +8,20 @@ import { Subscription, type SubscriptionFilter } from '../../subject/subscriptio
 import type { Filter, FilterPart } from '../session/filter.ts';
 import type { ConsumerConfig } from '../session/record.ts';
 import type { Span } from '../wire/span.ts';
-import type { Flight } from './flights.ts';
+import type { InFlightMessage } from './flights.ts';
 
 const everything: SubscriptionFilter = { denies: () => true, deniesBytes: () => true };
 const dollar = 0x24;
 
 /** One part of a filter. */
-export class Tap {
+export class MqttSubscription {
   filter: Filter;
   readonly part: FilterPart;
   /** Its name; empty without one. */
   consumer = '';
   deliverSubject = '';
   /** What has come before SUBACK and the retained messages are out. */
-  held: Flight[] | null = null;
+  held: InFlightMessage[] | null = null;
   closed = false;
   private denied: SubscriptionFilter | undefined;
   /** A filter that begins with a wildcard matches no topic that begins with `$`. */
@@ -33,7 +33,7 @@ export class Tap {
     this.skipsDollar = /^[*>](?:\.|$)/.test(part.subject);
   }
 
-  usePermissions({ permissions }: Connection): void {
+  setPermissions({ permissions }: Connection): void {
     const { subject, group } = this.part;
     this.denied = clientMaySubscribe(permissions, subject, group)
       ? permissions?.denyFilterFor(subject, group)
@@ -46,53 +46,53 @@ export class Tap {
   }
 }
 
-export class Taps {
+export class MqttSubscriptions {
   private readonly connection: Connection;
   private readonly subscriptions: ClientSubscriptions;
   /** By the sids of both their subscriptions. */
-  private readonly bySid = new Map<string, Tap>();
+  private readonly bySid = new Map<string, MqttSubscription>();
 
   constructor(connection: Connection) {
     this.connection = connection;
     this.subscriptions = new ClientSubscriptions(connection);
   }
 
-  find(sid: string): Tap | undefined {
+  find(sid: string): MqttSubscription | undefined {
     return this.bySid.get(sid);
   }
 
-  all(): Set<Tap> {
+  all(): Set<MqttSubscription> {
     return new Set(this.bySid.values());
   }
 
   /** Opens it, or gives it the options of `filter`. */
-  open(filter: Filter, part: FilterPart): Tap {
-    const tap = this.bySid.get(part.sid) ?? new Tap(filter, part);
-    tap.filter = filter;
-    tap.usePermissions(this.connection);
-    this.bySid.set(part.sid, tap);
+  open(filter: Filter, part: FilterPart): MqttSubscription {
+    const subscription = this.bySid.get(part.sid) ?? new MqttSubscription(filter, part);
+    subscription.filter = filter;
+    subscription.setPermissions(this.connection);
+    this.bySid.set(part.sid, subscription);
     const sub = this.listen(part.subject, part.group, part.sid);
     if (sub !== undefined) addShadows(this.connection.account, sub);
-    return tap;
+    return subscription;
   }
 
-  attach(tap: Tap, { durable_name, deliver_subject }: ConsumerConfig): void {
-    tap.consumer = durable_name;
-    tap.deliverSubject = deliver_subject;
-    this.bySid.set(deliver_subject, tap);
-    this.listen(deliver_subject, tap.part.group, deliver_subject);
+  attach(subscription: MqttSubscription, { durable_name, deliver_subject }: ConsumerConfig): void {
+    subscription.consumer = durable_name;
+    subscription.deliverSubject = deliver_subject;
+    this.bySid.set(deliver_subject, subscription);
+    this.listen(deliver_subject, subscription.part.group, deliver_subject);
   }
 
-  detach(tap: Tap): void {
-    this.unlisten(tap.deliverSubject);
-    tap.consumer = '';
-    tap.deliverSubject = '';
+  detach(subscription: MqttSubscription): void {
+    this.unlisten(subscription.deliverSubject);
+    subscription.consumer = '';
+    subscription.deliverSubject = '';
   }
 
-  close(tap: Tap): void {
-    tap.closed = true;
-    this.detach(tap);
-    this.unlisten(tap.part.sid);
+  close(subscription: MqttSubscription): void {
+    subscription.closed = true;
+    this.detach(subscription);
+    this.unlisten(subscription.part.sid);
   }
 
   closeAll(): void {

@@ -16,9 +16,9 @@ import type { JsClient } from '../stored/js-client.ts';
 import { prefixes, streams } from '../stored/names.ts';
 import type { Properties } from '../wire/properties.ts';
 import { Span } from '../wire/span.ts';
-import type { Flight, Flights } from './flights.ts';
+import type { InFlightMessage, InFlightMessages } from './flights.ts';
 import { PublishWriter } from './publish-writer.ts';
-import type { Tap } from './taps.ts';
+import type { MqttSubscription } from './taps.ts';
 
 const keptBytesMax = 4 * 1024 * 1024;
 const nak = Span.of('-NAK');
@@ -26,7 +26,7 @@ const nak = Span.of('-NAK');
 export interface WindowParts {
   readonly channel: Channel;
   readonly js: JsClient;
-  readonly flights: Flights;
+  readonly inFlightMessages: InFlightMessages;
   /** The properties of CONNECT. */
   readonly limits: Readonly<Properties>;
   /** The session outlives its connection. */
@@ -39,9 +39,9 @@ export class Window {
   /** Packet identifiers between PUBREL and PUBCOMP; releases.ts keeps them. */
   readonly releases = new Map<
     number,
-    { ackSubject: string; sequence: number; flight: Flight | undefined; isSent: boolean }
+    { ackSubject: string; sequence: number; inFlight: InFlightMessage | undefined; isSent: boolean }
   >();
-  private waiting: Flight[] = [];
+  private waiting: InFlightMessage[] = [];
   /** Of `waiting`: the first that still waits. */
   private head = 0;
   /** Sent, and not acknowledged. */
@@ -61,130 +61,132 @@ export class Window {
   }
 
   /** Sends the message, or keeps a copy. */
-  offer(flight: Flight, message: Message): void {
-    flight.state = 'waiting';
-    const isNext = flight.qos === 0 || (this.head === this.waiting.length && this.makeWay(flight));
-    if (!isNext || (flight.consumer === '' && flight.qos > 0)) this.keep(flight, message);
-    if (isNext) this.send(flight, message);
-    else this.waiting.push(flight);
+  offer(inFlight: InFlightMessage, message: Message): void {
+    inFlight.state = 'waiting';
+    const isNext =
+      inFlight.qos === 0 || (this.head === this.waiting.length && this.makeWay(inFlight));
+    if (!isNext || (inFlight.consumer === '' && inFlight.qos > 0)) this.keep(inFlight, message);
+    if (isNext) this.send(inFlight, message);
+    else this.waiting.push(inFlight);
   }
 
   /** Until `open`. */
-  holdBack(held: Flight[], flight: Flight, message: Message): void {
+  holdBack(held: InFlightMessage[], inFlight: InFlightMessage, message: Message): void {
     const { connection } = this.parts.channel;
-    flight.state = 'waiting';
-    this.keep(flight, message);
-    held.push(flight);
+    inFlight.state = 'waiting';
+    this.keep(inFlight, message);
+    held.push(inFlight);
     if (this.keptBytes > keptBytesMax + connection.outbound.maxPending)
       connection.onPendingExceeded(this.keptBytes);
   }
 
   /** What was held back for the tap goes on. */
-  open(tap: Tap): void {
-    const held = tap.held ?? [];
-    tap.held = null;
-    for (const flight of held) {
-      if (flight.consumer === '') this.send(flight, flight.message);
-      else this.waiting.push(flight);
+  open(subscription: MqttSubscription): void {
+    const held = subscription.held ?? [];
+    subscription.held = null;
+    for (const inFlight of held) {
+      if (inFlight.consumer === '') this.send(inFlight, inFlight.message);
+      else this.waiting.push(inFlight);
     }
     this.advance();
   }
 
   /** Writes the packet; for one that was sent, again. False: the client is not to have it. */
-  write(flight: Flight, message: Message): boolean {
-    const { tap, qos, retain, isRepeat, packetId } = flight;
-    if (tap !== undefined && (tap.closed || !tap.wants(message.subject))) return false;
+  write(inFlight: InFlightMessage, message: Message): boolean {
+    const { subscription, qos, retain, isRepeat, packetId } = inFlight;
+    if (subscription !== undefined && (subscription.closed || !subscription.wants(message.subject)))
+      return false;
     const flags = (isRepeat && qos > 0 ? 8 : 0) | (qos << 1) | (retain ? 1 : 0);
     return this.writer.write(
       message,
       flags,
       qos === 0 ? 0 : packetId,
-      tap?.filter.subscriptionId ?? 0,
+      subscription?.filter.subscriptionId ?? 0,
     );
   }
 
   /** The client has it. Not in the middle of a delivery. */
-  acknowledge(flight: Flight): void {
-    this.end(flight);
-    if (flight.ackSubject !== '') this.parts.js.acks.send(flight.consumer, flight.ackSubject);
+  acknowledge(inFlight: InFlightMessage): void {
+    this.end(inFlight);
+    if (inFlight.ackSubject !== '') this.parts.js.acks.send(inFlight.consumer, inFlight.ackSubject);
     this.advance();
   }
 
   /** It is done with, without the client. `forOthers`: another member of its shared subscription is to get it. */
-  drop(flight: Flight, forOthers = false): void {
+  drop(inFlight: InFlightMessage, forOthers = false): void {
     const { js } = this.parts;
-    this.end(flight);
-    if (flight.ackSubject !== '')
-      afterDelivery(() => js.tell(flight.ackSubject, forOthers ? nak : nothing));
+    this.end(inFlight);
+    if (inFlight.ackSubject !== '')
+      afterDelivery(() => js.tell(inFlight.ackSubject, forOthers ? nak : nothing));
   }
 
   /** Frees its place and its identifier; JetStream is not told. */
-  end(flight: Flight): void {
-    if (flight.state === 'done') return;
-    if (flight.isOpen) this.openCount--;
-    this.forgetMessage(flight);
-    this.parts.flights.remove(flight);
+  end(inFlight: InFlightMessage): void {
+    if (inFlight.state === 'done') return;
+    if (inFlight.isOpen) this.openCount--;
+    this.forgetMessage(inFlight);
+    this.parts.inFlightMessages.remove(inFlight);
   }
 
-  forgetMessage(flight: Flight): void {
-    this.keptBytes -= flight.message?.weight ?? 0;
-    flight.message = undefined;
+  forgetMessage(inFlight: InFlightMessage): void {
+    this.keptBytes -= inFlight.message?.weight ?? 0;
+    inFlight.message = undefined;
   }
 
   /** Sends what waits, as far as there is room. */
   advance(): void {
     const { outbound } = this.parts.channel.connection;
     while (this.head < this.waiting.length && !this.isLoading && !outbound.closed) {
-      const flight = this.waiting[this.head]!;
-      if (flight.state !== 'waiting') this.head++;
-      else if (!this.makeWay(flight)) break;
-      else if (flight.message === undefined)
-        this.load(flight).catch((error) => this.parts.channel.fail(error));
-      else this.send(flight, flight.message);
+      const inFlight = this.waiting[this.head]!;
+      if (inFlight.state !== 'waiting') this.head++;
+      else if (!this.makeWay(inFlight)) break;
+      else if (inFlight.message === undefined)
+        this.load(inFlight).catch((error) => this.parts.channel.fail(error));
+      else this.send(inFlight, inFlight.message);
     }
     if (this.head * 2 <= this.waiting.length) return;
     this.waiting = this.waiting.slice(this.head);
     this.head = 0;
   }
 
-  private makeWay(flight: Flight): boolean {
-    const { channel, limits, flights, lasts } = this.parts;
+  private makeWay(inFlight: InFlightMessage): boolean {
+    const { channel, limits, inFlightMessages, lasts } = this.parts;
     const size = Math.min(limits.receiveMaximum ?? 0xffff, maxAckPending(channel.host.options));
     return (
       this.openCount < size &&
       !channel.connection.outbound.crowded &&
-      flights.identify(flight, lasts, this.releases)
+      inFlightMessages.identify(inFlight, lasts, this.releases)
     );
   }
 
-  private keep(flight: Flight, message: Message): void {
-    if (flight.consumer !== '' && this.keptBytes > keptBytesMax) return;
-    flight.message = message.copy();
+  private keep(inFlight: InFlightMessage, message: Message): void {
+    if (inFlight.consumer !== '' && this.keptBytes > keptBytesMax) return;
+    inFlight.message = message.copy();
     this.keptBytes += message.weight;
   }
 
-  private send(flight: Flight, message: Message | undefined): void {
-    if (message === undefined || !this.write(flight, message) || flight.qos === 0) {
-      this.drop(flight);
+  private send(inFlight: InFlightMessage, message: Message | undefined): void {
+    if (message === undefined || !this.write(inFlight, message) || inFlight.qos === 0) {
+      this.drop(inFlight);
       return;
     }
-    flight.state = 'sent';
-    flight.isOpen = true;
+    inFlight.state = 'sent';
+    inFlight.isOpen = true;
     this.openCount++;
-    if (flight.consumer !== '') this.forgetMessage(flight);
+    if (inFlight.consumer !== '') this.forgetMessage(inFlight);
   }
 
-  private async load(flight: Flight): Promise<void> {
+  private async load(inFlight: InFlightMessage): Promise<void> {
     const { js, channel } = this.parts;
     this.isLoading = true;
     await workTurns(js.host.scheduler).next();
-    const found = await js.load(streams.messages, { seq: flight.sequence });
+    const found = await js.load(streams.messages, { seq: inFlight.sequence });
     this.isLoading = false;
     if (channel.connection.closed) return;
     const message =
       found &&
       storedMessage(found.subject.slice(prefixes.messages.length), found.lines, found.payload);
-    if (flight.state === 'waiting') this.send(flight, message);
+    if (inFlight.state === 'waiting') this.send(inFlight, message);
     this.advance();
   }
 }

@@ -9,7 +9,7 @@
 
 import { countOf, type Json } from '../../base/foreign-json.ts';
 import { utf8FromLatin1 } from '../../base/go-json.ts';
-import { inLanes } from '../../base/in-lanes.ts';
+import { mapConcurrently } from '../../base/in-lanes.ts';
 import { nameHash } from '../../base/name-hash.ts';
 import { nothing } from '../message/msg-writer.ts';
 import { maxAckPending, pause } from '../mqtt-host.ts';
@@ -88,7 +88,7 @@ export class SessionConsumers {
   async deleteAll({ filters, consumers, releases, hash }: SessionRecord): Promise<void> {
     const shared = [...filters.values()].filter(({ group }) => group !== '').flatMap(partsOf);
     for (const part of shared) await this.leaveShare(part, hash);
-    await inLanes([...consumers.values(), releases], requestsAtOnce, (config) =>
+    await mapConcurrently([...consumers.values(), releases], requestsAtOnce, (config) =>
       this.delete(config),
     );
   }
@@ -98,7 +98,7 @@ export class SessionConsumers {
     const { filters, consumers, hash } = record;
     for (const filter of filters.values())
       await this.make(record, filter, this.plan(record, filter));
-    await inLanes([...consumers], requestsAtOnce, async ([sid, config]) => {
+    await mapConcurrently([...consumers], requestsAtOnce, async ([sid, config]) => {
       consumers.set(sid, await this.restart(config, hash, this.inbox()));
     });
     if (record.releases === undefined) return;

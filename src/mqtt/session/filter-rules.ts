@@ -88,7 +88,7 @@ export class FilterRules {
     );
   }
 
-  hasRoom(filter: Filter, before: Filter | undefined): boolean {
+  hasCapacity(filter: Filter, before: Filter | undefined): boolean {
     const limit = this.exceeded(filter, before);
     if (limit !== undefined)
       this.channel.connection.logError(

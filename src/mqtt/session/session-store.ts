@@ -25,7 +25,7 @@ export class SessionStore {
   readonly js: JsClient;
   readonly consumers: SessionConsumers;
   private readonly router: Router;
-  private readonly lanes = new Map<string, Promise<void>>();
+  private readonly queues = new Map<string, Promise<void>>();
   private readonly working = new FewAtATime(workingMax);
 
   constructor(js: JsClient, router: Router) {
@@ -34,18 +34,18 @@ export class SessionStore {
     this.consumers = new SessionConsumers(js);
   }
 
-  inLane<T>(hash: string, work: () => Promise<T>): Promise<T> {
-    const result = Promise.resolve(this.lanes.get(hash)).then(() => this.working.run(work));
+  inOrder<T>(hash: string, work: () => Promise<T>): Promise<T> {
+    const result = Promise.resolve(this.queues.get(hash)).then(() => this.working.run(work));
     const leave = (): void => {
-      if (this.lanes.get(hash) === last) this.lanes.delete(hash);
+      if (this.queues.get(hash) === last) this.queues.delete(hash);
     };
     const last = result.then(leave, leave);
-    this.lanes.set(hash, last);
+    this.queues.set(hash, last);
     return result;
   }
 
   async settled(): Promise<void> {
-    await Promise.all(this.lanes.values());
+    await Promise.all(this.queues.values());
   }
 
   /** Undefined: there is none. What cannot be read is an empty, clean session. Refuses the record of another id. */

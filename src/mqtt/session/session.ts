@@ -40,7 +40,7 @@ export class Session {
     resumed: number,
   ) {
     const { js, parked, sessions, retained } = account;
-    const flights = parked.take(record.hash, resumed);
+    const inFlightMessages = parked.take(record.hash, resumed);
     this.channel = channel;
     this.account = account;
     this.record = record;
@@ -48,7 +48,13 @@ export class Session {
     this.publisher = new Publisher(channel, account, record.id);
     this.publisher.held.mayHaveMore = resumed > 0;
     this.receiver = new Receiver(
-      { channel, js, flights, limits: connect.properties, lasts: record.expirySeconds > 0 },
+      {
+        channel,
+        js,
+        inFlightMessages,
+        limits: connect.properties,
+        lasts: record.expirySeconds > 0,
+      },
       record.hash,
       account.router,
     );
@@ -92,14 +98,14 @@ export class Session {
     const { account, record, publisher, receiver } = this;
     receiver.giveBackShared();
 
-    await publisher.answers.settled();
+    await publisher.responses.settled();
     if (evicted) return;
     const isUnchanged =
       record.expirySeconds === never && this.expirySeconds === never && record.will === undefined;
     record.expirySeconds = this.expirySeconds;
     if (!isUnchanged) await account.sessions.leave(record, !publisher.held.isEmpty);
     if (record.expirySeconds > 0)
-      account.parked.park(record.hash, record.sequence, receiver.window.parts.flights);
+      account.parked.park(record.hash, record.sequence, receiver.window.parts.inFlightMessages);
   }
 
   /** In the lane, before `end`. */
@@ -159,11 +165,11 @@ export class Session {
         requests.map(({ text, options }) => [text, ` QoS=${options.qos}`]),
       );
     if (requests.some(({ options }) => options.noLocal)) this.publisher.markAs(hash);
-    const subscribing = this.account.sessions.store.inLane(hash, () =>
+    const subscribing = this.account.sessions.store.inOrder(hash, () =>
       this.subscriptions.subscribe(requests),
     );
     this.receiver.subscribing = subscribing;
-    const { codes, taps } = await subscribing;
+    const { codes, subscriptions } = await subscribing;
     this.receiver.subscribing = undefined;
     if (connection.closed) return;
     this.sendCodes(
@@ -171,8 +177,11 @@ export class Session {
       packetId,
       v5 ? codes : codes.map((code) => Math.min(code, reasons.unspecified)),
     );
-    for (const [tap, replays] of taps) if (!replays) this.receiver.window.open(tap);
-    await this.replay.send([...taps.keys()].filter((tap) => taps.get(tap)));
+    for (const [subscription, replays] of subscriptions)
+      if (!replays) this.receiver.window.open(subscription);
+    await this.replay.send(
+      [...subscriptions.keys()].filter((subscription) => subscriptions.get(subscription)),
+    );
   }
 
   private async unsubscribe(packetId: number, texts: string[]): Promise<void> {
@@ -183,7 +192,7 @@ export class Session {
         packetId,
         texts.map((text) => [text, '']),
       );
-    const codes = await this.account.sessions.store.inLane(this.record.hash, () =>
+    const codes = await this.account.sessions.store.inOrder(this.record.hash, () =>
       this.subscriptions.unsubscribe(texts),
     );
     this.sendCodes(packetTypes.unsuback, packetId, v5 ? codes : []);

@@ -117,7 +117,7 @@ export class Sessions {
     const tenant = this.tenants.get(hash);
     if (tenant === undefined) return;
     // In the lane, where the sequence of its own record is known.
-    void this.store.inLane(hash, async () => {
+    void this.store.inOrder(hash, async () => {
       if (sequence >= tenant.record.sequence && !tenant.connection.closed) this.evict(tenant);
     });
   }

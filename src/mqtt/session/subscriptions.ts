@@ -9,7 +9,7 @@ import { quoteSubject } from '../../client/quote-subject.ts';
 import type { Channel } from '../channel.ts';
 import { subjectBytesMax } from '../mqtt-host.ts';
 import type { Receiver } from '../outbound/receiver.ts';
-import type { Tap } from '../outbound/taps.ts';
+import type { MqttSubscription } from '../outbound/taps.ts';
 import { JsError } from '../stored/js-error.ts';
 import { reasons } from '../wire/codes.ts';
 import type { FilterRequest } from '../wire/subscribe.ts';
@@ -33,7 +33,7 @@ interface Change {
 export interface Subscribed {
   readonly codes: number[];
   /** They hold back what arrives, until they are opened; true: after the retained messages. */
-  readonly taps: Map<Tap, boolean>;
+  readonly subscriptions: Map<MqttSubscription, boolean>;
 }
 
 export class Subscriptions {
@@ -73,10 +73,13 @@ export class Subscriptions {
         .map(({ filter }) => filter),
     );
     for (const change of changes) await this.make(change);
-    const taps = new Map<Tap, boolean>();
+    const subscriptions = new Map<MqttSubscription, boolean>();
     for (const { filter, replays, code } of changes) {
-      for (const tap of this.follow(filter))
-        taps.set(tap, taps.get(tap) || (replays && code < reasons.unspecified));
+      for (const subscription of this.follow(filter))
+        subscriptions.set(
+          subscription,
+          subscriptions.get(subscription) || (replays && code < reasons.unspecified),
+        );
     }
     await this.trim(
       changes.flatMap(({ filter, before, code }) => {
@@ -88,7 +91,7 @@ export class Subscriptions {
     );
     return {
       codes: results.map((result) => (typeof result === 'number' ? result : result.code)),
-      taps,
+      subscriptions,
     };
   }
 
@@ -119,7 +122,7 @@ export class Subscriptions {
     const filter = { ...name, ...options, qos: this.rules.granted(options.qos) };
     const before = this.record.filters.get(keyOf(filter));
     if (!this.rules.isPermitted(filter)) return reasons.notAuthorized;
-    if (!this.rules.hasRoom(filter, before)) return reasons.quotaExceeded;
+    if (!this.rules.hasCapacity(filter, before)) return reasons.quotaExceeded;
     this.enter(keyOf(filter), filter);
     const planned = this.store.consumers.plan(this.record, filter);
     // A new one listens first: other servers know of it when the record is stored. Others change without a gap.
@@ -156,39 +159,41 @@ export class Subscriptions {
   }
 
   /** Makes the taps of the filter what the record says; those that are left hold back what arrives. */
-  private follow(name: Filter): Tap[] {
+  private follow(name: Filter): MqttSubscription[] {
     const { receiver } = this;
     const filter = this.record.filters.get(keyOf(name));
     if (filter !== undefined) {
-      const taps = this.listen(filter);
-      for (const tap of taps) tap.held ??= [];
+      const subscriptions = this.listen(filter);
+      for (const subscription of subscriptions) subscription.held ??= [];
       this.listenToReleases();
-      return taps;
+      return subscriptions;
     }
-    for (const tap of partsOf(name).flatMap(({ sid }) => receiver.taps.find(sid) ?? [])) {
-      receiver.detach(tap);
-      receiver.taps.close(tap);
-      receiver.window.open(tap);
+    for (const subscription of partsOf(name).flatMap(
+      ({ sid }) => receiver.subscriptions.find(sid) ?? [],
+    )) {
+      receiver.detach(subscription);
+      receiver.subscriptions.close(subscription);
+      receiver.window.open(subscription);
     }
     return [];
   }
 
-  private listen(filter: Filter): Tap[] {
+  private listen(filter: Filter): MqttSubscription[] {
     const { receiver } = this;
     return partsOf(filter).map((part) => {
-      const tap = receiver.taps.open(filter, part);
+      const subscription = receiver.subscriptions.open(filter, part);
       const config = needsConsumer(filter)
         ? this.store.consumers.configOf(this.record, part)
         : undefined;
-      if (config === undefined) receiver.detach(tap);
-      else receiver.taps.attach(tap, config);
-      return tap;
+      if (config === undefined) receiver.detach(subscription);
+      else receiver.subscriptions.attach(subscription, config);
+      return subscription;
     });
   }
 
   private listenToReleases(): void {
     const subject = this.record.releases?.deliver_subject;
-    if (subject !== undefined) this.receiver.taps.listen(subject, '', subject);
+    if (subject !== undefined) this.receiver.subscriptions.listen(subject, '', subject);
   }
 
   private async trim(filters: Filter[]): Promise<void> {

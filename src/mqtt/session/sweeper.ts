@@ -98,7 +98,7 @@ export class Sweeper {
     const look = (): void => {
       this.timers.delete(hash);
       store
-        .inLane(hash, () => this.sweep(id, hash))
+        .inOrder(hash, () => this.sweep(id, hash))
         .catch(tolerate(...conflicts))
         .catch((error: unknown) => {
           store.js.complain('end a session')(error);

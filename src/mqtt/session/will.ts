@@ -4,7 +4,7 @@ import {
   isTooLong,
   mapSubject,
   mayPublish,
-  useProperties,
+  setProperties,
   withdrawReply,
 } from '../inbound/admission.ts';
 import { respondersOf } from '../inbound/device-rights.ts';
@@ -30,7 +30,7 @@ export function bareWill(
     reply: '',
     lines: '',
   });
-  const reason = useProperties(message, properties);
+  const reason = setProperties(message, properties);
   if (reason !== 0)
     throw new Refusal(reason, 'the Will has an invalid response topic or payload format');
   if (message.subject.length === 0 || isTooLong(message, subjectBytesMax(host.options))) {

@@ -6,13 +6,13 @@
 
 import type { Account } from '../../account/account.ts';
 import type { Deliverer } from '../../deliver/deliver.ts';
-import type { Route } from '../../subject/route.ts';
+import type { MatchResult } from '../../subject/route.ts';
 import { msgWriter, nothing } from '../message/msg-writer.ts';
 
-export class AckRoute {
+export class AckSender {
   private readonly deliverer: Deliverer;
   private readonly account: Account;
-  private route: Route | undefined = undefined;
+  private route: MatchResult | undefined = undefined;
   private consumer = '';
   /** Of the account's subscriptions, when the route was found. */
   private changes = 0;
@@ -34,7 +34,7 @@ export class AckRoute {
       changes !== this.changes
     ) {
       if (this.route !== undefined) sublist.release(this.route);
-      this.route = sublist.matchAside(msg.buffer, msg.subjectStart, msg.subjectEnd);
+      this.route = sublist.matchUncached(msg.buffer, msg.subjectStart, msg.subjectEnd);
       this.consumer = consumer;
       this.changes = changes;
     }

@@ -22,7 +22,7 @@ import { headerOf, linesOf } from '../message/headers.ts';
 import { msgWriter, nothing } from '../message/msg-writer.ts';
 import { apiTimeoutMs, type MqttHost, pause } from '../mqtt-host.ts';
 import { Span } from '../wire/span.ts';
-import { AckRoute } from './ack-route.ts';
+import { AckSender } from './ack-route.ts';
 import { errorCodes, JsError, tolerate } from './js-error.ts';
 import { decodeReply, Replies, type Waiter } from './replies.ts';
 
@@ -60,7 +60,7 @@ export class JsClient {
   readonly host: MqttHost;
   readonly account: Account;
   readonly nuid: Nuid;
-  readonly acks: AckRoute;
+  readonly acks: AckSender;
   /** That requests name; empty: none. */
   readonly askedDomain: string;
   /** That answers. */
@@ -85,7 +85,7 @@ export class JsClient {
     this.domain = this.askedDomain || (hasDefault ? '' : jetstream.domain);
     this.client = new InternalClient(host.deliverer, account);
     this.replies = new Replies(host);
-    this.acks = new AckRoute(host.deliverer, account);
+    this.acks = new AckSender(host.deliverer, account);
     this.life = `${this.nuid.next().slice(0, 6)}_`;
     this.storeReply = Span.of(this.replyPrefix('MS'));
     const token = new Span();
@@ -250,6 +250,6 @@ export class JsClient {
   }
 
   private send(msg: InboundMsg): boolean {
-    return this.host.deliverer.deliverAside(null, this.account, msg) > 0;
+    return this.host.deliverer.deliverUncached(null, this.account, msg) > 0;
   }
 }

@@ -15,7 +15,7 @@ export interface PacketTarget {
   /** False: what follows is kept until `resume`. */
   readonly takesPackets: boolean;
   /** Throws to refuse a packet of `size` bytes, `length` of them behind the fixed header. May be asked repeatedly. */
-  judgePacket(first: number, size: number, length: number): void;
+  validatePacket(first: number, size: number, length: number): void;
   /** The cursor is valid until this returns. */
   processPacket(first: number, body: Cursor): void;
 }
@@ -77,7 +77,7 @@ export class Framer {
         length |= (byte & 0x7f) << shift;
       }
       const first = buffer[at]!;
-      target.judgePacket(first, body - at + length, length);
+      target.validatePacket(first, body - at + length, length);
       if (body + length > end) break;
       at = body + length;
       cursor.rest.set(bytes, body, at);

@@ -58,7 +58,7 @@ test('packets do not depend on how the bytes arrive, nor on pauses', () => {
       const target = {
         v5: false,
         takesPackets: true,
-        judgePacket() {},
+        validatePacket() {},
         processPacket(_: number, body: { rest: { text(): string } }) {
           got.push(body.rest.text().slice(3));
           target.takesPackets = steps.next().value[1];

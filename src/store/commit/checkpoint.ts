@@ -1,5 +1,5 @@
 /**
- * Checkpoints: the files are synced, and then a group of the journal says that earlier groups are not needed any more.
+ * Checkpoints: the files are synced, and then a batch of the journal says that earlier batches are not needed any more.
  * This happens at intervals, and when the journal has become large. In interval mode files are synced once per
  * interval; if the journal becomes large before that, it is enough that the files are written.
  */
@@ -25,9 +25,9 @@ export interface CheckpointRules {
 /** The committer, as checkpoints see it. */
 export interface CheckpointHost {
   readonly mode: 'always' | 'interval';
-  /** The last group whose bytes lie over their files. */
+  /** The last batch whose bytes lie over their files. */
   readonly applied: number;
-  /** Another group has to come, whether or not there is something for it. */
+  /** Another batch has to come, whether or not there is something for it. */
   readonly mustGoOn: boolean;
   settled(): Promise<void>;
   /** Makes durable the entries of directories that owners made. */
@@ -45,9 +45,9 @@ export interface CheckpointParts {
 }
 
 export class Checkpoints {
-  /** Groups below need not be kept once a group says so. */
+  /** Batches below need not be kept once a batch says so. */
   base: number;
-  problem: string | undefined;
+  error: string | undefined;
   private readonly parts: CheckpointParts;
   private timer: Timer | undefined;
   private running: Promise<void> | undefined;
@@ -65,7 +65,7 @@ export class Checkpoints {
     const { host, journal, rules } = this.parts;
     if (journal.liveBytes > rules.journalBytesMax) {
       if (host.mode === 'interval') this.turnOver();
-      else if (this.problem === undefined) {
+      else if (this.error === undefined) {
         void this.run();
         return;
       }
@@ -73,8 +73,8 @@ export class Checkpoints {
     this.later(rules.delayMs);
   }
 
-  /** A group has ended, perhaps without writing to any file. */
-  onGroup(): void {
+  /** A batch has ended, perhaps without writing to any file. */
+  onBatch(): void {
     if (this.parts.journal.awaitsCheckpoint) this.later(retryDelayMs);
   }
 
@@ -86,7 +86,7 @@ export class Checkpoints {
     });
   }
 
-  /** Syncs what groups have written so far and voids them. Does not reject: `problem` tells. */
+  /** Syncs what batches have written so far and voids them. Does not reject: `problem` tells. */
   run(): Promise<void> {
     if (this.turning !== undefined) return this.turning.then(() => this.run());
     this.running ??= this.runNow().finally(() => {
@@ -111,13 +111,13 @@ export class Checkpoints {
       this.failed(failed, batch);
       return;
     }
-    this.problem = undefined;
+    this.error = undefined;
     await this.voidThrough(through);
   }
 
   private turnOver(): void {
     // A sync that failed makes the next one write files anew, which the journal has to outlive.
-    if (this.running !== undefined || this.problem !== undefined) return;
+    if (this.running !== undefined || this.error !== undefined) return;
     this.turning ??= this.turnOverNow().finally(() => {
       this.turning = undefined;
     });
@@ -145,8 +145,8 @@ export class Checkpoints {
 
   private failed(error: Error, batch: readonly JournaledFile[]): void {
     const text = `a file cannot be synced: ${errorText(error)}`;
-    if (this.problem !== text) this.parts.logger.error(`JetStream store: ${text}`);
-    this.problem = text;
+    if (this.error !== text) this.parts.logger.error(`JetStream store: ${text}`);
+    this.error = text;
     for (const file of batch) this.parts.files.touch(file);
     if (isOutOfSpace(error)) this.later(retryDelayMs);
     else this.soon();

@@ -1,9 +1,9 @@
-import type { CommitFile, CommitGroup } from '../committer.ts';
+import type { CommitBatch, CommitFile } from '../committer.ts';
 import { entryBytes, entryKinds, type JournalEntry, noBytes } from './journal-format.ts';
 import type { JournaledFile } from './journaled-file.ts';
 
-/** What a group gathers: the entries of the journal, and the files that they are about. */
-export class GatheredGroup implements CommitGroup {
+/** What a batch gathers: the entries of the journal, and the files that they are about. */
+export class GatheredBatch implements CommitBatch {
   readonly entries: JournalEntry[] = [];
   /** Beside each entry; undefined for notes and the like. */
   readonly files: (JournaledFile | undefined)[] = [];

@@ -1,11 +1,11 @@
 /**
  * Participants whose state after a crash is known, for tests. Each remembers what was reported committed and what
- * was under way; `recover` looks at the files after a replay, and says whether the group that was under way
+ * was under way; `recover` looks at the files after a replay, and says whether the batch that was under way
  * is there. Anything else is an error.
  */
 import assert from 'node:assert/strict';
 import type { SimRandom } from '../../platform/sim-random.ts';
-import type { CommitGroup, CommitParticipant, Committer } from '../committer.ts';
+import type { CommitBatch, CommitParticipant, Committer } from '../committer.ts';
 import type { CommitWorld } from './commit-world.ts';
 
 /** 'none', 'all': of what was under way. 'nothing': nothing was. */
@@ -18,7 +18,7 @@ export interface Model extends CommitParticipant {
   recover(committer: Committer): Promise<Outcome>;
 }
 
-/** A double fault can leave the last failed group on the disk. */
+/** A double fault can leave the last failed batch on the disk. */
 export interface Leniency {
   failedMayReappear: boolean;
 }
@@ -49,7 +49,7 @@ abstract class FileModel implements Model {
 
   abstract get path(): string;
   abstract act(random: SimRandom): void;
-  abstract collect(group: CommitGroup): void;
+  abstract collect(batch: CommitBatch): void;
 
   onCommitted(): void {
     if (this.underWay !== undefined) {
@@ -113,10 +113,10 @@ export class Appender extends FileModel {
     this.failed = [];
   }
 
-  collect(group: CommitGroup): void {
+  collect(batch: CommitBatch): void {
     if (this.staged === '') return;
     this.underWay = this.committed + this.staged;
-    group.write(
+    batch.write(
       this.committer.file(this.path),
       this.committed.length,
       Buffer.from(this.staged, 'latin1'),
@@ -161,15 +161,15 @@ export class Overwriter extends FileModel {
     this.committer.enlist(this);
   }
 
-  collect(group: CommitGroup): void {
+  collect(batch: CommitBatch): void {
     if (this.staged.size === 0) return;
     const content = Buffer.alloc(5600, '-');
     content.write(this.committed, 0, 'latin1');
     const file = this.committer.file(this.path);
-    if (this.committed === '') group.write(file, 0, Buffer.from(content));
+    if (this.committed === '') batch.write(file, 0, Buffer.from(content));
     for (const [slot, text] of this.staged) {
       content.write(text, slot * 700, 'latin1');
-      group.write(file, slot * 700, Buffer.from(text));
+      batch.write(file, slot * 700, Buffer.from(text));
     }
     this.underWay = content.toString('latin1');
     this.staged.clear();
@@ -194,10 +194,10 @@ export class Replacer extends FileModel {
     this.committer.enlist(this);
   }
 
-  collect(group: CommitGroup): void {
+  collect(batch: CommitBatch): void {
     if (this.staged === undefined) return;
     this.underWay = this.staged;
-    group.replace(this.path, Buffer.from(this.staged));
+    batch.replace(this.path, Buffer.from(this.staged));
     this.staged = undefined;
   }
 
@@ -246,11 +246,11 @@ export class Compactor extends FileModel {
     }
   }
 
-  collect(group: CommitGroup): void {
+  collect(batch: CommitBatch): void {
     if (this.staged === '') return;
     this.underWay = this.committed + this.staged;
     const file = this.committer.file(this.path);
-    group.write(file, this.committed.length, Buffer.from(this.staged, 'latin1'));
+    batch.write(file, this.committed.length, Buffer.from(this.staged, 'latin1'));
     this.staged = '';
   }
 
@@ -311,8 +311,8 @@ export class Tree implements Model {
     this.removing = false;
   }
 
-  collect(group: CommitGroup): void {
-    if (!this.removing) this.inner.collect(group);
+  collect(batch: CommitBatch): void {
+    if (!this.removing) this.inner.collect(batch);
   }
 
   onCommitted(): void {
@@ -358,11 +358,11 @@ class TreeFile extends FileModel {
     this.staged = text;
   }
 
-  collect(group: CommitGroup): void {
+  collect(batch: CommitBatch): void {
     if (this.staged === undefined) return;
     this.underWay = this.committed + this.staged;
     const file = this.committer.file(this.path);
-    group.write(file, this.committed.length, Buffer.from(this.staged));
+    batch.write(file, this.committed.length, Buffer.from(this.staged));
     this.staged = undefined;
   }
 
@@ -398,10 +398,10 @@ export class Noter implements Model {
     this.committer.enlist(this);
   }
 
-  collect(group: CommitGroup): void {
+  collect(batch: CommitBatch): void {
     if (this.staged.length === 0) return;
     this.underWay = this.staged;
-    for (const text of this.staged) group.note('key', Buffer.from(text));
+    for (const text of this.staged) batch.note('key', Buffer.from(text));
     this.staged = [];
   }
 

@@ -181,7 +181,7 @@ export class CommitWorld {
   }
 }
 
-type Staged = (group: Parameters<Parameters<Committer['enlist']>[0]['collect']>[0]) => void;
+type Staged = (batch: Parameters<Parameters<Committer['enlist']>[0]['collect']>[0]) => void;
 
 interface Waiter {
   readonly resolve: () => void;
@@ -201,15 +201,15 @@ export class TestWriter {
 
   write(path: string, position: number, text: string): void {
     const file = this.committer.file(path);
-    this.stage((group) => group.write(file, position, Buffer.from(text, 'latin1')));
+    this.stage((batch) => batch.write(file, position, Buffer.from(text, 'latin1')));
   }
 
   replace(path: string, text: string): void {
-    this.stage((group) => group.replace(path, Buffer.from(text, 'latin1')));
+    this.stage((batch) => batch.replace(path, Buffer.from(text, 'latin1')));
   }
 
   note(key: string, text: string): void {
-    this.stage((group) => group.note(key, Buffer.from(text, 'latin1')));
+    this.stage((batch) => batch.note(key, Buffer.from(text, 'latin1')));
   }
 
   /** Resolves when what was staged is committed. */
@@ -225,8 +225,8 @@ export class TestWriter {
 
   // ---- CommitParticipant ----
 
-  collect(group: Parameters<Staged>[0]): void {
-    for (const staged of this.staged) staged(group);
+  collect(batch: Parameters<Staged>[0]): void {
+    for (const staged of this.staged) staged(batch);
     this.staged = [];
     this.inFlight = this.waiting;
     this.waiting = [];

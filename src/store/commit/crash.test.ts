@@ -1,6 +1,6 @@
 /**
  * Random participants on a simulated disk that loses and tears what was not synced, fails, and is full now and
- * then; killed at random moments. Whatever was reported committed is there after the replay, a group is there as a whole
+ * then; killed at random moments. Whatever was reported committed is there after the replay, a batch is there as a whole
  * or not at all, and nothing that was reported failed comes back.
  */
 import assert from 'node:assert/strict';

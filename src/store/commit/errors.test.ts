@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CommitWorld, storeDirectory } from './commit-world.ts';
 import {
+  batchAlignment,
+  batchHeadBytes,
+  encodeBatch,
   encodedLength,
-  encodeGroup,
   entryHeadBytes,
   entryKinds,
-  groupAlignment,
-  groupHeadBytes,
 } from './journal-format.ts';
 import { journalDirectoryName } from './open-committer.ts';
 
@@ -30,11 +30,11 @@ for (const operation of ['write', 'sync'] as const) {
       writer.write('a/1.blk', 3, 'bad');
       writer.replace('b/o.dat', 'bad');
       await assert.rejects(writer.committed(), { code: 'EIO' });
-      assert.match(committer.problem ?? '', /journal cannot be written.*EIO/);
+      assert.match(committer.error ?? '', /journal cannot be written.*EIO/);
       if (world.random.chance(0.5)) {
         writer.write('a/2.blk', 0, 'two');
         await writer.committed();
-        assert.equal(committer.problem, undefined);
+        assert.equal(committer.error, undefined);
         assert.notDeepEqual(world.journalFiles(), before);
       }
       world.crash();
@@ -94,7 +94,7 @@ test('a full disk: groups fail with ENOSPC, and succeed when there is room again
         text += 'x'.repeat(900);
       } catch (error) {
         assert.equal((error as NodeJS.ErrnoException).code, 'ENOSPC');
-        assert.match(committer.problem ?? '', /ENOSPC/);
+        assert.match(committer.error ?? '', /ENOSPC/);
         failed++;
         text = '';
       }
@@ -104,7 +104,7 @@ test('a full disk: groups fail with ENOSPC, and succeed when there is room again
     writer.write('b/1.blk', 0, 'room');
     await writer.committed();
     await world.sleep(6000);
-    assert.equal(committer.problem, undefined);
+    assert.equal(committer.error, undefined);
     await committer.close();
     assert.equal(world.content('b/1.blk'), 'room');
     assert.equal(world.exists(journalDirectoryName), false);
@@ -147,7 +147,7 @@ test('EIO on a file after its group was committed: it is sealed, served, and wri
     await writer.committed();
     await world.sleep(60);
     assert.equal(file.sealed, true);
-    assert.match(committer.problem ?? '', /EIO/);
+    assert.match(committer.error ?? '', /EIO/);
     assert.equal(await world.readThrough(committer, 'a/1.blk'), 'committed');
     if (world.random.chance(0.5)) {
       world.crash();
@@ -155,7 +155,7 @@ test('EIO on a file after its group was committed: it is sealed, served, and wri
       await world.open('always');
     } else {
       await world.sleep(2000);
-      assert.equal(committer.problem, undefined);
+      assert.equal(committer.error, undefined);
     }
     assert.equal(world.content('a/1.blk'), 'committed');
   }));
@@ -171,9 +171,9 @@ test('a checkpoint whose sync fails writes the file again from the journal', () 
     world.platform.disk.fail('sync', 'EIO', { path: '1.blk' });
     await world.sleep(5500);
     assert.equal(committer.file('a/1.blk').sealed, true);
-    assert.match(committer.problem ?? '', /cannot be synced.*EIO/);
+    assert.match(committer.error ?? '', /cannot be synced.*EIO/);
     await world.sleep(6000);
-    assert.equal(committer.problem, undefined);
+    assert.equal(committer.error, undefined);
     await committer.close();
     world.crash();
     assert.equal(world.content('a/1.blk'), 'first second');
@@ -191,7 +191,7 @@ test('EMFILE closes other files and tries again', () =>
       writer.replace('b/o.dat', `${round}`);
       await writer.committed();
       await world.sleep(100);
-      assert.equal(committer.problem, undefined);
+      assert.equal(committer.error, undefined);
     }
     for (let i = 0; i < 20; i++) {
       assert.equal(await world.readThrough(committer, `a/${i}.blk`), 'xxx');
@@ -224,8 +224,8 @@ test('damage before the last group is reported, the rest replayed, and the segme
     world.crash();
     const [segment] = world.journalFiles() as [string];
     const path = `${storeDirectory}/${journalDirectoryName}/${segment}`;
-    // The first group is that of the start; damage the one of "two".
-    world.platform.disk.flipBit(path, 8 * (2 * groupAlignment + 70));
+    // The first batch is that of the start; damage the one of "two".
+    world.platform.disk.flipBit(path, 8 * (2 * batchAlignment + 70));
     const again = await world.open('always');
     assert.equal(world.content('a/one'), 'one');
     assert.equal(world.content('a/three'), 'three');
@@ -249,7 +249,7 @@ test('bits that flip anywhere in a journal are never taken for content', async (
       const [segment] = world.journalFiles() as [string];
       const path = `${storeDirectory}/${journalDirectoryName}/${segment}`;
       for (let i = 0; i < 8; i++) {
-        world.platform.disk.flipBit(path, 8 * world.random.below(6 * groupAlignment));
+        world.platform.disk.flipBit(path, 8 * world.random.below(6 * batchAlignment));
       }
       await world.open('always');
       for (let i = 0; i < 5; i++) {
@@ -269,17 +269,17 @@ test('bytes of a client that look like a group are none', async () => {
       bytes: Buffer.from('forged'),
     };
     const head = { sequence: 50, base: 50, segment: 50, unsynced: false, id: Buffer.alloc(8) };
-    const forged = Buffer.concat(encodeGroup(head, [entry], Buffer.alloc(encodedLength([entry]))));
+    const forged = Buffer.concat(encodeBatch(head, [entry], Buffer.alloc(encodedLength([entry]))));
     const writer = world.writer(await world.open('always'));
     writer.write('a/victim', 0, 'real');
     await writer.committed();
-    // It begins where a group could, and the one around it is damaged later.
-    const before = groupHeadBytes + entryHeadBytes + 'b/1.blk'.length;
-    writer.write('b/1.blk', 0, 'p'.repeat(groupAlignment - before) + forged.toString('latin1'));
+    // It begins where a batch could, and the one around it is damaged later.
+    const before = batchHeadBytes + entryHeadBytes + 'b/1.blk'.length;
+    writer.write('b/1.blk', 0, 'p'.repeat(batchAlignment - before) + forged.toString('latin1'));
     await writer.committed();
     world.crash();
     const path = `${storeDirectory}/${journalDirectoryName}/${world.journalFiles()[0]}`;
-    world.platform.disk.flipBit(path, 8 * (2 * groupAlignment + 100));
+    world.platform.disk.flipBit(path, 8 * (2 * batchAlignment + 100));
     await world.open('always');
     assert.equal(world.content('a/victim'), 'real');
   });
@@ -295,7 +295,7 @@ test('a journal that another version left in use is neither read nor removed', a
     const path = `${storeDirectory}/${journalDirectoryName}/${segment}`;
     const bytes = Buffer.from(world.platform.disk.readFileSync(path));
     const later = Buffer.from(bytes);
-    for (let at = 0; at < later.length; at += groupAlignment) {
+    for (let at = 0; at < later.length; at += batchAlignment) {
       if (later[at] !== 0) later[at + 3] = '2'.charCodeAt(0);
     }
     world.platform.disk.writeFileSync(path, later);

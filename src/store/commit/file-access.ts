@@ -3,7 +3,12 @@ import type { Disk } from '../../platform/disk.ts';
 import { unfinishedSuffix } from '../../platform/replace-file.ts';
 import type { JournalEntry } from './journal-format.ts';
 import type { JournaledFile } from './journaled-file.ts';
-import { filePermissions, isOutOfDescriptors, type OpenFiles, openWithRoom } from './open-files.ts';
+import {
+  filePermissions,
+  isOutOfDescriptors,
+  type OpenFiles,
+  openWithCapacity,
+} from './open-files.ts';
 import { SyncGate } from './sync-gate.ts';
 import { writeAll } from './write-all.ts';
 
@@ -51,7 +56,7 @@ export class FileAccess {
   }
 
   private async writeAndRename(unfinished: string, path: string, bytes: Buffer): Promise<void> {
-    const handle = await openWithRoom(this.disk, unfinished, 'w+', () => this.open.makeRoom());
+    const handle = await openWithCapacity(this.disk, unfinished, 'w+', () => this.open.makeRoom());
     try {
       await writeAll(handle, bytes, 0);
     } finally {

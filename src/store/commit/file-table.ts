@@ -11,7 +11,7 @@
  * 5. The owner's function `leave` deletes or renames the files, and makes that durable. It uses the disk only.
  * 6. Drop what was still to be written to them. If `leave` fails, the files stay and everything goes on as before.
  *
- * So a removal waits only for the disk and for earlier removals. Groups, the flusher and checkpoints may wait for a
+ * So a removal waits only for the disk and for earlier removals. Batches, the flusher and checkpoints may wait for a
  * removal, but never the other way round.
  */
 import type { FileAccess } from './file-access.ts';

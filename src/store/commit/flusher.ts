@@ -9,15 +9,15 @@ import { errorText } from '../../base/error-text.ts';
 import type { Timer, Timers } from '../../platform/clock.ts';
 import type { Logger } from '../../platform/logger.ts';
 import type { FileTable } from './file-table.ts';
-import { smallGroupBytes } from './journal.ts';
+import { smallBatchBytes } from './journal.ts';
 import type { JournaledFile } from './journaled-file.ts';
 import { isOutOfSpace } from './write-all.ts';
 
-/** Bytes that wait for their files while these refuse them; with more, large groups fail. */
+/** Bytes that wait for their files while these refuse them; with more, large batches fail. */
 export const backlogMaxBytes = 4 << 20;
 /** Small ones do with so much: what makes room is among them, and what tells that messages were processed. */
 const smallBacklogMaxBytes = 2 * backlogMaxBytes;
-/** Bytes that wait for files that take them, but slowly; with more, groups wait. */
+/** Bytes that wait for files that take them, but slowly; with more, batches wait. */
 const unwrittenMaxBytes = 64 << 20;
 const flushBytes = 256 << 10;
 const flushDelayMs = 20;
@@ -43,16 +43,16 @@ export class Flusher {
   }
 
   /** Nothing has to wait for the files. */
-  get hasRoom(): boolean {
+  get hasCapacity(): boolean {
     return this.error === undefined && this.files.unwrittenBytes() <= unwrittenMaxBytes;
   }
 
-  /** Why nothing that takes room should be staged: its group would fail. */
+  /** Why nothing that takes room should be staged: its batch would fail. */
   get refusal(): Error | undefined {
     return this.files.unwrittenBytes() > backlogMaxBytes ? this.error : undefined;
   }
 
-  /** For a group of so many bytes: waits while too much waits for the files. Rejects while they refuse it. */
+  /** For a batch of so many bytes: waits while too much waits for the files. Rejects while they refuse it. */
   async makeRoom(bytes: number): Promise<void> {
     if (this.files.unwrittenBytes() <= this.maxFor(bytes)) return;
     await this.flush();
@@ -61,7 +61,7 @@ export class Flusher {
 
   private maxFor(bytes: number): number {
     if (this.error === undefined) return unwrittenMaxBytes;
-    return bytes <= smallGroupBytes ? smallBacklogMaxBytes : backlogMaxBytes;
+    return bytes <= smallBatchBytes ? smallBacklogMaxBytes : backlogMaxBytes;
   }
 
   /** Something was added. */

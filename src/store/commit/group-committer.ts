@@ -1,17 +1,17 @@
 /**
- * The committer: collects a group at the end of the turn, and makes it durable. There is one group at a time.
+ * The committer: collects a batch at the end of the turn, and makes it durable. There is one batch at a time.
  *
- * **always.** A group is one append to the journal and one sync. Then its bytes are visible to readers as if they were
+ * **always.** A batch is one append to the journal and one sync. Then its bytes are visible to readers as if they were
  * in their files already (journaled-file.ts), and every participant is notified. A moment later they are written to
  * the files, without a sync. A checkpoint (checkpoint.ts) syncs the files; until then the journal has everything.
  *
- * **interval.** The same without the sync: a group is complete when the journal is written. Files are synced once per
+ * **interval.** The same without the sync: a batch is complete when the journal is written. Files are synced once per
  * interval; if the journal becomes large before that, it is enough that they are written. Compared with a write to
  * each file, 100 streams that are written to in turn take 40 % more messages.
  *
- * **Errors.** If the append fails, nothing of the group has happened, and all participants get `onFailed`. If a file
- * cannot be written after its group was committed, its bytes stay in memory and in the journal, and the write is tried
- * again. When more than `backlogMaxBytes` wait like this, new groups fail. `problem` describes the error as long as it
+ * **Errors.** If the append fails, nothing of the batch has happened, and all participants get `onFailed`. If a file
+ * cannot be written after its batch was committed, its bytes stay in memory and in the journal, and the write is tried
+ * again. When more than `backlogMaxBytes` wait like this, new batches fail. `problem` describes the error as long as it
  * lasts.
  *
  * **Waiting.** Each of these may wait for those before it in the list, and for no other. So they cannot block each
@@ -22,8 +22,8 @@
  * 3. removals, which wait for steps that have begun and for earlier removals (file-table.ts)
  * 4. writes and syncs of files, which wait for a removal to end
  * 5. the flusher (flusher.ts)
- * 6. groups, which wait for the flusher when too many bytes wait for their files
- * 7. checkpoints (checkpoint.ts), and owners that wait for a group because they replace or remove a file
+ * 6. batches, which wait for the flusher when too many bytes wait for their files
+ * 7. checkpoints (checkpoint.ts), and owners that wait for a batch because they replace or remove a file
  * 8. the end of the committer
  */
 import { errorText } from '../../base/error-text.ts';
@@ -32,13 +32,13 @@ import type { Disk } from '../../platform/disk.ts';
 import type { Logger } from '../../platform/logger.ts';
 import type { CommitFile, CommitParticipant, Committer } from '../committer.ts';
 import { type CheckpointHost, type CheckpointRules, Checkpoints } from './checkpoint.ts';
-import { GatheredGroup } from './commit-group.ts';
+import { GatheredBatch } from './commit-group.ts';
 import type { FileAccess } from './file-access.ts';
 import { syncFile } from './file-syncs.ts';
 import { FileTable } from './file-table.ts';
 import { Flusher } from './flusher.ts';
-import { GroupPace } from './group-pace.ts';
-import { GroupWriter } from './group-writer.ts';
+import { BatchPace } from './group-pace.ts';
+import { BatchWriter } from './group-writer.ts';
 import type { Journal } from './journal.ts';
 import type { JournalEntry } from './journal-format.ts';
 import type { JournaledFile } from './journaled-file.ts';
@@ -49,12 +49,12 @@ import { Retirements } from './retirements.ts';
 import { wholeDisk } from './whole-disk.ts';
 
 /** Who goes on writing while the committer closes gets so many chances. */
-const lastGroupsMax = 20;
+const lastBatchesMax = 20;
 const lastCheckpointsMax = 5;
-/** Groups up to this are written on the spot. */
+/** Batches up to this are written on the spot. */
 const promptBytesMax = { always: 2 << 10, interval: 128 << 10 };
 
-export interface GroupCommitterParts {
+export interface BatchCommitterParts {
   readonly mode: 'always' | 'interval';
   readonly access: FileAccess;
   readonly journal: Journal;
@@ -77,7 +77,7 @@ interface Waiter {
   reject(error: Error): void;
 }
 
-export class GroupCommitter implements Committer, CheckpointHost {
+export class BatchCommitter implements Committer, CheckpointHost {
   readonly mode: 'always' | 'interval';
   readonly afterCrash: boolean;
   readonly isResumed: boolean;
@@ -88,9 +88,9 @@ export class GroupCommitter implements Committer, CheckpointHost {
   private readonly files: FileTable;
   private readonly flusher: Flusher;
   private readonly large: LargeAppends;
-  private readonly writer: GroupWriter;
+  private readonly writer: BatchWriter;
   private readonly notes: Notes;
-  private readonly pace: GroupPace;
+  private readonly pace: BatchPace;
   private readonly checkpoints: Checkpoints;
   private enlisted: CommitParticipant[] = [];
   private readonly enlistedSet = new Set<CommitParticipant>();
@@ -99,11 +99,11 @@ export class GroupCommitter implements Committer, CheckpointHost {
   private waiters: Waiter[] = [];
   private scheduled = false;
   private underWay = false;
-  private groupBytes = 0;
-  /** Of the network, when the last group formed. */
+  private batchBytes = 0;
+  /** Of the network, when the last batch formed. */
   private readsBefore = 0;
 
-  constructor(parts: GroupCommitterParts) {
+  constructor(parts: BatchCommitterParts) {
     this.mode = parts.mode;
     this.afterCrash = parts.afterCrash;
     this.isResumed = parts.isResumed;
@@ -123,8 +123,8 @@ export class GroupCommitter implements Committer, CheckpointHost {
     });
     this.access.onExpected = (file, bytes) => void this.large.expect(file, bytes);
     this.notes = new Notes(parts.notes);
-    this.pace = new GroupPace(() => parts.clock.monotonicMs());
-    this.writer = new GroupWriter({
+    this.pace = new BatchPace(() => parts.clock.monotonicMs());
+    this.writer = new BatchWriter({
       ...{ mode: this.mode, files: this.files, journal: this.journal, large: this.large },
       ...{ logger: parts.logger, onWritten: () => this.onWritten() },
     });
@@ -173,7 +173,7 @@ export class GroupCommitter implements Committer, CheckpointHost {
     let done = false;
     while (!done) {
       await this.settle(file);
-      // The group that says so syncs everything: less is left to it.
+      // The batch that says so syncs everything: less is left to it.
       if (this.mode === 'interval') await this.journal.sync();
       const told = this.retirements.add(file);
       this.schedule();
@@ -212,20 +212,20 @@ export class GroupCommitter implements Committer, CheckpointHost {
   }
 
   get pendingBytes(): number {
-    return this.groupBytes + this.files.unwrittenBytes();
+    return this.batchBytes + this.files.unwrittenBytes();
   }
 
   get refusal(): Error | undefined {
     return this.flusher.refusal ?? this.journal.refusal;
   }
 
-  get problem(): string | undefined {
+  get error(): string | undefined {
     const { writer, flusher, checkpoints } = this;
-    if (writer.problem !== undefined) return writer.problem;
-    return flusher.error === undefined ? checkpoints.problem : errorText(flusher.error);
+    if (writer.error !== undefined) return writer.error;
+    return flusher.error === undefined ? checkpoints.error : errorText(flusher.error);
   }
 
-  // ---- groups ----
+  // ---- batches ----
 
   private schedule(): void {
     if (this.scheduled || this.underWay) return;
@@ -246,7 +246,7 @@ export class GroupCommitter implements Committer, CheckpointHost {
     this.form();
   }
 
-  /** Whether one client sent something since the last group, once. None would be work of our own, or of the program around us. */
+  /** Whether one client sent something since the last batch, once. None would be work of our own, or of the program around us. */
   private takeAlone(): boolean {
     const before = this.readsBefore;
     this.readsBefore = this.scheduler.reads?.() ?? 0;
@@ -255,20 +255,20 @@ export class GroupCommitter implements Committer, CheckpointHost {
 
   private form(): void {
     const alone = this.takeAlone();
-    // Who collects may leave something for the next group, and enlist.
+    // Who collects may leave something for the next batch, and enlist.
     this.underWay = true;
     const participants = this.enlisted;
     const waiters = this.waiters;
     this.enlisted = [];
     this.waiters = [];
     this.enlistedSet.clear();
-    const group = new GatheredGroup((path) => this.files.of(path));
-    const retires = this.retirements.collect(group, (file) => this.isSettled(file));
-    const base = this.addOwn(group);
-    for (const participant of participants) participant.collect(group);
-    const nothing = group.entries.length === 0 && base === this.journal.base && !this.mustGoOn;
+    const batch = new GatheredBatch((path) => this.files.of(path));
+    const retires = this.retirements.collect(batch, (file) => this.isSettled(file));
+    const base = this.addOwn(batch);
+    for (const participant of participants) participant.collect(batch);
+    const nothing = batch.entries.length === 0 && base === this.journal.base && !this.mustGoOn;
     const mayWait = waiters.length > 0 || retires;
-    if ((nothing && !retires) || (!mayWait && this.commitNow(group, base, alone))) {
+    if ((nothing && !retires) || (!mayWait && this.commitNow(batch, base, alone))) {
       for (const participant of participants) participant.onCommitted();
       this.underWay = false;
       this.scheduleNext();
@@ -276,44 +276,44 @@ export class GroupCommitter implements Committer, CheckpointHost {
       for (const waiter of waiters) waiter.resolve();
       return;
     }
-    this.groupBytes = group.bytes;
-    void this.run(group, base, participants, waiters);
+    this.batchBytes = batch.bytes;
+    void this.run(batch, base, participants, waiters);
   }
 
   /**
-   * A small group may end in the turn that formed it. In interval mode one publisher who awaits each acknowledgement has it
+   * A small batch may end in the turn that formed it. In interval mode one publisher who awaits each acknowledgement has it
    * after 226 µs instead of 319, for 191 µs of CPU instead of 244. With a sync that holds up the loop for as long as the disk
    * takes, so it is done only when nobody else has sent anything: the ways to another thread and back, which it spares,
    * are a quarter of the time.
    */
-  private commitNow(group: GatheredGroup, base: number, alone: boolean): boolean {
+  private commitNow(batch: GatheredBatch, base: number, alone: boolean): boolean {
     const synced = this.mode === 'always';
-    if (base > this.journal.base || group.bytes > promptBytesMax[this.mode]) return false;
+    if (base > this.journal.base || batch.bytes > promptBytesMax[this.mode]) return false;
     if (synced && !(alone && this.directories.areSynced)) return false;
-    if (this.mustGoOn || !this.flusher.hasRoom || !this.writer.writeNow(group)) return false;
-    this.notes.committed(group);
+    if (this.mustGoOn || !this.flusher.hasCapacity || !this.writer.writeNow(batch)) return false;
+    this.notes.committed(batch);
     return true;
   }
 
-  /** Adds the committer's own records; returns the base that the group will carry. */
-  private addOwn(group: GatheredGroup): number {
+  /** Adds the committer's own records; returns the base that the batch will carry. */
+  private addOwn(batch: GatheredBatch): number {
     const { base } = this.checkpoints;
-    this.notes.collectDrops(group);
-    if (base > this.journal.base) this.notes.carry(group);
+    this.notes.collectDrops(batch);
+    if (base > this.journal.base) this.notes.carry(batch);
     return base;
   }
 
-  /** What can begin at once does: whoever formed the group has acknowledgements to send meanwhile, for 0.3 ms and more. */
+  /** What can begin at once does: whoever formed the batch has acknowledgements to send meanwhile, for 0.3 ms and more. */
   private async run(
-    group: GatheredGroup,
+    batch: GatheredBatch,
     base: number,
     participants: readonly CommitParticipant[],
     waiters: readonly Waiter[],
   ): Promise<void> {
     try {
-      if (!this.flusher.hasRoom) await this.flusher.makeRoom(group.bytes);
+      if (!this.flusher.hasCapacity) await this.flusher.makeRoom(batch.bytes);
       if (this.mode === 'always' && !this.directories.areSynced) await this.directories.sync();
-      await this.writer.write(group, base);
+      await this.writer.write(batch, base);
     } catch (error) {
       if (this.mustGoOn) this.checkpoints.soon();
       this.notes.failed();
@@ -323,9 +323,9 @@ export class GroupCommitter implements Committer, CheckpointHost {
       for (const waiter of waiters) waiter.reject(error as Error);
       return;
     }
-    this.notes.committed(group);
+    this.notes.committed(batch);
     this.retirements.committed();
-    this.checkpoints.onGroup();
+    this.checkpoints.onBatch();
     for (const participant of participants) participant.onCommitted();
     this.retirements.tell();
     this.goOn();
@@ -333,11 +333,11 @@ export class GroupCommitter implements Committer, CheckpointHost {
     for (const waiter of waiters) waiter.resolve();
   }
 
-  /** The group has ended. The next one begins at once when much waits for it, else at the end of the turn. */
+  /** The batch has ended. The next one begins at once when much waits for it, else at the end of the turn. */
   private goOn(): void {
     const { enlisted, pace } = this;
     this.underWay = false;
-    this.groupBytes = 0;
+    this.batchBytes = 0;
     pace.end(enlisted);
     if (pace.isMuch(enlisted)) this.formNow(false);
     else this.scheduleNext();
@@ -371,7 +371,7 @@ export class GroupCommitter implements Committer, CheckpointHost {
     const { checkpoints } = this;
     checkpoints.close();
     await this.files.parted();
-    for (let i = 0; i < lastGroupsMax && (this.isWanted || this.underWay); i++) {
+    for (let i = 0; i < lastBatchesMax && (this.isWanted || this.underWay); i++) {
       await this.settled().catch(() => {});
     }
     await checkpoints.rest();
@@ -379,7 +379,7 @@ export class GroupCommitter implements Committer, CheckpointHost {
     for (let i = 0; i < lastCheckpointsMax && (i === 0 || !this.writer.isVoid); i++)
       await checkpoints.run();
     await this.flusher.stop();
-    const isEmpty = this.writer.isVoid && this.problem === undefined && this.notes.isEmpty;
+    const isEmpty = this.writer.isVoid && this.error === undefined && this.notes.isEmpty;
     try {
       await this.journal.end(isEmpty);
     } finally {

@@ -1,19 +1,19 @@
-/** When a group waits for more, with publishers that are numbers. */
+/** When a batch waits for more, with publishers that are numbers. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { GroupPace } from './group-pace.ts';
+import { BatchPace } from './group-pace.ts';
 
-/** Groups that take a millisecond. */
+/** Batches that take a millisecond. */
 class Publishers {
   readonly one = { waitingBytes: 0, collect() {}, onCommitted() {}, onFailed() {} };
   private nowMs = 0;
-  readonly pace = new GroupPace(() => this.nowMs);
+  readonly pace = new BatchPace(() => this.nowMs);
 
   wait(): number {
     return this.pace.waitMs([this.one]);
   }
 
-  /** A group takes what waits; meanwhile `more` is staged. */
+  /** A batch takes what waits; meanwhile `more` is staged. */
   group(more: number, waited = false): void {
     this.pace.begin([this.one], waited);
     this.one.waitingBytes = more;

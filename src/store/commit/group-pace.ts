@@ -1,13 +1,13 @@
 /**
- * Hot: when a group is collected. Publishers that wait for their acknowledgements send their next messages a moment
- * after a group has ended. If the next group began with the first of these messages, twenty publishers would be split
- * into three groups that take turns, and each group costs the same wake-ups and sync. So the committer waits until
- * about as much has arrived as was under way when the last group ended. It never waits longer than a part of the time
- * that a group takes, and not at all if enough is there, or if waiting did not help lately.
+ * Hot: when a batch is collected. Publishers that wait for their acknowledgements send their next messages a moment
+ * after a batch has ended. If the next batch began with the first of these messages, twenty publishers would be split
+ * into three batches that take turns, and each batch costs the same wake-ups and sync. So the committer waits until
+ * about as much has arrived as was under way when the last batch ended. It never waits longer than a part of the time
+ * that a batch takes, and not at all if enough is there, or if waiting did not help lately.
  */
 import type { CommitParticipant } from '../committer.ts';
 
-/** Of the time that the last group took. */
+/** Of the time that the last batch took. */
 const waitShare = 0.25;
 const waitMsMax = 0.2;
 /** With so much nobody waits for more: half of a fast batch's window is written while the other half comes in, for 9 % more messages a second. */
@@ -16,11 +16,11 @@ const enoughBytes = 16 << 10;
 const expectedShare = 0.9;
 /** Asking more participants costs more than it saves. */
 const participantsMax = 8;
-/** After so many waits in vain only one group in `probeEvery` waits. */
+/** After so many waits in vain only one batch in `probeEvery` waits. */
 const missesMax = 4;
 const probeEvery = 32;
 
-export class GroupPace {
+export class BatchPace {
   private readonly nowMs: () => number;
   private formedBytes = 0;
   private formedMs = 0;
@@ -34,7 +34,7 @@ export class GroupPace {
     this.nowMs = nowMs;
   }
 
-  /** How long the group that begins with these may wait for more; 0: not at all. */
+  /** How long the batch that begins with these may wait for more; 0: not at all. */
   waitMs(participants: readonly CommitParticipant[]): number {
     this.participants = participants;
     if (participants.length === 0 || this.expected === 0 || this.isReady()) return 0;
@@ -50,12 +50,12 @@ export class GroupPace {
     return bytes >= enoughBytes || bytes >= this.expected * expectedShare;
   };
 
-  /** So much waits that a group need not wait for more. */
+  /** So much waits that a batch need not wait for more. */
   isMuch(participants: readonly CommitParticipant[]): boolean {
     return participants.length > participantsMax || waitingBytesOf(participants) >= enoughBytes;
   }
 
-  /** A group forms; `waited`: it was given time. */
+  /** A batch forms; `waited`: it was given time. */
   begin(participants: readonly CommitParticipant[], waited: boolean): void {
     this.participants = [];
     if (waited) this.misses = this.isEnough(participants) ? 0 : this.misses + 1;

@@ -1,16 +1,16 @@
 /**
- * Writes a group: large pieces to their files, the rest to the journal. Afterwards readers see all of it.
+ * Writes a batch: large pieces to their files, the rest to the journal. Afterwards readers see all of it.
  */
 import { errorText } from '../../base/error-text.ts';
 import type { Logger } from '../../platform/logger.ts';
-import type { GatheredGroup } from './commit-group.ts';
+import type { GatheredBatch } from './commit-group.ts';
 import type { FileTable } from './file-table.ts';
 import type { Durable, Journal } from './journal.ts';
 import { entryKinds, type JournalEntry } from './journal-format.ts';
 import type { LargeAppends } from './large-appends.ts';
 import { endOf } from './replay.ts';
 
-export interface GroupWriterParts {
+export interface BatchWriterParts {
   readonly mode: 'always' | 'interval';
   readonly files: FileTable;
   readonly journal: Journal;
@@ -20,22 +20,22 @@ export interface GroupWriterParts {
   onWritten(): void;
 }
 
-export class GroupWriter {
-  /** Why the last group was not written. */
-  problem: string | undefined;
-  /** The last group whose bytes lie over their files. */
+export class BatchWriter {
+  /** Why the last batch was not written. */
+  error: string | undefined;
+  /** The last batch whose bytes lie over their files. */
   applied: number;
-  /** The last group that wrote to files by way of the journal. */
+  /** The last batch that wrote to files by way of the journal. */
   private lastWrites = 0;
-  private problemCode: string | undefined;
-  private readonly parts: GroupWriterParts;
+  private errorCode: string | undefined;
+  private readonly parts: BatchWriterParts;
 
-  constructor(parts: GroupWriterParts) {
+  constructor(parts: BatchWriterParts) {
     this.parts = parts;
     this.applied = parts.journal.sequence - 1;
   }
 
-  /** Another group has to come: a file has something of one that failed. */
+  /** Another batch has to come: a file has something of one that failed. */
   get mustGoOn(): boolean {
     return this.parts.large.hasTails;
   }
@@ -46,32 +46,32 @@ export class GroupWriter {
   }
 
   /** On the spot; false when it cannot be. */
-  writeNow(group: GatheredGroup): boolean {
+  writeNow(batch: GatheredBatch): boolean {
     const { journal, mode } = this.parts;
-    if (!journal.appendNow(group.entries, mode === 'always')) return false;
-    this.layOver(group);
+    if (!journal.appendNow(batch.entries, mode === 'always')) return false;
+    this.layOver(batch);
     return true;
   }
 
-  /** Groups below `base` are void with it. Rejects when it did not happen, and will not. */
-  async write(group: GatheredGroup, base: number): Promise<void> {
+  /** Batches below `base` are void with it. Rejects when it did not happen, and will not. */
+  async write(batch: GatheredBatch, base: number): Promise<void> {
     const { large } = this.parts;
-    let rest = group;
+    let rest = batch;
     try {
-      if (large.concerns(group)) rest = await large.place(group);
+      if (large.concerns(batch)) rest = await large.place(batch);
       await this.append(rest, base);
     } catch (error) {
       large.failed();
       throw error;
     }
-    this.layOver(rest, rest !== group);
+    this.layOver(rest, rest !== batch);
   }
 
-  private layOver(group: GatheredGroup, placed = false): void {
+  private layOver(batch: GatheredBatch, placed = false): void {
     const { journal, large } = this.parts;
     this.applied = journal.sequence - 1;
     large.committed(this.applied);
-    if (this.addToFiles(group) || placed) this.noteWrites();
+    if (this.addToFiles(batch) || placed) this.noteWrites();
   }
 
   private noteWrites(): void {
@@ -79,17 +79,17 @@ export class GroupWriter {
     this.parts.onWritten();
   }
 
-  private async append({ entries }: GatheredGroup, base: number): Promise<void> {
+  private async append({ entries }: GatheredBatch, base: number): Promise<void> {
     try {
       await this.parts.journal.append(entries, base, this.durabilityOf(entries, base));
-      this.problem = undefined;
+      this.error = undefined;
     } catch (error) {
       const { code } = error as NodeJS.ErrnoException;
-      const isKnown = this.problem !== undefined && this.problemCode === code;
-      this.problem = `the journal cannot be written: ${errorText(error)}`;
-      this.problemCode = code;
+      const isKnown = this.error !== undefined && this.errorCode === code;
+      this.error = `the journal cannot be written: ${errorText(error)}`;
+      this.errorCode = code;
       // Each try may name another segment.
-      if (!isKnown) this.parts.logger.error(`JetStream store: ${this.problem}`);
+      if (!isKnown) this.parts.logger.error(`JetStream store: ${this.error}`);
       throw error;
     }
   }
@@ -105,10 +105,10 @@ export class GroupWriter {
   }
 
   /** False: it has nothing for files. */
-  private addToFiles(group: GatheredGroup): boolean {
+  private addToFiles(batch: GatheredBatch): boolean {
     let has = false;
-    group.entries.forEach(({ kind, position, bytes }, i) => {
-      const file = group.files[i];
+    batch.entries.forEach(({ kind, position, bytes }, i) => {
+      const file = batch.files[i];
       if (file === undefined) return;
       if (kind === entryKinds.replace) file.addReplace(bytes);
       else if (kind === entryKinds.extent) file.cut(position);
@@ -119,7 +119,7 @@ export class GroupWriter {
     return has;
   }
 
-  /** What files had no room for, of groups that an earlier server wrote: as if these had ended just now. */
+  /** What files had no room for, of batches that an earlier server wrote: as if these had ended just now. */
   addRefused(refused: ReadonlyMap<string, readonly JournalEntry[]>): void {
     for (const [path, entries] of refused) {
       const file = this.parts.files.of(path);

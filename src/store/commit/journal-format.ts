@@ -1,19 +1,19 @@
 /**
- * The bytes of the journal. A segment is a file of groups. Each group begins at a multiple of 4096, so that a write
- * never touches a page of an earlier group, and a torn write cannot damage acknowledged data. Little endian:
+ * The bytes of the journal. A segment is a file of batches. Each batch begins at a multiple of 4096, so that a write
+ * never touches a page of an earlier batch, and a torn write cannot damage acknowledged data. Little endian:
  *
- *     0 u32 magic · 4 u32 length of the group · 8 checksum (HighwayHash-64 of everything behind it) ·
+ *     0 u32 magic · 4 u32 length of the batch · 8 checksum (HighwayHash-64 of everything behind it) ·
  *     16 f64 sequence · 24 f64 base · 32 f64 segment number · 40 u32 entries · 44 u32 flags · 48 id (8 bytes)
  *
  * then the entries: u8 kind · u8 0 · u16 length of the path · u32 length of the bytes · f64 position · path · bytes.
  *
- * Sequences count groups without a gap. Groups below `base` do not count any more: their data is in files that are
- * synced. `id` is random at each start, so that bytes chosen by a client cannot pass for a group.
+ * Sequences count batches without a gap. Batches below `base` do not count any more: their data is in files that are
+ * synced. `id` is random at each start, so that bytes chosen by a client cannot pass for a batch.
  */
 import { HighwayKey, hash64 } from '../../codec/highway-hash.ts';
 
-export const groupAlignment = 4096;
-export const groupHeadBytes = 56;
+export const batchAlignment = 4096;
+export const batchHeadBytes = 56;
 export const entryHeadBytes = 16;
 export const journalIdBytes = 8;
 /** "TNJ" and the version. */
@@ -47,19 +47,19 @@ export interface JournalEntry {
   readonly bytes: Buffer;
 }
 
-export interface GroupHead {
+export interface BatchHead {
   readonly sequence: number;
   readonly base: number;
   readonly segment: number;
-  /** It, or a group before it that is not void, was acknowledged without a sync (interval mode). */
+  /** It, or a batch before it that is not void, was acknowledged without a sync (interval mode). */
   readonly unsynced: boolean;
   readonly id: Buffer;
 }
 
-export interface JournalGroup extends GroupHead {
+export interface JournalBatch extends BatchHead {
   /** Where it begins in its segment. */
   readonly at: number;
-  /** Of the whole group. */
+  /** Of the whole batch. */
   readonly length: number;
   readonly entries: readonly JournalEntry[];
 }
@@ -71,8 +71,8 @@ export function entryBytes(entry: JournalEntry): number {
   return entryHeadBytes + Buffer.byteLength(entry.path) + entry.bytes.length;
 }
 
-export function alignGroup(length: number): number {
-  return Math.ceil(length / groupAlignment) * groupAlignment;
+export function alignBatch(length: number): number {
+  return Math.ceil(length / batchAlignment) * batchAlignment;
 }
 
 /** Larger pieces are not copied: they are written from where they lie. */
@@ -86,22 +86,22 @@ export function copiedLength(entries: readonly JournalEntry[]): number {
 }
 
 export function encodedLength(entries: readonly JournalEntry[]): number {
-  let length = groupHeadBytes;
+  let length = batchHeadBytes;
   for (const entry of entries) length += entryBytes(entry);
   return length;
 }
 
 /**
- * A group as the parts that lie one behind the other. `into` takes what is copied: it has room for `copiedLength`
+ * A batch as the parts that lie one behind the other. `into` takes what is copied: it has room for `copiedLength`
  * and must not change before all of it is written.
  */
-export function encodeGroup(
-  head: GroupHead,
+export function encodeBatch(
+  head: BatchHead,
   entries: readonly JournalEntry[],
   into: Buffer,
 ): Buffer[] {
   const parts: Buffer[] = [];
-  let at = groupHeadBytes;
+  let at = batchHeadBytes;
   let from = 0;
   let length = 0;
   for (const { kind, path, position, bytes } of entries) {
@@ -135,25 +135,25 @@ export function encodeGroup(
   return parts;
 }
 
-export function isGroupStart(segment: Buffer): boolean {
+export function isBatchStart(segment: Buffer): boolean {
   return segment.readUInt32LE(0) === magic;
 }
 
-/** Whether a segment was written by another version, whose groups mean nothing here. */
+/** Whether a segment was written by another version, whose batches mean nothing here. */
 export function isOtherVersion(segment: Buffer): boolean {
   if (segment.length < 4) return false;
   const found = segment.readUInt32LE(0);
   return found !== magic && (found & familyMask) === (magic & familyMask);
 }
 
-/** The group at `at`, whose bytes are views into `bytes`; undefined when there is none, or not a whole one. */
-export function decodeGroup(bytes: Buffer, at: number): JournalGroup | undefined {
-  if (at + groupHeadBytes > bytes.length || bytes.readUInt32LE(at) !== magic) return undefined;
+/** The batch at `at`, whose bytes are views into `bytes`; undefined when there is none, or not a whole one. */
+export function decodeBatch(bytes: Buffer, at: number): JournalBatch | undefined {
+  if (at + batchHeadBytes > bytes.length || bytes.readUInt32LE(at) !== magic) return undefined;
   const length = bytes.readUInt32LE(at + 4);
-  if (length < groupHeadBytes || at + length > bytes.length) return undefined;
+  if (length < batchHeadBytes || at + length > bytes.length) return undefined;
   const hash = hash64(key, bytes.subarray(at + hashedFrom, at + length));
   if (!hash.equals(bytes.subarray(at + checksumAt, at + hashedFrom))) return undefined;
-  const entries = decodeEntries(bytes, at + groupHeadBytes, at + length);
+  const entries = decodeEntries(bytes, at + batchHeadBytes, at + length);
   if (entries?.length !== bytes.readUInt32LE(at + 40)) return undefined;
   return {
     at,

@@ -1,27 +1,27 @@
 /**
- * The journal of a store: segments in `<store>/.tnatsd`, to which one group at a time is appended and synced.
+ * The journal of a store: segments in `<store>/.tnatsd`, to which one batch at a time is appended and synced.
  *
- * A segment is filled with zeros and synced before it is used. So the sync of a group need not write a new file size
+ * A segment is filled with zeros and synced before it is used. So the sync of a batch need not write a new file size
  * and new extents. Measured on ext4 (write + fdatasync, median): 200 B appended 0.44 ms, into zeros 0.33; 16 KiB 0.59
  * and 0.33; 256 KiB 0.70 and 0.47; 1 MiB 1.44 and 0.72. With the unsynced write to the real file in addition 0.34,
- * 0.35, 0.55 and 0.86: less than to append to that file and sync it. So a group for a single file goes through the
+ * 0.35, 0.55 and 0.86: less than to append to that file and sync it. So a batch for a single file goes through the
  * journal as well. One write that is durable when it ends (O_DSYNC), instead of write and fdatasync, saves another
  * sixth of the time and a quarter of the CPU time.
  *
- * Pieces above 4 KiB are not copied into the group: one writev takes them from where they are. With messages of 16 KiB
+ * Pieces above 4 KiB are not copied into the batch: one writev takes them from where they are. With messages of 16 KiB
  * this, and memory that is used again for segments (block-cache.ts), halved the CPU time per message.
  *
- * Segments are created in advance and used again (segments.ts): the file stays, and its groups get a new segment
- * number. After a failed write or sync a segment is not used any more. The next group goes to a new segment and gets
- * the sequence of the failed group, which it replaces.
+ * Segments are created in advance and used again (segments.ts): the file stays, and its batches get a new segment
+ * number. After a failed write or sync a segment is not used any more. The next batch goes to a new segment and gets
+ * the sequence of the failed batch, which it replaces.
  */
 import type { Timers } from '../../platform/clock.ts';
 import type { FileAccess } from './file-access.ts';
 import {
-  alignGroup,
+  alignBatch,
   copiedLength,
+  encodeBatch,
   encodedLength,
-  encodeGroup,
   type JournalEntry,
   noBytes,
 } from './journal-format.ts';
@@ -32,7 +32,7 @@ import { isOutOfSpace, writeParts } from './write-all.ts';
 
 const scratchKeptBytes = 4 << 20;
 /** What may still be appended when there is no room for another segment. */
-export const smallGroupBytes = 64 << 10;
+export const smallBatchBytes = 64 << 10;
 
 /** What of the journal is durable when an append resolves. */
 export type Durable = 'nothing' | 'group' | 'everything';
@@ -44,18 +44,18 @@ export interface JournalParts {
   readonly directory: string;
   readonly id: Buffer;
   readonly nextSequence: number;
-  /** The first group that counts until `begin` has voided it. */
+  /** The first batch that counts until `begin` has voided it. */
   readonly base: number;
   readonly nextSegment: number;
   readonly segmentBytes: number;
 }
 
 export class Journal {
-  /** Groups below are void: the last synced group says so. */
+  /** Batches below are void: the last synced batch says so. */
   base: number;
-  /** Groups below may be void: one that failed, and may be on the disk all the same, said so. */
+  /** Batches below may be void: one that failed, and may be on the disk all the same, said so. */
   doubtfulBase: number;
-  /** Of the next group. */
+  /** Of the next batch. */
   sequence: number;
   private readonly access: FileAccess;
   private readonly directory: string;
@@ -68,7 +68,7 @@ export class Journal {
   private ended = false;
   private scratch: Buffer = noBytes;
   private voiding = false;
-  /** The last group that was appended without a sync, and is not covered by a later one. */
+  /** The last batch that was appended without a sync, and is not covered by a later one. */
   private lastUnsynced = 0;
 
   constructor(parts: JournalParts) {
@@ -82,7 +82,7 @@ export class Journal {
     this.spares = new SpareSegments({ ...parts, nextFile: parts.nextSegment });
   }
 
-  /** Why large groups are refused. */
+  /** Why large batches are refused. */
   get refusal(): Error | undefined {
     return this.spares.refusal;
   }
@@ -97,14 +97,14 @@ export class Journal {
     this.spares.giveBack();
   }
 
-  /** Bytes of groups that are not void. */
+  /** Bytes of batches that are not void. */
   get liveBytes(): number {
     let sum = this.current?.end ?? 0;
     for (const { end } of this.filled) sum += end;
     return sum;
   }
 
-  /** Makes the first segment and writes a group to it, which voids what was there before. */
+  /** Makes the first segment and writes a batch to it, which voids what was there before. */
   async begin(entries: readonly JournalEntry[]): Promise<void> {
     const first = this.spares.next();
     const reserved = this.spares.makeReserve().catch(() => {});
@@ -127,16 +127,16 @@ export class Journal {
   }
 
   /**
-   * Resolves once the group is as durable as wanted, at least written. Rejects when it is not, and will not be. With it,
-   * groups below `base` become void, if it is durable.
+   * Resolves once the batch is as durable as wanted, at least written. Rejects when it is not, and will not be. With it,
+   * batches below `base` become void, if it is durable.
    */
   async append(entries: readonly JournalEntry[], base: number, durable: Durable): Promise<void> {
     this.doubtfulBase = Math.max(this.doubtfulBase, base);
     if (durable === 'everything') await this.sync();
     const length = encodedLength(entries);
     if (this.ended) throw new Error('the store is closed');
-    if (this.refusal !== undefined && length > smallGroupBytes) throw this.refusal;
-    const segment = this.segmentWithRoom(length) ?? (await this.turnSegment());
+    if (this.refusal !== undefined && length > smallBatchBytes) throw this.refusal;
+    const segment = this.segmentWithCapacity(length) ?? (await this.turnSegment());
     const sync = durable !== 'nothing';
     const parts = this.encode(entries, segment, base, sync);
     try {
@@ -160,7 +160,7 @@ export class Journal {
    */
   appendNow(entries: readonly JournalEntry[], sync: boolean): boolean {
     const length = encodedLength(entries);
-    const current = this.segmentWithRoom(length);
+    const current = this.segmentWithCapacity(length);
     const handle = sync ? current?.durable : current?.handle;
     if (current === undefined || handle?.writeNow === undefined) return false;
     const parts = this.encode(entries, current, this.base, sync);
@@ -188,13 +188,13 @@ export class Journal {
     const copied = copiedLength(entries);
     if (this.scratch.length < copied) this.scratch = Buffer.allocUnsafeSlow(scratchSize(copied));
     const head = { sequence, base, segment: number, unsynced, id };
-    const parts = encodeGroup(head, entries, this.scratch);
+    const parts = encodeBatch(head, entries, this.scratch);
     if (this.scratch.length > scratchKeptBytes) this.scratch = noBytes;
     return parts;
   }
 
   private appended(segment: Segment, length: number, synced: boolean): void {
-    segment.end += alignGroup(length);
+    segment.end += alignBatch(length);
     segment.bytes = Math.max(segment.bytes, segment.end);
     segment.lastSequence = this.sequence;
     if (!synced) {
@@ -220,7 +220,7 @@ export class Journal {
     try {
       await writeParts(handle, parts, end);
     } catch (error) {
-      // Without room the group is cut off, and the next one takes its place.
+      // Without room the batch is cut off, and the next one takes its place.
       if (!isOutOfSpace(error)) this.abandon(segment);
       throw error;
     }
@@ -237,8 +237,8 @@ export class Journal {
   }
 
   /**
-   * A group that failed may have reached the disk all the same. One with its sequence in a later segment voids it;
-   * when not even that can be written the next group will.
+   * A batch that failed may have reached the disk all the same. One with its sequence in a later segment voids it;
+   * when not even that can be written the next batch will.
    */
   private async voidFailed(segment: Segment): Promise<void> {
     if (!segment.failed || this.voiding) return;
@@ -247,7 +247,7 @@ export class Journal {
     this.voiding = false;
   }
 
-  /** Makes durable what was appended without a sync. Groups may be appended meanwhile: they need another one. */
+  /** Makes durable what was appended without a sync. Batches may be appended meanwhile: they need another one. */
   async sync(): Promise<void> {
     const { lastUnsynced } = this;
     const isLive = (segment: Segment) => segment === this.current || this.filled.includes(segment);
@@ -270,7 +270,7 @@ export class Journal {
   // ---- segments ----
 
   /** The current segment, when so much fits. */
-  private segmentWithRoom(length: number): Segment | undefined {
+  private segmentWithCapacity(length: number): Segment | undefined {
     const { current } = this;
     return current !== undefined && current.end + length <= current.bytes ? current : undefined;
   }
@@ -301,7 +301,7 @@ export class Journal {
     if (current !== undefined && current.end * 2 >= current.bytes) spares.prepare();
   }
 
-  /** Segments whose groups are all void are used again. */
+  /** Segments whose batches are all void are used again. */
   private recycle(): void {
     while (this.filled.length > 0) {
       const [first] = this.filled as [Segment];
@@ -311,14 +311,14 @@ export class Journal {
     }
   }
 
-  /** What counts for a file in the groups up to `through`. */
+  /** What counts for a file in the batches up to `through`. */
   async entriesOf(path: string, through: number): Promise<readonly JournalEntry[]> {
-    const { groups } = await scanJournal(this.access.disk, this.directory);
-    const { files } = gather(groups.filter(({ sequence }) => sequence <= through));
+    const { batches } = await scanJournal(this.access.disk, this.directory);
+    const { files } = gather(batches.filter(({ sequence }) => sequence <= through));
     return files.get(path) ?? [];
   }
 
-  /** Closes the segments. `remove`: everything is void, and the last group said so. */
+  /** Closes the segments. `remove`: everything is void, and the last batch said so. */
   async end(remove: boolean): Promise<void> {
     this.ended = true;
     const { current, filled, spares } = this;

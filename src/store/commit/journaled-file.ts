@@ -51,7 +51,7 @@ export class JournaledFile implements CommitFile {
   gone = false;
   /** A sync failed: bytes that were written may be gone. The journal has them. */
   suspect = false;
-  /** The group of the journal that told last where the file ends. */
+  /** The batch of the journal that told last where the file ends. */
   extentIn = 0;
   /** Where everything committed ends; -1: nobody looked. */
   end = -1;
@@ -182,7 +182,7 @@ export class JournaledFile implements CommitFile {
     return this.pending.every(({ position, bytes }) => position >= 0 && bytes.length > 0);
   }
 
-  /** Writes what no group has committed yet behind its end, and may sync it, with its entry in the directory. */
+  /** Writes what no batch has committed yet behind its end, and may sync it, with its entry in the directory. */
   async append(position: number, parts: readonly Buffer[], sync: boolean): Promise<void> {
     this.retired = false;
     this.fresh = false;
@@ -439,7 +439,7 @@ export class JournaledFile implements CommitFile {
     return this.committedSize();
   }
 
-  /** For a group under way, which must not wait for held bytes: they wait for it. */
+  /** For a batch under way, which must not wait for held bytes: they wait for it. */
   async committedSize(): Promise<number> {
     const overlay = this.pending.slice();
     const whole = overlay.findLastIndex((piece) => piece.position < 0);

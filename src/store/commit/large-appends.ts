@@ -1,15 +1,15 @@
 /**
- * Large appends go to their file at once and are synced there, before their group is written to the journal. The
+ * Large appends go to their file at once and are synced there, before their batch is written to the journal. The
  * journal then only says up to which position the file counts (an _extent_), so the disk writes these bytes once
  * instead of twice. With messages of 16 KiB from four publishers that gives 10 to 28 % more messages a second,
  * depending on the disk, and saves a third of the CPU time.
  *
- * Until the group is durable, nothing behind the extent counts, and a replay cuts the file there. So the journal must
- * have an extent before the first byte is written: from an earlier group that still counts, or from a group of its
- * own. If a group fails, the file is cut as well, but only after another group has replaced the failed one, which may
- * have reached the disk. Groups that come before that repeat the extent.
+ * Until the batch is durable, nothing behind the extent counts, and a replay cuts the file there. So the journal must
+ * have an extent before the first byte is written: from an earlier batch that still counts, or from a batch of its
+ * own. If a batch fails, the file is cut as well, but only after another batch has replaced the failed one, which may
+ * have reached the disk. Batches that come before that repeat the extent.
  */
-import { GatheredGroup } from './commit-group.ts';
+import { GatheredBatch } from './commit-group.ts';
 import { forEach } from './file-syncs.ts';
 import type { FileTable } from './file-table.ts';
 import type { Journal } from './journal.ts';
@@ -25,7 +25,7 @@ interface Append {
   readonly position: number;
   readonly parts: Buffer[];
   end: number;
-  /** All that the group has for the file lies one behind the other. */
+  /** All that the batch has for the file lies one behind the other. */
   joined: boolean;
   /** The file may have some of it. */
   tried: boolean;
@@ -47,13 +47,13 @@ export class LargeAppends {
   private readonly journal: Journal;
   private readonly bytesMin: number;
   private readonly synced: boolean;
-  /** Of the group under way. */
+  /** Of the batch under way. */
   private tried: ReadonlyMap<JournaledFile, Append> = noAppends;
-  /** Files with bytes of groups that failed, and where these begin. */
+  /** Files with bytes of batches that failed, and where these begin. */
   private readonly tails = new Map<JournaledFile, number>();
-  /** New files: the next group tells the journal that they are empty. */
+  /** New files: the next batch tells the journal that they are empty. */
   private expected: JournaledFile[] = [];
-  /** Those of which the group under way does. */
+  /** Those of which the batch under way does. */
   private told: readonly JournaledFile[] = [];
 
   constructor({ files, journal, bytesMin, synced }: LargeAppendsParts) {
@@ -76,16 +76,16 @@ export class LargeAppends {
   }
 
   /** Whether `place` may have something to do. */
-  concerns({ bytes }: GatheredGroup): boolean {
+  concerns({ bytes }: GatheredBatch): boolean {
     return bytes >= this.bytesMin || this.tails.size > 0;
   }
 
   /**
-   * Puts the large appends of a group into their files, and returns what is left for the journal. What a file refuses is
+   * Puts the large appends of a batch into their files, and returns what is left for the journal. What a file refuses is
    * left as well.
    */
-  async place(group: GatheredGroup): Promise<GatheredGroup> {
-    this.tried = group.bytes < this.bytesMin ? noAppends : this.appendsOf(group);
+  async place(batch: GatheredBatch): Promise<GatheredBatch> {
+    this.tried = batch.bytes < this.bytesMin ? noAppends : this.appendsOf(batch);
     if (this.tried.size > 0) {
       // First, alone: behind what the others write it would take as long as they do.
       const unknown = [...this.tried].filter(([file]) => !this.isKnown(file));
@@ -93,12 +93,12 @@ export class LargeAppends {
       await forEach([...this.tried], filesAtOnce, async ([file, append]) => {
         if (announced || this.isKnown(file)) await this.write(file, append);
       });
-    } else if (this.tails.size === 0) return group;
-    return this.rest(group);
+    } else if (this.tails.size === 0) return batch;
+    return this.rest(batch);
   }
 
   /** Files that get much, one piece behind the other. */
-  private appendsOf({ entries, files }: GatheredGroup): Map<JournaledFile, Append> {
+  private appendsOf({ entries, files }: GatheredBatch): Map<JournaledFile, Append> {
     const found = new Map<JournaledFile, Append>();
     entries.forEach((entry, i) => {
       const file = files[i];
@@ -124,16 +124,16 @@ export class LargeAppends {
 
   /** Tells the journal where these files end, before anything is written behind that; false when it takes nothing. */
   private async announce(appends: readonly [JournaledFile, Append][]): Promise<boolean> {
-    const group = new GatheredGroup((path) => this.files.of(path));
+    const batch = new GatheredBatch((path) => this.files.of(path));
     try {
       for (const [file, { position }] of appends) {
         if (file.end < 0) file.end = await file.committedSize();
-        if (file.end === position) group.extent(file.path, position);
+        if (file.end === position) batch.extent(file.path, position);
       }
-      if (group.entries.length === 0) return true;
+      if (batch.entries.length === 0) return true;
       const { sequence } = this.journal;
       await this.journal.append(
-        group.entries,
+        batch.entries,
         this.journal.base,
         this.synced ? 'group' : 'nothing',
       );
@@ -159,8 +159,8 @@ export class LargeAppends {
     }
   }
 
-  private rest({ entries, files }: GatheredGroup): GatheredGroup {
-    const rest = new GatheredGroup((path) => this.files.of(path));
+  private rest({ entries, files }: GatheredBatch): GatheredBatch {
+    const rest = new GatheredBatch((path) => this.files.of(path));
     for (const [file, end] of this.tails) {
       if (file.gone) this.tails.delete(file);
       else rest.extent(file.path, end);
@@ -181,7 +181,7 @@ export class LargeAppends {
     return rest;
   }
 
-  /** The group is durable, as the `sequence` of the journal. */
+  /** The batch is durable, as the `sequence` of the journal. */
   committed(sequence: number): void {
     for (const [file, { placed, end }] of this.tried) {
       if (!placed) continue;
@@ -201,7 +201,7 @@ export class LargeAppends {
     this.tried = noAppends;
   }
 
-  /** The group failed: what it left in files is to go. */
+  /** The batch failed: what it left in files is to go. */
   failed(): void {
     this.told = [];
     for (const [file, { position, tried }] of this.tried) {
@@ -212,7 +212,7 @@ export class LargeAppends {
     this.tried = noAppends;
   }
 
-  /** Whether a file may have something of a failed group. */
+  /** Whether a file may have something of a failed batch. */
   get hasTails(): boolean {
     return this.tails.size > 0;
   }

@@ -1,5 +1,5 @@
 /**
- * Directories that owners create. They are durable with the next group, which syncs each parent directory once. So a
+ * Directories that owners create. They are durable with the next batch, which syncs each parent directory once. So a
  * thousand new streams wait for one sync there, and for the sync of the journal.
  */
 import { dirname } from 'node:path';

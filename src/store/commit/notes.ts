@@ -1,16 +1,16 @@
 /**
- * Notes that are still needed, which a crash would give back to their owners. A group that ends the validity of
- * earlier groups repeats them, until their owner drops them.
+ * Notes that are still needed, which a crash would give back to their owners. A batch that ends the validity of
+ * earlier batches repeats them, until their owner drops them.
  */
-import type { GatheredGroup } from './commit-group.ts';
+import type { GatheredBatch } from './commit-group.ts';
 import { entryKinds } from './journal-format.ts';
 import { PathMap } from './path-map.ts';
 
 export class Notes {
   private readonly alive = new PathMap<Buffer[]>();
-  /** Keys whose notes were dropped since the last group. */
+  /** Keys whose notes were dropped since the last batch. */
   private dropped = new Set<string>();
-  /** Drops of the group that is under way. */
+  /** Drops of the batch that is under way. */
   private inFlight = new Set<string>();
 
   constructor(found: ReadonlyMap<string, readonly Buffer[]>) {
@@ -33,31 +33,31 @@ export class Notes {
     for (const key of this.alive.inside(path)) this.alive.delete(key);
   }
 
-  collectDrops(group: GatheredGroup): void {
+  collectDrops(batch: GatheredBatch): void {
     this.inFlight = this.dropped;
     this.dropped = new Set();
-    for (const key of this.inFlight) this.renew(key, group);
-    this.carried = group.entries.length;
+    for (const key of this.inFlight) this.renew(key, batch);
+    this.carried = batch.entries.length;
   }
 
-  /** In place of what earlier groups have of a key: what lives. A drop does not touch notes that came after it. */
-  private renew(key: string, group: GatheredGroup): void {
-    group.voidNotes(key);
-    for (const bytes of this.of(key)) group.note(key, bytes);
+  /** In place of what earlier batches have of a key: what lives. A drop does not touch notes that came after it. */
+  private renew(key: string, batch: GatheredBatch): void {
+    batch.voidNotes(key);
+    for (const bytes of this.of(key)) batch.note(key, bytes);
   }
 
-  /** Adds all of them again, in place of what earlier groups have. */
-  carry(group: GatheredGroup): void {
-    for (const [key] of this.alive.entries()) this.renew(key, group);
-    this.carried = group.entries.length;
+  /** Adds all of them again, in place of what earlier batches have. */
+  carry(batch: GatheredBatch): void {
+    for (const [key] of this.alive.entries()) this.renew(key, batch);
+    this.carried = batch.entries.length;
   }
 
-  /** Entries of the group before this index are not new. */
+  /** Entries of the batch before this index are not new. */
   private carried = 0;
 
-  committed(group: GatheredGroup): void {
-    for (let i = this.carried; i < group.entries.length; i++) {
-      const entry = group.entries[i];
+  committed(batch: GatheredBatch): void {
+    for (let i = this.carried; i < batch.entries.length; i++) {
+      const entry = batch.entries[i];
       if (entry?.kind === entryKinds.dropNotes) this.alive.delete(entry.path);
       if (entry?.kind !== entryKinds.note) continue;
       const known = this.alive.get(entry.path);

@@ -1,6 +1,6 @@
 /**
  * Opens the committer of a store directory. First, the journal that a crash has left is written to the files
- * (replay.ts), and the files are synced. Then a group in a new segment says that earlier groups do not count any more,
+ * (replay.ts), and the files are synced. Then a batch in a new segment says that earlier batches do not count any more,
  * and the old segments are deleted.
  *
  * A full disk has no room for that. Then the journal continues where it ended, and the files are written when there is
@@ -17,7 +17,7 @@ import { makeDirectory } from '../../platform/replace-file.ts';
 import type { Committer } from '../committer.ts';
 import type { CheckpointRules } from './checkpoint.ts';
 import { FileAccess } from './file-access.ts';
-import { GroupCommitter } from './group-committer.ts';
+import { BatchCommitter } from './group-committer.ts';
 import { Journal, type JournalParts } from './journal.ts';
 import { entryKinds, type JournalEntry, journalIdBytes, noBytes } from './journal-format.ts';
 import { type FoundSegment, type JournalScan, scanJournal } from './journal-scan.ts';
@@ -62,14 +62,14 @@ export async function openCommitter(parts: CommitterParts): Promise<Committer> {
   const access = new FileAccess(disk, directory, new OpenFiles(disk, parts.openFilesMax));
   const scan = await scanJournal(disk, journalDirectory);
   await removeVoid(disk, journalDirectory, scan);
-  const replayed = await replay(access, scan.groups);
+  const replayed = await replay(access, scan.batches);
   // Owners may put other files in their places before they have told us of any.
   await access.open.closeAll();
   report(logger, scan, replayed);
   const { journal, isResumed } = await openJournal(parts, scan, replayed, {
     ...{ access, timers: parts.timers, directory: journalDirectory, segmentBytes },
     nextSequence: scan.nextSequence,
-    base: scan.groups[0]?.sequence ?? scan.nextSequence,
+    base: scan.batches[0]?.sequence ?? scan.nextSequence,
     nextSegment: scan.nextSegment,
   });
   if (access.losesEntries) {
@@ -78,7 +78,7 @@ export async function openCommitter(parts: CommitterParts): Promise<Committer> {
     );
   }
   const { mode, syncIntervalMs, timers, scheduler } = parts;
-  return new GroupCommitter({
+  return new BatchCommitter({
     mode,
     access,
     journal,
@@ -89,7 +89,7 @@ export async function openCommitter(parts: CommitterParts): Promise<Committer> {
     notes: replayed.notes,
     refused: replayed.refused,
     largeAppendBytes: parts.largeAppendBytes ?? largeAppendBytes[mode],
-    afterCrash: scan.groups.length > 0,
+    afterCrash: scan.batches.length > 0,
     isResumed,
     checkpoint: parts.checkpoint ?? {
       journalBytesMax: segmentsMax * segmentBytes,
@@ -106,25 +106,25 @@ async function openJournal(
   common: Omit<JournalParts, 'id'>,
 ): Promise<{ journal: Journal; isResumed: boolean }> {
   const { disk } = parts;
-  const last = scan.groups.at(-1);
+  const last = scan.batches.at(-1);
   if (replayed.refused.size === 0) {
     const journal = new Journal({ ...common, id: journalId(parts) });
-    const problem = await journal.begin(noteEntries(replayed.notes)).catch((error: Error) => error);
-    if (problem === undefined) {
+    const failure = await journal.begin(noteEntries(replayed.notes)).catch((error: Error) => error);
+    if (failure === undefined) {
       await putAway(disk, common.directory, scan);
       return { journal, isResumed: false };
     }
     await journal.end(true);
-    if (!isOutOfSpace(problem)) throw problem;
+    if (!isOutOfSpace(failure)) throw failure;
   }
   const journal = new Journal({ ...common, id: Buffer.from(last?.id ?? noBytes) });
-  const unsynced = scan.groups.some((group) => group.unsynced);
+  const unsynced = scan.batches.some((batch) => batch.unsynced);
   await journal.resume(liveSegments(scan), unsynced);
   return { journal, isResumed: true };
 }
 
-function liveSegments({ groups, segments }: JournalScan): FoundSegment[] {
-  const base = groups[0]?.sequence ?? Number.POSITIVE_INFINITY;
+function liveSegments({ batches, segments }: JournalScan): FoundSegment[] {
+  const base = batches[0]?.sequence ?? Number.POSITIVE_INFINITY;
   return segments.filter(({ lastSequence }) => lastSequence >= base);
 }
 
@@ -157,10 +157,9 @@ function report(logger: Logger, scan: JournalScan, replayed: Replayed): void {
   for (const { name, isForeign } of scan.segments) {
     if (isForeign) logger.error(`JetStream store: ${name} is no journal, it is put aside`);
   }
-  for (const text of [...scan.damage, ...replayed.problems])
-    logger.error(`JetStream store: ${text}`);
-  if (scan.groups.length === 0 || replayed.files === 0) return;
-  logger.notice(`JetStream store: replayed ${scan.groups.length} groups of the journal`);
+  for (const text of [...scan.damage, ...replayed.errors]) logger.error(`JetStream store: ${text}`);
+  if (scan.batches.length === 0 || replayed.files === 0) return;
+  logger.notice(`JetStream store: replayed ${scan.batches.length} groups of the journal`);
 }
 
 /** Segments of before are void now; damaged ones are kept for whoever wants to look. */

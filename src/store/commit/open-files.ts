@@ -126,7 +126,7 @@ export class OpenFiles {
   }
 
   private async tryOpen(path: string, mode: 'r+' | 'w+'): Promise<FileHandle> {
-    return openWithRoom(this.disk, path, mode, () => this.makeRoom());
+    return openWithCapacity(this.disk, path, mode, () => this.makeRoom());
   }
 
   /** Closes half of those that nobody uses; false when there are none. */
@@ -167,26 +167,26 @@ export function isOutOfDescriptors(error: unknown): boolean {
 }
 
 /** Opens; when descriptors are used up and `makeRoom` closed some, again. */
-export function openWithRoom(
+export function openWithCapacity(
   disk: Disk,
   path: string,
   mode: 'r+' | 'w+',
   makeRoom: () => Promise<boolean>,
 ): Promise<FileHandle> {
-  return withRoom(() => disk.open(path, mode, filePermissions), makeRoom);
+  return withCapacity(() => disk.open(path, mode, filePermissions), makeRoom);
 }
 
 /** The same with `openDurable`; undefined where there is no such thing. */
-export async function openDurableWithRoom(
+export async function openDurableWithCapacity(
   disk: Disk,
   path: string,
   makeRoom: () => Promise<boolean>,
 ): Promise<FileHandle | undefined> {
   if (disk.openDurable === undefined) return undefined;
-  return withRoom(async () => (await disk.openDurable?.(path)) as FileHandle, makeRoom);
+  return withCapacity(async () => (await disk.openDurable?.(path)) as FileHandle, makeRoom);
 }
 
-async function withRoom(
+async function withCapacity(
   open: () => Promise<FileHandle>,
   makeRoom: () => Promise<boolean>,
 ): Promise<FileHandle> {

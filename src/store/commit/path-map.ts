@@ -1,5 +1,5 @@
 /**
- * A map by path that finds what is below a directory without looking at the rest: a store of 10,000 groups has 200,000
+ * A map by path that finds what is below a directory without looking at the rest: a store of 10,000 batches has 200,000
  * files, and removes some of them all the time.
  */
 export class PathMap<Value> {

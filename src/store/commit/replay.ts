@@ -1,15 +1,15 @@
 /**
- * Writes the groups of a journal to the files again, in order: bytes to their positions, and small files as a whole.
- * Entries for a file that a later group has retired are left out. A file with an extent is cut there. Then the files
+ * Writes the batches of a journal to the files again, in order: bytes to their positions, and small files as a whole.
+ * Entries for a file that a later batch has retired are left out. A file with an extent is cut there. Then the files
  * and their directories are synced. Doing all this twice changes nothing.
  *
- * If a file is missing and the journal does not have all of it, it was deleted: the file goes first, and a later group
+ * If a file is missing and the journal does not have all of it, it was deleted: the file goes first, and a later batch
  * says so. The same holds for a file whose directory is missing.
  */
 import { dirname } from 'node:path';
 import { removeIfThere } from '../../platform/read-if-there.ts';
 import type { FileAccess } from './file-access.ts';
-import { entryKinds, type JournalEntry, type JournalGroup } from './journal-format.ts';
+import { entryKinds, type JournalBatch, type JournalEntry } from './journal-format.ts';
 import { isOutOfSpace, writeAll } from './write-all.ts';
 
 const slash = 47;
@@ -22,7 +22,7 @@ export interface Replayed {
   /** Files for which there was no room, with what they should get. */
   readonly refused: ReadonlyMap<string, readonly JournalEntry[]>;
   /** Files that have less than they should. */
-  readonly problems: string[];
+  readonly errors: string[];
 }
 
 /**
@@ -31,11 +31,11 @@ export interface Replayed {
  */
 export async function replay(
   access: FileAccess,
-  groups: readonly JournalGroup[],
+  batches: readonly JournalBatch[],
 ): Promise<Replayed> {
-  const { files, notes } = gather(groups);
-  const synced = groups.every(({ unsynced }) => !unsynced);
-  const problems: string[] = [];
+  const { files, notes } = gather(batches);
+  const synced = batches.every(({ unsynced }) => !unsynced);
+  const errors: string[] = [];
   let removed = 0;
   const refused = new Map<string, readonly JournalEntry[]>();
   const directories = new Set<string>();
@@ -51,7 +51,7 @@ export async function replay(
     // Nothing of it was committed.
     if (end === 0) await removeIfThere(access.disk, absolute);
     else if (synced && end !== undefined && !(await reaches(access, absolute, entries, end))) {
-      problems.push(`${path} is shorter than the journal says`);
+      errors.push(`${path} is shorter than the journal says`);
     }
     if (end === 0) continue;
     try {
@@ -62,7 +62,7 @@ export async function replay(
     }
   }
   for (const directory of directories) await access.disk.syncDirectory(directory);
-  return { files: files.size - removed, refused, notes, problems };
+  return { files: files.size - removed, refused, notes, errors };
 }
 
 async function isRemoved(
@@ -87,13 +87,13 @@ function isWhole(entries: readonly JournalEntry[]): boolean {
 }
 
 /** What counts for each file, and for each key. */
-export function gather(groups: readonly JournalGroup[]): {
+export function gather(batches: readonly JournalBatch[]): {
   readonly files: Map<string, JournalEntry[]>;
   readonly notes: Map<string, Buffer[]>;
 } {
   const files = new Map<string, JournalEntry[]>();
   const notes = new Map<string, Buffer[]>();
-  for (const { entries } of groups) for (const entry of entries) take(entry, files, notes);
+  for (const { entries } of batches) for (const entry of entries) take(entry, files, notes);
   return { files, notes };
 }
 

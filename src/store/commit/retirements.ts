@@ -1,10 +1,10 @@
 /**
- * What the next group tells the journal to forget, before its other entries:
- * - `add`: a file that its owner is about to replace. It was synced, and the owner waits for the group.
- * - `gone`: files that are deleted already. The next group that can be written says so, whoever it is for. So a full
- *   disk, which accepts no group, does not prevent deletions.
+ * What the next batch tells the journal to forget, before its other entries:
+ * - `add`: a file that its owner is about to replace. It was synced, and the owner waits for the batch.
+ * - `gone`: files that are deleted already. The next batch that can be written says so, whoever it is for. So a full
+ *   disk, which accepts no batch, does not prevent deletions.
  */
-import type { GatheredGroup } from './commit-group.ts';
+import type { GatheredBatch } from './commit-group.ts';
 import { entryKinds } from './journal-format.ts';
 import type { JournaledFile } from './journaled-file.ts';
 import { isInside } from './replay.ts';
@@ -18,18 +18,18 @@ interface Retirement {
 
 export class Retirements {
   private asked: Retirement[] = [];
-  /** Of the group under way. */
+  /** Of the batch under way. */
   private due: Retirement[] = [];
   private again: Retirement[] = [];
   private readonly owed = new Set<string>();
   private told: readonly string[] = [];
 
-  /** Somebody waits for the next group. */
+  /** Somebody waits for the next batch. */
   get isAsked(): boolean {
     return this.asked.length > 0;
   }
 
-  /** Resolves with the next group; true: the journal has forgotten the file. */
+  /** Resolves with the next batch; true: the journal has forgotten the file. */
   add(file: JournaledFile): Promise<boolean> {
     return new Promise((resolve, reject) => this.asked.push({ file, resolve, reject }));
   }
@@ -45,25 +45,25 @@ export class Retirements {
     return false;
   }
 
-  /** Returns whether the group has to be a durable one for this, or somebody waits for it. */
-  collect(group: GatheredGroup, isSettled: (file: JournaledFile) => boolean): boolean {
+  /** Returns whether the batch has to be a durable one for this, or somebody waits for it. */
+  collect(batch: GatheredBatch, isSettled: (file: JournaledFile) => boolean): boolean {
     this.due = this.asked.filter(({ file }) => isSettled(file));
     this.again = this.asked.filter((one) => !this.due.includes(one));
     this.asked = [];
     this.told = [...this.owed];
-    for (const path of this.told) group.mark(entryKinds.retireTree, path);
-    for (const { file } of this.due) group.mark(entryKinds.retire, file.path);
+    for (const path of this.told) batch.mark(entryKinds.retireTree, path);
+    for (const { file } of this.due) batch.mark(entryKinds.retire, file.path);
     return this.told.length + this.due.length + this.again.length > 0;
   }
 
-  /** Before anybody hears of the group: who writes next writes to another file. */
+  /** Before anybody hears of the batch: who writes next writes to another file. */
   committed(): void {
     for (const { file } of this.due) file.retire();
     for (const path of this.told) this.owed.delete(path);
     this.told = [];
   }
 
-  /** The group has ended. */
+  /** The batch has ended. */
   tell(error?: Error): void {
     const { due, again } = this;
     this.due = [];

@@ -1,17 +1,17 @@
 /**
- * Segments of the journal that are not in use. One is created while another fills, and segments whose groups do not
+ * Segments of the journal that are not in use. One is created while another fills, and segments whose batches do not
  * count any more are used again. A segment is filled with zeros and synced before it is used (journal.ts says why).
  *
- * **Full disks.** If the next segment cannot be created, `refusal` has the reason, and only small groups are accepted:
+ * **Full disks.** If the next segment cannot be created, `refusal` has the reason, and only small batches are accepted:
  * those that make room, and consumer acknowledgements. They get the rest of the current segment, and then a reserve.
- * A moment later, and until it works, a segment is looked for again: the refusal ends without any group's help.
+ * A moment later, and until it works, a segment is looked for again: the refusal ends without any batch's help.
  */
 import type { Timer, Timers } from '../../platform/clock.ts';
 import type { FileHandle } from '../../platform/disk.ts';
 import { removeIfThere } from '../../platform/read-if-there.ts';
 import type { FileAccess } from './file-access.ts';
 import { type FoundSegment, segmentFileName } from './journal-scan.ts';
-import { openDurableWithRoom, openWithRoom } from './open-files.ts';
+import { openDurableWithCapacity, openWithCapacity } from './open-files.ts';
 import { isOutOfSpace, writeAll } from './write-all.ts';
 
 const firstSegmentBytes = 1 << 20;
@@ -43,7 +43,7 @@ export interface Segment {
   number: number;
   end: number;
   lastSequence: number;
-  /** It has groups that were appended without a sync. */
+  /** It has batches that were appended without a sync. */
   unsynced: boolean;
   /** A write or sync failed. */
   failed: boolean;
@@ -180,12 +180,12 @@ export class SpareSegments {
     const { disk } = access;
     const path = `${directory}/${segmentFileName(this.nextFile++)}`;
     const makeRoom = () => access.open.makeRoom();
-    const handle = await openWithRoom(disk, path, 'w+', makeRoom);
+    const handle = await openWithCapacity(disk, path, 'w+', makeRoom);
     try {
       for (let at = 0; at < bytes; at += zeros.length) {
         await writeAll(handle, zeros.subarray(0, Math.min(zeros.length, bytes - at)), at);
       }
-      const durable = await openDurableWithRoom(disk, path, makeRoom);
+      const durable = await openDurableWithCapacity(disk, path, makeRoom);
       const segment = newSegment(path, handle, durable, bytes);
       await finish(segment);
       return segment;
@@ -201,12 +201,12 @@ export class SpareSegments {
     const { access, directory } = this.parts;
     const path = `${directory}/${name}`;
     const makeRoom = () => access.open.makeRoom();
-    const handle = await openWithRoom(access.disk, path, 'r+', makeRoom);
-    const durable = await openDurableWithRoom(access.disk, path, makeRoom);
+    const handle = await openWithCapacity(access.disk, path, 'r+', makeRoom);
+    const durable = await openDurableWithCapacity(access.disk, path, makeRoom);
     return { ...newSegment(path, handle, durable, bytes), number, end, lastSequence };
   }
 
-  /** All groups of it are void. */
+  /** All batches of it are void. */
   reuse(segment: Segment): void {
     const fits = !segment.failed && (segment.bytes >= this.segmentBytes || !!this.refusal);
     if (fits && this.spares.length < sparesMax) this.add(segment);

@@ -271,7 +271,7 @@ for (const cipher of ['aes', 'chacha'] as const) {
       await world.start();
       const [found] = await findConsumers(world.parts, streamDirectory, 'S');
       assert.equal(found?.definition, undefined);
-      assert.match(found?.problem ?? '', /wrong key/);
+      assert.match(found?.error ?? '', /wrong key/);
       await assert.rejects(world.open('c'));
     }));
 }
@@ -326,7 +326,7 @@ for (const what of ['flush', 'close'] as const) {
       await world.committer!.settled();
       world.platform.disk.fail('write', 'EIO', { path: '.journal' });
       await assert.rejects(store[what](), { code: 'EIO' });
-      // A group of somebody else.
+      // A batch of somebody else.
       await world.committer!.settled();
       assert.equal(await pendingAfterCrash(world), 4);
     }));
@@ -345,7 +345,7 @@ function oldNotes(wait: number): Promise<void> {
     owner.ack(3, true);
     await world.committer!.settled();
     owner.ack(2, true);
-    // With or without a group under way.
+    // With or without a batch under way.
     await world.sleep(wait);
     const reset = owner.reset();
     deliverFive(owner);

@@ -2,14 +2,14 @@
  * A consumer's files: its definition (meta.inf, meta.sum, meta.key) and its state (o.dat), in `obs/<name>` of its
  * stream, in nats-server's format.
  *
- * Everything is written through the committer's groups. So one sync covers a change together with what belongs to it,
+ * Everything is written through the committer's batches. So one sync covers a change together with what belongs to it,
  * and a replay repeats both in order:
  * - `markDirty` replaces the whole state a moment later, once for many changes. This takes longer for a consumer with
  *   very many pending messages, so that its cost is limited.
- * - `commit` makes one change durable with the next group. If the journal has a state that contains the delivery, the
- *   change is a note of about twenty bytes. Otherwise the whole state is written, once for all changes of the group.
- *   The owner changes its state before it calls. The group that writes a state voids the notes before it, so
- *   they are never applied to a state that has gone back (a reset), and are still there when that group fails.
+ * - `commit` makes one change durable with the next batch. If the journal has a state that contains the delivery, the
+ *   change is a note of about twenty bytes. Otherwise the whole state is written, once for all changes of the batch.
+ *   The owner changes its state before it calls. The batch that writes a state voids the notes before it, so
+ *   they are never applied to a state that has gone back (a reset), and are still there when that batch fails.
  *
  * After a crash, the state is o.dat with the notes applied. If o.dat cannot be read, it is kept aside and reported.
  * The consumer then begins anew: it delivers acknowledged messages again, and loses none.
@@ -19,7 +19,7 @@ import type { Clock, Random, Timer, Timers } from '../../platform/clock.ts';
 import type { Disk } from '../../platform/disk.ts';
 import { namesIn, removeIfThere, removeTree } from '../../platform/read-if-there.ts';
 import { makeDirectory, moveFile, unfinishedSuffix } from '../../platform/replace-file.ts';
-import type { CommitGroup, CommitParticipant, Committer } from '../committer.ts';
+import type { CommitBatch, CommitParticipant, Committer } from '../committer.ts';
 import { type ConsumerDelta, type ConsumerStore, consumerFlushMs } from '../consumer-store.ts';
 import {
   directoryPermissions,
@@ -66,7 +66,7 @@ const flushMsMax = 5000;
 
 /**
  * Rejects when the disk fails, or when no configured key opens meta.key. The definition of a new consumer is durable
- * with its first `flush`, in the same group: who makes a consumer waits for one sync, not two.
+ * with its first `flush`, in the same batch: who makes a consumer waits for one sync, not two.
  */
 export async function openConsumerStore(
   parts: ConsumerStoreParts,
@@ -211,13 +211,13 @@ export class FileConsumerStore implements ConsumerStore, CommitParticipant {
   private readonly files: ConsumerFiles;
   private dirty = false;
   private timer: Timer | undefined;
-  /** The next group gets the whole state. */
+  /** The next batch gets the whole state. */
   private wantsState = false;
-  /** Goes into the next group. */
+  /** Goes into the next batch. */
   private definition: Buffer | undefined;
   private deltas: ConsumerDelta[] = [];
   private waiting: Done[] = [];
-  /** What is in the group under way. */
+  /** What is in the batch under way. */
   private collected: Done[] = [];
   private collectedState = false;
   /** How far the state in the journal knows deliveries, by consumer and stream sequence. */
@@ -296,10 +296,10 @@ export class FileConsumerStore implements ConsumerStore, CommitParticipant {
 
   writeMeta(json: Buffer): Promise<void> {
     this.definition = json;
-    return this.withNextGroup();
+    return this.withNextBatch();
   }
 
-  private withNextGroup(done?: Done): Promise<void> {
+  private withNextBatch(done?: Done): Promise<void> {
     return new Promise((resolve, reject) => {
       this.waiting.push((error) => {
         done?.(error);
@@ -313,41 +313,41 @@ export class FileConsumerStore implements ConsumerStore, CommitParticipant {
   flush(done?: Done): Promise<void> {
     this.dirty = true;
     this.wantsState = true;
-    return this.withNextGroup(done);
+    return this.withNextBatch(done);
   }
 
-  // ---- groups ----
+  // ---- batches ----
 
-  collect(group: CommitGroup): void {
+  collect(batch: CommitBatch): void {
     this.collected = this.waiting;
     this.waiting = [];
     const { deltas } = this;
     this.deltas = [];
-    if (this.definition !== undefined) this.collectMeta(group, this.definition);
+    if (this.definition !== undefined) this.collectMeta(batch, this.definition);
     const state = this.wantsState ? this.encode?.() : undefined;
-    if (state !== undefined) this.collectState(group, state);
+    if (state !== undefined) this.collectState(batch, state);
     else if (deltas.length > 0) {
-      group.note(this.files.path, encodeDeltas(deltas));
+      batch.note(this.files.path, encodeDeltas(deltas));
       this.hasNotes = true;
     }
   }
 
-  private collectMeta(group: CommitGroup, json: Buffer): void {
+  private collectMeta(batch: CommitBatch, json: Buffer): void {
     const { files } = this;
     const { parts, key, path } = files;
     const name = metaHashNames.consumer(parts.name, files.consumer);
     const sealing = key === undefined ? undefined : { key, random: parts.random };
     const { meta, sum } = encodeMeta(name, json, sealing);
-    group.replace(`${path}/${storeNames.meta}`, meta);
-    group.replace(`${path}/${storeNames.sum}`, sum);
+    batch.replace(`${path}/${storeNames.meta}`, meta);
+    batch.replace(`${path}/${storeNames.sum}`, sum);
     this.definition = undefined;
   }
 
-  private collectState(group: CommitGroup, state: ConsumerState): void {
+  private collectState(batch: CommitBatch, state: ConsumerState): void {
     const { files } = this;
     const plain = encodeConsumerState(state, files.parts.clock.nowMs());
-    group.replace(`${files.path}/${storeNames.consumerState}`, files.seal(plain));
-    if (this.hasNotes) group.voidNotes(files.path);
+    batch.replace(`${files.path}/${storeNames.consumerState}`, files.seal(plain));
+    if (this.hasNotes) batch.voidNotes(files.path);
     this.collectedState = true;
     this.wantsState = false;
     this.dirty = false;

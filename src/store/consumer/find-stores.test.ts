@@ -56,7 +56,7 @@ for (const { dir, encryption, streams } of vectors.cases) {
       assert.deepEqual(await findAccounts(parts.disk, '/store'), ['$G', 'A']);
       const found = await findStreams(parts, '/store/$G');
       assert.deepEqual(
-        found.map((one) => [one.name, one.definition?.toString(), one.problem]),
+        found.map((one) => [one.name, one.definition?.toString(), one.error]),
         [...streams].sort(byName).map((one) => [one.name, one.meta_inf, undefined]),
       );
       for (const stream of streams) await checkConsumers(world, stream);
@@ -113,7 +113,7 @@ test('what a removal or replacement left goes, what cannot be read is told and s
     assert.deepEqual(await findAccounts(disk, '/store'), ['A']);
     const streams = await findStreams(parts, account);
     assert.deepEqual(
-      streams.map((one) => [one.name, one.problem]),
+      streams.map((one) => [one.name, one.error]),
       [
         ['S', 'meta.inf is missing'],
         ['odd', 'meta.inf: checksums do not match'],
@@ -123,7 +123,7 @@ test('what a removal or replacement left goes, what cannot be read is told and s
     assert.ok(!disk.existsSync(`${account}/streams/odd/meta.inf.tmp`));
     const consumers = await findConsumers(parts, streamDirectory, 'S');
     assert.deepEqual(
-      consumers.map((one) => [one.name, one.definition?.toString(), one.problem]),
+      consumers.map((one) => [one.name, one.definition?.toString(), one.error]),
       [
         ['kept', '{"kept":1}', undefined],
         ['strange', undefined, 'meta.inf is missing'],

@@ -6,7 +6,7 @@
  * in front) or restored, and directories of consumers without any file. Anything else that cannot be read is left as
  * it is and reported.
  */
-import { inLanes } from '../../base/in-lanes.ts';
+import { mapConcurrently } from '../../base/in-lanes.ts';
 import type { Random } from '../../platform/clock.ts';
 import type { Disk } from '../../platform/disk.ts';
 import { namesIn, readIfThere, removeTree } from '../../platform/read-if-there.ts';
@@ -32,7 +32,7 @@ export interface FoundStore {
   /** The JSON of meta.inf; undefined when it cannot be read. */
   readonly definition: Buffer | undefined;
   /** Why not; undefined when all is well. */
-  readonly problem: string | undefined;
+  readonly error: string | undefined;
 }
 
 /** Names of accounts that have streams on disk. `storeDirectory`: `<store_dir>/jetstream`. */
@@ -53,7 +53,7 @@ export async function findStreams(
   const { disk } = parts;
   const around = `${accountDirectory}/${storeNames.streams}`;
   const names = await directoriesIn(disk, around);
-  const found = await inLanes(names, parallel, async (name) => {
+  const found = await mapConcurrently(names, parallel, async (name) => {
     const directory = `${around}/${name}`;
     const rest = await isUnfinished(disk, directory);
     if (!name.startsWith('.') && !rest && !(await isStillborn(disk, directory))) {
@@ -118,7 +118,7 @@ async function isRemains(disk: Disk, directory: string): Promise<boolean> {
 }
 
 async function directoriesIn(disk: Disk, path: string): Promise<string[]> {
-  const found = await inLanes(await namesIn(disk, path), parallel, async (name) => {
+  const found = await mapConcurrently(await namesIn(disk, path), parallel, async (name) => {
     const below = `${path}/${name}`;
     if ((await disk.stat(below))?.isDirectory === true) return name;
     if (name.endsWith(temporarySuffix)) await removeTemporary(disk, below);
@@ -177,8 +177,8 @@ async function readDefinition(
   read: () => Promise<Buffer>,
 ): Promise<FoundStore> {
   try {
-    return { name, directory, definition: await read(), problem: undefined };
+    return { name, directory, definition: await read(), error: undefined };
   } catch (error) {
-    return { name, directory, definition: undefined, problem: (error as Error).message };
+    return { name, directory, definition: undefined, error: (error as Error).message };
   }
 }

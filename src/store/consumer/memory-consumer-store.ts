@@ -1,5 +1,5 @@
 /**
- * The state of a consumer that is in memory only. A change still counts with the next group, so that everything that
+ * The state of a consumer that is in memory only. A change still counts with the next batch, so that everything that
  * depends on it happens in the same order as with files.
  */
 import type { CommitParticipant, Committer } from '../committer.ts';

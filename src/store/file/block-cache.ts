@@ -10,7 +10,7 @@
 import { type Segment, segmentBytes } from './segment.ts';
 
 export const blockCacheBytesDefault = 32 << 20;
-/** Segments that went and whose memory may be used again: what large groups take while their files are behind. */
+/** Segments that went and whose memory may be used again: what large batches take while their files are behind. */
 const sparesMax = 256;
 /** The same while the oldest one waits for its file: as many as may wait (flusher.ts). */
 const waitingMax = 512;

@@ -1,11 +1,11 @@
 /**
- * A committer for tests: every group is written and synced at once, file by file, without a journal. `fail` makes
- * the next group fail.
+ * A committer for tests: every batch is written and synced at once, file by file, without a journal. `fail` makes
+ * the next batch fail.
  */
 import type { Scheduler } from '../../platform/clock.ts';
 import type { Disk } from '../../platform/disk.ts';
 import { makeDirectory, replaceFile } from '../../platform/replace-file.ts';
-import type { CommitFile, CommitGroup, CommitParticipant, Committer } from '../committer.ts';
+import type { CommitBatch, CommitFile, CommitParticipant, Committer } from '../committer.ts';
 
 interface Write {
   readonly path: string;
@@ -48,11 +48,11 @@ export class FakeCommitter implements Committer {
   readonly disk: Disk;
   readonly notes: { readonly key: string; readonly bytes: Buffer }[] = [];
   pendingBytes = 0;
-  problem: string | undefined = undefined;
+  error: string | undefined = undefined;
   reads = 0;
-  groups = 0;
+  batches = 0;
   bytes = 0;
-  /** The next group fails with this. */
+  /** The next batch fails with this. */
   fail: Error | undefined = undefined;
   private readonly directory: string;
   private readonly scheduler: Scheduler;
@@ -95,7 +95,7 @@ export class FakeCommitter implements Committer {
     this.waiters = [];
     const writes: Write[] = [];
     const replaces: { path: string; bytes: Buffer }[] = [];
-    const group: CommitGroup = {
+    const batch: CommitBatch = {
       write: (file, position, bytes) => writes.push({ path: file.path, position, bytes }),
       cut: () => {
         throw new Error('not needed by stores');
@@ -104,7 +104,7 @@ export class FakeCommitter implements Committer {
       note: (key, bytes) => this.notes.push({ key, bytes: Buffer.from(bytes) }),
       voidNotes: (key) => this.dropNotes(key),
     };
-    for (const member of members) member.collect(group);
+    for (const member of members) member.collect(batch);
     try {
       if (this.fail !== undefined) throw this.fail;
       for (const { path, bytes } of replaces) {
@@ -117,7 +117,7 @@ export class FakeCommitter implements Committer {
       for (const { reject } of waiters) reject(error as Error);
       return;
     }
-    this.groups++;
+    this.batches++;
     for (const member of members) member.onCommitted();
     for (const member of members) member.announce?.();
     for (const { resolve } of waiters) resolve();

@@ -9,7 +9,7 @@
  */
 import { runAll } from '../../base/run-all.ts';
 import { removeTree } from '../../platform/read-if-there.ts';
-import type { CommitGroup, CommitParticipant } from '../committer.ts';
+import type { CommitBatch, CommitParticipant } from '../committer.ts';
 import { storeNames } from '../format/meta-files.ts';
 import type { StoredMsg } from '../stored-msg.ts';
 import type {
@@ -58,8 +58,8 @@ export { encodeStreamMeta, readStreamMeta, writeStreamMeta } from './stream-meta
 
 /** Last messages of subjects that are looked for on disk at a time; others wait until somebody asks. */
 const searchesMax = 64;
-/** A group takes about so many messages of a stream: to apply and answer them takes the loop 20 ms. */
-const groupMsgsMax = 4096;
+/** A batch takes about so many messages of a stream: to apply and answer them takes the loop 20 ms. */
+const batchMsgsMax = 4096;
 
 export class FileStreamStore implements StreamStore, CommitParticipant {
   readonly storage = 'file';
@@ -224,7 +224,7 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     return this.staging.bytes;
   }
 
-  /** For the committer: what no group has taken. */
+  /** For the committer: what no batch has taken. */
   get waitingBytes(): number {
     return this.tail.uncollected;
   }
@@ -275,17 +275,17 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     this.core.parts.committer.enlist(this);
   }
 
-  collect(group: CommitGroup): void {
+  collect(batch: CommitBatch): void {
     this.enlisted = false;
     const { staging } = this;
     const { queue } = staging;
-    queue.collected = queue.cut(groupMsgsMax);
-    for (const { path, bytes } of this.keyFiles.splice(0)) group.replace(path, bytes);
-    for (const note of staging.notes.splice(0)) group.note(this.core.noteKey, note);
-    staging.collectOthers(group);
-    if (queue.collected === queue.tail) this.tail.collect(group);
+    queue.collected = queue.cut(batchMsgsMax);
+    for (const { path, bytes } of this.keyFiles.splice(0)) batch.replace(path, bytes);
+    for (const note of staging.notes.splice(0)) batch.note(this.core.noteKey, note);
+    staging.collectOthers(batch);
+    if (queue.collected === queue.tail) this.tail.collect(batch);
     else {
-      this.tail.collect(group, queue.segments[queue.collected & queue.mask]);
+      this.tail.collect(batch, queue.segments[queue.collected & queue.mask]);
       this.enlist();
     }
   }
@@ -500,7 +500,7 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
       this.applyConfig(config);
       change?.apply();
     });
-    if (change !== undefined) staging.collectWith((group) => change.collect(group));
+    if (change !== undefined) staging.collectWith((batch) => change.collect(batch));
     await done;
     await this.applier.settled();
     if (config.allowMsgTtl && !before.allowMsgTtl) await this.followTtls();
@@ -522,7 +522,7 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     const { core, staging } = this;
     const done = staging.act(() => {});
     const path = `${core.parts.path}/${storeNames.messages}/${goneName}`;
-    staging.collectWith((group) => group.replace(path, encodeGone(core)));
+    staging.collectWith((batch) => batch.replace(path, encodeGone(core)));
     await done.catch(() => {});
   }
 

@@ -13,7 +13,7 @@ import {
   type IndexBlock,
   type IndexDb,
   IndexDbEncoder,
-  indexDbProblem,
+  indexDbError,
   openIndexDb,
 } from '../format/index-db.ts';
 import { blockKeyFileName, blockNumber, storeNames } from '../format/meta-files.ts';
@@ -193,7 +193,7 @@ class IndexReader {
     const sealed = openIndexDb(HighwayKey.from(core.parts.name), this.file);
     const content = keys.meta === undefined ? sealed : keys.meta.open(sealed);
     const db = await this.decode(content);
-    const usable = indexDbProblem(db) === undefined && (await this.takeBlocks(db));
+    const usable = indexDbError(db) === undefined && (await this.takeBlocks(db));
     if (!usable || !(await this.lastFits(db))) return this.giveUp(db, false);
     if (this.missing.length > 0) return this.giveUp(db, this.keepsLimits(db));
     this.takeState(db);

@@ -47,7 +47,7 @@ export class Segment {
   count = 0;
   firstSequence = 0;
   lastSequence = 0;
-  /** Bytes that a commit group has taken. */
+  /** Bytes that a commit batch has taken. */
   collected = 0;
   /** Not to be evicted: it is written to, or its bytes are not in the file yet. */
   pinned = false;
@@ -77,7 +77,7 @@ export class Segment {
     return this.buffer.length + this.offsets.length * 4 + 300;
   }
 
-  /** Makes room for `size` more bytes. Bytes that a group holds stay where they are: the buffer is replaced. */
+  /** Makes room for `size` more bytes. Bytes that a batch holds stay where they are: the buffer is replaced. */
   reserve(size: number): void {
     const needed = this.used + size;
     if (needed <= this.buffer.length) return;

@@ -45,7 +45,7 @@ export class StagedQueue {
   head = 0;
   collected = 0;
   tail = 0;
-  /** What is before must not be divided between groups. */
+  /** What is before must not be divided between batches. */
   together = 0;
   mask = 63;
   kinds = new Uint8Array(64);
@@ -86,7 +86,7 @@ export class StagedQueue {
     this.actions[at] = undefined;
   }
 
-  /** Where a group of `count` mutations or a few more ends: a segment is left whole. `tail`: nothing is left. */
+  /** Where a batch of `count` mutations or a few more ends: a segment is left whole. `tail`: nothing is left. */
   cut(count: number): number {
     const { mask, segments, tail } = this;
     let at = Math.max(this.head + count, this.together);

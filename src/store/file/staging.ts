@@ -6,7 +6,7 @@
  * There are two last sequences: `lastGiven` is never used again, even if its commit failed; `lastRecord` is the last
  * one that has a record, staged or applied.
  */
-import type { CommitGroup } from '../committer.ts';
+import type { CommitBatch } from '../committer.ts';
 import { isDeleteMarker } from '../delete-marker.ts';
 import type {
   NewMsg,
@@ -68,7 +68,7 @@ export class Staging {
   private lasts: Map<string, number> | undefined = undefined;
   private erasing: (() => void) | undefined = undefined;
   /** What others have to write together with an action, by its number in the queue. */
-  private others: { readonly place: number; readonly collect: (group: CommitGroup) => void }[] = [];
+  private others: { readonly place: number; readonly collect: (batch: CommitBatch) => void }[] = [];
   /** For the journal: what recovery must know until the notes are dropped. */
   notes: Buffer[] = [];
   /** A purge of everything through this sequence is staged. */
@@ -104,7 +104,7 @@ export class Staging {
       header === undefined ? 0 : header.length,
       payload.length,
     );
-    const segment = tail.room(size, this.lastRecord, sequence);
+    const segment = tail.reserve(size, this.lastRecord, sequence);
     const at = segment.used;
     encodeRecord(segment, at, size, sequence, msg, segment.block.key);
     segment.addMessage(at, sequence);
@@ -169,7 +169,7 @@ export class Staging {
 
   private mark(kind: 1 | 2, sequence: number, hi: number, lo: number): Segment {
     const { tail } = this;
-    const segment = tail.room(
+    const segment = tail.reserve(
       emptyRecordBytes,
       this.lastRecord,
       Math.max(sequence, this.lastRecord) + 1,
@@ -339,21 +339,21 @@ export class Staging {
     });
   }
 
-  /** `collect` adds to the group that the last mutation is in. */
-  collectWith(collect: (group: CommitGroup) => void): void {
+  /** `collect` adds to the batch that the last mutation is in. */
+  collectWith(collect: (batch: CommitBatch) => void): void {
     this.others.push({ place: this.queue.tail - 1, collect });
   }
 
-  /** The group takes what the queue says is collected. */
-  collectOthers(group: CommitGroup): void {
+  /** The batch takes what the queue says is collected. */
+  collectOthers(batch: CommitBatch): void {
     while (this.others.length > 0 && this.others[0]!.place < this.queue.collected) {
-      this.others.shift()!.collect(group);
+      this.others.shift()!.collect(batch);
     }
   }
 
   /**
    * Everything through the last record goes at once: its blocks are left behind another one that keeps the position. A note
-   * in the same group finishes that after a crash. `run` gets the number of the first block that stays, and says what went.
+   * in the same batch finishes that after a crash. `run` gets the number of the first block that stays, and says what went.
    */
   purgeAll(run: (firstBlock: number, through: number) => StoreTotals): Promise<number> {
     const through = this.lastRecord;

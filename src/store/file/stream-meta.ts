@@ -1,11 +1,11 @@
 /** `meta.inf`, `meta.sum` and `meta.key` of a stream. The JSON is the stream layer's. */
-import type { CommitGroup } from '../committer.ts';
+import type { CommitBatch } from '../committer.ts';
 import { decodeMeta, encodeMeta, storeNames } from '../format/meta-files.ts';
 import { readIfThere, StoreKeys } from './store-keys.ts';
 import type { FileStoreParts } from './store-parts.ts';
 
-/** Adds the definition to a group: both files or none. */
-export type WriteMeta = (group: CommitGroup) => void;
+/** Adds the definition to a batch: both files or none. */
+export type WriteMeta = (batch: CommitBatch) => void;
 
 /** Replaces the definition, durably. Rejects when the disk fails; then it is as before. */
 export async function writeStreamMeta(parts: FileStoreParts, json: Buffer): Promise<void> {
@@ -23,9 +23,9 @@ export async function encodeStreamMeta(parts: FileStoreParts, json: Buffer): Pro
   const hashed = Buffer.from(name, 'utf8').toString();
   const sealing = keys.meta === undefined ? undefined : { key: keys.meta, random };
   const { meta, sum } = encodeMeta(hashed, json, sealing);
-  return (group) => {
-    group.replace(`${path}/${storeNames.meta}`, meta);
-    group.replace(`${path}/${storeNames.sum}`, sum);
+  return (batch) => {
+    batch.replace(`${path}/${storeNames.meta}`, meta);
+    batch.replace(`${path}/${storeNames.sum}`, sum);
   };
 }
 

@@ -1,11 +1,11 @@
 /**
  * Hot: the end of a stream's bytes. Records are encoded straight into the last segment of the last block;
- * a commit group takes what was added since the last one. Budget: no allocation per record but the segment's
+ * a commit batch takes what was added since the last one. Budget: no allocation per record but the segment's
  * growth.
  *
  * A segment stays pinned in the cache until all its bytes are in the file and a later segment has begun.
  */
-import type { CommitGroup } from '../committer.ts';
+import type { CommitBatch } from '../committer.ts';
 import type { Block } from './block.ts';
 import type { BlockCache } from './block-cache.ts';
 import { emptyRecordBytes } from './record.ts';
@@ -14,7 +14,7 @@ import { Segment, segmentBytes, segmentBytesMin, segmentBytesPressed } from './s
 /** A block with more missing sequences than this, without those of small records, is not worth its delete set: another begins. */
 const missingMax = 65_536;
 
-/** A stream with so much in one group fills its segments. */
+/** A stream with so much in one batch fills its segments. */
 const busyBytes = 32 << 10;
 
 export interface TailHost {
@@ -33,13 +33,13 @@ export class Tail {
   block: Block;
   segment: Segment;
   blockBytesMax: number;
-  /** Bytes that no group has taken. */
+  /** Bytes that no batch has taken. */
   uncollected = 0;
   private readonly host: TailHost;
   private dirty: Segment[] = [];
   private inFlight: Segment[] = [];
   private overwrites: Overwrite[] = [];
-  /** Those of the group under way. */
+  /** Those of the batch under way. */
   private overwriting: Overwrite[] = [];
 
   /** The block's table must be complete. */
@@ -51,7 +51,7 @@ export class Tail {
   }
 
   /** Room for a record of `size` bytes in `segment`, where `segment.used` is; `last` is the last sequence staged. */
-  room(size: number, last: number, sequence: number): Segment {
+  reserve(size: number, last: number, sequence: number): Segment {
     const { block } = this;
     const full = block.size > 0 && block.size + size > this.blockBytesMax;
     if (full || (sequence - last > 1 && block.size > 0 && isSparse(block, last, sequence))) {
@@ -130,17 +130,17 @@ export class Tail {
     this.uncollected += bytes.length;
   }
 
-  /** Hands over what was added, up to a segment that is left for the next group. */
-  collect(group: CommitGroup, left?: Segment): void {
+  /** Hands over what was added, up to a segment that is left for the next batch. */
+  collect(batch: CommitBatch, left?: Segment): void {
     this.host.cache.endTurn();
     const count = left === undefined ? this.dirty.length : this.dirty.indexOf(left);
     const rest = this.dirty.splice(count);
-    for (const segment of this.dirty) this.collectSegment(group, segment);
+    for (const segment of this.dirty) this.collectSegment(batch, segment);
     for (const { block, position, bytes } of this.overwrites) {
       // Its file goes: it must not come back.
       if (block.removed) continue;
       block.cipher?.apply(bytes, position);
-      group.write(block.file, position, bytes);
+      batch.write(block.file, position, bytes);
     }
     this.inFlight = this.dirty;
     this.dirty = rest;
@@ -149,7 +149,7 @@ export class Tail {
     this.uncollected = rest.reduce((sum, { used, collected }) => sum + used - collected, 0);
   }
 
-  private collectSegment(group: CommitGroup, segment: Segment): void {
+  private collectSegment(batch: CommitBatch, segment: Segment): void {
     const { block, collected, used, start } = segment;
     segment.collected = used;
     let bytes = segment.buffer.subarray(collected, used);
@@ -157,7 +157,7 @@ export class Tail {
       bytes = Buffer.from(bytes);
       block.cipher.apply(bytes, start + collected);
     }
-    group.write(block.file, start + collected, bytes);
+    batch.write(block.file, start + collected, bytes);
   }
 
   committed(): void {

@@ -22,8 +22,8 @@ export class ByteReader {
     this.end = end;
   }
 
-  fail(problem: string): never {
-    throw new StoreFormatError(`${this.what}: ${problem}`);
+  fail(error: string): never {
+    throw new StoreFormatError(`${this.what}: ${error}`);
   }
 
   /** Moves on by `size`; returns where that began. */

@@ -79,8 +79,8 @@ export class ByteSlots {
       else this.free.set(units, next);
       return free;
     }
-    const room = this.chunks.length === 1 ? this.chunks[0]!.length / unitBytes : chunkUnits;
-    if (this.taken + units > room && !this.growFirst(units)) {
+    const capacity = this.chunks.length === 1 ? this.chunks[0]!.length / unitBytes : chunkUnits;
+    if (this.taken + units > capacity && !this.growFirst(units)) {
       const size = this.chunks.length === 0 ? Math.max(firstUnits, units) : chunkUnits;
       this.chunks.push(Buffer.allocUnsafeSlow(size * unitBytes));
       this.taken = 0;

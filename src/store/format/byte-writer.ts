@@ -29,7 +29,7 @@ export class ByteWriter {
   }
 
   /** Room for `size` bytes in one piece; returns where. */
-  private room(size: number): number {
+  private reserve(size: number): number {
     if (this.at + size > this.buffer.length) {
       this.done.push(this.buffer.subarray(0, this.at));
       this.buffer = Buffer.allocUnsafeSlow(Math.max(this.chunkBytes, size));
@@ -41,17 +41,17 @@ export class ByteWriter {
   }
 
   u8(value: number): void {
-    const at = this.room(1);
+    const at = this.reserve(1);
     this.buffer[at] = value;
   }
 
   u16(value: number): void {
-    const at = this.room(2);
+    const at = this.reserve(2);
     this.buffer.writeUInt16LE(value, at);
   }
 
   u32(value: number): void {
-    const at = this.room(4);
+    const at = this.reserve(4);
     this.buffer.writeUInt32LE(value, at);
   }
 
@@ -61,18 +61,18 @@ export class ByteWriter {
   }
 
   bytes(bytes: Uint8Array): void {
-    const at = this.room(bytes.length);
+    const at = this.reserve(bytes.length);
     this.buffer.set(bytes, at);
   }
 
   latin1(text: string): void {
-    const at = this.room(text.length);
+    const at = this.reserve(text.length);
     this.buffer.latin1Write(text, at, text.length);
   }
 
   /** Bytes of another buffer. */
   copy(from: Buffer, start: number, end: number): void {
-    let at = this.room(end - start);
+    let at = this.reserve(end - start);
     const { buffer } = this;
     // Subjects: a call costs more than their bytes.
     if (end - start <= shortBytes) for (let i = start; i < end; i++) buffer[at++] = from[i]!;
@@ -86,7 +86,7 @@ export class ByteWriter {
       return;
     }
     invariant(value < 2 ** 56, 'a uvarint has eight bytes at most');
-    let at = this.room(8);
+    let at = this.reserve(8);
     let rest = value;
     for (; rest >= 2 ** 31; rest = Math.floor(rest / 128)) this.buffer[at++] = (rest % 128) | 0x80;
     for (; rest >= 0x80; rest >>>= 7) this.buffer[at++] = (rest & 0x7f) | 0x80;
@@ -113,7 +113,7 @@ export class ByteWriter {
   private halves(hi: number, lo: number): void {
     let high = hi;
     let low = lo;
-    let at = this.room(10);
+    let at = this.reserve(10);
     while (high > 0 || low >= 0x80) {
       this.buffer[at++] = (low & 0x7f) | 0x80;
       low = ((low >>> 7) | (high << 25)) >>> 0;

@@ -13,7 +13,7 @@ import {
   type IndexBlock,
   type IndexDb,
   IndexDbEncoder,
-  indexDbProblem,
+  indexDbError,
   openIndexDb,
 } from './index-db.ts';
 import { SequenceSet } from './sequence-set.ts';
@@ -136,7 +136,7 @@ test("index.db: every one of nats-server's is read, and written back byte for by
       }
       const { db, rows } = decode(openIndexDb(key, file));
       assert.deepEqual(view(db, rows), withoutZeroTimes(vector), `${dir} ${name}`);
-      assert.equal(indexDbProblem(db), undefined);
+      assert.equal(indexDbError(db), undefined);
       read++;
       // A time that was never set has several spellings, and a tree of two nodes two forms.
       const free = vector.blocks.some((b) => b.last_time_delta === String(zero)) || name === 'AVL';
@@ -211,7 +211,7 @@ test('index.db: older versions lack counts, and the last block of a single messa
     ]);
     assert.equal(db.blocks[0]?.ttls, version >= 2 ? 4 : 0);
     assert.equal(db.blocks[0]?.schedules, version >= 3 ? 8 : 0);
-    assert.equal(indexDbProblem(db), undefined);
+    assert.equal(indexDbError(db), undefined);
   }
 });
 

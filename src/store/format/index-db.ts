@@ -283,7 +283,7 @@ function decodeBlock(from: ByteReader, read: number, state: IndexState): IndexBl
 const blockBytesMax = 2 ** 28;
 
 /** The checks that nats-server makes before it believes a file: its sums over the blocks; and that these can be true. */
-export function indexDbProblem(db: IndexDb): string | undefined {
+export function indexDbError(db: IndexDb): string | undefined {
   let messages = 0;
   let bytes = 0;
   let last = 0;

@@ -123,8 +123,8 @@ test('a stream is opened with all its files under one key, or not at all', async
       await world.convert(keys);
       const parts = { disk, random, encryption: { ...keys, account: '$G' } };
       const [found] = await world.run(findStreams(parts, `${root}/$G`));
-      if (found?.problem === undefined) assertSameFiles(decrypted(world.files, keys), stream);
-      else if (found.problem.includes('not finished')) refusals++;
+      if (found?.error === undefined) assertSameFiles(decrypted(world.files, keys), stream);
+      else if (found.error.includes('not finished')) refusals++;
     }
     await world.convert(after);
     assertSameFiles(decrypted(world.files, after), stream, `step ${step}`);

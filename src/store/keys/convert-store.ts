@@ -12,7 +12,7 @@
  *   part with half of its streams locked.
  */
 import { errorText } from '../../base/error-text.ts';
-import { inLanes } from '../../base/in-lanes.ts';
+import { mapConcurrently } from '../../base/in-lanes.ts';
 import type { Logger } from '../../platform/logger.ts';
 import { journalDirectoryName } from '../commit/open-committer.ts';
 import { isOutOfSpace } from '../commit/write-all.ts';
@@ -44,11 +44,11 @@ export async function convertStore(parts: StoreConversionParts): Promise<void> {
   try {
     await new StoreConversion(parts).run();
   } catch (error) {
-    throw isOutOfSpace(error) ? noRoom(error) : error;
+    throw isOutOfSpace(error) ? noCapacity(error) : error;
   }
 }
 
-function noRoom(cause?: unknown): Error {
+function noCapacity(cause?: unknown): Error {
   const text = 'the disk has no room to convert the store to the configured key';
   return new Error(`${text}: make some, and start again with the same keys`, { cause });
 }
@@ -64,7 +64,9 @@ class StoreConversion {
   async run(): Promise<void> {
     const { disk, directory, keys, logger } = this.parts;
     const folders = await findKeyedFolders(disk, directory);
-    const states = await inLanes(folders, surveyedTogether, (folder) => this.survey(folder));
+    const states = await mapConcurrently(folders, surveyedTogether, (folder) =>
+      this.survey(folder),
+    );
     const locked = folders.filter((_, i) => states[i] === 'locked');
     if (locked[0] !== undefined) {
       const isWrongKey = !states.includes('current') && !states.includes('stale');
@@ -107,7 +109,7 @@ class StoreConversion {
 
   private async convert(due: readonly KeyedFolder[]): Promise<void> {
     const { logger, isJournalResumed } = this.parts;
-    if (isJournalResumed) throw noRoom();
+    if (isJournalResumed) throw noCapacity();
     const streams = due.filter(({ kind }) => kind === 'stream').length;
     const counts = `streams: ${streams}, Raft groups: ${due.length - streams}`;
     logger.notice(`JetStream store: converting to the configured key and cipher (${counts})`);

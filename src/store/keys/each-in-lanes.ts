@@ -1,4 +1,4 @@
-import { inLanes } from '../../base/in-lanes.ts';
+import { mapConcurrently } from '../../base/in-lanes.ts';
 
 /**
  * Works on so many at a time. After an error nothing more begins, and it rejects when what had begun has ended: whoever
@@ -10,7 +10,7 @@ export async function eachInLanes<Item>(
   work: (item: Item) => Promise<void>,
 ): Promise<void> {
   const errors: unknown[] = [];
-  await inLanes(items, lanes, async (item) => {
+  await mapConcurrently(items, lanes, async (item) => {
     if (errors.length === 0) await work(item).catch((error: unknown) => errors.push(error));
   });
   if (errors.length > 0) throw errors[0];

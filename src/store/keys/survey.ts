@@ -3,7 +3,7 @@
  * little: lists of names, meta.key, meta.inf and the first bytes of the index. The key files of blocks are read only
  * while there is a `prev_key`.
  */
-import { inLanes } from '../../base/in-lanes.ts';
+import { mapConcurrently } from '../../base/in-lanes.ts';
 import { HighwayKey } from '../../codec/highway-hash.ts';
 import type { Disk } from '../../platform/disk.ts';
 import { keyContexts, type StoreKey } from '../format/cipher.ts';
@@ -103,7 +103,9 @@ async function hasStaleParts(
     if (await hasStaleMessages(parts, folder, directory, key)) return true;
   }
   const inside = await foldersInside(disk, folder, names);
-  return (await inLanes(inside, readTogether, (one) => isStaleInside(parts, one))).includes(true);
+  return (await mapConcurrently(inside, readTogether, (one) => isStaleInside(parts, one))).includes(
+    true,
+  );
 }
 
 /** There may be very many consumers: of one whose key is current nothing else is read. */
@@ -135,7 +137,7 @@ async function hasStaleMessages(
   )
     return true;
   const numbers = listed.flatMap((name) => blockNumber(name) ?? []);
-  const stale = await inLanes(numbers, readTogether, async (number) =>
+  const stale = await mapConcurrently(numbers, readTogether, async (number) =>
     names.has(blockKeyFileName(number))
       ? hasStaleKey(parts, folder, directory, number)
       : (await blockContent(disk, `${directory}/${blockFileName(number)}`)) === 'plain',

@@ -112,7 +112,7 @@ async function moveIn(parts: LockParts): Promise<TakenStore> {
   await disk.mkdir(aside, { permissions });
   const held = await disk.hold(`${aside}/${name}`);
   const claim = held === undefined ? beatingName(name) : name;
-  const problem = await (async () => {
+  const failure = await (async () => {
     if (held === undefined) await disk.writeFile(`${aside}/${claim}`, Uint8Array.of(0));
     await disk.rename(aside, lock);
   })().catch((error: Error) => error);
@@ -122,7 +122,7 @@ async function moveIn(parts: LockParts): Promise<TakenStore> {
   if (isThere) return { name: claim, held: held === undefined ? [] : [held] };
   held?.close();
   await removeTree(disk, aside).catch(() => {});
-  throw problem ?? Object.assign(new Error('the claim is gone'), { code: 'ENOENT' });
+  throw failure ?? Object.assign(new Error('the claim is gone'), { code: 'ENOENT' });
 }
 
 /** What was made aside by somebody who ended, or who is late: then it begins anew, and finds us. */

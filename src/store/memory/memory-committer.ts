@@ -3,20 +3,20 @@
  * streams are all in memory. Notes live as long as the committer.
  */
 import type { Scheduler } from '../../platform/clock.ts';
-import type { CommitFile, CommitGroup, CommitParticipant, Committer } from '../committer.ts';
+import type { CommitBatch, CommitFile, CommitParticipant, Committer } from '../committer.ts';
 
 interface Waiter {
   resolve(): void;
   reject(error: Error): void;
 }
 
-export class MemoryCommitter implements Committer, CommitGroup {
+export class MemoryCommitter implements Committer, CommitBatch {
   readonly mode = 'always';
   /** Tests may say so. */
   afterCrash = false;
   readonly pendingBytes = 0;
-  problem: string | undefined;
-  /** Tests: fails the next group. */
+  error: string | undefined;
+  /** Tests: fails the next batch. */
   failNext: Error | undefined;
   private readonly scheduler: Scheduler;
   private readonly enlisted = new Set<CommitParticipant>();
@@ -41,18 +41,18 @@ export class MemoryCommitter implements Committer, CommitGroup {
 
   private commit(): void {
     this.asked = false;
-    const group = [...this.enlisted];
+    const batch = [...this.enlisted];
     const waiters = this.waiters;
     this.enlisted.clear();
     this.waiters = [];
-    for (const participant of group) participant.collect(this);
+    for (const participant of batch) participant.collect(this);
     const error = this.failNext;
     this.failNext = undefined;
-    for (const participant of group) {
+    for (const participant of batch) {
       if (error === undefined) participant.onCommitted();
       else participant.onFailed(error);
     }
-    if (error === undefined) for (const participant of group) participant.announce?.();
+    if (error === undefined) for (const participant of batch) participant.announce?.();
     for (const waiter of waiters) {
       if (error === undefined) waiter.resolve();
       else waiter.reject(error);
@@ -64,7 +64,7 @@ export class MemoryCommitter implements Committer, CommitGroup {
     return new Promise((resolve, reject) => this.waiters.push({ resolve, reject }));
   }
 
-  // ---- of a group ----
+  // ---- of a batch ----
 
   voidNotes(key: string): void {
     this.dropNotes(key);

@@ -78,10 +78,10 @@ export class MemoryLimits {
       }
       const above: number[] = [];
       this.limitedRows = index.visit(this.limitedRows, turns.share, everything, (entry) => {
-        if (this.isCrowded(entry)) above.push(entry);
+        if (this.isOverLimit(entry)) above.push(entry);
       });
       for (const entry of above) {
-        while (this.isCrowded(entry)) {
+        while (this.isOverLimit(entry)) {
           this.drop(index.firstSequence(entry));
           if (this.isRowFull()) await turns.next();
         }
@@ -91,7 +91,7 @@ export class MemoryLimits {
     this.isChanging = false;
   }
 
-  private isCrowded(entry: number): boolean {
+  private isOverLimit(entry: number): boolean {
     const max = this.config.maxMsgsPerSubject;
     return max > 0 && this.state.index.total(entry) > max;
   }

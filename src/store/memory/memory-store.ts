@@ -1,9 +1,9 @@
 /**
- * The memory store: the contract of stream-store.ts without a disk. It takes part in the committer's groups with
+ * The memory store: the contract of stream-store.ts without a disk. It takes part in the committer's batches with
  * no bytes, so that the order of what becomes visible is the one of staging, across all streams.
  *
  * A staged message is copied into the log at once, above `last`, where nobody sees it; committing makes it visible.
- * All else that is staged waits in the tail (memory-tail.ts) as a number or two. When a group fails, the log is cut
+ * All else that is staged waits in the tail (memory-tail.ts) as a number or two. When a batch fails, the log is cut
  * back to what is visible.
  *
  * Bytes are counted as nats-server counts them in memory: subject, header, payload and 16.
@@ -69,7 +69,7 @@ export class MemoryStreamStore implements StreamStore, CommitParticipant, Expiry
   private readonly reads: MemoryReads;
   private readonly purger: MemoryPurge;
   private readonly limits: MemoryLimits;
-  /** How much of the tail is in the group under way. */
+  /** How much of the tail is in the batch under way. */
   private collected = 0;
   tailSequence = 0;
   /** The last one ever given, lost ones included. */

@@ -1,20 +1,20 @@
 /**
  * The committer of one stream in a cluster. What a replicated stream stores is durable already, in the log of its
- * group. So its store is told at once that a change is committed, and the bytes go to the server's committer later, in
+ * batch. So its store is told at once that a change is committed, and the bytes go to the server's committer later, in
  * large pieces. A crash takes the store back to an earlier moment, whole, and the log brings it forward again.
  *
  * For that nothing may overtake the bytes that are held: whoever reads, replaces or removes a file waits for them.
  * While the stream is not replicated everything is passed on as it comes.
  */
 import type { Scheduler, Timer, Timers } from '../../platform/clock.ts';
-import type { CommitFile, CommitGroup, CommitParticipant, Committer } from '../committer.ts';
+import type { CommitBatch, CommitFile, CommitParticipant, Committer } from '../committer.ts';
 import { type StagedWrite, StagedWrites } from './staged-writes.ts';
 
 /** Enough to go to its file directly, without a copy in the journal. */
 const heldBytesMax = 2 << 20;
 const heldMsMax = 250;
 /** With so much not durable the owner waits. */
-const crowdedBytes = 32 << 20;
+const backPressureBytes = 32 << 20;
 
 interface HeldWrite {
   readonly file: CommitFile;
@@ -22,7 +22,7 @@ interface HeldWrite {
   bytes: Buffer;
 }
 
-export class DeferredCommitter implements Committer, CommitGroup {
+export class DeferredCommitter implements Committer, CommitBatch {
   readonly mode: Committer['mode'];
   readonly afterCrash: boolean;
   private readonly real: Committer;
@@ -69,11 +69,11 @@ export class DeferredCommitter implements Committer, CommitGroup {
     this.release(Number.POSITIVE_INFINITY);
   }
 
-  get isCrowded(): boolean {
-    return this.handedBytes > crowdedBytes;
+  get hasBackPressure(): boolean {
+    return this.handedBytes > backPressureBytes;
   }
 
-  // ---- groups ----
+  // ---- batches ----
 
   enlist(participant: CommitParticipant): void {
     if (this.state === 'passing') {
@@ -102,7 +102,7 @@ export class DeferredCommitter implements Committer, CommitGroup {
     } finally {
       this.isCommitting = false;
     }
-    if (this.heldBytes >= heldBytesMax) this.handOver();
+    if (this.heldBytes >= heldBytesMax) this.flush();
     return true;
   }
 
@@ -116,36 +116,36 @@ export class DeferredCommitter implements Committer, CommitGroup {
       return;
     }
     const write = { file, position, bytes };
-    this.hold((group) => group.write(file, position, write.bytes));
+    this.hold((batch) => batch.write(file, position, write.bytes));
     this.lastWrite = write;
     this.files.set(file, this.handOvers + 1);
     file.heldBy = this;
   }
 
   cut(file: CommitFile, end: number): void {
-    this.hold((group) => group.cut(file, end));
+    this.hold((batch) => batch.cut(file, end));
   }
 
   replace(path: string, bytes: Buffer): void {
-    this.hold((group) => group.replace(path, bytes));
+    this.hold((batch) => batch.replace(path, bytes));
   }
 
   note(key: string, bytes: Buffer): void {
-    this.hold((group) => group.note(key, bytes));
+    this.hold((batch) => batch.note(key, bytes));
   }
 
   voidNotes(key: string): void {
-    this.hold((group) => group.voidNotes(key));
+    this.hold((batch) => batch.voidNotes(key));
   }
 
   private hold(write: StagedWrite): void {
     if (this.state === 'discarding') return;
     this.held.push(write);
     this.lastWrite = undefined;
-    this.timer ??= this.time.timers.after(heldMsMax, () => this.handOver());
+    this.timer ??= this.time.timers.after(heldMsMax, () => this.flush());
   }
 
-  private handOver(): void {
+  private flush(): void {
     const { held, heldBytes, writes } = this;
     if (held.length === 0) return;
     const number = ++this.handOvers;
@@ -171,7 +171,7 @@ export class DeferredCommitter implements Committer, CommitGroup {
   }
 
   async whenDurable(): Promise<void> {
-    this.handOver();
+    this.flush();
     if (this.writes.isBusy) await this.writes.settled();
   }
 
@@ -226,8 +226,8 @@ export class DeferredCommitter implements Committer, CommitGroup {
     return this.real.refusal;
   }
 
-  get problem(): string | undefined {
-    return this.real.problem;
+  get error(): string | undefined {
+    return this.real.error;
   }
 }
 

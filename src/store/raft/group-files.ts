@@ -113,9 +113,9 @@ export class GroupFiles {
     const json = Buffer.from(JSON.stringify(definition(name, new Date(clock.nowMs()))));
     const sealing = keys.meta && { key: keys.meta, random };
     const { meta, sum } = encodeMeta(name, json, sealing);
-    writes.add((group) => {
-      group.replace(`${path}/${storeNames.meta}`, meta);
-      group.replace(`${path}/${storeNames.sum}`, sum);
+    writes.add((batch) => {
+      batch.replace(`${path}/${storeNames.meta}`, meta);
+      batch.replace(`${path}/${storeNames.sum}`, sum);
     });
   }
 
@@ -201,11 +201,11 @@ export class GroupFiles {
 
   private replace(name: string, bytes: Buffer): void {
     const path = `${this.parts.path}/${name}`;
-    this.parts.writes.add((group) => {
+    this.parts.writes.add((batch) => {
       if (this.isDestroyed) return;
       // Most are replaced again within a moment.
       this.parts.writes.committer.file(path).writeLazily?.();
-      group.replace(path, bytes);
+      batch.replace(path, bytes);
     });
   }
 

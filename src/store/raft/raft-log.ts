@@ -98,7 +98,7 @@ export class RaftLog {
           await keepDamaged(this.parts, `${name}-${blockFileName(number)}`, bytes);
         }
         this.isClosed = true;
-        writes.add((group) => group.cut(block.file, size));
+        writes.add((batch) => batch.cut(block.file, size));
       }
       if (block.starts.length > 0) this.blocks.push(block);
       else this.remove([number]);
@@ -130,8 +130,8 @@ export class RaftLog {
   append(index: number, entry: Buffer): void {
     const { writes, blockBytesMax } = this.parts;
     const last = this.blocks.at(-1);
-    const hasRoom = last !== undefined && last.end + entry.length <= blockBytesMax;
-    const block = hasRoom && !this.isClosed && !last.file.sealed ? last : this.newBlock(index);
+    const hasCapacity = last !== undefined && last.end + entry.length <= blockBytesMax;
+    const block = hasCapacity && !this.isClosed && !last.file.sealed ? last : this.newBlock(index);
     const { file, end } = block;
     invariant(index === lastOf(block) + 1, 'a block has its entries in a row');
     block.starts.push(end);
@@ -139,7 +139,7 @@ export class RaftLog {
     for (const bytes of this.encode(block, index, entry)) {
       const position = block.end;
       block.end += bytes.length;
-      writes.add((group) => group.write(file, position, bytes), bytes.length);
+      writes.add((batch) => batch.write(file, position, bytes), bytes.length);
     }
   }
 
@@ -157,7 +157,7 @@ export class RaftLog {
     const made = this.keys.newBlock(number);
     if (made !== undefined) {
       const path = `${this.path}/${blockKeyFileName(number)}`;
-      this.parts.writes.add((group) => group.replace(path, made.file));
+      this.parts.writes.add((batch) => batch.replace(path, made.file));
     }
     const block = this.blockOf(number, made?.key.blockCipher());
     block.first = first;
@@ -174,7 +174,7 @@ export class RaftLog {
       const { file, starts } = block;
       const kept = Math.max(0, index - block.first + 1);
       const end = starts[kept] as number;
-      this.parts.writes.add((group) => group.cut(file, end));
+      this.parts.writes.add((batch) => batch.cut(file, end));
       this.isClosed = true;
       starts.length = kept;
       block.end = end;

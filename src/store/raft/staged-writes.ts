@@ -7,17 +7,17 @@
  * its peers expect of one that has failed.
  */
 import type { Timer, Timers } from '../../platform/clock.ts';
-import type { CommitGroup, CommitParticipant, Committer } from '../committer.ts';
+import type { CommitBatch, CommitParticipant, Committer } from '../committer.ts';
 
 /** Adds something to a group of the committer. May be called again, for a later group. */
-export type StagedWrite = (group: CommitGroup) => void;
+export type StagedWrite = (batch: CommitBatch) => void;
 
 /** With so much that is not durable, more should not come. */
 const overrunBytes = 64 << 20;
 
 export class StagedWrites implements CommitParticipant {
   /** Why the last group failed; undefined when all is well. */
-  problem: Error | undefined;
+  error: Error | undefined;
   readonly committer: Committer;
   private readonly timers: Timers;
   private readonly retryDelayMs: number;
@@ -55,7 +55,7 @@ export class StagedWrites implements CommitParticipant {
   /** The same as a promise, which rejects when the disk refuses. */
   async settled(): Promise<void> {
     if (this.retry === undefined) await this.committer.settled().catch(() => {});
-    if (this.problem !== undefined) throw this.problem;
+    if (this.error !== undefined) throw this.error;
   }
 
   /** Something that was added is not durable yet. */
@@ -65,24 +65,24 @@ export class StagedWrites implements CommitParticipant {
 
   /** The disk refuses, or is far behind. */
   get isOverrun(): boolean {
-    return this.problem !== undefined || this.bytes > overrunBytes;
+    return this.error !== undefined || this.bytes > overrunBytes;
   }
 
   private enlist(): void {
     if (this.retry === undefined) this.committer.enlist(this);
   }
 
-  collect(group: CommitGroup): void {
+  collect(batch: CommitBatch): void {
     this.bytesNow = this.bytes;
     this.writesNow = this.writes;
     this.waitingNow = this.waiting;
     this.writes = [];
     this.waiting = [];
-    for (const write of this.writesNow) write(group);
+    for (const write of this.writesNow) write(batch);
   }
 
   onCommitted(): void {
-    this.problem = undefined;
+    this.error = undefined;
     this.bytes -= this.bytesNow;
     this.writesNow = [];
     for (const done of this.waitingNow) this.stored.push(done);
@@ -95,7 +95,7 @@ export class StagedWrites implements CommitParticipant {
   }
 
   onFailed(error: Error): void {
-    this.problem = error;
+    this.error = error;
     if (this.isClosed) return;
     this.writes = [...this.writesNow, ...this.writes];
     this.waiting = [...this.waitingNow, ...this.waiting];

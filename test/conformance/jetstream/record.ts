@@ -3,7 +3,7 @@
  * not compared afterwards, and said.
  */
 
-import { inLanes } from '../../../src/base/in-lanes.ts';
+import { mapConcurrently } from '../../../src/base/in-lanes.ts';
 import { referenceVersion } from '../target.ts';
 import { clusterScenarios, writeClusterRecorded } from './cluster/recorded.ts';
 import { showDifference } from './compare.ts';
@@ -57,9 +57,9 @@ async function recordCluster(scenario: RecordedScenario): Promise<void> {
 async function main(): Promise<void> {
   const only = process.env.CONFORMANCE_ONLY ?? '';
   if (process.env.CONFORMANCE_CLUSTER === '1')
-    await inLanes(clusterScenarios(only), clusterLanes, recordCluster);
+    await mapConcurrently(clusterScenarios(only), clusterLanes, recordCluster);
   else
-    await inLanes(
+    await mapConcurrently(
       scenarios.filter(({ name }) => name.includes(only)),
       lanes,
       record,

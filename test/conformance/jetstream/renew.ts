@@ -4,7 +4,7 @@
  */
 
 import { writeFileSync } from 'node:fs';
-import { inLanes } from '../../../src/base/in-lanes.ts';
+import { mapConcurrently } from '../../../src/base/in-lanes.ts';
 import { readClusterRecorded } from './cluster/recorded.ts';
 import { compareScenario, type Difference, showDifference } from './compare.ts';
 import { formatRanges, type PendingSteps, readPending, writePending } from './pending.ts';
@@ -73,7 +73,7 @@ async function main(args: string[]): Promise<void> {
   const left = (isClustered ? readClusterRecorded : readRecorded)(process.env.CONFORMANCE_ONLY);
   const results: Result[] = [];
   // Clusters take long: what is known is written at once.
-  await inLanes(left, lanes, async (scenario) => {
+  await mapConcurrently(left, lanes, async (scenario) => {
     const result = await judge(scenario, once ? 1 : 2);
     results.push(result);
     results.sort((a, b) => (a.scenario.name < b.scenario.name ? -1 : 1));

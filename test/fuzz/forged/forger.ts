@@ -68,7 +68,7 @@ export class Forger {
     const watch = (...words: string[]): void => {
       if (/[ \t\r\n]/.test(words.join(''))) this.injected.push(words.join(' ').slice(0, 200));
     };
-    patches.around(Deliverer, 'deliverAside', (_, deliver, _from, _account, msg) => {
+    patches.around(Deliverer, 'deliverUncached', (_, deliver, _from, _account, msg) => {
       watch(msg.subject(), msg.destination(), msg.reply());
       return deliver();
     });

@@ -183,12 +183,12 @@ export class SimGround implements LivingGround {
     const cached = jetstream.account('A')!.storeParts('S0').cache?.bytes ?? 0;
     // Consumers of mirrors and sources write a few bytes now and then.
     for (let i = 0; i < 10 && committer.pendingBytes > 0; i++) await time.run(100);
-    const { pendingBytes, problem } = committer;
+    const { pendingBytes, error } = committer;
     return [
       ...(perSecond > restingPerSecondMax ? [`at rest: ${perSecond} events a second`] : []),
       ...(cached > restingCacheMax ? [`at rest: ${cached} bytes are cached`] : []),
       ...(pendingBytes > 0 ? [`at rest: ${pendingBytes} bytes are not written`] : []),
-      ...(problem === undefined ? [] : [`at rest: ${problem}`]),
+      ...(error === undefined ? [] : [`at rest: ${error}`]),
     ];
   }
 }

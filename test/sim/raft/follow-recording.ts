@@ -5,11 +5,11 @@
 import { decodeAppendEntry } from '../../../src/raft/append-entry.ts';
 import type { Outgoing } from '../../../src/raft/effects.ts';
 import {
-  decodeAnswer,
-  decodeVote,
+  decodeAppendEntryResponse,
   decodeVoteRequest,
-  encodeAnswer,
-  encodeVote,
+  decodeVoteResponse,
+  encodeAppendEntryResponse,
+  encodeVoteResponse,
 } from '../../../src/raft/messages.ts';
 import type { PeerState } from '../../../src/raft/peer-state.ts';
 import { RaftCore } from '../../../src/raft/raft-core.ts';
@@ -38,8 +38,9 @@ function show(subject: string, bytes: Buffer, asks: boolean): string {
 
 function answerOf(outgoing: Outgoing): string[] {
   const { to, message, inbox } = outgoing;
-  if (message.kind === 'answer') return [show(to, encodeAnswer(message), inbox !== 0)];
-  return message.kind === 'vote' ? [show(to, encodeVote(message), false)] : [];
+  if (message.kind === 'appendEntryResponse')
+    return [show(to, encodeAppendEntryResponse(message), inbox !== 0)];
+  return message.kind === 'voteResponse' ? [show(to, encodeVoteResponse(message), false)] : [];
 }
 
 const isAbout = (message: Recorded, area: string, { group }: Part): boolean =>
@@ -57,7 +58,8 @@ function toldBy(part: Part, messages: readonly Recorded[]): { told: string[]; in
   for (const { subject, reply, bytes } of messages) {
     if (inboxes.includes(subject)) replies.add(reply);
     if (!replies.has(subject) && !subject.startsWith('$NRG.CP.')) continue;
-    const who = bytes.length === 17 ? decodeVote(bytes).voter : decodeAnswer(bytes).peer;
+    const who =
+      bytes.length === 17 ? decodeVoteResponse(bytes).voter : decodeAppendEntryResponse(bytes).peer;
     if (who !== part.peer) continue;
     told.push(show(subject, bytes, reply !== ''));
     if (reply !== '') inboxes.push(reply);
@@ -97,7 +99,7 @@ export function followRecording(part: Part): { answers: string[]; expected: stri
   const { told, inboxes } = toldBy(part, messages);
   for (const heard of heardBy(part, messages)) {
     hear(core, heard, part, inboxes.indexOf(heard.subject) + 1);
-    core.onApplied(core.commit, msOf(heard));
+    core.onApplied(core.commitIndex, msOf(heard));
     flush();
   }
   // It leaves out repeated answers, too.

@@ -192,9 +192,9 @@ export class RaftMember {
   private serve({ to, inbox, snapshot, from, through, bytes }: CatchUpWork): void {
     const { core, disk } = this;
     const { files } = disk;
-    const { term, commit } = core;
+    const { term, commitIndex } = core;
     if (snapshot) {
-      const entry = snapshotEntry(files.snapshot!, { id: this.id, term, commit });
+      const entry = snapshotEntry(files.snapshot!, { id: this.id, term, commit: commitIndex });
       this.send({ to, message: entry, inbox: 0 });
       core.onSnapshotSent(inbox);
     }
@@ -215,11 +215,11 @@ export class RaftMember {
     const { core, world, id, disk } = this;
     const isLeader = core.role === 'leader';
     if (isLeader) world.promises.onLeader(id, core.term, disk.files);
-    if (core.commit === this.commit) return;
-    this.commit = core.commit;
+    if (core.commitIndex === this.commit) return;
+    this.commit = core.commitIndex;
     world.promises.onCommitted(
       id,
-      core.commit,
+      core.commitIndex,
       disk.files,
       isLeader ? world.durable(this) : undefined,
     );
@@ -272,7 +272,7 @@ export class RaftMember {
   /** Replaces the log up to what is applied. */
   takeSnapshot(): void {
     const index = this.applied;
-    if (!this.isUp || index <= baseOf(this.disk.files) || index > this.core.commit) return;
+    if (!this.isUp || index <= baseOf(this.disk.files) || index > this.core.commitIndex) return;
     const { term, peers } = this.core.describe(index);
     const data = Buffer.alloc(4);
     data.writeUInt32LE(this.state);

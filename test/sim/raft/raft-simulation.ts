@@ -10,12 +10,12 @@ import { decodeAppendEntry, encodeAppendEntry } from '../../../src/raft/append-e
 import { type Outgoing, type RaftMessage, targets } from '../../../src/raft/effects.ts';
 import { EntryList, entryTypes } from '../../../src/raft/entry-list.ts';
 import {
-  decodeAnswer,
-  decodeVote,
+  decodeAppendEntryResponse,
   decodeVoteRequest,
-  encodeAnswer,
-  encodeVote,
+  decodeVoteResponse,
+  encodeAppendEntryResponse,
   encodeVoteRequest,
+  encodeVoteResponse,
 } from '../../../src/raft/messages.ts';
 import { EventQueue } from './event-queue.ts';
 import { BrokenPromise, Promises } from './promises.ts';
@@ -38,8 +38,9 @@ function overTheWire(message: RaftMessage): RaftMessage {
   if (message.kind === 'appendEntry') {
     return decodeAppendEntry(message.encoded ?? encodeAppendEntry(message));
   }
-  if (message.kind === 'answer') return decodeAnswer(encodeAnswer(message));
-  if (message.kind === 'vote') return decodeVote(encodeVote(message));
+  if (message.kind === 'appendEntryResponse')
+    return decodeAppendEntryResponse(encodeAppendEntryResponse(message));
+  if (message.kind === 'voteResponse') return decodeVoteResponse(encodeVoteResponse(message));
   return decodeVoteRequest(encodeVoteRequest(message));
 }
 
@@ -127,7 +128,9 @@ class World implements Surroundings {
 
   send = (from: RaftMember, { to, message, inbox }: Outgoing): void => {
     const reply =
-      message.kind === 'answer' && inbox === 0 ? '' : this.replyOf(from, message, inbox);
+      message.kind === 'appendEntryResponse' && inbox === 0
+        ? ''
+        : this.replyOf(from, message, inbox);
     if (to === targets.everyone) {
       for (const member of this.members) {
         if (member !== from) this.carry(from, member, { message, reply, inbox: 0 });
@@ -142,7 +145,7 @@ class World implements Surroundings {
 
   /** `$NRG.<what for>.<who>.<in which life>.<inbox>`. */
   private replyOf({ id, life }: RaftMember, { kind }: RaftMessage, inbox: number): string {
-    const area = inbox === 0 ? 'R' : kind === 'answer' ? 'CR' : 'CP';
+    const area = inbox === 0 ? 'R' : kind === 'appendEntryResponse' ? 'CR' : 'CP';
     return `$NRG.${area}.${id}.${life}.${inbox}`;
   }
 
@@ -160,7 +163,7 @@ class World implements Surroundings {
       return;
     }
     // Whoever just said something important forgets it if it can.
-    if (message.kind === 'vote' && random.chance(weather.crashes / 20)) {
+    if (message.kind === 'voteResponse' && random.chance(weather.crashes / 20)) {
       this.after(random.between(0, 20), () => this.crash(from));
     }
     const times = !this.isCalm && random.chance(weather.doubles) ? 2 : 1;
@@ -347,8 +350,8 @@ class World implements Surroundings {
     this.run(endMs, () => this.promises.commit > before && this.isEven());
     if (this.isEven() && this.promises.commit > before) return;
     const places = this.members.map(({ id, core, applied }) => {
-      const { role, term, lastIndex, commit, members } = core;
-      return `${id} ${role} ${term} log ${lastIndex} commit ${commit} applied ${applied} of ${members.peers.length}`;
+      const { role, term, lastIndex, commitIndex, members } = core;
+      return `${id} ${role} ${term} log ${lastIndex} commit ${commitIndex} applied ${applied} of ${members.peers.length}`;
     });
     throw new BrokenPromise(`progress: not right after the faults: ${places.join('; ')}`);
   }

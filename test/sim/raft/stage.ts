@@ -55,11 +55,11 @@ function showMessage({ message }: Outgoing): string {
   if (message.kind === 'voteRequest') {
     return `vote for me in term ${message.term}, my log ends at ${message.lastTerm}/${message.lastIndex}`;
   }
-  if (message.kind === 'vote') {
+  if (message.kind === 'voteResponse') {
     const { granted, empty, term } = message;
     return `${granted ? 'yes' : 'no'} in term ${term}${empty ? ', with an empty log' : ''}`;
   }
-  if (message.kind === 'answer') {
+  if (message.kind === 'appendEntryResponse') {
     return `${message.success ? 'has' : 'not,'} ${message.term}/${message.index}`;
   }
   const { entries, previousTerm, previousIndex, commit, leaderTerm } = message;
@@ -162,7 +162,13 @@ export class Stage {
     /** `answer b 1/2 a`: a late one, by hand. */
     answer: (from, entry, to) => {
       const [term, index] = entry.split('/').map(Number) as [number, number];
-      const message = { kind: 'answer', term, index, peer: nameOf(from), success: true } as const;
+      const message = {
+        kind: 'appendEntryResponse',
+        term,
+        index,
+        peer: nameOf(from),
+        success: true,
+      } as const;
       this.act(to, (core) => core.receive({ message, reply: '', inbox: 0 }, this.nowMs));
     },
     /** `back c`: it was taken out and comes back, without anything that it had. */
@@ -172,10 +178,10 @@ export class Stage {
     },
     state: (letter) => {
       const { core, files } = this.actor(letter);
-      const { role, term, lastTerm, lastIndex, commit, members } = core;
+      const { role, term, lastTerm, lastIndex, commitIndex, members } = core;
       const stored = files.log.map((entry) => entry.term).join(',');
       this.say(
-        `${letter} ${role} in term ${term}, log ${stored || 'empty'} ends at ${lastTerm}/${lastIndex}, commit ${commit}, members ${showPeers(members)}`,
+        `${letter} ${role} in term ${term}, log ${stored || 'empty'} ends at ${lastTerm}/${lastIndex}, commit ${commitIndex}, members ${showPeers(members)}`,
       );
     },
   };
@@ -352,7 +358,7 @@ export class Stage {
       const { from, outgoing } = letter!;
       const { message, inbox } = outgoing;
       const area = message.kind === 'appendEntry' && inbox !== 0 ? 'CP' : 'R';
-      const hasReply = message.kind !== 'answer' || inbox !== 0;
+      const hasReply = message.kind !== 'appendEntryResponse' || inbox !== 0;
       const came = outgoing.to === targets.everyone ? 0 : Number(outgoing.to.split('.')[3]);
       const reply = hasReply ? `$NRG.${area}.${from}.${inbox}` : '';
       this.act(letter!.to, (core) => core.receive({ message, reply, inbox: came }, this.nowMs));
@@ -361,9 +367,13 @@ export class Stage {
 
   private serve({ letter, core, files }: Actor, work: CatchUpWork): void {
     const { to, inbox, snapshot, from, through } = work;
-    const { term, commit } = core;
+    const { term, commitIndex } = core;
     if (snapshot) {
-      const message = snapshotEntry(files.snapshot!, { id: nameOf(letter), term, commit });
+      const message = snapshotEntry(files.snapshot!, {
+        id: nameOf(letter),
+        term,
+        commit: commitIndex,
+      });
       this.post(letter, { to, message, inbox: 0 }, '->');
       core.onSnapshotSent(inbox);
     }

@@ -33,7 +33,7 @@ function* ailmentsOfAsset(members: Members, assignment: Assignment): Generator<s
   for (const { name, js } of members) {
     const asset = js.assets.of(assignment);
     const isMember = peers.includes(js.self);
-    const problem = isMember && (js.assets.problemOf(assignment) ?? asset?.replica?.problem);
+    const problem = isMember && (js.assets.errorOf(assignment) ?? asset?.replica?.error);
     if (problem) yield `${label} on ${name}: ${problem}`;
     if (isMember !== (asset !== undefined))
       yield `${label} ${isMember ? 'is missing' : 'stays'} on ${name}`;
@@ -70,17 +70,17 @@ export function lagOf(cluster: SimJsCluster, { name, jetstream }: SimJsNode): st
   const { status } = clusterOf(jetstream)!.peers;
   const problems = assignmentsOf(membersOf(cluster))
     .filter(({ group }) => group.peers.includes(clusterOf(jetstream)!.self))
-    .flatMap((one) => (status.problemOf(one) ? [`${labelOf(one)}: ${status.problemOf(one)}`] : []));
-  const problem = leaderlessOf(cluster) ?? status.metaProblem ?? problems[0];
+    .flatMap((one) => (status.errorOf(one) ? [`${labelOf(one)}: ${status.errorOf(one)}`] : []));
+  const problem = leaderlessOf(cluster) ?? status.metaError ?? problems[0];
   return problem && `${name} has not caught up: ${problem}`;
 }
 
-function describeGroup({ name, core, applied, problem = '', queue }: RaftGroup): string {
+function describeGroup({ name, core, applied, error = '', queue }: RaftGroup): string {
   const marks = (['isInDoubt', 'isJoining', 'isObserver', 'isCatchingUp'] as const).filter(
     (mark) => core[mark],
   );
-  const log = `log ${core.baseIndex}..${core.lastIndex}, commit ${core.commit}, applied ${applied}`;
-  return `${name}: ${core.role} in term ${core.term} of ${core.members.peers.join()}, ${log} ${marks.join()} ${queue.isWaiting ? 'waits' : ''} ${problem}`;
+  const log = `log ${core.baseIndex}..${core.lastIndex}, commit ${core.commitIndex}, applied ${applied}`;
+  return `${name}: ${core.role} in term ${core.term} of ${core.members.peers.join()}, ${log} ${marks.join()} ${queue.isWaiting ? 'waits' : ''} ${error}`;
 }
 
 /** For who looks into a failure: the last complaints, assignments and groups. */

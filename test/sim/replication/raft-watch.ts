@@ -30,9 +30,9 @@ interface Durable {
 }
 
 const hostOf = (group: RaftGroup): RaftGroupHost => Reflect.get(group, 'host');
-const durableOf = ({ core: { term, vote, lastIndex } }: RaftGroup): Durable => ({
+const durableOf = ({ core: { term, votedFor, lastIndex } }: RaftGroup): Durable => ({
   term,
-  vote,
+  vote: votedFor,
   lastIndex,
 });
 
@@ -77,7 +77,7 @@ export class RaftWatch {
   }
 
   private onStep(group: RaftGroup): void {
-    const { role, term, commit, lastIndex, leader } = group.core;
+    const { role, term, commitIndex, lastIndex, leader } = group.core;
     if (role !== 'leader') return;
     const facts = this.factsOf(group.name);
     const other = facts.leaders.get(term);
@@ -91,7 +91,7 @@ export class RaftWatch {
         `${leader} leads ${group.name} in term ${term} without entry ${facts.commit}`,
       );
     }
-    if (commit > facts.commit) Object.assign(facts, { commit, term });
+    if (commitIndex > facts.commit) Object.assign(facts, { commit: commitIndex, term });
   }
 
   private onApply(name: string, peer: string, entry: AppendEntry): void {
@@ -120,7 +120,7 @@ export class RaftWatch {
 }
 
 function isEarly(message: RaftMessage, { term, vote, lastIndex }: Durable): boolean {
-  if (message.kind === 'answer') return message.success && message.index > lastIndex;
-  const isVote = message.kind === 'vote' && message.granted;
+  if (message.kind === 'appendEntryResponse') return message.success && message.index > lastIndex;
+  const isVote = message.kind === 'voteResponse' && message.granted;
   return isVote && (message.term > term || (message.term === term && vote === ''));
 }

@@ -92,7 +92,7 @@ export function driftOf(cluster: SimJsCluster, name: string): string | undefined
   if (lead === undefined) return undefined;
   const done = copies.filter(({ node, stream }) => {
     const { replica } = stream;
-    if (replica === undefined || replica.problem !== undefined || replica.lacks) return false;
+    if (replica === undefined || replica.error !== undefined || replica.lag) return false;
     const { name, applied, core, queue } = raftGroupOf(stream);
     const isLevel =
       name === lead.name && applied === lead.core.lastIndex && applied === core.lastIndex;

@@ -60,7 +60,7 @@ export const sabotages: readonly Sabotage[] = [
     spoil: (patches) =>
       patches.around(RaftCore, 'receive', (core, receive, incoming, nowMs) => {
         const { message } = incoming;
-        const isSpoiled = message.kind === 'vote' && core.lastIndex > 0;
+        const isSpoiled = message.kind === 'voteResponse' && core.lastIndex > 0;
         return isSpoiled
           ? receive({ ...incoming, message: { ...message, empty: false } }, nowMs)
           : receive();
@@ -148,7 +148,7 @@ export const sabotages: readonly Sabotage[] = [
   {
     checker: 'assets',
     when: 'the meta group forgets what its snapshot says',
-    spoil: (patches) => patches.around(MetaGroup, 'useState', () => {}),
+    spoil: (patches) => patches.around(MetaGroup, 'restoreSnapshot', () => {}),
     play: script({ workloads: ['assets'] }, restart),
   },
   {

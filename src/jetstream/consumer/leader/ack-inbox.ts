@@ -85,23 +85,23 @@ export class AckInbox {
       }
       case ackVerbs.nak:
         this.nak(msg.buffer.latin1Slice(start + 4, msg.end - 2));
-        this.answer(known, msg);
+        this.respond(known, msg);
         break;
       case ackVerbs.progress:
         this.progress();
-        this.answer(known, msg);
+        this.respond(known, msg);
         break;
       case ackVerbs.term:
         this.terminate(msg, msg.payload().utf8Slice(5).trim());
         break;
       case ackVerbs.unknown:
-        this.answer(known, msg);
+        this.respond(known, msg);
     }
     return true;
   }
 
   /** The answer to what needs no durability. */
-  private answer(known: boolean, msg: InboundMsg): void {
+  private respond(known: boolean, msg: InboundMsg): void {
     if (!known || !msg.hasReply) return;
     const reply = msg.reply();
     this.afterwards(() => this.consumer.account.publish(reply, noPayload));

@@ -9,7 +9,7 @@ type ConsumerView = Pick<
   ConsumerContext,
   'host' | 'stream' | 'settings' | 'state' | 'events' | 'closed' | 'nowMs' | 'changed'
 >;
-type LeaderView = Pick<LeaderContext, 'isServing' | 'signal' | 'signalIfRoom'>;
+type LeaderView = Pick<LeaderContext, 'isServing' | 'signal' | 'signalIfCapacity'>;
 
 export class AckWait implements ExpiryRules {
   private readonly consumer: ConsumerView;
@@ -64,7 +64,7 @@ export class AckWait implements ExpiryRules {
 
   onExceeded(sequence: number, deliveries: number): void {
     this.consumer.events.exceeded(sequence, deliveries);
-    this.leader.signalIfRoom();
+    this.leader.signalIfCapacity();
   }
 
   private waitFor(sequence: number): number {

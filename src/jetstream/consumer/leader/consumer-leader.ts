@@ -100,8 +100,8 @@ export class ConsumerLeader implements LeaderContext, Target, TurnTaker {
     this.log.onSettings();
     if (settings.ackWaitMs !== this.consumer.settings.ackWaitMs) this.ackWait.onChanged();
     if (!this.isServing) return;
-    this.push?.useSettings(settings);
-    this.life.useConfig(config);
+    this.push?.applySettings(settings);
+    this.life.applyConfig(config);
     this.signal();
   }
 
@@ -119,7 +119,7 @@ export class ConsumerLeader implements LeaderContext, Target, TurnTaker {
     if (delivery === 0) return;
     consumer.marks.lastAckedMs = consumer.nowMs;
     consumer.changed();
-    this.signalIfRoom();
+    this.signalIfCapacity();
     if (quietly) return;
     const reason = 'Unacknowledged message was deleted';
     consumer.events.terminated({ sequence, delivery, deliveries }, reason);
@@ -161,7 +161,7 @@ export class ConsumerLeader implements LeaderContext, Target, TurnTaker {
     if (this.isServing) this.turns.add(this);
   }
 
-  signalIfRoom(): void {
+  signalIfCapacity(): void {
     const { maxAckPending } = this.consumer.settings;
     if (maxAckPending > 0 && this.log.state.pending.count >= maxAckPending - 1) this.signal();
   }

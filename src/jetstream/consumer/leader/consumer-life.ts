@@ -50,7 +50,7 @@ export class ConsumerLife {
   }
 
   open(): void {
-    this.useThreshold();
+    this.setThreshold();
     const { pull, push } = this.target;
     if (pull !== null || push?.active === false) this.arm(this.thresholdMs);
     this.armPause();
@@ -62,10 +62,10 @@ export class ConsumerLife {
     this.pauseTimer?.clear();
   }
 
-  useConfig(old: ConsumerConfig): void {
+  applyConfig(old: ConsumerConfig): void {
     const { config, events, isPaused } = this.consumer;
     if (old.inactive_threshold !== config.inactive_threshold) {
-      this.useThreshold();
+      this.setThreshold();
       this.arm(this.thresholdMs);
     }
     if (old.pause_until === config.pause_until) return;
@@ -73,7 +73,7 @@ export class ConsumerLife {
     events.paused(isPaused, config.pause_until);
   }
 
-  private useThreshold(): void {
+  private setThreshold(): void {
     const { consumer } = this;
     const { random } = consumer.host;
     const spread = spreadFromMs + random.below(spreadMs);

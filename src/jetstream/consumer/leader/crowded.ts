@@ -1,2 +1,2 @@
 /** How long a consumer waits for a receiver that has much unsent, in milliseconds. */
-export const crowdedMs = 2;
+export const backPressureMs = 2;

@@ -61,7 +61,7 @@ export class Deliveries {
     if (state.policy !== 'none') this.leader.ackWait.onDelivered(sequence);
     else if (consumer.retention.active) this.leader.log.ackByDelivery(sequence);
     push?.afterDelivery();
-    return push === null || !push.crowded;
+    return push === null || !push.hasBackPressure;
   }
 
   private setReply(deliveries: number): void {

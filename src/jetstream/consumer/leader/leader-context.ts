@@ -22,7 +22,7 @@ export interface LeaderContext {
   /** There may be something to deliver. */
   signal(): void;
   /** A place became free under max_ack_pending. */
-  signalIfRoom(): void;
+  signalIfCapacity(): void;
   /** Tries again in a while. */
   signalAfter(ms: number): void;
   /** Sends a status, in its place among the messages. */

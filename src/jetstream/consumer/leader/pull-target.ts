@@ -19,7 +19,7 @@ import type { Subscription } from '../../../subject/subscription.ts';
 import { wireSubject } from '../../../subject/tokens.ts';
 import { requiresHigherApiLevel } from '../../context/required-api-level.ts';
 import type { ConsumerContext } from '../consumer-context.ts';
-import { crowdedMs } from './crowded.ts';
+import { backPressureMs } from './crowded.ts';
 import { heartbeatHeader } from './heartbeat.ts';
 import type { LeaderContext } from './leader-context.ts';
 import { PinnedClient } from './pinned-client.ts';
@@ -108,7 +108,7 @@ export class PullTarget {
   /** Those who wait are told that they will get nothing more from this server. */
   sayShutdown(): void {
     for (let request = this.waiting.head; request !== null; request = request.next) {
-      this.tellLeft(request, 409, 'Server Shutdown');
+      this.sendPendingStatus(request, 409, 'Server Shutdown');
     }
     this.waiting.clear();
   }
@@ -117,7 +117,7 @@ export class PullTarget {
     this.leader.sendStatus(reply, statusHeader(code, text));
   }
 
-  private tellLeft(request: WaitingRequest, code: number, text: string): void {
+  private sendPendingStatus(request: WaitingRequest, code: number, text: string): void {
     const left = { messages: request.left, bytes: request.bytesLeft };
     this.leader.sendStatus(request.reply, pendingStatus(code, text, left));
   }
@@ -148,7 +148,7 @@ export class PullTarget {
   /** A request that does not wait: is there something for it? Else it was answered. */
   private takesAtOnce(reply: string, body: PullBody, nowMs: number): boolean {
     const { consumer } = this;
-    const there = consumer.count.told + consumer.state.queue.size;
+    const there = consumer.count.reported + consumer.state.queue.size;
     if (there === 0) {
       if (body.expiresNs !== 0) return true;
       this.status(reply, 404, 'No Messages');
@@ -197,7 +197,7 @@ export class PullTarget {
       const listened = this.isListened(request);
       const receivers = listened ? outlet.deliver(request.reply, msg, reply, seen) : 0;
       if (receivers > 0) {
-        if (outlet.crowded) request.crowdedUntilMs = nowMs + crowdedMs;
+        if (outlet.hasBackPressure) request.backPressureUntilMs = nowMs + backPressureMs;
         this.served(request, size, nowMs);
         return true;
       }
@@ -222,18 +222,18 @@ export class PullTarget {
       }
       const pin = this.pin.verdict(request);
       if (pin === 'wrong') {
-        this.tellLeft(request, 423, 'Nats-Wrong-Pin-Id');
+        this.sendPendingStatus(request, 423, 'Nats-Wrong-Pin-Id');
         waiting.remove(null, request);
         continue;
       }
-      if (pin === 'other' || !this.overflows(request) || request.crowdedUntilMs > nowMs) {
-        if (request.crowdedUntilMs > nowMs) this.leader.signalAfter(crowdedMs);
+      if (pin === 'other' || !this.overflows(request) || request.backPressureUntilMs > nowMs) {
+        if (request.backPressureUntilMs > nowMs) this.leader.signalAfter(backPressureMs);
         waiting.cycle();
         if (++passed >= waiting.size) return null;
         continue;
       }
       if (request.bytesLeft > 0 && size > request.bytesLeft) {
-        this.tellLeft(request, 409, 'Message Size Exceeds MaxBytes');
+        this.sendPendingStatus(request, 409, 'Message Size Exceeds MaxBytes');
         if (pin === 'new') this.pin.release();
         waiting.remove(null, request);
         continue;
@@ -244,7 +244,7 @@ export class PullTarget {
   }
 
   private expire(request: WaitingRequest): void {
-    this.tellLeft(request, 408, 'Request Timeout');
+    this.sendPendingStatus(request, 408, 'Request Timeout');
     this.lastActivityMs = Math.max(this.lastActivityMs, request.expiresMs);
     this.waiting.remove(null, request);
   }
@@ -274,7 +274,7 @@ export class PullTarget {
     this.lastActivityMs = nowMs;
     if (request.left <= 0) {
       waiting.remove(null, request);
-      if (request.bytesLeft > 0) this.tellLeft(request, 409, 'Batch Completed');
+      if (request.bytesLeft > 0) this.sendPendingStatus(request, 409, 'Batch Completed');
       return;
     }
     if (request.heartbeatMs > 0) request.nextHeartbeatMs = nowMs + request.heartbeatMs;
@@ -324,7 +324,7 @@ export class PullTarget {
 
   private ends(request: WaitingRequest, atEnd: boolean, nowMs: number): boolean {
     if (request.expiresMs > 0 && nowMs > request.expiresMs) {
-      this.tellLeft(request, 408, 'Request Timeout');
+      this.sendPendingStatus(request, 408, 'Request Timeout');
       this.lastActivityMs = Math.max(this.lastActivityMs, request.expiresMs);
       return true;
     }
@@ -332,7 +332,7 @@ export class PullTarget {
       // So nats-server ends a request whose messages wait for a quorum.
       const isHeld =
         request.delivered > 0 && this.leader.log.outlet !== this.consumer.account.delivery;
-      if (isHeld) this.tellLeft(request, 408, 'Request Timeout');
+      if (isHeld) this.sendPendingStatus(request, 408, 'Request Timeout');
       else this.status(request.reply, 404, 'No Messages');
       this.lastActivityMs = Math.max(this.lastActivityMs, nowMs);
       return true;

@@ -179,7 +179,7 @@ test('a paused consumer delivers nothing until its time has come', async () => {
   w.listen('to');
   w.listen('$JS.EVENT.ADVISORY.CONSUMER.PAUSE.S.C');
   const until = new Date(w.time.nowMs() + 1000).toISOString();
-  await consumer.useConfig({ ...consumer.config, pause_until: until });
+  await consumer.applyConfig({ ...consumer.config, pause_until: until });
   await w.store('a');
   assert.equal(consumer.info().paused, true);
   assert.equal(JSON.parse(w.got.splice(0)[0]!.payload).paused, true);
@@ -195,7 +195,7 @@ test('another deliver subject brings what is pending again', async () => {
   assert.deepEqual(w.take(), ['a 1']);
   w.client.unsubscribe(sub);
   w.listen('new');
-  await consumer.useConfig({ ...consumer.config, deliver_subject: 'new', max_deliver: -1 });
+  await consumer.applyConfig({ ...consumer.config, deliver_subject: 'new', max_deliver: -1 });
   await w.settle();
   assert.equal(consumer.info().push_bound, true);
 });

@@ -20,7 +20,7 @@ import type { StoredMsg } from '../../../store/stored-msg.ts';
 import type { Subscription } from '../../../subject/subscription.ts';
 import type { ConsumerSettings } from '../../config/consumer-settings.ts';
 import type { ConsumerContext } from '../consumer-context.ts';
-import { crowdedMs } from './crowded.ts';
+import { backPressureMs } from './crowded.ts';
 import { flowControlHeader, heartbeatHeader } from './heartbeat.ts';
 import type { LeaderContext } from './leader-context.ts';
 import { RateLimit } from './rate-limit.ts';
@@ -50,7 +50,7 @@ const noPayload = Buffer.alloc(0);
 const windowMax = 32 * 1024 * 1024;
 const windowStart = windowMax / 16;
 /** How often it asks whether somebody listens behind a gateway, as in nats-server. */
-const lookBeyondMs = 1000;
+const pollBeyondMs = 1000;
 
 export class PushTarget {
   private readonly consumer: ConsumerView;
@@ -58,10 +58,10 @@ export class PushTarget {
   /** Somebody listens. */
   active = false;
   /** In this cluster, or on its leaf nodes. */
-  private isHeardHere = false;
+  private hasLocalInterest = false;
   private beyondTimer: Timer | null = null;
   /** The receiver of the last message has much unsent. */
-  crowded = false;
+  hasBackPressure = false;
   private subject: string;
   private readonly group: string;
   private subs: Subscription[] = [];
@@ -92,7 +92,7 @@ export class PushTarget {
     const { consumer } = this;
     const { account, settings, stream } = consumer;
     this.subject = settings.deliverSubject;
-    this.useRate(settings);
+    this.setRate(settings);
     if (settings.replayOriginal) this.replayThrough = stream.store.state().lastSequence;
     if (settings.flowControl) {
       this.window = windowStart;
@@ -100,12 +100,12 @@ export class PushTarget {
       this.listen(`$JS.FC.${newNames(consumer)}.*`);
     }
     this.listen(`$JS.API.CONSUMER.MSG.NEXT.${oldNames(consumer)}`);
-    this.isHeardHere = account.interest.watch(this.subject, this.onInterest, this.group);
-    this.active = this.isHeard;
+    this.hasLocalInterest = account.interest.watch(this.subject, this.onInterest, this.group);
+    this.active = this.hasInterest;
     const { deliverer, timers } = account.host;
     if (deliverer.beyond !== null) {
-      this.beyondTimer = timers.every(lookBeyondMs, () => {
-        if (this.isHeard !== this.active) this.onInterest(this.isHeardHere);
+      this.beyondTimer = timers.every(pollBeyondMs, () => {
+        if (this.hasInterest !== this.active) this.onInterest(this.hasLocalInterest);
       });
     }
     this.lastSentMs = consumer.steadyMs;
@@ -141,26 +141,26 @@ export class PushTarget {
     this.consumer.account.publish(reply, noPayload, header);
   }
 
-  private get isHeard(): boolean {
+  private get hasInterest(): boolean {
     const { account, js } = this.consumer.account;
     return (
-      this.isHeardHere ||
+      this.hasLocalInterest ||
       js.host.deliverer.beyond?.wants(account, this.subject, this.group) === true
     );
   }
 
   private readonly onInterest = (here: boolean): void => {
-    this.isHeardHere = here;
-    const interest = this.isHeard;
+    this.hasLocalInterest = here;
+    const interest = this.hasInterest;
     this.active = interest;
     this.leader.life.onInterest(interest);
     if (interest) this.leader.signal();
   };
 
   /** After a change of configuration; `old` is what was before. */
-  useSettings(old: ConsumerSettings): void {
+  applySettings(old: ConsumerSettings): void {
     const { settings, account } = this.consumer;
-    if (old.bytesPerSecond !== settings.bytesPerSecond) this.useRate(settings);
+    if (old.bytesPerSecond !== settings.bytesPerSecond) this.setRate(settings);
     if (old.deliverSubject === settings.deliverSubject) return;
     this.leader.ackWait.redeliverAll();
     account.interest.unwatch(this.subject, this.onInterest, this.group);
@@ -168,7 +168,7 @@ export class PushTarget {
     this.onInterest(account.interest.watch(this.subject, this.onInterest, this.group));
   }
 
-  private useRate({ bytesPerSecond }: ConsumerSettings): void {
+  private setRate({ bytesPerSecond }: ConsumerSettings): void {
     const { stream, account } = this.consumer;
     const most = stream.config.max_msg_size ?? -1;
     const burst = most > 0 ? most : account.host.options.maxPayload;
@@ -194,9 +194,9 @@ export class PushTarget {
       this.active = false;
       return false;
     }
-    this.crowded = outlet.crowded;
+    this.hasBackPressure = outlet.hasBackPressure;
     this.lastSentMs = nowMs;
-    if (this.crowded) this.leader.signalAfter(crowdedMs);
+    if (this.hasBackPressure) this.leader.signalAfter(backPressureMs);
     if (this.window > 0) {
       // nats-server counts the deliver subject, not the stored one.
       const subject = msg.subjectEnd - msg.subjectStart;
@@ -238,7 +238,7 @@ export class PushTarget {
   /** The delivery is entered into the state: ask for an answer when it is time. */
   afterDelivery(): void {
     if (this.window === 0 || this.asked !== '') return;
-    if (this.unanswered > this.window / 2 || this.isAckDue()) this.askForAnswer();
+    if (this.unanswered > this.window / 2 || this.isAckDue()) this.askForResponse();
   }
 
   /** Acknowledgement by flow control: too much is pending. */
@@ -249,7 +249,7 @@ export class PushTarget {
     return state.pending.count >= maxAckPending;
   }
 
-  private askForAnswer(): void {
+  private askForResponse(): void {
     const { account } = this.consumer;
     const { random } = account.host;
     let letters = '';
@@ -299,7 +299,8 @@ export class PushTarget {
       const header = heartbeatHeader(consumer, this.asked);
       this.leader.sendStatus(this.subject, header);
       const { policy, pending } = consumer.state;
-      if (policy === 'flow_control' && pending.count > 0 && this.asked === '') this.askForAnswer();
+      if (policy === 'flow_control' && pending.count > 0 && this.asked === '')
+        this.askForResponse();
     }
     this.armBeat(heartbeatMs);
   };

@@ -16,7 +16,7 @@ import { apiError } from '../../errors/error-table.ts';
 import { LeadershipLost } from '../../errors/leadership-lost.ts';
 import { identityBlock, identityHeader } from '../../stream/stream-identity.ts';
 import type { ConsumerContext } from '../consumer-context.ts';
-import { toldInfo } from '../told-info.ts';
+import { reportedInfo } from '../told-info.ts';
 
 type ConsumerView = Pick<
   ConsumerContext,
@@ -74,15 +74,16 @@ export class ResetRequests {
     let header: Buffer | undefined;
     try {
       if (isTooNew) throw apiError('JSRequiredApiLevel');
-      const sequence = await this.inTurn(askedSequence(payload));
+      const sequence = await this.inTurn(decodeResetRequest(payload));
       if (consumer.closed) throw apiError('JSConsumerInvalidReset', 'consumer closed');
-      members = { ...toldInfo(consumer), reset_seq: sequence };
+      members = { ...reportedInfo(consumer), reset_seq: sequence };
       if (asksIdentity) header = identityBlock(consumer.stream);
     } catch (error) {
       if (error instanceof LeadershipLost) return;
       const { message } = error as Error;
-      const told = error instanceof ApiError ? error : apiError('JSConsumerInvalidReset', message);
-      members = { error: told.body(), reset_seq: 0 };
+      const reported =
+        error instanceof ApiError ? error : apiError('JSConsumerInvalidReset', message);
+      members = { error: reported.body(), reset_seq: 0 };
     }
     const json = goJson({ type, ...members });
     consumer.account.publish(reply, Buffer.from(json, 'utf8'), header);
@@ -94,7 +95,7 @@ function refuse(error: Error): never {
   throw apiError('JSConsumerInvalidReset', error.message);
 }
 
-function askedSequence(payload: Buffer): bigint {
+function decodeResetRequest(payload: Buffer): bigint {
   if (payload.length === 0) return 0n;
   try {
     const { seq = 0n } = decodeLeniently(payload, shape) as { seq?: bigint };

@@ -26,7 +26,7 @@ export class WaitingRequest {
   /** Lower ones come first. */
   readonly priority: number;
   /** Its receiver has much unsent: others come first until then. */
-  crowdedUntilMs = 0;
+  backPressureUntilMs = 0;
   next: WaitingRequest | null = null;
 
   constructor(fields: WaitingFields) {

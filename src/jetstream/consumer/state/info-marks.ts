@@ -2,7 +2,7 @@
 
 export class InfoMarks {
   /** Sequences are numbers here; a start beyond them is told as it was asked for. */
-  askedStart = 0n;
+  requestedStart = 0n;
   /** The floor with which its group began: nats-server tells it as 0. */
   groupFloor = 0;
   /** Milliseconds since 1970; 0: never. */

@@ -98,7 +98,7 @@ export class PendingRing {
     this.head = 0;
     this.used = 0;
     this.count = 0;
-    if (this.seqs.length > keptMax) this.useArrays(0);
+    if (this.seqs.length > keptMax) this.setArrays(0);
   }
 
   private dropDead(): void {
@@ -115,7 +115,7 @@ export class PendingRing {
 
   private rewrite(size: number): void {
     const { seqs, deliveries, stamps, head, mask, used } = this;
-    this.useArrays(size);
+    this.setArrays(size);
     this.head = 0;
     this.used = 0;
     for (let slot = 0; slot < used; slot++) {
@@ -127,7 +127,7 @@ export class PendingRing {
     }
   }
 
-  private useArrays(size: number): void {
+  private setArrays(size: number): void {
     this.seqs = new Float64Array(size);
     this.deliveries = new Float64Array(size);
     this.stamps = new Float64Array(size);

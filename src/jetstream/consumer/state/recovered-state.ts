@@ -21,7 +21,7 @@ export function encodedState(state: DeliveryState): ConsumerState {
   };
 }
 
-export function useState(state: DeliveryState, found: ConsumerState): void {
+export function restoreState(state: DeliveryState, found: ConsumerState): void {
   state.start(found.deliveredStream + 1);
   state.deliveredConsumer = found.deliveredConsumer;
   state.floorConsumer = found.ackFloorConsumer;

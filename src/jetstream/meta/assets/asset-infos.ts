@@ -3,7 +3,7 @@
 import { Buffer } from 'node:buffer';
 import { parseObject } from '../../../base/foreign-json.ts';
 import { goJson } from '../../../base/go-json.ts';
-import { inLanes } from '../../../base/in-lanes.ts';
+import { mapConcurrently } from '../../../base/in-lanes.ts';
 import { rfc3339, zeroTimeText } from '../../../base/rfc3339.ts';
 import type { Subscription } from '../../../subject/subscription.ts';
 import { wireSubject } from '../../../subject/tokens.ts';
@@ -18,7 +18,7 @@ import type { ClusterContext } from '../cluster-context.ts';
 import { type Assignment, accountOf } from '../group/assignment.ts';
 import { holdersOf, without } from '../place/peer-sets.ts';
 import { decodeStoreEnd, storeEndQuestion } from '../store-end.ts';
-import { dutyFor, suspicionMs } from '../who-answers.ts';
+import { dispositionFor, suspicionMs } from '../who-answers.ts';
 
 type ClusterView = Pick<
   ClusterContext,
@@ -90,8 +90,8 @@ export class AssetInfos {
   async ask(assignment: Assignment, timeoutMs: number, isNew = false): Promise<string> {
     const { questions, meta } = this.cluster;
     let json = '';
-    const take = (answer: Buffer): boolean => {
-      json = answer.toString('utf8');
+    const take = (response: Buffer): boolean => {
+      json = response.toString('utf8');
       return true;
     };
     for (let leftMs = timeoutMs; leftMs > 0 && json === ''; leftMs -= askAgainMs) {
@@ -118,8 +118,8 @@ export class AssetInfos {
       subjectOf(stream),
       storeEndQuestion,
       askAgainMs,
-      (answer) => {
-        const { peer, lastSequence } = decodeStoreEnd(answer);
+      (response) => {
+        const { peer, lastSequence } = decodeStoreEnd(response);
         if (lastSequence < sequence) return true;
         open.delete(peer);
         return open.size === 0;
@@ -133,12 +133,17 @@ export class AssetInfos {
   async runsElsewhere(stream: Assignment): Promise<boolean> {
     const others = without(holdersOf(stream.group), [this.cluster.self]);
     let isFound = false;
-    await this.cluster.questions.ask(subjectOf(stream), storeEndQuestion, askAgainMs, (answer) => {
-      const { peer, lastSequence } = decodeStoreEnd(answer);
-      // Of an older nats-server only the leader answers, and does not name itself.
-      isFound = peer === '' ? lastSequence > 0 : others.includes(peer);
-      return isFound;
-    });
+    await this.cluster.questions.ask(
+      subjectOf(stream),
+      storeEndQuestion,
+      askAgainMs,
+      (response) => {
+        const { peer, lastSequence } = decodeStoreEnd(response);
+        // Of an older nats-server only the leader answers, and does not name itself.
+        isFound = peer === '' ? lastSequence > 0 : others.includes(peer);
+        return isFound;
+      },
+    );
     return isFound;
   }
 
@@ -148,7 +153,7 @@ export class AssetInfos {
    */
   consumersOf({ account, name: stream }: StreamView): Promise<BackedUpConsumer[]> {
     const { meta, assets } = this.cluster;
-    return inLanes(
+    return mapConcurrently(
       [...meta.applied.consumers(account.name, stream)],
       forBackup.together,
       async (assignment) => {
@@ -177,21 +182,21 @@ export class AssetInfos {
       const asked: { state?: unknown } | undefined =
         payload.length > 0 ? parseObject(payload.toString()) : undefined;
       const stream = assets.of(named)?.stream;
-      if (asked?.state !== true) void this.answer(named, reply);
+      if (asked?.state !== true) void this.respond(named, reply);
       else if (stream !== undefined) this.send(reply, { peer: self, state: streamState(stream) });
     });
   }
 
-  private async answer(named: Assignment, reply: string): Promise<void> {
+  private async respond(named: Assignment, reply: string): Promise<void> {
     const { cluster } = this;
     const { assets, changes, meta } = cluster;
     const consumer = named.kind === 'consumer' ? named.name : undefined;
-    const duty = () =>
-      dutyFor(cluster, { account: accountOf(named), stream: named.stream, consumer });
+    const disposition = () =>
+      dispositionFor(cluster, { account: accountOf(named), stream: named.stream, consumer });
     if (this.waiting >= waitingMax) return;
     this.waiting++;
     await changes.until(
-      () => duty() === 'none' || (duty() === 'handle' && !assets.isChanging(named)),
+      () => disposition() === 'none' || (disposition() === 'handle' && !assets.isChanging(named)),
       suspicionMs,
     );
     this.waiting--;
@@ -199,8 +204,8 @@ export class AssetInfos {
     if (
       assignment === undefined ||
       cluster.isStopped ||
-      duty() === 'none' ||
-      duty() === 'unsettled'
+      disposition() === 'none' ||
+      disposition() === 'unsettled'
     )
       return;
     const asset = assets.of(assignment);
@@ -212,7 +217,7 @@ export class AssetInfos {
       this.send(reply, { ...this.withoutState(assignment), offline_reason });
   }
 
-  private send(reply: string, answer: object): void {
-    this.cluster.system.publish(reply, Buffer.from(goJson(answer), 'utf8'));
+  private send(reply: string, response: object): void {
+    this.cluster.system.publish(reply, Buffer.from(goJson(response), 'utf8'));
   }
 }

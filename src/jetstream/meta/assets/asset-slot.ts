@@ -6,10 +6,10 @@ import type { ClusterContext } from '../cluster-context.ts';
 import type { Assignment, MetaOp } from '../group/assignment.ts';
 import type { OpOrigin } from '../group/assignment-follower.ts';
 import { History } from '../reconcile/history.ts';
-import { OwedAnswers } from './owed-answers.ts';
+import { PendingResponses } from './owed-answers.ts';
 import type { RunningAsset } from './running-asset.ts';
 
-export interface SlotParts<A extends Assignment> {
+export interface RecordParts<A extends Assignment> {
   readonly account: string;
   /** As the log names it. */
   readonly label: string;
@@ -18,21 +18,21 @@ export interface SlotParts<A extends Assignment> {
   retryLater(): void;
 }
 
-export class AssetSlot<A extends Assignment = Assignment> {
+export class AssetRecord<A extends Assignment = Assignment> {
   readonly cluster: ClusterContext;
-  readonly answers: OwedAnswers;
+  readonly responses: PendingResponses;
   readonly history: History;
   running: RunningAsset | undefined;
-  problem: string | undefined;
+  error: string | undefined;
   /** The name of a group that was assigned a moment ago, and has not been opened here. */
   newGroup: string | undefined;
-  private readonly parts: SlotParts<A>;
+  private readonly parts: RecordParts<A>;
   private infoSub: Subscription | undefined;
 
-  constructor(cluster: ClusterContext, parts: SlotParts<A>) {
+  constructor(cluster: ClusterContext, parts: RecordParts<A>) {
     this.cluster = cluster;
     this.parts = parts;
-    this.answers = new OwedAnswers(cluster);
+    this.responses = new PendingResponses(cluster);
     this.history = new History(cluster.self);
   }
 
@@ -57,7 +57,7 @@ export class AssetSlot<A extends Assignment = Assignment> {
   note(op: MetaOp, before: Assignment | undefined, origin: OpOrigin): void {
     const { group } = op.assignment;
     const isMember = group.peers.includes(this.cluster.self);
-    if (isMember && origin.age !== 'replayed') this.answers.add(op, before, this.running);
+    if (isMember && origin.age !== 'replayed') this.responses.add(op, before, this.running);
     if (origin.age === 'news' && group.name !== before?.group.name)
       this.newGroup = isMember ? group.name : undefined;
     this.history.onApplied(op, before, origin);
@@ -65,13 +65,13 @@ export class AssetSlot<A extends Assignment = Assignment> {
 
   /** `work` resolves with false when it has to be done again. Never rejects. */
   async attempt(work: () => Promise<boolean>): Promise<boolean> {
-    const owed = this.answers.owed();
+    const pending = this.responses.pending();
     try {
       this.listen();
       if (!(await work())) return false;
       this.listen();
-      this.problem = undefined;
-      this.answers.onFollowed(owed, this.running);
+      this.error = undefined;
+      this.responses.onFollowed(pending, this.running);
     } catch (error) {
       this.fail(error);
     }
@@ -82,15 +82,15 @@ export class AssetSlot<A extends Assignment = Assignment> {
     const { cluster, parts } = this;
     if (cluster.isStopped) return;
     this.listen();
-    this.answers.onFailed(error);
+    this.responses.onFailed(error);
     // An account that comes has its streams looked at.
     if (this.wanted === undefined && cluster.js.account(parts.account) === undefined) return;
-    const problem = errorText(error);
-    if (problem !== this.problem)
+    const failure = errorText(error);
+    if (failure !== this.error)
       cluster.js.host.logger.warn(
-        `JetStream cluster could not follow the assignment of '${parts.label}': ${problem}`,
+        `JetStream cluster could not follow the assignment of '${parts.label}': ${failure}`,
       );
-    this.problem = problem;
+    this.error = failure;
     parts.retryLater();
   }
 
@@ -108,6 +108,6 @@ export class AssetSlot<A extends Assignment = Assignment> {
   release(): void {
     const { running } = this;
     this.running = undefined;
-    if (running !== undefined) this.cluster.tell((part) => part.onAssetGone?.(running));
+    if (running !== undefined) this.cluster.notify((part) => part.onAssetGone?.(running));
   }
 }

@@ -11,7 +11,7 @@ import type { RestoreSession } from '../../backup/restore-session.ts';
 import { consumerEntry } from '../../backup/send-snapshot.ts';
 import { ApiError } from '../../errors/api-error.ts';
 import { apiError } from '../../errors/error-table.ts';
-import { checkServerRoom } from '../../local/account-limits.ts';
+import { checkServerCapacity } from '../../local/account-limits.ts';
 import type { JsAccount } from '../../local/js-account.ts';
 import type { Stream } from '../../local/stream.ts';
 import { reportFailure, reportRestored } from '../assign/member-requests.ts';
@@ -27,7 +27,7 @@ type ClusterView = Pick<
   | 'assets'
   | 'peers'
   | 'infos'
-  | 'answers'
+  | 'responses'
   | 'delays'
   | 'changes'
   | 'isStopped'
@@ -48,12 +48,12 @@ export class AssignedRestore {
 
   constructor(cluster: ClusterView, account: JsAccount, assignment: StreamAssignment) {
     const { config, client } = assignment;
-    const { answers } = cluster;
+    const { responses } = cluster;
     this.cluster = cluster;
     this.account = account;
     this.assignment = assignment;
     try {
-      checkServerRoom(cluster.js, config);
+      checkServerCapacity(cluster.js, config);
       this.session = beginRestore(
         account,
         config,
@@ -70,9 +70,9 @@ export class AssignedRestore {
       return;
     }
     const deliver_subject = utf8FromLatin1(this.session.subject);
-    void answers
+    void responses
       .whenAnnounced(assignment)
-      .then(() => answers.send(assignment, 'stream_restore_response', { deliver_subject }));
+      .then(() => responses.send(assignment, 'stream_restore_response', { deliver_subject }));
   }
 
   cancel(): void {
@@ -113,7 +113,7 @@ export class AssignedRestore {
     if (isOver()) throw new Error('the stream was stopped');
     const assigned = consumers.flatMap((one) => assignmentOf(one) ?? []);
     await Promise.all(assigned.map((one) => cluster.infos.ask(one, askAgainMs, true)));
-    await cluster.answers.whenAnnounced(assignment);
+    await cluster.responses.whenAnnounced(assignment);
   }
 
   private async awaitCopies(

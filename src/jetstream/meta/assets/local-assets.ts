@@ -21,8 +21,8 @@ import { GroupFolders } from '../reconcile/group-folders.ts';
 import type { ClusterKnowledge } from '../reconcile/run.ts';
 import { type ReconcilerParts, StreamReconciler } from '../reconcile/stream-reconciler.ts';
 import { isOffline } from '../who-answers.ts';
-import type { AssetSlot } from './asset-slot.ts';
-import { answerRemoval } from './owed-answers.ts';
+import type { AssetRecord } from './asset-slot.ts';
+import { respondToRemoval } from './owed-answers.ts';
 
 /** The name of a stream has no dot. */
 const keyOf = (account: string, stream: string): string => `${stream}.${account}`;
@@ -62,22 +62,22 @@ export class LocalAssets implements AssetDirectory, ConsumerCluster, AssignmentF
   }
 
   of(assignment: Assignment): LocalAsset | undefined {
-    return this.slotOf(assignment)?.running;
+    return this.recordOf(assignment)?.running;
   }
 
   *all(): Generator<LocalAsset> {
     for (const reconciler of this.reconcilers.values()) {
-      for (const { running } of reconciler.slots()) if (running !== undefined) yield running;
+      for (const { running } of reconciler.records()) if (running !== undefined) yield running;
     }
   }
 
-  problemOf(assignment: Assignment): string | undefined {
-    return this.slotOf(assignment)?.problem;
+  errorOf(assignment: Assignment): string | undefined {
+    return this.recordOf(assignment)?.error;
   }
 
   offlineReasonOf(assignment: Assignment): string | undefined {
     const ofStream = this.cluster.js.account(accountOf(assignment))?.offline.get(assignment.stream);
-    return assignment.unsupported ?? ofStream ?? this.problemOf(assignment);
+    return assignment.unsupported ?? ofStream ?? this.errorOf(assignment);
   }
 
   awaitsBackup(assignment: Assignment): boolean {
@@ -85,15 +85,15 @@ export class LocalAssets implements AssetDirectory, ConsumerCluster, AssignmentF
   }
 
   isChanging(assignment: Assignment): boolean {
-    const slot = this.slotOf(assignment);
+    const record = this.recordOf(assignment);
     return (
-      slot?.running !== undefined &&
-      slot.problem === undefined &&
-      slot.running.assignment !== slot.wanted
+      record?.running !== undefined &&
+      record.error === undefined &&
+      record.running.assignment !== record.wanted
     );
   }
 
-  private slotOf(assignment: Assignment): AssetSlot | undefined {
+  private recordOf(assignment: Assignment): AssetRecord | undefined {
     return this.reconcilerOf(assignment)?.find(assignment);
   }
 
@@ -111,7 +111,7 @@ export class LocalAssets implements AssetDirectory, ConsumerCluster, AssignmentF
   }
 
   /** Undefined: this server has nothing to do with its stream. */
-  private mark(assignment: Assignment): AssetSlot | undefined {
+  private mark(assignment: Assignment): AssetRecord | undefined {
     const { js, self } = this.cluster;
     const { stream, group } = assignment;
     const account = accountOf(assignment);
@@ -131,7 +131,7 @@ export class LocalAssets implements AssetDirectory, ConsumerCluster, AssignmentF
     if (before !== undefined) this.groupFolders.askForSweep();
     if (origin.age === 'replayed') return;
     if (op.op === 'remove' && cluster.meta.leads && isOffline(cluster, assignment))
-      answerRemoval(cluster, assignment, true);
+      respondToRemoval(cluster, assignment, true);
     const account = cluster.js.account(accountOf(assignment));
     if (before === undefined && assignment.kind === 'stream' && account !== undefined) {
       cluster.js.upstreams.onStream({ name: assignment.stream, account });
@@ -142,8 +142,8 @@ export class LocalAssets implements AssetDirectory, ConsumerCluster, AssignmentF
   onReplaced(before: Assignments, origin: OpOrigin): void {
     const { applied } = this.cluster.meta;
     for (const assignment of before.all()) {
-      const slot = this.mark(assignment);
-      if (applied.current(assignment) === undefined) slot?.history.end('unexplained', origin);
+      const record = this.mark(assignment);
+      if (applied.current(assignment) === undefined) record?.history.end('unexplained', origin);
     }
     for (const assignment of applied.all())
       this.mark(assignment)?.note({ op: 'assign', assignment }, before.current(assignment), origin);

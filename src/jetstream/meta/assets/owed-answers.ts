@@ -4,9 +4,9 @@
  */
 
 import { errorText } from '../../../base/error-text.ts';
-import { told } from '../../config/asset-metadata.ts';
+import { reported } from '../../config/asset-metadata.ts';
 import type { Consumer } from '../../consumer/consumer.ts';
-import { toldInfo } from '../../consumer/told-info.ts';
+import { reportedInfo } from '../../consumer/told-info.ts';
 import { Advisories } from '../../context/advisories.ts';
 import { ApiError } from '../../errors/api-error.ts';
 import { apiError } from '../../errors/error-table.ts';
@@ -19,24 +19,24 @@ import type { ClusterContext } from '../cluster-context.ts';
 import type { LocalAsset } from '../cluster-part.ts';
 import { type Assignment, accountOf, type MetaOp } from '../group/assignment.ts';
 
-type ClusterView = Pick<ClusterContext, 'js' | 'self' | 'system' | 'meta' | 'peers' | 'answers'>;
+type ClusterView = Pick<ClusterContext, 'js' | 'self' | 'system' | 'meta' | 'peers' | 'responses'>;
 
-interface Owed {
+interface PendingResponse {
   readonly op: MetaOp['op'];
   readonly assignment: Assignment;
   /** The op makes it. */
   readonly isFirst: boolean;
   /** Of a removal: this server sends the advisory. */
-  readonly tells: boolean;
+  readonly advises: boolean;
   isFollowed: boolean;
 }
 
 /** The oldest have given up long ago. */
-const owedMax = 10_000;
+const pendingMax = 10_000;
 
-export class OwedAnswers {
+export class PendingResponses {
   private readonly cluster: ClusterView;
-  private waiting: Owed[] = [];
+  private waiting: PendingResponse[] = [];
 
   constructor(cluster: ClusterView) {
     this.cluster = cluster;
@@ -54,98 +54,110 @@ export class OwedAnswers {
       if (leader !== '' && leader !== self && !peers.isOffline(leader)) return;
     } else if (!isAsked(assignment, before)) return;
     const first = assignment.group.peers.find((peer) => !peers.isOffline(peer));
-    const tells = asset !== undefined && (leader === self || first === self);
-    if (this.waiting.length >= owedMax) this.waiting.shift();
-    this.waiting.push({ op, assignment, isFirst: before === undefined, tells, isFollowed: false });
+    const advises = asset !== undefined && (leader === self || first === self);
+    if (this.waiting.length >= pendingMax) this.waiting.shift();
+    this.waiting.push({
+      op,
+      assignment,
+      isFirst: before === undefined,
+      advises,
+      isFollowed: false,
+    });
   }
 
-  owed(): readonly Owed[] {
+  pending(): readonly PendingResponse[] {
     return [...this.waiting];
   }
 
   /** What these have asked for is done on this server. */
-  onFollowed(owed: readonly Owed[], asset: LocalAsset | undefined): void {
-    for (const one of owed) one.isFollowed = asset !== undefined || one.op === 'remove';
-    for (const { assignment, tells } of this.take((one) => one.isFollowed && one.op === 'remove'))
-      answerRemoval(this.cluster, assignment, tells);
+  onFollowed(pending: readonly PendingResponse[], asset: LocalAsset | undefined): void {
+    for (const one of pending) one.isFollowed = asset !== undefined || one.op === 'remove';
+    for (const { assignment, advises } of this.take((one) => one.isFollowed && one.op === 'remove'))
+      respondToRemoval(this.cluster, assignment, advises);
     if (asset !== undefined) this.settle(asset);
   }
 
   onFailed(error: unknown): void {
-    for (const { op, assignment, isFirst, tells } of this.take((one) => !one.isFollowed)) {
+    for (const { op, assignment, isFirst, advises } of this.take((one) => !one.isFollowed)) {
       // For the cluster it is gone.
-      if (op === 'remove') answerRemoval(this.cluster, assignment, tells);
+      if (op === 'remove') respondToRemoval(this.cluster, assignment, advises);
       else
         reportFailure(
           this.cluster,
           assignment,
           isFirst ? 'create' : 'update',
-          toldError(assignment, error),
+          toApiError(assignment, error),
         );
     }
   }
 
   /** Its group may have got a leader. */
   settle(asset: LocalAsset): void {
-    const { self, answers } = this.cluster;
+    const { self, responses } = this.cluster;
     const { leads, consumer, stream, replica } = asset;
     if (!leads && (replica?.group.core.leader || self) === self) return;
     const due = this.take((one) => one.isFollowed);
     if (!leads) return;
-    for (const owed of due) {
-      const { assignment } = owed;
-      const answered = consumer
-        ? this.answerOfConsumer(consumer, owed)
-        : this.answerOfStream(stream, owed);
-      answered.catch((error: unknown) => {
+    for (const pending of due) {
+      const { assignment } = pending;
+      const responded = consumer
+        ? this.respondForConsumer(consumer, pending)
+        : this.respondForStream(stream, pending);
+      responded.catch((error: unknown) => {
         if (error instanceof LeadershipLost) return;
-        answers.send(assignment, `${assignment.kind}_create_response`, {
-          error: toldError(assignment, error).body(),
+        responses.send(assignment, `${assignment.kind}_create_response`, {
+          error: toApiError(assignment, error).body(),
         });
       });
     }
   }
 
-  private take(isDue: (one: Owed) => boolean): Owed[] {
+  private take(isDue: (one: PendingResponse) => boolean): PendingResponse[] {
     const due = this.waiting.filter(isDue);
     if (due.length > 0) this.waiting = this.waiting.filter((one) => !isDue(one));
     return due;
   }
 
-  private async answerOfStream(stream: Stream, { op, assignment, isFirst }: Owed): Promise<void> {
-    const { js, answers } = this.cluster;
+  private async respondForStream(
+    stream: Stream,
+    { op, assignment, isFirst }: PendingResponse,
+  ): Promise<void> {
+    const { js, responses } = this.cluster;
     const advisories = new Advisories(js, stream.account.account);
     // The stream may store its own advisory.
     const { state } = streamInfo(stream, stream.config);
     if (isFirst || op === 'update') advisories.stream(isFirst ? 'CREATED' : 'UPDATED', stream.name);
-    await answers.whenAnnounced(assignment);
+    await responses.whenAnnounced(assignment);
     if (stream.closed) throw apiError('JSStreamNotFound');
     const update = assignment.group.desired?.cancel_move ? 'cancel_move' : 'update';
     const info = {
-      ...streamInfo(stream, told(stream.config)),
+      ...streamInfo(stream, reported(stream.config)),
       state,
       domain: undefined,
       did_create: isFirst || undefined,
     };
-    answers.send(assignment, `stream_${op === 'update' ? update : 'create'}_response`, info);
+    responses.send(assignment, `stream_${op === 'update' ? update : 'create'}_response`, info);
   }
 
-  private async answerOfConsumer(consumer: Consumer, { assignment, isFirst }: Owed): Promise<void> {
-    const { answers } = this.cluster;
+  private async respondForConsumer(
+    consumer: Consumer,
+    { assignment, isFirst }: PendingResponse,
+  ): Promise<void> {
+    const { responses } = this.cluster;
     const { sourcing, pause_until } = consumer.config;
     const reset_seq = sourcing ? await consumer.reset(0n) : undefined;
-    const info = toldInfo(consumer);
+    const info = reportedInfo(consumer);
     if (isFirst) consumer.events.created();
     if (isFirst && consumer.isPaused) consumer.events.paused(true, pause_until);
-    await answers.whenAnnounced(assignment);
+    await responses.whenAnnounced(assignment);
     if (sourcing)
-      answers.send(
+      responses.send(
         assignment,
         'consumer_reset_response',
         { ...info, reset_seq },
         identityBlock(consumer.stream),
       );
-    else answers.send(assignment, 'consumer_create_response', info);
+    else responses.send(assignment, 'consumer_create_response', info);
   }
 }
 
@@ -156,20 +168,22 @@ function isAsked(assignment: Assignment, before: Assignment | undefined): boolea
 }
 
 /** `tells`: with the advisory of a stream; consumers send their own. */
-export function answerRemoval(
-  { js, answers }: ClusterView,
+export function respondToRemoval(
+  { js, responses }: ClusterView,
   assignment: Assignment,
-  tells: boolean,
+  advises: boolean,
 ): void {
   const account = js.host.account(accountOf(assignment));
-  if (tells && assignment.kind === 'stream' && account !== undefined)
+  if (advises && assignment.kind === 'stream' && account !== undefined)
     new Advisories(js, account).stream('DELETED', assignment.stream);
-  void answers
+  void responses
     .whenAnnounced(assignment)
-    .then(() => answers.send(assignment, `${assignment.kind}_delete_response`, { success: true }));
+    .then(() =>
+      responses.send(assignment, `${assignment.kind}_delete_response`, { success: true }),
+    );
 }
 
-function toldError({ kind }: Assignment, error: unknown): ApiError {
+function toApiError({ kind }: Assignment, error: unknown): ApiError {
   if (error instanceof ApiError) return error;
   return apiError(kind === 'stream' ? 'JSStreamCreate' : 'JSConsumerCreate', errorText(error));
 }

@@ -16,23 +16,23 @@ import {
   isReplicated,
   type StreamAssignment,
 } from '../group/assignment.ts';
-import type { AssetSlot } from './asset-slot.ts';
+import type { AssetRecord } from './asset-slot.ts';
 import { assignedConsumerConfig, runningConfig, streamConfigSource } from './assigned-config.ts';
 
 export class RunningAsset implements LocalAsset {
   assignment: Assignment;
   readonly stream: Stream;
   readonly consumer: Consumer | undefined;
-  private readonly slot: AssetSlot;
+  private readonly record: AssetRecord;
   /** It was not made empty for this assignment. */
   private readonly wasThere: boolean;
 
   constructor(
-    slot: AssetSlot,
+    record: AssetRecord,
     assignment: Assignment,
     what: { stream: Stream; consumer?: Consumer; wasThere: boolean },
   ) {
-    this.slot = slot;
+    this.record = record;
     this.assignment = assignment;
     this.stream = what.stream;
     this.consumer = what.consumer;
@@ -61,7 +61,7 @@ export class RunningAsset implements LocalAsset {
     if (name === undefined) this.beginAlone();
     else if (this.replica === undefined) await this.join();
     if (this.replica instanceof StreamReplica) await this.replica.config.follow();
-    if (this.slot.newGroup === group.name) this.slot.newGroup = undefined;
+    if (this.record.newGroup === group.name) this.record.newGroup = undefined;
     this.onChange();
   }
 
@@ -81,7 +81,7 @@ export class RunningAsset implements LocalAsset {
 
   private async join(): Promise<void> {
     const { assignment, consumer, stream } = this;
-    const { groups, system, assets, meta, peers, checks, answers, changes } = this.slot.cluster;
+    const { groups, system, assets, meta, peers, checks, responses, changes } = this.record.cluster;
     const rules = this.rules();
     const parts: ReplicaParts = {
       groups,
@@ -94,7 +94,7 @@ export class RunningAsset implements LocalAsset {
     await assets.groupFolders.claim(rules.name);
     if (assignment.kind === 'stream') {
       const source = streamConfigSource(meta, () => this.assignment);
-      const whenWithdrawn = () => answers.whenWithdrawn(stream.account.name);
+      const whenWithdrawn = () => responses.whenWithdrawn(stream.account.name);
       await StreamReplica.open(stream, {
         ...parts,
         checks,
@@ -113,7 +113,7 @@ export class RunningAsset implements LocalAsset {
   }
 
   private rules(): RaftGroupRules {
-    const { self, transports } = this.slot.cluster;
+    const { self, transports } = this.record.cluster;
     const { name, store, preferred, desired } = this.assignment.group;
     const peers = this.firstMembers();
     const isMember = peers.includes(self);
@@ -122,7 +122,7 @@ export class RunningAsset implements LocalAsset {
     return {
       name,
       isManaged: true,
-      isNew: isMember && (this.slot.newGroup === name || (isOnly && this.leads)),
+      isNew: isMember && (this.record.newGroup === name || (isOnly && this.leads)),
       peers: { size: peers.length, peers, extension: 0 },
       isPreferred: isOnly || (isMember && (desired?.preferred ?? preferred) === self),
       inMemory: store === 'memory',
@@ -160,18 +160,18 @@ export class RunningAsset implements LocalAsset {
     if (desired?.members !== undefined) return desired.members;
     if (assignment.kind !== 'stream' || !assignment.restore_state || preferred === undefined)
       return peers;
-    return preferred !== this.slot.cluster.self || this.wasThere ? [preferred] : peers;
+    return preferred !== this.record.cluster.self || this.wasThere ? [preferred] : peers;
   }
 
   private onLeader(leads: boolean): void {
-    if (this.slot.running !== this) return;
-    this.slot.cluster.tell((part) => part.onAssetLeader?.(this, leads));
-    this.slot.answers.settle(this);
+    if (this.record.running !== this) return;
+    this.record.cluster.notify((part) => part.onAssetLeader?.(this, leads));
+    this.record.responses.settle(this);
   }
 
   private onChange(): void {
-    if (this.slot.running !== this) return;
-    this.slot.cluster.tell((part) => part.onAssetChange?.(this));
-    this.slot.answers.settle(this);
+    if (this.record.running !== this) return;
+    this.record.cluster.notify((part) => part.onAssetChange?.(this));
+    this.record.responses.settle(this);
   }
 }

@@ -10,13 +10,13 @@ import { sameConsumerConfig } from '../../config/check-consumer-update.ts';
 import type { ConsumerConfig } from '../../config/consumer-config.ts';
 import { consumerRules } from '../../context/account-tiers.ts';
 import { apiError } from '../../errors/error-table.ts';
-import { type ConsumerWish, checkConsumerWish } from '../../local/add-consumer.ts';
+import { type ConsumerRequest, checkConsumerRequest } from '../../local/add-consumer.ts';
 import type { JsAccount } from '../../local/js-account.ts';
 import type { ClusterContext } from '../cluster-context.ts';
 import type { ConsumerAssignment, StreamAssignment } from '../group/assignment.ts';
 import { isOffline, offlineError } from '../who-answers.ts';
 import { assignedStream } from './assign-streams.ts';
-import { answerUnchanged, isSettled } from './unchanged.ts';
+import { isSettled, unchangedResponse } from './unchanged.ts';
 
 type ClusterView = Pick<
   ClusterContext,
@@ -35,17 +35,17 @@ export function proposeConsumer(
   const { meta, peers, js } = cluster;
   const { account, requester } = call;
   // The request stays as it came, for a second try.
-  const wish = { ...request, config: { ...request.config } };
+  const requested = { ...request, config: { ...request.config } };
   const stream = assignedStream(cluster, call, request.stream);
   if (stream.unsupported !== undefined) throw apiError('JSStreamOfflineReason', stream.unsupported);
-  if (wish.config.direct) makeSourcingDurable(wish.config);
-  checkIdentity(call, nameHash(rfc3339(parseRfc3339(stream.created) ?? 0n)), wish.config);
+  if (requested.config.direct) makeSourcingDurable(requested.config);
+  checkIdentity(call, nameHash(rfc3339(parseRfc3339(stream.created) ?? 0n)), requested.config);
   const name = request.name || nameHash(account.ids.next());
   const known = meta.proposed.consumer(account.name, stream.stream, name);
   refuseUnsupported(known);
-  keepUnchangeable(known?.config, wish.config);
-  setConsumerLevel(wish.config);
-  const config = checkWish(cluster, account, stream, wish);
+  keepUnchangeable(known?.config, requested.config);
+  setConsumerLevel(requested.config);
+  const config = checkRequest(cluster, account, stream, requested);
   if (known !== undefined && isOffline(cluster, known)) throw offlineError(known);
   if (
     maySkip &&
@@ -54,9 +54,9 @@ export function proposeConsumer(
     isSettled(cluster, known) &&
     sameConsumerConfig(config, known.config)
   ) {
-    return answerUnchanged(cluster, known).then(
-      (answer) =>
-        answer ?? (meta.leads ? proposeConsumer(cluster, call, request, false) : undefined),
+    return unchangedResponse(cluster, known).then(
+      (response) =>
+        response ?? (meta.leads ? proposeConsumer(cluster, call, request, false) : undefined),
     );
   }
   const group = known
@@ -78,17 +78,17 @@ export function proposeConsumer(
   return undefined;
 }
 
-function checkWish(
+function checkRequest(
   { meta }: ClusterView,
   account: JsAccount,
   { stream, config }: StreamAssignment,
-  wish: ConsumerWish,
+  request: ConsumerRequest,
 ): ConsumerConfig {
-  return checkConsumerWish(wish, {
-    rules: consumerRules({ account, config }, wish.config),
+  return checkConsumerRequest(request, {
+    rules: consumerRules({ account, config }, request.config),
     known: (name) => meta.proposed.consumer(account.name, stream, name)?.config,
     neighbours: () => [...meta.proposed.consumers(account.name, stream)],
-    isHeard: (subject) => account.client.hasInterest(subject),
+    hasInterest: (subject) => account.client.hasInterest(subject),
   });
 }
 

@@ -10,12 +10,12 @@ import { checkStreamConfig } from '../../config/check-stream-config.ts';
 import type { StreamConfig } from '../../config/stream-config.ts';
 import { limitsFor } from '../../context/account-tiers.ts';
 import { apiError } from '../../errors/error-table.ts';
-import { checkNewStreamLimits, noRoomFor } from '../../local/account-limits.ts';
+import { checkNewStreamLimits, noCapacityFor } from '../../local/account-limits.ts';
 import { checkAmongStreams, checkStreamUpdate, isSameConfig } from '../../local/stream-changes.ts';
 import type { ClusterContext } from '../cluster-context.ts';
 import type { StreamAssignment } from '../group/assignment.ts';
 import { isOffline, offlineError } from '../who-answers.ts';
-import { answerUnchanged, isSettled } from './unchanged.ts';
+import { isSettled, unchangedResponse } from './unchanged.ts';
 
 type ClusterView = Pick<ClusterContext, 'js' | 'self' | 'meta' | 'assets' | 'peers' | 'infos'>;
 
@@ -43,9 +43,10 @@ export function proposeStream(
     if (!isSameConfig(config, known.config)) throw apiError('JSStreamNameExist');
     checkChangeable(cluster, known);
     if (maySkip && isSettled(cluster, known)) {
-      return answerUnchanged(cluster, known).then(
-        (answer) =>
-          answer ?? (cluster.meta.leads ? proposeStream(cluster, call, request, false) : undefined),
+      return unchangedResponse(cluster, known).then(
+        (response) =>
+          response ??
+          (cluster.meta.leads ? proposeStream(cluster, call, request, false) : undefined),
       );
     }
   }
@@ -89,19 +90,19 @@ export function proposeStreamUpdate(
   const config = checkStreamUpdate({ account, config: known.config, consumers }, given, pedantic);
   if (config.num_replicas > known.config.num_replicas) checkNewStreamLimits(account, config);
   else limitsFor(account, config.num_replicas);
-  checkRoomToGrow(cluster, known, config);
+  checkCapacityToGrow(cluster, known, config);
   const group = cluster.peers.regroupStream(known, config, requester.client);
   cluster.meta.propose({ op: 'update', assignment: { ...known, ...requester, config, group } });
 }
 
-function checkRoomToGrow(
+function checkCapacityToGrow(
   { peers }: ClusterView,
   known: StreamAssignment,
   config: StreamConfig,
 ): void {
   const more = Number(config.max_bytes) - Math.max(0, Number(known.config.max_bytes));
   const freeOn = (peer: string): number => peers.table.get(peer)?.free?.[config.storage] ?? more;
-  if (known.group.peers.some((peer) => freeOn(peer) < more)) throw noRoomFor(config);
+  if (known.group.peers.some((peer) => freeOn(peer) < more)) throw noCapacityFor(config);
 }
 
 export function proposeStreamRemoval(cluster: ClusterView, call: ApiCall, name: string): undefined {

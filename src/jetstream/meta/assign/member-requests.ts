@@ -17,7 +17,7 @@ import { type AssignedGroup, type Assignment, accountOf, labelOf } from '../grou
 import { decodeConsumerConfig, rawJson } from '../group/assignment-json.ts';
 import { metaJsonBytesMax } from '../group/meta-codec.ts';
 
-type ClusterView = Pick<ClusterContext, 'js' | 'system' | 'meta' | 'peers' | 'answers'>;
+type ClusterView = Pick<ClusterContext, 'js' | 'system' | 'meta' | 'peers' | 'responses'>;
 
 const subjects = {
   stream: '$SYS.JSC.STREAM.ASSIGNMENT.RESULT',
@@ -43,7 +43,7 @@ const shape = {
   ],
 };
 
-interface Told
+interface MemberRequest
   extends Partial<
     Record<'config' | 'state' | 'create_response' | 'restore_response' | 'response', JsonText>
   > {
@@ -95,7 +95,7 @@ export class MemberRequests implements ClusterPart {
   private readonly cluster: ClusterView;
   private subs: Subscription[] = [];
   /** Every member reports; the client hears the first. */
-  private readonly answered = new WeakSet<Assignment>();
+  private readonly responded = new WeakSet<Assignment>();
   /** Members that could not make a stream. */
   private readonly failures = new WeakMap<AssignedGroup, number>();
 
@@ -107,14 +107,14 @@ export class MemberRequests implements ClusterPart {
     for (const sub of this.subs.splice(0)) this.cluster.system.unsubscribe(sub);
     if (!leads) return;
     this.subs = [
-      this.listen(subjects.stream, (told) => this.processStreamResult(told)),
-      this.listen(subjects.consumer, (told) => this.processConsumerResult(told)),
-      this.listen(subjects.create, (told) => this.processRestored(told)),
-      this.listen(subjects.delete, (told) => this.processUnused(told)),
+      this.listen(subjects.stream, (reported) => this.processStreamResult(reported)),
+      this.listen(subjects.consumer, (reported) => this.processConsumerResult(reported)),
+      this.listen(subjects.create, (reported) => this.processRestored(reported)),
+      this.listen(subjects.delete, (reported) => this.processUnused(reported)),
     ];
   }
 
-  private listen(subject: string, process: (told: Told) => void): Subscription {
+  private listen(subject: string, process: (reported: MemberRequest) => void): Subscription {
     const { system, js } = this.cluster;
     return system.subscribe(subject, (_subject, _reply, _header, bytes) => {
       try {
@@ -135,18 +135,18 @@ export class MemberRequests implements ClusterPart {
     });
   }
 
-  private processStreamResult(told: Told): void {
+  private processStreamResult(reported: MemberRequest): void {
     const { meta, js } = this.cluster;
-    const assignment = meta.proposed.stream(told.account, told.stream);
-    const response = told.create_response ?? told.restore_response;
+    const assignment = meta.proposed.stream(reported.account, reported.stream);
+    const response = reported.create_response ?? reported.restore_response;
     if (assignment === undefined || response === undefined) return;
-    const isRestore = told.restore_response !== undefined;
-    if (!isRestore && !told.is_update && this.outlivesFailure(assignment.group)) return;
+    const isRestore = reported.restore_response !== undefined;
+    if (!isRestore && !reported.is_update && this.outlivesFailure(assignment.group)) return;
     this.passOn(assignment, `stream_${isRestore ? 'restore' : 'create'}_response`, response);
     const ageNs = js.host.clock.nowNs() - (parseRfc3339(assignment.created) ?? 0n);
     const isUnborn = isRestore
       ? assignment.restore_state !== undefined
-      : !told.is_update && ageNs < youngNs && assignment.group.desired === undefined;
+      : !reported.is_update && ageNs < youngNs && assignment.group.desired === undefined;
     if (!isUnborn) return;
     js.host.logger.warn(
       `Stream assignment for '${labelOf(assignment)}' rejected by assigned member`,
@@ -161,33 +161,33 @@ export class MemberRequests implements ClusterPart {
     return failed * 2 < group.peers.length;
   }
 
-  private processConsumerResult({ account, stream, consumer, response }: Told): void {
+  private processConsumerResult({ account, stream, consumer, response }: MemberRequest): void {
     const assignment = this.cluster.meta.proposed.consumer(account, stream, consumer);
     if (assignment && response) this.passOn(assignment, 'consumer_create_response', response);
   }
 
   private passOn(assignment: Assignment, type: string, response: JsonText): void {
-    if (this.answered.has(assignment)) return;
-    this.answered.add(assignment);
+    if (this.responded.has(assignment)) return;
+    this.responded.add(assignment);
     const error = decodeApiError(parseObject(response.text)?.error);
-    if (error !== undefined) this.cluster.answers.send(assignment, type, { error });
+    if (error !== undefined) this.cluster.responses.send(assignment, type, { error });
   }
 
-  private processUnused({ account, stream, consumer, created }: Told): void {
+  private processUnused({ account, stream, consumer, created }: MemberRequest): void {
     const { meta } = this.cluster;
     const known = meta.proposed.consumer(account, stream, consumer);
     if (known === undefined || parseRfc3339(known.created) !== parseRfc3339(created)) return;
     meta.propose({ op: 'remove', assignment: { ...known, subject: undefined, reply: undefined } });
   }
 
-  private processRestored(told: Told): void {
+  private processRestored(reported: MemberRequest): void {
     const { meta, peers } = this.cluster;
-    const { account, stream, consumer: name, created, state } = told;
+    const { account, stream, consumer: name, created, state } = reported;
     const ofStream = meta.proposed.stream(account, stream);
     if (ofStream === undefined || meta.proposed.consumer(account, stream, name) !== undefined)
       return;
-    const { config, unsupported } = decodeConsumerConfig(told.config);
-    if (!isAssetName(name) || !created || told.config === undefined)
+    const { config, unsupported } = decodeConsumerConfig(reported.config);
+    if (!isAssetName(name) || !created || reported.config === undefined)
       throw new Error('it is no consumer');
     if (unsupported !== undefined) throw new Error(unsupported);
     const group = peers.placeConsumer(ofStream, config);

@@ -67,10 +67,10 @@ async function describe(
   if (isOffline(cluster, assignment))
     return { info: infos.withoutState(assignment), isMissing: true };
   const json = await infos.ask(assignment, gatherMs);
-  const told: { offline_reason?: unknown } | undefined = parseObject(json);
-  if (told === undefined) return { isMissing: meta.applied.current(assignment) !== undefined };
-  if (typeof told.offline_reason === 'string')
-    return { isMissing: true, reason: told.offline_reason };
+  const reported: { offline_reason?: unknown } | undefined = parseObject(json);
+  if (reported === undefined) return { isMissing: meta.applied.current(assignment) !== undefined };
+  if (typeof reported.offline_reason === 'string')
+    return { isMissing: true, reason: reported.offline_reason };
   // The text is passed on, for its 64-bit numbers. A nats-server counts only the consumers that it runs itself.
   const count = () => `"consumer_count":${meta.applied.consumerCount(accountOf(assignment), name)}`;
   return {

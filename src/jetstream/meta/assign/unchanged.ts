@@ -7,8 +7,8 @@ import { goJson } from '../../../base/go-json.ts';
 import { GoDecodeError } from '../../../base/go-json-decode.ts';
 import { rawMembers } from '../../../base/go-struct-decode.ts';
 import { parseRfc3339 } from '../../../base/rfc3339.ts';
-import type { ApiAnswer } from '../../api/api-call.ts';
-import { told } from '../../config/asset-metadata.ts';
+import type { ApiResponse } from '../../api/api-call.ts';
+import { reported } from '../../config/asset-metadata.ts';
 import { consumerConfigOf, streamConfigOf } from '../../config/decode-config.ts';
 import type { ClusterContext } from '../cluster-context.ts';
 import type { Assignment } from '../group/assignment.ts';
@@ -17,7 +17,7 @@ type ClusterView = Pick<ClusterContext, 'js' | 'meta' | 'infos'>;
 
 /** One that is younger may not be known on all routes yet; the answer to its assignment waits for that. */
 const settledAfterNs = 500_000_000n;
-const answerWithinMs = 250;
+const responseWithinMs = 250;
 
 /** No change of it is under way. */
 export function isSettled({ meta, js }: ClusterView, known: Assignment): boolean {
@@ -26,20 +26,20 @@ export function isSettled({ meta, js }: ClusterView, known: Assignment): boolean
 }
 
 /** Undefined: its leader does not answer, or has something else. Then it is to be assigned again. */
-export async function answerUnchanged(
+export async function unchangedResponse(
   { infos }: ClusterView,
   known: Assignment,
-): Promise<ApiAnswer | undefined> {
-  const [config, toldConfig] =
+): Promise<ApiResponse | undefined> {
+  const [config, reportedConfig] =
     known.kind === 'stream'
-      ? [streamConfigOf(known.config), streamConfigOf(told(known.config))]
-      : [consumerConfigOf(known.config), consumerConfigOf(told(known.config))];
+      ? [streamConfigOf(known.config), streamConfigOf(reported(known.config))]
+      : [consumerConfigOf(known.config), consumerConfigOf(reported(known.config))];
   try {
-    const info = rawMembers(Buffer.from(await infos.ask(known, answerWithinMs), 'utf8'));
+    const info = rawMembers(Buffer.from(await infos.ask(known, responseWithinMs), 'utf8'));
     const isSame =
       info.config?.text === goJson(config) &&
       (info.offline_reason ?? info.error ?? info.type) === undefined;
-    return isSame ? { ...info, config: toldConfig } : undefined;
+    return isSame ? { ...info, config: reportedConfig } : undefined;
   } catch (error) {
     if (error instanceof GoDecodeError) return undefined;
     throw error;

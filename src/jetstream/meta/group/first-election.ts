@@ -10,7 +10,7 @@ import type { ClusterPart } from '../cluster-part.ts';
 
 type ClusterView = Pick<ClusterContext, 'js' | 'host' | 'meta'>;
 
-const lookEveryMs = 50;
+const pollEveryMs = 50;
 const campaignsMax = 4;
 
 export class FirstElection implements ClusterPart {
@@ -21,10 +21,10 @@ export class FirstElection implements ClusterPart {
 
   constructor(cluster: ClusterView) {
     this.cluster = cluster;
-    this.timer = cluster.js.host.timers.every(lookEveryMs, () => this.look());
+    this.timer = cluster.js.host.timers.every(pollEveryMs, () => this.poll());
   }
 
-  private look(): void {
+  private poll(): void {
     const { group } = this.cluster.meta;
     if (group.hadLeader || this.campaigns >= campaignsMax) {
       this.stop();

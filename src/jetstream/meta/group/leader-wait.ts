@@ -67,25 +67,25 @@ export class LeaderWait {
   /** Takes a round. Routes tell of their servers even where those have no system account. */
   private async census(): Promise<SeenServer[]> {
     const { questions, server, host } = this.parts;
-    const answered = new Map<string, SeenServer>();
-    await questions.ask('$SYS.REQ.SERVER.PING.STATSZ', Buffer.alloc(0), roundMs, (answer) => {
-      const { name, cluster, jetstream } = objectOf(parseObject(answer.toString())?.server);
+    const responded = new Map<string, SeenServer>();
+    await questions.ask('$SYS.REQ.SERVER.PING.STATSZ', Buffer.alloc(0), roundMs, (response) => {
+      const { name, cluster, jetstream } = objectOf(parseObject(response.toString())?.server);
       const one = {
         name: textOf(name),
         cluster: textOf(cluster),
         hasJetStream: jetstream === true,
       };
-      if (answered.size < seenMax) answered.set(one.name, one);
+      if (responded.size < seenMax) responded.set(one.name, one);
       return false;
     });
     const near = [...host.routedServers(), { name: server.serverName, hasJetStream: true }];
     // Leaf nodes may answer, too.
-    const far = [...answered.values()].filter(({ cluster }) =>
+    const far = [...responded.values()].filter(({ cluster }) =>
       host.otherClusters().includes(cluster),
     );
     // A route knows only how its server was when it connected.
     const asNow = (one: (typeof near)[number]): SeenServer => ({
-      ...(answered.get(one.name) ?? one),
+      ...(responded.get(one.name) ?? one),
       cluster: host.clusterName,
     });
     return [...near.map(asNow), ...far];

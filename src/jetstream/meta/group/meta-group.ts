@@ -41,7 +41,7 @@ export interface MetaGroupParts {
   readonly assets: AssignmentFollower;
   readonly changes: Condition;
   readonly isStopped: boolean;
-  tell(event: (part: ClusterPart) => void): void;
+  notify(event: (part: ClusterPart) => void): void;
 }
 
 export class MetaGroup implements StateMachine {
@@ -121,7 +121,7 @@ export class MetaGroup implements StateMachine {
     const op = before === undefined ? asked : withoutBackup(asked);
     if (!this.leads || !this.group.propose(encodeMetaOp(op))) return false;
     this.proposedAs.set(op.assignment, ++this.own.proposed);
-    if (this.proposed.apply(op)) this.cluster.tell((part) => part.onProposed?.(op, before));
+    if (this.proposed.apply(op)) this.cluster.notify((part) => part.onProposed?.(op, before));
     return true;
   }
 
@@ -151,10 +151,10 @@ export class MetaGroup implements StateMachine {
     const origin = { age, isBeforeStart: index <= this.replayedThrough };
     for (const { type, data } of entries) {
       if (type === entryTypes.normal) this.applyOp(decodeMetaOp(data), origin);
-      else if (type === entryTypes.snapshot) this.useState(data, index);
+      else if (type === entryTypes.snapshot) this.restoreSnapshot(data, index);
       else if (type === entryTypes.addPeer || type === entryTypes.removePeer) {
         const change = type === entryTypes.addPeer ? 'add' : 'remove';
-        this.cluster.tell((part) =>
+        this.cluster.notify((part) =>
           part.onMetaPeer?.(change, data.toString('latin1'), age === 'news'),
         );
       }
@@ -202,7 +202,7 @@ export class MetaGroup implements StateMachine {
     return metaCompactSize > 0 && queue.appliedBytes - this.snapshotBytes > metaCompactSize;
   }
 
-  useState(state: Buffer, index: number): void {
+  restoreSnapshot(state: Buffer, index: number): void {
     const { applied: before, keeper } = this;
     this.applied = decodeMetaSnapshot(state);
     for (const one of this.applied.all())
@@ -217,7 +217,7 @@ export class MetaGroup implements StateMachine {
   onLeader(leads: boolean): void {
     this.own = { proposed: 0, applied: 0 };
     this.withProposals = leads ? new Assignments(this.applied.all()) : undefined;
-    this.cluster.tell((part) => part.onMetaLeader?.(leads));
+    this.cluster.notify((part) => part.onMetaLeader?.(leads));
     this.updateSoon();
   }
 
@@ -238,7 +238,7 @@ export class MetaGroup implements StateMachine {
   }
 
   onChange(): void {
-    this.cluster.tell((part) => part.onMetaChange?.());
+    this.cluster.notify((part) => part.onMetaChange?.());
     this.updateSoon();
   }
 

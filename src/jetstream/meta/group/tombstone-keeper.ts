@@ -82,10 +82,10 @@ export class TombstoneKeeper {
   private async askAll(): Promise<void> {
     const { parts, gaps, tombstones } = this;
     const silent = new Set(parts.members().filter((peer) => peer !== parts.self));
-    tombstones.forgetTold();
+    tombstones.forgetReported();
     for (let time = 0; time < asking.times && silent.size > 0; time++) {
-      await parts.questions.ask(subject, Buffer.from(parts.self), asking.timeoutMs, (answer) => {
-        silent.delete(tombstones.learn(answer, silent) ?? '');
+      await parts.questions.ask(subject, Buffer.from(parts.self), asking.timeoutMs, (response) => {
+        silent.delete(tombstones.learn(response, silent) ?? '');
         return silent.size === 0;
       });
     }

@@ -48,12 +48,12 @@ export class Tombstones {
     moves: new Set(),
   };
   /** What other servers have told. */
-  private readonly told = new Set<string>();
+  private readonly reported = new Set<string>();
 
   /** What has become of the copy that `peer` had; undefined: nothing is known. */
   find(scope: string, id: AssetId, peer: string): Departure | undefined {
     const has = (key: string): boolean =>
-      this.told.has(key) || kinds.some((kind) => this.own[kind].has(key));
+      this.reported.has(key) || kinds.some((kind) => this.own[kind].has(key));
     if (keysOf(scope, id, '').some(has)) return 'removed';
     return keysOf(scope, id, peer).some(has) ? 'moved' : undefined;
   }
@@ -72,10 +72,10 @@ export class Tombstones {
       for (const peer of relievedPeers(before, after))
         this.add('moves', this.keysFor(before, state, peer));
     }
-    if (this.own.moves.size === 0 && this.told.size === 0) return;
+    if (this.own.moves.size === 0 && this.reported.size === 0) return;
     // A server that gets it back may come to hold the last copy.
     for (const key of after.group.peers.flatMap((peer) => this.keysFor(after, state, peer))) {
-      this.told.delete(key);
+      this.reported.delete(key);
       if (this.own.moves.delete(key)) this.version++;
     }
   }
@@ -119,12 +119,12 @@ export class Tombstones {
     if (!isText(server) || !servers.has(server)) return undefined;
     for (const kind of kinds) {
       for (const key of listOf(lists[kind]).slice(-tombstoneKeysMax))
-        if (isText(key)) this.told.add(key);
+        if (isText(key)) this.reported.add(key);
     }
     return server;
   }
 
-  forgetTold(): void {
-    this.told.clear();
+  forgetReported(): void {
+    this.reported.clear();
   }
 }

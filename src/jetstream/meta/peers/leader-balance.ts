@@ -50,14 +50,15 @@ export class LeaderBalance implements ClusterPart {
       this.timers.delete(peer);
       if (roundsLeft === 0 || !this.table.isOnline(peer)) return;
       // Consumers last: by then it has the messages that they deliver.
-      const goesOn = this.handOver(peer, 'stream') || this.handOver(peer, 'consumer');
+      const goesOn =
+        this.transferLeadership(peer, 'stream') || this.transferLeadership(peer, 'consumer');
       if (goesOn) this.roundAfter(balancing.roundMs, peer, roundsLeft - 1);
     });
     this.timers.set(peer, timer);
   }
 
   /** False: there is nothing more to hand over. */
-  private handOver(peer: PeerId, kind: Assignment['kind']): boolean {
+  private transferLeadership(peer: PeerId, kind: Assignment['kind']): boolean {
     const shared = [...this.cluster.assets.all()].filter(({ assignment, replica }) => {
       const { peers, desired } = assignment.group;
       return (

@@ -10,8 +10,8 @@ import type { ClusterAdvisories } from '../status/cluster-advisories.ts';
 
 type ClusterView = Pick<ClusterContext, 'js' | 'self' | 'meta'>;
 
-const lookMs = 1000;
-const tellAgainMs = 20_000;
+const pollMs = 1000;
+const notifyAgainMs = 20_000;
 
 export class LeaderlessWatch implements ClusterPart {
   private readonly cluster: ClusterView;
@@ -29,7 +29,7 @@ export class LeaderlessWatch implements ClusterPart {
     if (asset.replica?.group.core.leader !== '') this.leaderless.delete(asset);
     else if (!this.leaderless.has(asset)) {
       this.leaderless.set(asset, this.cluster.js.host.clock.monotonicMs() + raftTimes.lostQuorum);
-      this.lookLater();
+      this.pollLater();
     }
   }
 
@@ -42,21 +42,21 @@ export class LeaderlessWatch implements ClusterPart {
     this.timer?.clear();
   }
 
-  private lookLater(): void {
+  private pollLater(): void {
     const { timers, clock, logger } = this.cluster.js.host;
-    this.timer ??= timers.after(lookMs, () => {
+    this.timer ??= timers.after(pollMs, () => {
       this.timer = undefined;
-      for (const [asset, tellMs] of this.leaderless) {
+      for (const [asset, notifyMs] of this.leaderless) {
         this.evictRemoved(asset);
-        if (clock.monotonicMs() < tellMs) continue;
-        this.leaderless.set(asset, clock.monotonicMs() + tellAgainMs);
+        if (clock.monotonicMs() < notifyMs) continue;
+        this.leaderless.set(asset, clock.monotonicMs() + notifyAgainMs);
         const { assignment } = asset;
         logger.warn(
           `JetStream cluster ${assignment.kind} '${labelOf(assignment)}' has NO quorum, stalled`,
         );
         this.advisories.quorumLost(asset);
       }
-      if (this.leaderless.size > 0) this.lookLater();
+      if (this.leaderless.size > 0) this.pollLater();
     });
   }
 

@@ -52,7 +52,7 @@ export class Migration {
     this.hasSnapshot = raft.core.baseIndex > 0 && raft.core.members.size > 1;
   }
 
-  lookSoon(): void {
+  reconcileSoon(): void {
     if (this.pauseMs > pauseMs.min) this.lookAfter(pauseMs.min);
   }
 
@@ -67,11 +67,11 @@ export class Migration {
     this.timer?.clear();
     this.timer = this.cluster.js.host.timers.after(ms, () => {
       this.lookAfter(Math.min(ms * 2, pauseMs.max));
-      this.look();
+      this.poll();
     });
   }
 
-  private look(): void {
+  private poll(): void {
     const { raft, asset } = this;
     const { applied } = this.cluster.meta;
     const assignment = applied.current(asset.assignment);
@@ -90,10 +90,10 @@ export class Migration {
     const { group } = assignment;
     const nowMs = js.host.clock.monotonicMs();
     const members = core.members.peers;
-    const isHeard = (peer: PeerId) =>
-      nowMs - (core.progressOf(peer)?.heardMs ?? -Infinity) <= raftTimes.live;
+    const hasInterest = (peer: PeerId) =>
+      nowMs - (core.progressOf(peer)?.lastContactMs ?? -Infinity) <= raftTimes.live;
     const live = union(members, group.peers).filter(
-      (peer) => peer === self || (isHeard(peer) && this.table.isOnline(peer)),
+      (peer) => peer === self || (hasInterest(peer) && this.table.isOnline(peer)),
     );
     const caughtUp = live.filter((peer) => core.isCaughtUp(peer, nowMs));
     const shared = {
@@ -118,7 +118,7 @@ export class Migration {
 
   private ofStream(stream: StreamAssignment, liveMembers: Peers, caughtUp: Peers) {
     const { copies } = this;
-    copies.ask(liveMembers, () => this.lookSoon());
+    copies.ask(liveMembers, () => this.reconcileSoon());
     const consumers = new Map<PeerId, string>();
     for (const { name, group, unsupported } of this.cluster.meta.applied.consumers(
       accountOf(stream),
@@ -165,7 +165,7 @@ export class Migration {
 
   private async takeSnapshot(): Promise<void> {
     this.hasSnapshot = await this.raft.snapshots.take();
-    if (this.hasSnapshot) this.lookSoon();
+    if (this.hasSnapshot) this.reconcileSoon();
   }
 
   private async busyWith(work: Promise<void>): Promise<void> {

@@ -29,7 +29,7 @@ export class Migrations implements ClusterPart {
     const migration =
       this.running.get(asset) ?? new Migration(this.cluster, this.table, asset, raft);
     this.running.set(asset, migration);
-    migration.lookSoon();
+    migration.reconcileSoon();
   }
 
   onAssetLeader(asset: LocalAsset): void {

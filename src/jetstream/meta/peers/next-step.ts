@@ -94,7 +94,7 @@ export function nextStep(now: Standing): Step {
   return (
     removeEvicted(now) ??
     addLearner(now, desired) ??
-    tellMetaLeader(now, desired) ??
+    notifyMetaLeader(now, desired) ??
     shrink(now, desired) ??
     report('waiting for peer set to settle', {
       meta_peers: now.members.toSorted(),
@@ -136,7 +136,7 @@ function addLearner(now: Standing, desired: DesiredGroup): Step | undefined {
   return change(now, 'add', peer, 'adding peer');
 }
 
-function tellMetaLeader(now: Standing, desired: DesiredGroup): Step | undefined {
+function notifyMetaLeader(now: Standing, desired: DesiredGroup): Step | undefined {
   const { group, complete: members } = now;
   if (desired.scale_down) {
     const staying = bestFirst(now, desired.peers).slice(0, now.replicas);

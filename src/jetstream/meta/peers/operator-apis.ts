@@ -4,7 +4,7 @@ import { field, type GoShape } from '../../../base/go-struct-decode.ts';
 import { nameHash } from '../../../base/name-hash.ts';
 import { omitEmpty } from '../../../base/omit-empty.ts';
 import type { PeerId } from '../../../raft/words.ts';
-import type { ApiAnswer, ApiCall, Handled } from '../../api/api-call.ts';
+import type { ApiCall, ApiResponse, Handled } from '../../api/api-call.ts';
 import type { ApiHandler } from '../../api/api-handler.ts';
 import { apiError } from '../../errors/error-table.ts';
 import { accountOf, labelOf, type StreamAssignment } from '../group/assignment.ts';
@@ -121,7 +121,7 @@ function namedStream(parts: PeerParts, call: ApiCall): StreamAssignment {
   return assignedStream(parts, call.token(3), call.token(4));
 }
 
-function rescue({ cluster }: PeerParts, call: ApiCall, speaker: object): ApiAnswer {
+function rescue({ cluster }: PeerParts, call: ApiCall, speaker: object): ApiResponse {
   if (call.isEmpty) throw apiError('JSBadRequest');
   const quorum = Number(call.decode(shapes.rescue).quorum_needed ?? 0);
   const { group } = cluster.meta;
@@ -172,7 +172,7 @@ function serverToLeave(
 }
 
 /** Answered when the lists have the streams no more, unless the quorum is slow. */
-async function purgeAccount({ cluster, planner }: PeerParts, name: string): Promise<ApiAnswer> {
+async function purgeAccount({ cluster, planner }: PeerParts, name: string): Promise<ApiResponse> {
   if (/[/\\]/.test(name))
     throw apiError('JSStreamGeneralError', 'account name can not contain path separators');
   const streams = [...cluster.meta.proposed.streams(name)];

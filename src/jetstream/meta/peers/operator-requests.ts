@@ -15,7 +15,7 @@ import type { ClusterPart } from '../cluster-part.ts';
 import { accountOf } from '../group/assignment.ts';
 import type { OperatorApi } from './operator-apis.ts';
 
-type ClusterView = Pick<ClusterContext, 'js' | 'system' | 'answers' | 'isStopped'>;
+type ClusterView = Pick<ClusterContext, 'js' | 'system' | 'responses' | 'isStopped'>;
 
 export class OperatorRequests implements ClusterPart {
   private readonly cluster: ClusterView;
@@ -50,19 +50,19 @@ export class OperatorRequests implements ClusterPart {
     const call = new ApiCall(js, undefined, request);
     const asking = accountOf({ client });
     if (asking !== heard.account.name && !(api.isForOwner && asking === call.token(3))) return;
-    const answer = await this.answerOf(api, call);
-    if (answer !== undefined) this.cluster.answers.reply(request, api.type, answer);
+    const response = await this.responseOf(api, call);
+    if (response !== undefined) this.cluster.responses.reply(request, api.type, response);
   }
 
-  private async answerOf(api: OperatorApi, call: ApiCall): Promise<object | undefined> {
+  private async responseOf(api: OperatorApi, call: ApiCall): Promise<object | undefined> {
     try {
       if (requiresHigherApiLevel(call.request.header)) throw apiError('JSRequiredApiLevel');
       return await api.handle(call);
     } catch (error) {
       if (error instanceof LeadershipLost) return undefined;
-      const told =
+      const reported =
         error instanceof ApiError ? error : apiError('JSRaftGeneral', (error as Error).message);
-      return { error: told.body(), ...api.whenFailed };
+      return { error: reported.body(), ...api.whenFailed };
     }
   }
 }

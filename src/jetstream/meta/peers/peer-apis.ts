@@ -3,7 +3,7 @@
 import { field } from '../../../base/go-struct-decode.ts';
 import { nameHash } from '../../../base/name-hash.ts';
 import type { PeerId } from '../../../raft/words.ts';
-import type { ApiAnswer, ApiCall } from '../../api/api-call.ts';
+import type { ApiCall, ApiResponse } from '../../api/api-call.ts';
 import type { ApiHandler } from '../../api/api-handler.ts';
 import { apiError } from '../../errors/error-table.ts';
 import type { ClusterContext } from '../cluster-context.ts';
@@ -32,10 +32,10 @@ export function peerApis(parts: PeerParts): ApiHandler[] {
   const api = (
     subject: string,
     type: string,
-    answeredBy: 'meta' | 'stream' | 'consumer',
+    responder: 'meta' | 'stream' | 'consumer',
     handle: ApiHandler['handle'],
   ): ApiHandler => ({
-    ...{ subjects: [subject], type: `${type}_response`, answeredBy, handle },
+    ...{ subjects: [subject], type: `${type}_response`, responder, handle },
   });
   return [
     api('STREAM.LEADER.STEPDOWN.*', 'stream_leader_stepdown', 'stream', (call) => {
@@ -90,7 +90,7 @@ export function proposeCancel(
   });
 }
 
-function partFromStream(parts: PeerParts, call: ApiCall, how: Parting): ApiAnswer {
+function partFromStream(parts: PeerParts, call: ApiCall, how: Parting): ApiResponse {
   const named = namedPeer(call, 'Stream', how);
   const stream = assignedStream(parts, call.account.name, call.token(3));
   const next = replaceInStream(parts.planner, stream, peerOf(stream, named), how);
@@ -99,7 +99,7 @@ function partFromStream(parts: PeerParts, call: ApiCall, how: Parting): ApiAnswe
   return propose(parts, withConsumers(parts.planner, next));
 }
 
-function partFromConsumer(parts: PeerParts, call: ApiCall, how: Parting): ApiAnswer {
+function partFromConsumer(parts: PeerParts, call: ApiCall, how: Parting): ApiResponse {
   const named = namedPeer(call, 'Consumer', how);
   const stream = assignedStream(parts, call.account.name, call.token(3));
   const consumer = parts.cluster.meta.proposed.consumer(
@@ -113,7 +113,7 @@ function partFromConsumer(parts: PeerParts, call: ApiCall, how: Parting): ApiAns
   return propose(parts, [{ op: 'assign', assignment: next }]);
 }
 
-function propose({ cluster }: PeerParts, ops: readonly MetaOp[]): ApiAnswer {
+function propose({ cluster }: PeerParts, ops: readonly MetaOp[]): ApiResponse {
   if (!ops.every((op) => cluster.meta.propose(op))) throw apiError('JSPeerRemap');
   return { success: true };
 }

@@ -47,8 +47,12 @@ export function regroupStream(
   ) {
     if (isScaled || isRetained) throw apiError('JSStreamMoveAndScale');
     checkMovable(old);
-    const wish = { count: config.num_replicas, config, haCost: haCostOf(planner, old, config) };
-    return moved(planner, old, chooseCluster(planner, clustersFor(planner, config, client), wish));
+    const request = { count: config.num_replicas, config, haCost: haCostOf(planner, old, config) };
+    return moved(
+      planner,
+      old,
+      chooseCluster(planner, clustersFor(planner, config, client), request),
+    );
   }
   const { desired } = old.group;
   if ((isScaled || isRetained) && desired?.move) throw apiError('JSStreamMoveInProgress');
@@ -154,17 +158,17 @@ export function moveOff(
   const { peers: now, cluster = '' } = old.group;
   const tags = [...(old.config.placement?.tags ?? []), ...moreTags];
   const config = { ...old.config, placement: { tags } };
-  const wish = { count: config.num_replicas, config, haCost: haCostOf(planner, old, config) };
+  const request = { count: config.num_replicas, config, haCost: haCostOf(planner, old, config) };
   const refusals = new Refusals();
   const peers = choosePeers(
     planner,
-    { ...wish, cluster, existing: without(now, [from]), ignored: [from] },
+    { ...request, cluster, existing: without(now, [from]), ignored: [from] },
     refusals,
   );
   if (peers !== undefined) return moved(planner, old, { cluster, peers });
   const clusters = new Set(planner.members.map((id) => planner.peer(id)?.cluster || cluster));
   clusters.delete(cluster);
-  return moved(planner, old, chooseCluster(planner, [...clusters], wish, refusals));
+  return moved(planner, old, chooseCluster(planner, [...clusters], request, refusals));
 }
 
 /** Back to where, and to what, it was before it began to change. */

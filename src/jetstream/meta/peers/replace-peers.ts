@@ -13,7 +13,7 @@ import type {
   MetaOp,
   StreamAssignment,
 } from '../group/assignment.ts';
-import { absence, choosePeers, majorityOf, type Site } from '../place/choose-peers.ts';
+import { absence, choosePeers, majorityOf, type Topology } from '../place/choose-peers.ts';
 import {
   among,
   consumerReplicas,
@@ -32,19 +32,19 @@ import { followStream } from './follow-stream.ts';
 
 export type Parting = 'drop' | 'evacuate';
 
-export const isPresent = (site: Site, peer: PeerId): boolean =>
-  site.members.includes(peer) && absence(site, peer) === 0;
+export const isPresent = (topology: Topology, peer: PeerId): boolean =>
+  topology.members.includes(peer) && absence(topology, peer) === 0;
 
 /** Whether dropping the peer would lose something that can still be saved. */
-function isNeededBy(site: Site, { kind, group }: Assignment, peer: PeerId): boolean {
+function isNeededBy(topology: Topology, { kind, group }: Assignment, peer: PeerId): boolean {
   const holders = holdersOf(group);
   if (!holders.includes(peer)) return false;
   const others = without(holders, [peer]);
-  if (!isPresent(site, peer))
+  if (!isPresent(topology, peer))
     return others.length === 0 && kind === 'stream' && group.store === 'file';
   // What a majority has confirmed must be with one of those who stay, and are there.
   const size = holders.length + (group.desired?.removed?.length ?? 0);
-  return others.filter((id) => isPresent(site, id)).length <= size - majorityOf(size);
+  return others.filter((id) => isPresent(topology, id)).length <= size - majorityOf(size);
 }
 
 /** By the stream, or by one of its durable consumers. */
@@ -122,8 +122,8 @@ export function replaceInConsumer(
 }
 
 /** All servers that have its messages were removed from the cluster. */
-export function isStranded(site: Site, { group }: StreamAssignment): boolean {
-  return group.store === 'file' && among(holdersOf(group), site.members).length === 0;
+export function isStranded(topology: Topology, { group }: StreamAssignment): boolean {
+  return group.store === 'file' && among(holdersOf(group), topology.members).length === 0;
 }
 
 /** Drops peers that were removed from the cluster, and finds those that the stream lacks. */

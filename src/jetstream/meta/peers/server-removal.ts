@@ -21,7 +21,7 @@ type ClusterView = Pick<
 >;
 
 /** Clients wait 5 s for an answer. */
-const moving = { looks: 16, apartMs: 250 } as const;
+const moving = { polls: 16, apartMs: 250 } as const;
 const commitMs = 10_000;
 
 export class ServerRemoval implements ClusterPart {
@@ -65,7 +65,7 @@ export class ServerRemoval implements ClusterPart {
       const streams = this.streamsThatNeed(peer);
       if (streams.length === 0) return;
       this.reassignments.evacuate(peer, streams);
-      if (look === moving.looks) {
+      if (look === moving.polls) {
         const label = labelOf(streams[0]!);
         throw apiError(
           'JSRaftGeneral',

@@ -4,7 +4,7 @@ import { goQuote } from '../../../base/go-quote.ts';
 import { field, type GoShape } from '../../../base/go-struct-decode.ts';
 import { shuffled } from '../../../base/shuffled.ts';
 import type { PeerId } from '../../../raft/words.ts';
-import type { ApiAnswer, ApiCall } from '../../api/api-call.ts';
+import type { ApiCall, ApiResponse } from '../../api/api-call.ts';
 import { placementShape } from '../../config/config-shapes.ts';
 import type { Placement } from '../../config/stream-config.ts';
 import type { GroupView } from '../../context/membership.ts';
@@ -24,7 +24,7 @@ export async function stepDown(
   table: PeerTable,
   raft: GroupView | undefined,
   lags = (_peer: PeerId) => false,
-): Promise<ApiAnswer> {
+): Promise<ApiResponse> {
   if (raft === undefined) return { success: true };
   const { placement } = (call.hasObject ? call.decode(requestShape) : {}) as {
     placement?: Placement;

@@ -12,7 +12,7 @@ import { decodeStoreEnd, storeEndQuestion } from '../store-end.ts';
 
 type ClusterView = Pick<ClusterContext, 'js' | 'self' | 'questions'>;
 
-const answerMs = 1000;
+const responseMs = 1000;
 /** Who has got no further for so long is not waited for. */
 const stalledMs = 6000;
 
@@ -20,7 +20,7 @@ export class StreamCopies {
   private readonly cluster: ClusterView;
   private readonly stream: Stream;
   /** Where the own store ended when each was first asked, where its store ends, and since when. */
-  private readonly told = new Map<PeerId, { wanted: number; last: number; movedMs: number }>();
+  private readonly reported = new Map<PeerId, { wanted: number; last: number; movedMs: number }>();
   private isAsking = false;
 
   constructor(cluster: ClusterView, stream: Stream) {
@@ -33,24 +33,26 @@ export class StreamCopies {
   }
 
   isComplete(peer: PeerId): boolean {
-    const told = this.told.get(peer);
-    if (told === undefined) return peer === this.cluster.self;
-    return told.last >= told.wanted && !this.stream.replica?.lagOf(peer);
+    const reported = this.reported.get(peer);
+    if (reported === undefined) return peer === this.cluster.self;
+    return reported.last >= reported.wanted && !this.stream.replica?.lagOf(peer);
   }
 
   isFetching(peer: PeerId): boolean {
-    const told = this.told.get(peer);
-    return told !== undefined && !this.isComplete(peer) && this.nowMs - told.movedMs < stalledMs;
+    const reported = this.reported.get(peer);
+    return (
+      reported !== undefined && !this.isComplete(peer) && this.nowMs - reported.movedMs < stalledMs
+    );
   }
 
   /** Asks those of the live members that are not known to be complete, and forgets all others. */
   ask(members: Peers, onComplete: () => void): void {
-    const { told, stream } = this;
-    for (const peer of told.keys()) if (!members.includes(peer)) told.delete(peer);
+    const { reported, stream } = this;
+    for (const peer of reported.keys()) if (!members.includes(peer)) reported.delete(peer);
     const open = new Set(members.filter((peer) => !this.isComplete(peer)));
     for (const peer of open) {
-      if (!told.has(peer))
-        told.set(peer, {
+      if (!reported.has(peer))
+        reported.set(peer, {
           wanted: stream.store.state().lastSequence,
           last: -1,
           movedMs: this.nowMs,
@@ -59,8 +61,8 @@ export class StreamCopies {
     if (this.isAsking || open.size === 0) return;
     this.isAsking = true;
     const subject = wireSubject(`$JSC.SI.${stream.account.name}.${stream.name}`);
-    const asked = this.cluster.questions.ask(subject, storeEndQuestion, answerMs, (payload) => {
-      const peer = this.processAnswer(payload);
+    const asked = this.cluster.questions.ask(subject, storeEndQuestion, responseMs, (payload) => {
+      const peer = this.processResponse(payload);
       if (open.delete(peer) && this.isComplete(peer)) onComplete();
       return open.size === 0;
     });
@@ -70,11 +72,11 @@ export class StreamCopies {
   }
 
   /** Returns whose it is; empty: it cannot be read. */
-  private processAnswer(payload: Buffer): PeerId {
+  private processResponse(payload: Buffer): PeerId {
     const { peer, lastSequence: last } = decodeStoreEnd(payload);
-    const told = this.told.get(peer);
-    if (told !== undefined && last > told.last) {
-      this.told.set(peer, { ...told, last, movedMs: this.nowMs });
+    const reported = this.reported.get(peer);
+    if (reported !== undefined && last > reported.last) {
+      this.reported.set(peer, { ...reported, last, movedMs: this.nowMs });
     }
     return peer;
   }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { choosePeers, type PeerWish, type Site } from './choose-peers.ts';
+import { choosePeers, type PeerRequirements, type Topology } from './choose-peers.ts';
 import { Refusals } from './refusals.ts';
 
 type Servers = Record<
@@ -22,9 +22,9 @@ function chosen(
     uniqueTag = '',
     existing = [] as string[],
     ...own
-  }: Partial<PeerWish['config']> & { uniqueTag?: string; existing?: string[] } = {},
+  }: Partial<PeerRequirements['config']> & { uniqueTag?: string; existing?: string[] } = {},
 ): string {
-  const site: Site = {
+  const site: Topology = {
     members: Object.keys(servers),
     random: { below: (n) => n - 1 },
     uniqueTag,

@@ -14,7 +14,7 @@ export interface Load {
 }
 
 /** What the meta leader knows at one moment. */
-export interface Site {
+export interface Topology {
   /** Of the meta group. */
   readonly members: readonly PeerId[];
   readonly random: Pick<Random, 'below'>;
@@ -29,7 +29,7 @@ export interface Site {
   loadOf(id: PeerId): Load;
 }
 
-export interface PeerWish {
+export interface PeerRequirements {
   readonly count: number;
   readonly cluster: string;
   readonly config: Pick<StreamConfig, 'placement' | 'storage' | 'max_bytes' | 'num_replicas'>;
@@ -43,58 +43,83 @@ export interface PeerWish {
 export const majorityOf = (count: number): number => Math.floor(count / 2) + 1;
 
 /** 0: it answers and has all assignments; 1: it lags; 2: it is offline. */
-export function absence(site: Site, id: PeerId): number {
-  if (!site.isOnline(id)) return 2;
-  return site.isCaughtUp(id) ? 0 : 1;
+export function absence(topology: Topology, id: PeerId): number {
+  if (!topology.isOnline(id)) return 2;
+  return topology.isCaughtUp(id) ? 0 : 1;
 }
 
-export function exceedsHaAssets(site: Site, id: PeerId, cost: number): boolean {
-  return site.maxHaAssets > 0 && cost > 0 && site.loadOf(id).ha + cost > site.maxHaAssets;
+export function exceedsHaAssets(topology: Topology, id: PeerId, cost: number): boolean {
+  return (
+    topology.maxHaAssets > 0 && cost > 0 && topology.loadOf(id).ha + cost > topology.maxHaAssets
+  );
 }
 
 /** Undefined: too few fit, and `refusals` has the reasons. Offline servers are taken as long as a majority is online. */
-export function choosePeers(site: Site, wish: PeerWish, refusals: Refusals): PeerId[] | undefined {
-  const { count, existing = [] } = wish;
+export function choosePeers(
+  topology: Topology,
+  requirements: PeerRequirements,
+  refusals: Refusals,
+): PeerId[] | undefined {
+  const { count, existing = [] } = requirements;
   if (existing.length >= count) return existing.slice(0, count);
-  if (wish.cluster === '' || site.members.length === 0) {
-    refusals.add(wish.cluster === '' ? 'miscellaneous issue' : 'jetstream not enabled in cluster');
+  if (requirements.cluster === '' || topology.members.length === 0) {
+    refusals.add(
+      requirements.cluster === '' ? 'miscellaneous issue' : 'jetstream not enabled in cluster',
+    );
     return undefined;
   }
-  const fitting = site.members.filter((id) => fits(site, wish, id, refusals));
-  const found = withUniqueTags(site, wish, bestFirst(site, wish, fitting), refusals);
+  const fitting = topology.members.filter((id) => fits(topology, requirements, id, refusals));
+  const found = withUniqueTags(
+    topology,
+    requirements,
+    bestFirst(topology, requirements, fitting),
+    refusals,
+  );
   if (existing.length + found.length < count) return undefined;
-  if (existing.length + found.filter((id) => site.isOnline(id)).length < majorityOf(count)) {
+  if (existing.length + found.filter((id) => topology.isOnline(id)).length < majorityOf(count)) {
     refusals.add('peer offline');
     return undefined;
   }
   return [...existing, ...found].slice(0, count);
 }
 
-function fits(site: Site, wish: PeerWish, id: PeerId, refusals: Refusals): boolean {
-  const { placement, storage, max_bytes } = wish.config;
-  const peer = site.peer(id);
+function fits(
+  topology: Topology,
+  requirements: PeerRequirements,
+  id: PeerId,
+  refusals: Refusals,
+): boolean {
+  const { placement, storage, max_bytes } = requirements.config;
+  const peer = topology.peer(id);
   if (peer === undefined) return refusals.add('peer offline');
-  if (peer.cluster !== wish.cluster) return false;
+  if (peer.cluster !== requirements.cluster) return false;
   if (peer.free === undefined) return refusals.add('peer offline');
-  if (wish.ignored?.includes(id) || wish.existing?.includes(id)) return false;
+  if (requirements.ignored?.includes(id) || requirements.existing?.includes(id)) return false;
   if (hasTag(peer, '!jetstream')) return refusals.add('exclude tag set');
   const unmet = placement?.tags?.find((tag) =>
     tag.startsWith('!') ? hasTag(peer, tag.slice(1)) : !hasTag(peer, tag),
   );
   if (unmet !== undefined) return refusals.addTag(unmet);
   if (max_bytes > 0n && max_bytes > peer.free[storage]) return refusals.add('insufficient storage');
-  return !exceedsHaAssets(site, id, wish.haCost?.(id) ?? 0) || refusals.add('miscellaneous issue');
+  return (
+    !exceedsHaAssets(topology, id, requirements.haCost?.(id) ?? 0) ||
+    refusals.add('miscellaneous issue')
+  );
 }
 
 /**
  * Room within a tenth of the largest counts as equal. It is told every 10 s only: to the byte, all streams that are
  * made in between would go to one server.
  */
-function bestFirst(site: Site, { config }: PeerWish, ids: readonly PeerId[]): PeerId[] {
-  const weighed = shuffled(ids, site.random).map((id) => {
-    const { streams, ha } = site.loadOf(id);
-    const free = site.peer(id)!.free![config.storage];
-    return { id, away: absence(site, id), ha: config.num_replicas > 1 ? ha : 0, free, streams };
+function bestFirst(
+  topology: Topology,
+  { config }: PeerRequirements,
+  ids: readonly PeerId[],
+): PeerId[] {
+  const weighed = shuffled(ids, topology.random).map((id) => {
+    const { streams, ha } = topology.loadOf(id);
+    const free = topology.peer(id)!.free![config.storage];
+    return { id, away: absence(topology, id), ha: config.num_replicas > 1 ? ha : 0, free, streams };
   });
   const plenty = 0.9 * Math.max(...weighed.map(({ free }) => free));
   for (const one of weighed) one.free = Math.min(one.free, plenty);
@@ -104,12 +129,19 @@ function bestFirst(site: Site, { config }: PeerWish, ids: readonly PeerId[]): Pe
 }
 
 /** The first one of each value of `unique_tag`, unless the placement itself names such a tag. */
-function withUniqueTags(site: Site, wish: PeerWish, ids: PeerId[], refusals: Refusals): PeerId[] {
-  const isUnique = (tag: string): boolean => tag.startsWith(site.uniqueTag);
-  const isNamed = wish.config.placement?.tags?.some((tag) => isUnique(tag.replace(/^!/, '')));
-  if (site.uniqueTag === '' || isNamed) return ids;
-  const tagOf = (id: PeerId) => site.peer(id)?.tags.find(isUnique);
-  const taken = new Set(wish.existing?.map(tagOf));
+function withUniqueTags(
+  topology: Topology,
+  requirements: PeerRequirements,
+  ids: PeerId[],
+  refusals: Refusals,
+): PeerId[] {
+  const isUnique = (tag: string): boolean => tag.startsWith(topology.uniqueTag);
+  const isNamed = requirements.config.placement?.tags?.some((tag) =>
+    isUnique(tag.replace(/^!/, '')),
+  );
+  if (topology.uniqueTag === '' || isNamed) return ids;
+  const tagOf = (id: PeerId) => topology.peer(id)?.tags.find(isUnique);
+  const taken = new Set(requirements.existing?.map(tagOf));
   return ids.filter((id) => {
     const tag = tagOf(id);
     if (tag === undefined || taken.has(tag)) return refusals.add('server tag not unique');

@@ -13,7 +13,7 @@ import { tokenAt } from '../../../subject/tokens.ts';
 import type { JetStream } from '../../local/jetstream.ts';
 import { reservedOfServer } from '../../local/reserved-of-server.ts';
 import type { MetaGroup } from '../group/meta-group.ts';
-import { decodeStatsz, freeBytes, type Peer, type ToldPeer } from './peer.ts';
+import { decodeStatsz, freeBytes, type Peer, type ReportedPeer } from './peer.ts';
 
 /** Beyond that, the one that was silent for longest is forgotten, unless it is in the meta group. */
 export const peersMax = 10_000;
@@ -22,9 +22,9 @@ const silentMs = 35_000;
 /** Until its next broadcast has come in any case. */
 const askAgain = { afterMs: 500, times: 20 } as const;
 
-interface HeardPeer extends ToldPeer {
+interface KnownPeer extends ReportedPeer {
   readonly features: readonly Feature[];
-  readonly heardMs: number;
+  readonly lastContactMs: number;
   isLeaving: boolean;
 }
 
@@ -45,7 +45,7 @@ export class PeerTable {
   private readonly own: Peer;
   private asking: Timer | undefined;
   /** In the order in which they were heard last. */
-  private readonly heard = new Map<PeerId, HeardPeer>();
+  private readonly heard = new Map<PeerId, KnownPeer>();
 
   constructor(cluster: PeerTableParts) {
     const { js } = cluster;
@@ -90,7 +90,7 @@ export class PeerTable {
   isOnline(id: PeerId): boolean {
     const peer = this.heard.get(id);
     if (peer === undefined) return id === this.self;
-    return !peer.isLeaving && this.js.host.clock.monotonicMs() - peer.heardMs < silentMs;
+    return !peer.isLeaving && this.js.host.clock.monotonicMs() - peer.lastContactMs < silentMs;
   }
 
   /** Asks everybody now, instead of waiting for their broadcasts; again while the route to a member may be coming. */
@@ -112,24 +112,24 @@ export class PeerTable {
   }
 
   private processStatsz(header: Buffer | undefined, payload: Buffer): void {
-    const told = decodeStatsz(payload);
+    const reported = decodeStatsz(payload);
     const { domain, host } = this.js;
-    if (told === undefined || told.name === host.serverName) return;
-    if (domain !== '' && told.domain !== '' && told.domain !== domain) return;
-    const id = nameHash(told.name);
+    if (reported === undefined || reported.name === host.serverName) return;
+    if (domain !== '' && reported.domain !== '' && reported.domain !== domain) return;
+    const id = nameHash(reported.name);
     const before = this.heard.get(id);
-    const isSame = before?.serverId === told.serverId;
+    const isSame = before?.serverId === reported.serverId;
     const wasThere = isSame && before.free !== undefined && this.isOnline(id);
     const isLeaving = isSame && before.isLeaving;
     this.heard.delete(id);
     if (this.heard.size >= peersMax) this.forgetOldest();
     this.heard.set(id, {
-      ...told,
+      ...reported,
       features: decodeFeatures(header),
-      heardMs: host.clock.monotonicMs(),
+      lastContactMs: host.clock.monotonicMs(),
       isLeaving,
     });
-    if (!wasThere && !isLeaving && told.free !== undefined)
+    if (!wasThere && !isLeaving && reported.free !== undefined)
       this.onArrived?.(id, before !== undefined && (!isSame || before.free === undefined));
   }
 

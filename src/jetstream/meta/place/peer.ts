@@ -12,7 +12,7 @@ export interface Peer {
   readonly free: Readonly<Record<StorageType, number>> | undefined;
 }
 
-export interface ToldPeer extends Peer {
+export interface ReportedPeer extends Peer {
   /** Another one after each start. */
   readonly serverId: string;
 }
@@ -29,11 +29,11 @@ export function freeBytes(limit: number, used: number, reserved: number): number
 const numberOf = (value: unknown): number => (Number.isFinite(value) ? (value as number) : 0);
 
 /** Undefined: it names no server. */
-export function decodeStatsz(payload: Buffer): ToldPeer | undefined {
-  const told = parseObject(payload.toString('utf8')) ?? {};
-  const { name, id, cluster, domain, tags } = objectOf(told.server);
+export function decodeStatsz(payload: Buffer): ReportedPeer | undefined {
+  const reported = parseObject(payload.toString('utf8')) ?? {};
+  const { name, id, cluster, domain, tags } = objectOf(reported.server);
   if (typeof name !== 'string' || typeof id !== 'string') return undefined;
-  const { config, stats } = objectOf(objectOf(told.statsz).jetstream);
+  const { config, stats } = objectOf(objectOf(reported.statsz).jetstream);
   const free = (kind: string): number =>
     freeBytes(
       numberOf(objectOf(config)[`max_${kind}`]),

@@ -18,8 +18,8 @@ import {
   choosePeers,
   exceedsHaAssets,
   majorityOf,
-  type PeerWish,
-  type Site,
+  type PeerRequirements,
+  type Topology,
 } from './choose-peers.ts';
 import {
   among,
@@ -34,7 +34,7 @@ import {
 import { Refusals } from './refusals.ts';
 
 /** All that it takes to write assignments. */
-export interface Planner extends Site {
+export interface Planner extends Topology {
   /** Of this server. */
   readonly clusterName: string;
   /** With those that are only proposed. */
@@ -54,25 +54,31 @@ export function newGroupName(
 }
 
 /** In random order, but those that answer before those that do not. */
-export function presentFirst(site: Site, peers: Peers): PeerId[] {
-  return shuffled(peers, site.random).sort((a, b) => absence(site, a) - absence(site, b));
+export function presentFirst(topology: Topology, peers: Peers): PeerId[] {
+  return shuffled(peers, topology.random).sort(
+    (a, b) => absence(topology, a) - absence(topology, b),
+  );
 }
 
 /** Throws JSInsufficientResources. */
-export function checkHaAssets(site: Site, peers: Peers, cost: (id: PeerId) => number): void {
-  if (peers.some((id) => exceedsHaAssets(site, id, cost(id))))
+export function checkHaAssets(
+  topology: Topology,
+  peers: Peers,
+  cost: (id: PeerId) => number,
+): void {
+  if (peers.some((id) => exceedsHaAssets(topology, id, cost(id))))
     throw apiError('JSInsufficientResources');
 }
 
 /** In the first of the clusters that has room. Throws JSClusterNoPeers. */
 export function chooseCluster(
-  site: Site,
+  topology: Topology,
   clusters: readonly string[],
-  wish: Omit<PeerWish, 'cluster'>,
+  requirements: Omit<PeerRequirements, 'cluster'>,
   refusals = new Refusals(),
 ): { cluster: string; peers: Peers } {
   for (const cluster of clusters) {
-    const peers = choosePeers(site, { ...wish, cluster }, refusals);
+    const peers = choosePeers(topology, { ...requirements, cluster }, refusals);
     if (peers !== undefined) return { cluster, peers };
   }
   throw refusals.error();
@@ -96,9 +102,9 @@ export function placeStream(
   client: Requester['client'],
 ): AssignedGroup {
   const count = Math.max(1, config.num_replicas);
-  const wish = { count, config, haCost: () => (count > 1 ? 1 : 0) };
+  const requirements = { count, config, haCost: () => (count > 1 ? 1 : 0) };
   const group = {
-    ...chooseCluster(planner, clustersFor(planner, config, client), wish),
+    ...chooseCluster(planner, clustersFor(planner, config, client), requirements),
     store: config.storage,
   };
   return {

@@ -2,13 +2,13 @@
 import { storeNames } from '../../../store/format/meta-files.ts';
 import { consumerStateOf } from '../../backup/restored-consumer.ts';
 import { sameConsumerConfig } from '../../config/check-consumer-update.ts';
-import { toldConfig } from '../../config/consumer-definition.ts';
+import { reportedConfig } from '../../config/consumer-definition.ts';
 import { consumerConfigOf } from '../../config/decode-config.ts';
 import type { Consumer } from '../../consumer/consumer.ts';
 import { updateConsumer } from '../../local/add-consumer.ts';
 import type { Stream } from '../../local/stream.ts';
 import type { Quarantine } from '../../replication/quarantine.ts';
-import type { AssetSlot } from '../assets/asset-slot.ts';
+import type { AssetRecord } from '../assets/asset-slot.ts';
 import { RunningAsset } from '../assets/running-asset.ts';
 import { createdNsOf, idOf } from '../group/asset-id.ts';
 import { type Assignment, type ConsumerAssignment, checkNames } from '../group/assignment.ts';
@@ -27,7 +27,7 @@ export interface ConsumerStepsParts {
   /** The stream is being restored on this server. */
   readonly isRestoring: boolean;
   readonly name: string;
-  readonly slot: AssetSlot<ConsumerAssignment>;
+  readonly record: AssetRecord<ConsumerAssignment>;
   readonly quarantine: Quarantine;
   readonly groupFolders: GroupFolders;
   readonly clusterInfo: (assignment: Assignment) => ClusterInfo;
@@ -43,8 +43,8 @@ export class ConsumerSteps implements Steps<ConsumerAssignment> {
 
   constructor(parts: ConsumerStepsParts) {
     this.parts = parts;
-    this.history = parts.slot.history;
-    this.scope = consumerScope(parts.slot.label, parts.streamSync);
+    this.history = parts.record.history;
+    this.scope = consumerScope(parts.record.label, parts.streamSync);
   }
 
   private get consumer(): Consumer | undefined {
@@ -58,15 +58,15 @@ export class ConsumerSteps implements Steps<ConsumerAssignment> {
   }
 
   assigned(): ConsumerAssignment | undefined {
-    return this.parts.slot.assigned;
+    return this.parts.record.assigned;
   }
 
   async stored(): Promise<Stored | undefined> {
-    const { stream, name, slot, isRestoring } = this.parts;
+    const { stream, name, record, isRestoring } = this.parts;
     const { consumer } = this;
     const unreadable = stream.consumers.offline.get(name);
     if (consumer === undefined && unreadable === undefined) return undefined;
-    const running = consumer && slot.running;
+    const running = consumer && record.running;
     return {
       recorded: running && idOf(running.assignment),
       isRunning: running !== undefined,
@@ -83,15 +83,15 @@ export class ConsumerSteps implements Steps<ConsumerAssignment> {
   }
 
   async run(wanted: ConsumerAssignment): Promise<void> {
-    const { stream, slot, clusterInfo } = this.parts;
+    const { stream, record, clusterInfo } = this.parts;
     const found = this.consumer;
     const consumer = found ?? (await this.make(wanted));
     const running =
-      slot.running ??
-      new RunningAsset(slot, wanted, { stream, consumer, wasThere: found !== undefined });
-    slot.running = running;
+      record.running ??
+      new RunningAsset(record, wanted, { stream, consumer, wasThere: found !== undefined });
+    record.running = running;
     consumer.clusterInfo = () => clusterInfo(running.assignment);
-    if (!sameConsumerConfig(toldConfig(wanted.config), toldConfig(consumer.config)))
+    if (!sameConsumerConfig(reportedConfig(wanted.config), reportedConfig(consumer.config)))
       await updateConsumer(stream, consumer, wanted.config);
     await running.follow(wanted);
   }
@@ -107,7 +107,7 @@ export class ConsumerSteps implements Steps<ConsumerAssignment> {
   }
 
   async delete(because: Deletion): Promise<void> {
-    const { stream, name, slot, quarantine } = this.parts;
+    const { stream, name, record, quarantine } = this.parts;
     const { consumer } = this;
     if (consumer === undefined) {
       await quarantine.discard(this.path);
@@ -115,13 +115,13 @@ export class ConsumerSteps implements Steps<ConsumerAssignment> {
       return;
     }
     if (because === 'moved') await consumer.replica?.group.stepDown();
-    slot.release();
+    record.release();
     await stream.consumers.delete(consumer, because !== 'removed');
   }
 
   async quarantine(): Promise<void> {
-    const { stream, name, slot, quarantine, groupFolders } = this.parts;
-    const { wanted, label } = slot;
+    const { stream, name, record, quarantine, groupFolders } = this.parts;
+    const { wanted, label } = record;
     if (wanted !== undefined) await groupFolders.quarantine(wanted.group.name);
     if (this.consumer === undefined) {
       await quarantine.take(this.path, `Consumer '${label}' cannot be read`);

@@ -4,13 +4,13 @@
  * there, the stream keeps every message that one of them might want (`LocalAssets.knowsAll`).
  */
 
-import { inLanes } from '../../../base/in-lanes.ts';
+import { mapConcurrently } from '../../../base/in-lanes.ts';
 import { apiError } from '../../errors/error-table.ts';
 import type { JsAccount } from '../../local/js-account.ts';
 import type { Stream } from '../../local/stream.ts';
 import type { Quarantine } from '../../replication/quarantine.ts';
 import type { StreamContext } from '../../stream/stream-context.ts';
-import { AssetSlot } from '../assets/asset-slot.ts';
+import { AssetRecord } from '../assets/asset-slot.ts';
 import { AssignedRestore } from '../assets/assigned-restore.ts';
 import type { ClusterContext } from '../cluster-context.ts';
 import { idOf, isSameId } from '../group/asset-id.ts';
@@ -42,8 +42,8 @@ export class StreamReconciler {
   restore: AssignedRestore | undefined;
   isWorking = false;
   private readonly parts: ReconcilerParts;
-  private readonly streamSlot: AssetSlot<StreamAssignment>;
-  private readonly consumers = new Map<string, AssetSlot<ConsumerAssignment>>();
+  private readonly streamRecord: AssetRecord<StreamAssignment>;
+  private readonly consumers = new Map<string, AssetRecord<ConsumerAssignment>>();
   private readonly marked = new Set<string>();
   private isStreamMarked = false;
   private retryAfterMs: number = retryMs.first;
@@ -54,7 +54,7 @@ export class StreamReconciler {
     this.parts = parts;
     this.accountName = accountName;
     this.name = name;
-    this.streamSlot = new AssetSlot(cluster, {
+    this.streamRecord = new AssetRecord(cluster, {
       account: accountName,
       label: `${accountName} > ${name}`,
       assigned: () => cluster.meta.applied.stream(accountName, name),
@@ -67,22 +67,22 @@ export class StreamReconciler {
   }
 
   get isEmpty(): boolean {
-    return this.consumers.size === 0 && this.streamSlot.isEmpty && this.restore === undefined;
+    return this.consumers.size === 0 && this.streamRecord.isEmpty && this.restore === undefined;
   }
 
-  slots(): AssetSlot[] {
-    return [this.streamSlot, ...this.consumers.values()];
+  records(): AssetRecord[] {
+    return [this.streamRecord, ...this.consumers.values()];
   }
 
-  find(assignment: Assignment): AssetSlot | undefined {
-    return assignment.kind === 'stream' ? this.streamSlot : this.consumers.get(assignment.name);
+  find(assignment: Assignment): AssetRecord | undefined {
+    return assignment.kind === 'stream' ? this.streamRecord : this.consumers.get(assignment.name);
   }
 
-  mark(assignment: Assignment): AssetSlot {
-    const stream = this.streamSlot.running?.stream;
+  mark(assignment: Assignment): AssetRecord {
+    const stream = this.streamRecord.running?.stream;
     if (stream !== undefined) this.parts.complete.delete(stream);
     if (assignment.kind === 'stream' || assignment.unsupported !== undefined) this.markStream();
-    return assignment.kind === 'stream' ? this.streamSlot : this.markConsumer(assignment.name);
+    return assignment.kind === 'stream' ? this.streamRecord : this.markConsumer(assignment.name);
   }
 
   /** With all of its consumers. */
@@ -90,19 +90,19 @@ export class StreamReconciler {
     this.isStreamMarked = true;
   }
 
-  private markConsumer(name: string): AssetSlot<ConsumerAssignment> {
+  private markConsumer(name: string): AssetRecord<ConsumerAssignment> {
     const { cluster } = this.parts;
-    const slot =
+    const record =
       this.consumers.get(name) ??
-      new AssetSlot(cluster, {
+      new AssetRecord(cluster, {
         account: this.accountName,
-        label: `${this.streamSlot.label} > ${name}`,
+        label: `${this.streamRecord.label} > ${name}`,
         assigned: () => cluster.meta.applied.consumer(this.accountName, this.name, name),
         retryLater: () => void this.retryLater(),
       });
-    this.consumers.set(name, slot);
+    this.consumers.set(name, record);
     this.marked.add(name);
-    return slot;
+    return record;
   }
 
   private assignedConsumers(): ConsumerAssignment[] {
@@ -123,36 +123,36 @@ export class StreamReconciler {
     } catch (error) {
       this.isStreamMarked = false;
       this.marked.clear();
-      for (const slot of this.slots()) slot.fail(error);
+      for (const record of this.records()) record.fail(error);
     }
     this.isWorking = false;
   }
 
   private async roundWithoutAccount(): Promise<void> {
-    const { streamSlot: slot, accountName: account, name } = this;
+    const { streamRecord: record, accountName: account, name } = this;
     const { cluster, quarantine, view } = this.parts;
-    if (slot.wanted !== undefined) throw apiError('JSNotEnabledForAccount');
+    if (record.wanted !== undefined) throw apiError('JSNotEnabledForAccount');
     if (!view.mayAct()) return;
     this.isStreamMarked = false;
-    const steps = new UnservedSteps({ js: cluster.js, account, name, slot, quarantine });
-    if (!(await slot.attempt(() => this.carryOut(steps)))) this.markStream();
+    const steps = new UnservedSteps({ js: cluster.js, account, name, record, quarantine });
+    if (!(await record.attempt(() => this.carryOut(steps)))) this.markStream();
     await this.reconcileConsumers(this.consumers.keys(), false);
   }
 
   private async round(account: JsAccount): Promise<void> {
-    const { streamSlot, name } = this;
+    const { streamRecord, name } = this;
     if (!this.parts.view.mayAct()) return;
     if (this.isStreamMarked) {
       this.isStreamMarked = false;
       const work = async (): Promise<boolean> =>
         this.waitsForRestore() || this.carryOut(this.streamSteps(account));
-      if (!(await streamSlot.attempt(work))) this.markStream();
-      const local = streamSlot.running?.stream.consumers.listed() ?? [];
+      if (!(await streamRecord.attempt(work))) this.markStream();
+      const local = streamRecord.running?.stream.consumers.listed() ?? [];
       for (const one of [...this.assignedConsumers(), ...local]) this.markConsumer(one.name);
       for (const consumer of this.consumers.keys()) this.marked.add(consumer);
     }
     await this.reconcileConsumers(this.marked, account.streams.has(name));
-    const stream = streamSlot.running?.stream;
+    const stream = streamRecord.running?.stream;
     if (stream !== undefined && !this.isMarked) this.noteComplete(stream);
   }
 
@@ -166,7 +166,7 @@ export class StreamReconciler {
     return new StreamSteps({
       account,
       name: this.name,
-      slot: this.streamSlot,
+      record: this.streamRecord,
       quarantine,
       groupFolders,
       consumers: () =>
@@ -179,11 +179,11 @@ export class StreamReconciler {
 
   private onStopped(stream: Stream, isDeleted: boolean): void {
     const { groupFolders } = this.parts;
-    for (const slot of this.slots().reverse()) {
-      if (slot.running?.stream !== stream) continue;
-      const group = slot.running.replica?.group.name;
+    for (const record of this.records().reverse()) {
+      if (record.running?.stream !== stream) continue;
+      const group = record.running.replica?.group.name;
       if (group !== undefined && !isDeleted) groupFolders.release(group);
-      slot.release();
+      record.release();
     }
   }
 
@@ -191,26 +191,26 @@ export class StreamReconciler {
 
   /** `isStreamOpen`: their files may be here, though the stream does not run yet. */
   private async reconcileConsumers(names: Iterable<string>, isStreamOpen: boolean): Promise<void> {
-    await inLanes([...names], consumersTogether, async (name) => {
-      const slot = this.consumers.get(name);
+    await mapConcurrently([...names], consumersTogether, async (name) => {
+      const record = this.consumers.get(name);
       // The assignments may be those of another stream of the name by now.
-      if (slot === undefined || this.isStreamMarked || !this.parts.view.mayAct()) return;
+      if (record === undefined || this.isStreamMarked || !this.parts.view.mayAct()) return;
       this.marked.delete(name);
-      if (!(await slot.attempt(() => this.reconcileConsumer(name, slot, isStreamOpen))))
+      if (!(await record.attempt(() => this.reconcileConsumer(name, record, isStreamOpen))))
         this.marked.add(name);
-      if (slot.isEmpty && !this.marked.has(name)) this.consumers.delete(name);
+      if (record.isEmpty && !this.marked.has(name)) this.consumers.delete(name);
     });
   }
 
   private async reconcileConsumer(
     name: string,
-    slot: AssetSlot<ConsumerAssignment>,
+    record: AssetRecord<ConsumerAssignment>,
     isStreamOpen: boolean,
   ): Promise<boolean> {
     const { cluster, quarantine, groupFolders, view } = this.parts;
-    const { running } = this.streamSlot;
+    const { running } = this.streamRecord;
     if (running === undefined) {
-      if (!isStreamOpen) slot.history.settle();
+      if (!isStreamOpen) record.history.settle();
       return true;
     }
     const steps = new ConsumerSteps({
@@ -218,7 +218,7 @@ export class StreamReconciler {
       streamSync: idOf(running.assignment).sync,
       isRestoring: this.restore !== undefined,
       name,
-      slot,
+      record,
       quarantine,
       groupFolders,
       clusterInfo: (assignment) => cluster.peers.clusterInfo(assignment),
@@ -240,7 +240,7 @@ export class StreamReconciler {
 
   private waitsForRestore(): boolean {
     const { restore } = this;
-    const { wanted } = this.streamSlot;
+    const { wanted } = this.streamRecord;
     if (restore === undefined) return false;
     const isWanted = wanted !== undefined && isSameId(idOf(wanted), idOf(restore.assignment));
     if (restore.state === 'taking' && !isWanted) restore.cancel();
@@ -253,7 +253,7 @@ export class StreamReconciler {
     const { cluster } = this.parts;
     const { peers, preferred = peers[0], name } = wanted.group;
     const isOurs = wanted.restore_state !== undefined && preferred === cluster.self;
-    if (!isOurs || this.streamSlot.newGroup !== name) return false;
+    if (!isOurs || this.streamRecord.newGroup !== name) return false;
     this.restore = new AssignedRestore(cluster, account, wanted);
     return true;
   }

@@ -4,13 +4,13 @@ import { isAssetName } from '../../config/asset-names.ts';
 import type { StreamConfig } from '../../config/stream-config.ts';
 import { commitFile } from '../../context/commit-file.ts';
 import { decodeOwner, encodeOwner, ownerFileName } from '../../context/owner-file.ts';
-import { checkServerRoom } from '../../local/account-limits.ts';
+import { checkServerCapacity } from '../../local/account-limits.ts';
 import { deleteStream } from '../../local/delete-stream.ts';
 import type { JsAccount } from '../../local/js-account.ts';
 import type { Stream } from '../../local/stream.ts';
 import { createStream } from '../../local/stream-life.ts';
 import type { Quarantine } from '../../replication/quarantine.ts';
-import type { AssetSlot } from '../assets/asset-slot.ts';
+import type { AssetRecord } from '../assets/asset-slot.ts';
 import { runningConfig } from '../assets/assigned-config.ts';
 import { RunningAsset } from '../assets/running-asset.ts';
 import { createdNsOf, idOf } from '../group/asset-id.ts';
@@ -29,7 +29,7 @@ import type { Steps } from './run.ts';
 export interface StreamStepsParts {
   readonly account: JsAccount;
   readonly name: string;
-  readonly slot: AssetSlot<StreamAssignment>;
+  readonly record: AssetRecord<StreamAssignment>;
   readonly quarantine: Quarantine;
   readonly groupFolders: GroupFolders;
   /** Those that are assigned to this server. */
@@ -52,15 +52,15 @@ export class StreamSteps implements Steps<StreamAssignment> {
 
   constructor(parts: StreamStepsParts) {
     this.parts = parts;
-    this.history = parts.slot.history;
-    this.scope = parts.slot.label;
+    this.history = parts.record.history;
+    this.scope = parts.record.label;
   }
 
   get advice(): string {
-    const { account, name, slot } = this.parts;
+    const { account, name, record } = this.parts;
     const place = account.storeParts(name).directory;
     const remedy =
-      slot.wanted && isReplicated(slot.wanted.group)
+      record.wanted && isReplicated(record.wanted.group)
         ? 'They go to quarantine when another server runs the stream, or it is deleted'
         : 'To serve them, stop this server and run "tnatsd store detach". To begin empty, delete the stream and create it again';
     return `the files in ${place} may be of another stream of this name, or were changed outside of the cluster. ${remedy}`;
@@ -76,15 +76,15 @@ export class StreamSteps implements Steps<StreamAssignment> {
   }
 
   assigned(): StreamAssignment | undefined {
-    return this.parts.slot.assigned;
+    return this.parts.record.assigned;
   }
 
   async stored(): Promise<Stored | undefined> {
-    const { account, name, slot } = this.parts;
+    const { account, name, record } = this.parts;
     const { stream } = this;
-    if (stream !== undefined && slot.running !== undefined) {
+    if (stream !== undefined && record.running !== undefined) {
       const { createdNs } = stream;
-      return { recorded: idOf(slot.running.assignment), isRunning: true, createdNs };
+      return { recorded: idOf(record.running.assignment), isRunning: true, createdNs };
     }
     if (stream === undefined && !(await this.isOfflineWithFiles())) return undefined;
     const file = await account.readSideFile(name, ownerFileName);
@@ -100,19 +100,19 @@ export class StreamSteps implements Steps<StreamAssignment> {
 
   /** One that is offline for its assignment alone is looked at anew. */
   private async isOfflineWithFiles(): Promise<boolean> {
-    const { account, name, slot } = this.parts;
+    const { account, name, record } = this.parts;
     if (!account.offline.has(name)) return false;
     const { disk, directory } = account.storeParts(name);
     if (isAssetName(name) && (await disk.stat(directory)) !== undefined) return true;
-    const { wanted } = slot;
+    const { wanted } = record;
     if (wanted === undefined || this.unsupportedOf(wanted) === undefined) this.forgetOffline();
     return false;
   }
 
   private isOtherKind({ storage, num_replicas }: StreamConfig): boolean {
-    const { slot, groupFolders } = this.parts;
-    if (slot.wanted === undefined) return false;
-    const { config, group } = slot.wanted;
+    const { record, groupFolders } = this.parts;
+    if (record.wanted === undefined) return false;
+    const { config, group } = record.wanted;
     // Servers that write no owner file put the number of replicas into the definition before they open the group.
     const wasMember = group.desired === undefined && groupFolders.wasFound(group.name);
     return (
@@ -127,21 +127,21 @@ export class StreamSteps implements Steps<StreamAssignment> {
   // ---- keep and create ----
 
   async run(wanted: StreamAssignment): Promise<void> {
-    const { slot } = this.parts;
+    const { record } = this.parts;
     const unsupported = this.unsupportedOf(wanted);
     if (unsupported !== undefined) return this.takeOffline(unsupported);
     const found = this.stream;
     if (found === undefined && this.parts.beginsRestore(wanted)) return;
     const stream = found ?? (await this.make(wanted, runningConfig(wanted)));
-    const running = slot.running ?? this.adopt(stream, wanted, found !== undefined);
+    const running = record.running ?? this.adopt(stream, wanted, found !== undefined);
     await this.recordOwner(stream, wanted);
     await running.follow(wanted);
   }
 
   private async make(wanted: StreamAssignment, config: StreamConfig): Promise<Stream> {
-    const { account, slot } = this.parts;
+    const { account, record } = this.parts;
     checkNames(wanted);
-    if (slot.newGroup === wanted.group.name) checkServerRoom(account.js, config);
+    if (record.newGroup === wanted.group.name) checkServerCapacity(account.js, config);
     const stream = await createStream(account, config, {
       createdNs: createdNsOf(wanted),
       begins: false,
@@ -152,8 +152,8 @@ export class StreamSteps implements Steps<StreamAssignment> {
 
   private adopt(stream: Stream, wanted: StreamAssignment, wasThere: boolean): RunningAsset {
     const { parts } = this;
-    const running = new RunningAsset(parts.slot, wanted, { stream, wasThere });
-    parts.slot.running = running;
+    const running = new RunningAsset(parts.record, wanted, { stream, wasThere });
+    parts.record.running = running;
     stream.add({ stop: (isDeleted) => parts.onStopped(stream, isDeleted) });
     return running;
   }
@@ -175,9 +175,9 @@ export class StreamSteps implements Steps<StreamAssignment> {
   }
 
   private async takeOffline(reason: string): Promise<void> {
-    const { account, name, slot } = this.parts;
+    const { account, name, record } = this.parts;
     if (!account.offline.has(name))
-      account.host.logger.warn(`Stream '${slot.label}' is offline: ${reason}`);
+      account.host.logger.warn(`Stream '${record.label}' is offline: ${reason}`);
     await this.stop(reason);
   }
 
@@ -200,14 +200,14 @@ export class StreamSteps implements Steps<StreamAssignment> {
   }
 
   async quarantine(): Promise<void> {
-    const { slot, quarantine, groupFolders } = this.parts;
+    const { record, quarantine, groupFolders } = this.parts;
     // Until its files are gone no other stream may be made over them.
     await this.stop('its files have no assignment, and could not be taken into quarantine');
     // The logs go first: one that outlived its store would pass for the owner of the next.
-    for (const { group } of [...(slot.wanted ? [slot.wanted] : []), ...this.parts.consumers()])
+    for (const { group } of [...(record.wanted ? [record.wanted] : []), ...this.parts.consumers()])
       await groupFolders.quarantine(group.name);
-    const why = slot.wanted ? 'is not the one that is assigned' : 'is not assigned';
-    await quarantine.takeStream(this.path, `Stream '${slot.label}' ${why} to this server`);
+    const why = record.wanted ? 'is not the one that is assigned' : 'is not assigned';
+    await quarantine.takeStream(this.path, `Stream '${record.label}' ${why} to this server`);
     this.forgetOffline();
   }
 

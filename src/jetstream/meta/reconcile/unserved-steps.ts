@@ -10,7 +10,7 @@ import { decodeOwner, ownerFileName } from '../../context/owner-file.ts';
 import { apiError } from '../../errors/error-table.ts';
 import type { JetStream } from '../../local/jetstream.ts';
 import type { Quarantine } from '../../replication/quarantine.ts';
-import type { AssetSlot } from '../assets/asset-slot.ts';
+import type { AssetRecord } from '../assets/asset-slot.ts';
 import type { StreamAssignment } from '../group/assignment.ts';
 import type { Stored } from './facts.ts';
 import type { History } from './history.ts';
@@ -20,7 +20,7 @@ export interface UnservedStepsParts {
   readonly js: JetStream;
   readonly account: string;
   readonly name: string;
-  readonly slot: AssetSlot<StreamAssignment>;
+  readonly record: AssetRecord<StreamAssignment>;
   readonly quarantine: Quarantine;
 }
 
@@ -36,13 +36,13 @@ export class UnservedSteps implements Steps<StreamAssignment> {
 
   constructor(parts: UnservedStepsParts) {
     this.parts = parts;
-    this.history = parts.slot.history;
-    this.scope = parts.slot.label;
+    this.history = parts.record.history;
+    this.scope = parts.record.label;
     this.path = `${parts.account}/${storeNames.streams}/${parts.name}`;
   }
 
   assigned(): StreamAssignment | undefined {
-    return this.parts.slot.assigned;
+    return this.parts.record.assigned;
   }
 
   async stored(): Promise<Stored | undefined> {

@@ -132,11 +132,11 @@ export class ClusterInfos {
     const { core } = raft;
     const progress = core.progressOf(peer);
     const lag = omitEmpty(
-      core.role === 'leader' ? Math.max(0, core.commit - (progress?.index ?? 0)) : 0,
+      core.role === 'leader' ? Math.max(0, core.commitIndex - (progress?.matchIndex ?? 0)) : 0,
     );
-    const heardMs = peer === core.leader ? raft.heardMs : progress?.heardMs;
-    if (heardMs === undefined) return { ...info, lag };
-    const silentMs = this.cluster.js.host.clock.monotonicMs() - heardMs;
+    const lastContactMs = peer === core.leader ? raft.lastContactMs : progress?.lastContactMs;
+    if (lastContactMs === undefined) return { ...info, lag };
+    const silentMs = this.cluster.js.host.clock.monotonicMs() - lastContactMs;
     const current = !lag && !offline && silentMs <= raftTimes.live;
     return { ...info, current, active: Math.max(1, Math.round(silentMs * 1e6)), lag };
   }

@@ -58,12 +58,12 @@ export class ClusterStatus {
   }
 
   /** In the words of /healthz; undefined: all is well. */
-  get metaProblem(): string | undefined {
+  get metaError(): string | undefined {
     const { meta, groups } = this.cluster;
     const { group } = meta;
-    if (groups.problem !== undefined)
-      return `JetStream meta layer write error: ${groups.problem.message}`;
-    if (group.problem !== undefined) return `JetStream meta layer apply error: ${group.problem}`;
+    if (groups.error !== undefined)
+      return `JetStream meta layer write error: ${groups.error.message}`;
+    if (group.error !== undefined) return `JetStream meta layer apply error: ${group.error}`;
     if (group.isClosed) return 'JetStream meta layer is not running';
     if (meta.state === 'replaying') return 'JetStream is still recovering meta layer';
     if (group.core.conflict !== undefined)
@@ -75,11 +75,11 @@ export class ClusterStatus {
   }
 
   /** Of something that is assigned to this server. One that it is only about to get does not count against it. */
-  problemOf(assignment: Assignment): string | undefined {
+  errorOf(assignment: Assignment): string | undefined {
     const { assets, js, self } = this.cluster;
     const { kind, group, created } = assignment;
     if (assignment.unsupported !== undefined) return undefined;
-    const failure = assets.problemOf(assignment);
+    const failure = assets.errorOf(assignment);
     if (failure !== undefined) return `${kind} assignment error: ${failure}`;
     if (!holdersOf(group).includes(self)) return undefined;
     const asset = assets.of(assignment);
@@ -92,8 +92,8 @@ export class ClusterStatus {
     const { replica } = asset;
     if (!isReplicated(group)) return undefined;
     if (replica === undefined) return 'group node missing';
-    if (replica.group.problem !== undefined) return `${kind} write error: ${replica.group.problem}`;
-    return replica.problem ?? (replica.group.isCurrent ? undefined : 'group node unhealthy');
+    if (replica.group.error !== undefined) return `${kind} write error: ${replica.group.error}`;
+    return replica.error ?? (replica.group.isCurrent ? undefined : 'group node unhealthy');
   }
 
   /** The groups of one account, by default of the system account; `wanted`: only the group of this name. */
@@ -120,20 +120,20 @@ export class ClusterStatus {
       size: core.members.size,
       quorum_needed: core.quorum,
       observer: omitEmpty(core.isObserver),
-      committed: core.commit,
+      committed: core.commitIndex,
       applied,
       catching_up: omitEmpty(core.isCatchingUp),
       leader: omitEmpty(core.leader),
       leader_since: this.infos.leaderSince(raft),
       ever_had_leader: raft.hadLeader,
       term: core.term,
-      voted_for: omitEmpty(core.vote),
+      voted_for: omitEmpty(core.votedFor),
       pterm: core.lastTerm,
       pindex: core.lastIndex,
       ...this.infos.trafficOf(account),
       // Proposals and messages are taken in the turn in which they come.
       ...{ ipq_proposal_len: 0, ipq_entry_len: 0, ipq_resp_len: 0 },
-      ipq_apply_len: Math.max(0, core.commit - applied),
+      ipq_apply_len: Math.max(0, core.commitIndex - applied),
       wal: {
         ...{ messages: core.lastIndex - core.baseIndex, bytes: core.logBytes },
         ...{ first_seq: core.lastIndex === 0 ? 0 : core.baseIndex + 1, first_ts: never },
@@ -151,7 +151,7 @@ export class ClusterStatus {
         {
           name: this.table.nameOf(peer),
           known: true,
-          last_replicated_index: raft.core.progressOf(peer)?.index || undefined,
+          last_replicated_index: raft.core.progressOf(peer)?.matchIndex || undefined,
           last_seen: active === 0 ? undefined : formatDuration(BigInt(active)),
         },
       ]),

@@ -43,7 +43,7 @@ export class CheckExchange {
     return () => listeners.get(group) === listener && listeners.delete(group);
   }
 
-  tell(members: readonly PeerId[], report: CheckReport): void {
+  notify(members: readonly PeerId[], report: CheckReport): void {
     const body = Buffer.from(JSON.stringify(report));
     for (const peer of members) {
       if (peer !== this.self && /^\w+$/.test(peer)) this.system.publish(`$JSC.CHECK.${peer}`, body);

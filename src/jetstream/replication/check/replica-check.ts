@@ -9,7 +9,7 @@ import type { PeerId } from '../../../raft/words.ts';
 import type { RaftGroup } from '../driver/raft-group.ts';
 import { type Check, decodeCheck } from './check-entry.ts';
 import type { CheckExchange, CheckReport } from './check-exchange.ts';
-import { hasMajority, judge, showsDifference, type Verdict } from './verdict.ts';
+import { hasMajority, showsDifference, type Verdict, validate } from './verdict.ts';
 
 /** A stream or a consumer. */
 export interface Checked {
@@ -44,7 +44,7 @@ interface Round {
 }
 
 /** For members that are slow, away, or no tnatsd. */
-const answerMs = 3000;
+const responseMs = 3000;
 const roundsMax = 64;
 
 export class ReplicaCheck {
@@ -84,7 +84,7 @@ export class ReplicaCheck {
   onCurrent(): void {
     if (!this.wantsCheck) return;
     this.wantsCheck = false;
-    this.tell({ index: 0, place: 0 }, '');
+    this.notify({ index: 0, place: 0 }, '');
   }
 
   /** Undefined: it is done. */
@@ -110,16 +110,16 @@ export class ReplicaCheck {
     const key = keyOf(position);
     const round = this.roundOf(key);
     round.check = check;
-    round.timer = timers.after(answerMs, () => this.conclude(key));
+    round.timer = timers.after(responseMs, () => this.conclude(key));
     exchange.counts.checks++;
     exchange.pace.spend(1, 0, 0);
-    this.tell(position, digest);
+    this.notify(position, digest);
   }
 
-  private tell(position: Position, digest: string): void {
+  private notify(position: Position, digest: string): void {
     const { exchange, group } = this.parts;
     const report = { group: group.name, peer: exchange.self, ...position, digest };
-    exchange.tell(this.members, report);
+    exchange.notify(this.members, report);
     this.onReport(report);
   }
 
@@ -147,8 +147,8 @@ export class ReplicaCheck {
     timer?.clear();
     this.rounds.delete(key);
     if (check === undefined) return;
-    const told = new Map([...digests].filter(([, digest]) => digest !== ''));
-    const verdict = judge(this.parts.exchange.self, this.members, told);
+    const reported = new Map([...digests].filter(([, digest]) => digest !== ''));
+    const verdict = validate(this.parts.exchange.self, this.members, reported);
     const isSure = check.isRepeat && this.suspicion === verdict;
     if (showsDifference(verdict)) this.suspicion = verdict;
     else if (check.isRepeat) this.suspicion = undefined;

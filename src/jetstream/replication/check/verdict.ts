@@ -15,20 +15,20 @@ export type Verdict =
   /** Too few have answered, or this member has not. */
   | 'unknown';
 
-export function judge(
+export function validate(
   self: PeerId,
   members: readonly PeerId[],
   digests: ReadonlyMap<PeerId, string>,
 ): Verdict {
   const own = members.includes(self) ? digests.get(self) : undefined;
   if (own === undefined) return 'unknown';
-  const told = members.flatMap((peer) => digests.get(peer) ?? []);
+  const reported = members.flatMap((peer) => digests.get(peer) ?? []);
   const isMajority = (digest: string): boolean =>
-    told.filter((other) => other === digest).length > members.length / 2;
-  if (told.every((digest) => digest === own)) return isMajority(own) ? 'equal' : 'unknown';
+    reported.filter((other) => other === digest).length > members.length / 2;
+  if (reported.every((digest) => digest === own)) return isMajority(own) ? 'equal' : 'unknown';
   if (isMajority(own)) return 'outvotes';
-  if (told.some(isMajority)) return 'outvoted';
-  return told.length === members.length ? 'disputed' : 'undecided';
+  if (reported.some(isMajority)) return 'outvoted';
+  return reported.length === members.length ? 'disputed' : 'undecided';
 }
 
 export const showsDifference = (verdict: Verdict): boolean =>

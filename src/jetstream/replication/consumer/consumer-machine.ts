@@ -12,7 +12,7 @@ import {
   encodeConsumerState,
 } from '../../../store/format/consumer-state.ts';
 import type { Consumer } from '../../consumer/consumer.ts';
-import { encodedState, useState } from '../../consumer/state/recovered-state.ts';
+import { encodedState, restoreState } from '../../consumer/state/recovered-state.ts';
 import { applyAcked, applyDelivered, applySkip } from './apply-ops.ts';
 import { ConsumerOp, consumerOps } from './consumer-ops.ts';
 import type { LoggedSettings } from './logged-settings.ts';
@@ -134,12 +134,12 @@ export class ConsumerMachine {
     const { deliveredConsumer, floorConsumer } = this.consumer.committed;
     const isOlder =
       state.deliveredConsumer < deliveredConsumer || state.ackFloorConsumer < floorConsumer;
-    if (!this.isAgreed || !isOlder) this.useState(state);
+    if (!this.isAgreed || !isOlder) this.restoreSnapshot(state);
   }
 
-  useState(state: ConsumerState): void {
+  restoreSnapshot(state: ConsumerState): void {
     const { committed, store, retention } = this.consumer;
-    useState(committed, state);
+    restoreState(committed, state);
     store?.markDirty();
     this.agree();
     retention.sweeps.ask('acked');

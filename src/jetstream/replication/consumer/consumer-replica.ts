@@ -16,7 +16,11 @@ import type { Consumer } from '../../consumer/consumer.ts';
 import { abstainWhileLacking } from '../../consumer/consumer-cluster.ts';
 import { statusHeader } from '../../consumer/leader/pull-request.ts';
 import type { DeliveryState } from '../../consumer/state/delivery-state.ts';
-import { encodedState, recoveredStart, useState } from '../../consumer/state/recovered-state.ts';
+import {
+  encodedState,
+  recoveredStart,
+  restoreState,
+} from '../../consumer/state/recovered-state.ts';
 import type { Condition } from '../../context/condition.ts';
 import { LeadershipLost } from '../../errors/leadership-lost.ts';
 import type { CheckExchange } from '../check/check-exchange.ts';
@@ -98,7 +102,7 @@ export class ConsumerReplica implements Replica, StateMachine {
         replaceState(state) {
           const place = account.storeParts(stream.name);
           void keepDamaged(place, `${name}.differed.dat`, machine.encodeState());
-          machine.useState(decodeConsumerState(state));
+          machine.restoreSnapshot(decodeConsumerState(state));
         },
       },
     );
@@ -108,9 +112,9 @@ export class ConsumerReplica implements Replica, StateMachine {
     return this.checks.isOutvoted || this.checks.member.dispute !== undefined;
   }
 
-  get problem(): string | undefined {
+  get error(): string | undefined {
     return (
-      this.group.problem ?? (this.differs ? 'consumer differs from its other replicas' : undefined)
+      this.group.error ?? (this.differs ? 'consumer differs from its other replicas' : undefined)
     );
   }
 
@@ -153,10 +157,10 @@ export class ConsumerReplica implements Replica, StateMachine {
     return this.settings.encodeAnnex();
   }
 
-  useState(state: Buffer, _index: number, annex: Buffer): void {
+  restoreSnapshot(state: Buffer, _index: number, annex: Buffer): void {
     this.settings.apply(annex);
     this.machine.waiting.clear();
-    this.machine.useState(decodeConsumerState(state));
+    this.machine.restoreSnapshot(decodeConsumerState(state));
   }
 
   onChange(): void {
@@ -297,7 +301,7 @@ export class ConsumerReplica implements Replica, StateMachine {
 
   private goOnAlone(): void {
     const { committed, state } = this.consumer;
-    useState(committed, encodedState(state));
+    restoreState(committed, encodedState(state));
     moveDue(state, committed);
     this.consumer.lead();
     this.endTerm();

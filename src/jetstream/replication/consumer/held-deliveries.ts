@@ -52,7 +52,7 @@ interface Held {
 }
 
 export class HeldDeliveries implements Outlet {
-  crowded = false;
+  hasBackPressure = false;
   private readonly account: AccountContext;
   private readonly ops: { readonly proposed: number };
   private readonly queue: string;
@@ -65,7 +65,7 @@ export class HeldDeliveries implements Outlet {
   private bytes = 0;
   private statuses = 0;
   /** Had much unsent when a message left. */
-  private crowdedTo = '';
+  private backPressureTo = '';
   /** Somebody listened there when so many subscriptions had ended. */
   private heard = { to: '', removes: 0 };
   private readonly msg = new StoredMsg();
@@ -85,10 +85,10 @@ export class HeldDeliveries implements Outlet {
 
   /** The next op that is proposed is that of this delivery. */
   deliver(to: string, msg: StoredMsg, reply: NumberedReply, shown: Shown | undefined): number {
-    if (!this.isHeard(to)) return 0;
+    if (!this.hasInterest(to)) return 0;
     const msgEnd = shown?.withoutPayload === true ? msg.payloadStart : msg.payloadEnd;
     const size = reply.size + msgEnd - msg.subjectStart;
-    const chunk = this.chunkWithRoom(size + copySlack);
+    const chunk = this.chunkWithCapacity(size + copySlack);
     const { buffer, view, used: start } = chunk;
     const shift = start + reply.size - msg.subjectStart;
     copyShort(view, start, reply.view, 0, reply.size);
@@ -110,12 +110,12 @@ export class HeldDeliveries implements Outlet {
     });
     this.messages++;
     this.bytes += size;
-    this.crowded = to === this.crowdedTo;
-    if (this.crowded) this.crowdedTo = '';
+    this.hasBackPressure = to === this.backPressureTo;
+    if (this.hasBackPressure) this.backPressureTo = '';
     return 1;
   }
 
-  private chunkWithRoom(size: number): Chunk {
+  private chunkWithCapacity(size: number): Chunk {
     const { chunk } = this;
     if (chunk !== undefined && chunk.used + size <= chunk.buffer.length) return chunk;
     const buffer = takeMemory(Math.max(size, Math.min(2 * this.bytes, chunkBytesMax)));
@@ -123,7 +123,7 @@ export class HeldDeliveries implements Outlet {
     return this.chunk;
   }
 
-  private isHeard(to: string): boolean {
+  private hasInterest(to: string): boolean {
     const { heard, account } = this;
     const { removes } = account.account.sublist;
     if (to === heard.to && removes === heard.removes) return true;
@@ -140,7 +140,7 @@ export class HeldDeliveries implements Outlet {
   }
 
   /** Sends an empty message when all ops so far are applied. */
-  answer(to: string): void {
+  respond(to: string): void {
     this.addStatus(this.ops.proposed, to, undefined);
   }
 
@@ -202,7 +202,7 @@ export class HeldDeliveries implements Outlet {
     msg.payloadStart = held.payloadStart;
     msg.payloadEnd = held.end;
     delivery.deliver(held.to, msg, reply, held.shown);
-    if (delivery.crowded) this.crowdedTo = held.to;
+    if (delivery.hasBackPressure) this.backPressureTo = held.to;
     if (held.end < chunk.used) return;
     if (this.chunk === chunk) this.chunk = undefined;
     giveBackMemory(chunk.buffer);

@@ -6,7 +6,7 @@
 import { countOf, parseObject } from '../../../base/foreign-json.ts';
 import { sameConsumerConfig } from '../../config/check-consumer-update.ts';
 import type { ConsumerConfig } from '../../config/consumer-config.ts';
-import { toldConfig } from '../../config/consumer-definition.ts';
+import { reportedConfig } from '../../config/consumer-definition.ts';
 import type { Consumer } from '../../consumer/consumer.ts';
 import { decodeLoggedConfig, encodeLoggedConfig, type LoggedConfig } from '../logged-config.ts';
 import { type Assigned, isBefore } from '../replica.ts';
@@ -35,7 +35,7 @@ export class LoggedSettings {
     if (logged === undefined || logged.json.equals(this.json)) return false;
     const assigned = this.assigned();
     if (assigned === undefined || isBefore(assigned.position, logged.position)) return true;
-    return !sameConsumerConfig(toldConfig(assigned.config), toldConfig(consumer.config));
+    return !sameConsumerConfig(reportedConfig(assigned.config), reportedConfig(consumer.config));
   }
 
   /** The entry that says what this member has now. */

@@ -4,7 +4,7 @@
  * their times. Budget: one op for a delivery, one for an acknowledgement.
  */
 import { DeliveryState } from '../../consumer/state/delivery-state.ts';
-import { encodedState, useState } from '../../consumer/state/recovered-state.ts';
+import { encodedState, restoreState } from '../../consumer/state/recovered-state.ts';
 import { encodeDelivered, encodePosition } from './consumer-ops.ts';
 
 export interface Proposer {
@@ -21,7 +21,7 @@ export class ProposingState extends DeliveryState {
 
   constructor(from: DeliveryState, proposer: Proposer) {
     super(from.policy);
-    useState(this, encodedState(from));
+    restoreState(this, encodedState(from));
     this.proposer = proposer;
   }
 

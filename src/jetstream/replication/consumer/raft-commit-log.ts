@@ -47,7 +47,7 @@ export class RaftCommitLog implements CommitLog, Proposer {
   /** How many pull requests wait, by reply subject. */
   private readonly requests = new Map<string, number>();
   /** Reply subjects that the group was told of, and those for which that may not be right any more. */
-  private readonly told: Set<string>;
+  private readonly reported: Set<string>;
   private readonly changed: Set<string>;
   /** A delivery that is not proposed yet, unless its sequence is 0. */
   private readonly latest = { delivery: 0, sequence: 0, nowMs: 0 };
@@ -69,7 +69,7 @@ export class RaftCommitLog implements CommitLog, Proposer {
     // Nothing waits for a quorum where nothing is delivered again, or the receiver looks for gaps itself.
     const holds = this.state.policy !== 'none' && !consumer.settings.flowControl;
     this.outlet = holds ? this.held : consumer.account.delivery;
-    this.told = new Set(inherited);
+    this.reported = new Set(inherited);
     this.changed = new Set(inherited);
   }
 
@@ -170,7 +170,7 @@ export class RaftCommitLog implements CommitLog, Proposer {
     // Members remove by acknowledgements, also where clients send none.
     if (state.policy === 'none') this.proposeAcked(state.deliveredConsumer, sequence);
     if (reply === '') return;
-    this.held.answer(reply);
+    this.held.respond(reply);
     this.group.hurry();
     if (this.isIdle) account.host.deliverer.afterwards(() => this.held.release(this.applied));
   }
@@ -179,15 +179,15 @@ export class RaftCommitLog implements CommitLog, Proposer {
     const count = (this.requests.get(reply) ?? 0) + by;
     if (count > 0) this.requests.set(reply, count);
     else this.requests.delete(reply);
-    if (count > 0 === this.told.has(reply)) this.changed.delete(reply);
+    if (count > 0 === this.reported.has(reply)) this.changed.delete(reply);
     else this.changed.add(reply);
   }
 
   onIdle(): void {
     if (this.changed.size === 0 || this.isOverrun) return;
     for (const reply of this.changed) {
-      const waits = !this.told.delete(reply);
-      if (waits) this.told.add(reply);
+      const waits = !this.reported.delete(reply);
+      if (waits) this.reported.add(reply);
       this.propose(encodeRequest(waits ? 'waits' : 'waitsNoMore', reply));
     }
     this.changed.clear();

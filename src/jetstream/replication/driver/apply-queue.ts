@@ -60,7 +60,7 @@ export class ApplyQueue {
     const size = sizeOf(entry);
     if (this.isStopped || this.heldBytes + size > heldBytesMax) return;
     // A machine that keeps up frees it in a moment, however many others hang.
-    if (!this.isWaiting || this.host.budget.hasRoom(size)) this.keep(entry);
+    if (!this.isWaiting || this.host.budget.hasCapacity(size)) this.keep(entry);
   }
 
   private keep(entry: AppendEntry): void {
@@ -164,7 +164,7 @@ export class ApplyQueue {
     if (newState !== undefined) {
       this.newState = undefined;
       const { index, data, peerState } = newState;
-      return this.reach(index, this.machine.useState(data, index, annexOf(peerState)));
+      return this.reach(index, this.machine.restoreSnapshot(data, index, annexOf(peerState)));
     }
     const entry = this.release(this.applied + 1);
     return entry === undefined ? this.readLog(this.applied + 1) : this.apply(entry);

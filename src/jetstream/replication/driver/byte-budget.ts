@@ -8,7 +8,7 @@ export class ByteBudget {
     this.bytesMax = bytesMax;
   }
 
-  hasRoom(bytes: number): boolean {
+  hasCapacity(bytes: number): boolean {
     return this.usedBytes + bytes <= this.bytesMax;
   }
 
@@ -24,7 +24,7 @@ export class ByteBudget {
   change(bytes: number): void {
     const { waiting } = this;
     this.usedBytes += bytes;
-    while (waiting.length > 0 && this.hasRoom(waiting[0]!.bytes)) {
+    while (waiting.length > 0 && this.hasCapacity(waiting[0]!.bytes)) {
       const next = waiting.shift()!;
       this.usedBytes += next.bytes;
       next.resolve();

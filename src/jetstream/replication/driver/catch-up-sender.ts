@@ -90,7 +90,7 @@ export class CatchUpSender {
     const { work } = this;
     if (work?.snapshot !== true || core.baseIndex !== baseIndex) return true;
     if (snapshot === undefined) return false;
-    const leader = { id: core.leader, term: core.term, commit: core.commit };
+    const leader = { id: core.leader, term: core.term, commit: core.commitIndex };
     this.parts.send({ to: work.to, message: snapshotEntry(snapshot, leader), inbox: 0 });
     core.onSnapshotSent(work.inbox);
     return true;

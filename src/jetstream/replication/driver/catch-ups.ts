@@ -55,7 +55,7 @@ export class CatchUps {
   /** A state machine that waits tells of its own progress. */
   private positionOf(applied: number): number {
     const { core } = this.parts;
-    return applied < core.commit && !core.isCatchingUp ? Number.NaN : core.lastIndex;
+    return applied < core.commitIndex && !core.isCatchingUp ? Number.NaN : core.lastIndex;
   }
 
   private describe(): string {

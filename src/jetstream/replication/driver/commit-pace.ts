@@ -22,7 +22,7 @@ interface PacedGroup {
   /** What has gathered. */
   readonly proposed: { readonly bytes: number };
   /** Sends a heartbeat, if one is due. */
-  tell(): void;
+  notify(): void;
   /** Sends what has gathered. */
   flush(): void;
 }
@@ -109,7 +109,7 @@ export class CommitPace {
 
   onCommit(): void {
     this.commitMs = this.time.clock.monotonicMs();
-    if (!this.expectsProposal) this.group.tell();
+    if (!this.expectsProposal) this.group.notify();
     else if (!this.isWaiting) this.wait();
   }
 
@@ -119,7 +119,7 @@ export class CommitPace {
       this.isWaiting = false;
       if (this.commitMs === undefined) return;
       if (this.time.clock.monotonicMs() - this.commitMs < waitMs / 2) this.wait();
-      else this.group.tell();
+      else this.group.notify();
     });
   }
 }

@@ -27,7 +27,7 @@ export class MissedEntries {
   add(incoming: Incoming): void {
     const { kept, budget } = this;
     const size = sizeOf(incoming);
-    if (this.bytes + size > bytesMax || !budget.hasRoom(size)) {
+    if (this.bytes + size > bytesMax || !budget.hasCapacity(size)) {
       for (const one of kept.splice(0, Math.ceil(kept.length / 2))) this.count(-sizeOf(one));
     }
     kept.push(incoming);

@@ -29,7 +29,7 @@ export class ProposedEntries {
   /** Returns where in `buffer` the caller writes the data of the new entry, at once. */
   add(dataBytes: number, type: number = entryTypes.normal): number {
     const size = entryHeadBytes + dataBytes;
-    const draft = this.draftWithRoom(size);
+    const draft = this.draftWithCapacity(size);
     const at = draft.end;
     draft.end += size;
     draft.length++;
@@ -39,7 +39,7 @@ export class ProposedEntries {
     return writeEntryHead(this.buffer, at, type, dataBytes);
   }
 
-  private draftWithRoom(size: number): Draft {
+  private draftWithCapacity(size: number): Draft {
     const { drafts } = this;
     const last = drafts.at(-1);
     if (

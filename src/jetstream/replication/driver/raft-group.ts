@@ -88,11 +88,11 @@ export class RaftGroup implements Sleeper {
   leads = false;
   hadLeader = false;
   /** When the leader was heard last, by the monotonic clock. */
-  heardMs = Number.NEGATIVE_INFINITY;
+  lastContactMs = Number.NEGATIVE_INFINITY;
   /** Since when this follower has been current without a break; Infinity while it is not. */
   currentSinceMs = Number.POSITIVE_INFINITY;
   /** Why it does not apply any more. */
-  problem: string | undefined;
+  error: string | undefined;
   isClosed = false;
   /** Runs before leadership is handed over, so that what is under way is answered. Never rejects, and ends soon. */
   drain: (() => Promise<void>) | undefined;
@@ -135,10 +135,10 @@ export class RaftGroup implements Sleeper {
     this.core = new RaftCore(self, restoredGroup(found, rules, self), parts);
     this.pace = new CommitPace(host, {
       proposed: this.proposed,
-      tell: () => this.act((core, nowMs) => core.tick(nowMs)),
+      notify: () => this.act((core, nowMs) => core.tick(nowMs)),
       flush: () => this.flush(),
     });
-    this.recoverThrough = this.core.commit;
+    this.recoverThrough = this.core.commitIndex;
     // Out of step with the other groups.
     this.sharedInRow = random.below(sharedInRowMax);
     this.queue = new ApplyQueue(
@@ -196,10 +196,11 @@ export class RaftGroup implements Sleeper {
   /** It leads, or follows a leader that it has heard lately, lacks nothing of its log, and has applied what it has missed. */
   get isCurrent(): boolean {
     const { core } = this;
-    if (this.isClosed || this.problem !== undefined || this.applied === 0) return false;
+    if (this.isClosed || this.error !== undefined || this.applied === 0) return false;
     if (this.leads) return true;
-    const isHeard = core.leader !== '' && this.host.clock.monotonicMs() - this.heardMs <= currentMs;
-    return isHeard && core.isLevel && this.applied >= this.snapshots.index;
+    const hasInterest =
+      core.leader !== '' && this.host.clock.monotonicMs() - this.lastContactMs <= currentMs;
+    return hasInterest && core.isLevel && this.applied >= this.snapshots.index;
   }
 
   // ---- what happens to it ----
@@ -231,10 +232,10 @@ export class RaftGroup implements Sleeper {
   }
 
   followAtRest(rest: Rest, nowMs: number): boolean {
-    const isCurrent = this.currentSinceMs <= nowMs && nowMs - this.heardMs <= currentMs;
-    if (!isCurrent || this.problem !== undefined || !this.core.followAtRest(rest, nowMs))
+    const isCurrent = this.currentSinceMs <= nowMs && nowMs - this.lastContactMs <= currentMs;
+    if (!isCurrent || this.error !== undefined || !this.core.followAtRest(rest, nowMs))
       return false;
-    this.heardMs = nowMs;
+    this.lastContactMs = nowMs;
     this.host.alarms.set(this);
     return true;
   }
@@ -244,9 +245,9 @@ export class RaftGroup implements Sleeper {
     if (incoming === undefined) return;
     const isEntry = incoming.message.kind === 'appendEntry';
     this.act((core, nowMs) => {
-      if (isEntry && nowMs - this.heardMs > currentMs)
+      if (isEntry && nowMs - this.lastContactMs > currentMs)
         this.currentSinceMs = Number.POSITIVE_INFINITY;
-      if (isEntry) this.heardMs = nowMs;
+      if (isEntry) this.lastContactMs = nowMs;
       core.receive(incoming, nowMs);
     });
     if (!isEntry || this.isClosed || this.isHalted) return;
@@ -265,7 +266,7 @@ export class RaftGroup implements Sleeper {
 
   private onConflict(): void {
     const { conflict, leader } = this.core;
-    const isIdle = !this.queue.isWaiting && this.applied === this.core.commit;
+    const isIdle = !this.queue.isWaiting && this.applied === this.core.commitIndex;
     if (isIdle && this.machine.beginAgain?.() === true) this.forgetLog();
     if (this.core.conflict === undefined || this.contradicted === leader) return;
     this.contradicted = leader;
@@ -341,7 +342,7 @@ export class RaftGroup implements Sleeper {
     this.isFlushAsked = true;
     this.host.scheduler.endOfTurn(() => {
       this.isFlushAsked = false;
-      this.pace.onTurnEnd(this.core.commit === this.core.lastIndex);
+      this.pace.onTurnEnd(this.core.commitIndex === this.core.lastIndex);
     });
   }
 
@@ -466,15 +467,15 @@ export class RaftGroup implements Sleeper {
   }
 
   private fail(error: Error): void {
-    this.problem = errorText(error);
-    this.host.logger.error(`Raft group ${this.name} stops to apply: ${this.problem}`);
+    this.error = errorText(error);
+    this.host.logger.error(`Raft group ${this.name} stops to apply: ${this.error}`);
     void this.abstain('failed');
   }
 
   /** To the others it is as if this server had crashed. Its files stay as they are for the next start. */
   private halt(error: InvariantError): void {
     this.isHalted = true;
-    this.problem = error.message;
+    this.error = error.message;
     this.host.logger.error(
       `Raft group ${this.name} is stopped until the next start of this server, by a fault of tnatsd. Please report it: ${error.stack}`,
     );

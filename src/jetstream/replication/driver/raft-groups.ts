@@ -104,14 +104,14 @@ export class RaftGroups {
   }
 
   /** The server is about to stop: hands over all that it leads, and leads nothing again. */
-  async handOver(): Promise<void> {
+  async transferLeadership(): Promise<void> {
     this.isLeaving = true;
     await Promise.all([...this.all.values()].map((group) => group.abstain('leaving')));
   }
 
   /** Why nothing is stored; undefined when all is well. */
-  get problem(): Error | undefined {
-    return this.metaHost.writes.problem ?? this.host.writes.problem;
+  get error(): Error | undefined {
+    return this.metaHost.writes.error ?? this.host.writes.error;
   }
 
   /** Resolves when everything that was staged is durable. */

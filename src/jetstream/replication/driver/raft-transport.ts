@@ -17,12 +17,12 @@ import type { Random } from '../../../platform/clock.ts';
 import { decodeAppendEntry, encodeAppendEntry } from '../../../raft/append-entry.ts';
 import { type Incoming, type Outgoing, type RaftMessage, targets } from '../../../raft/effects.ts';
 import {
-  decodeAnswer,
-  decodeVote,
+  decodeAppendEntryResponse,
   decodeVoteRequest,
-  encodeAnswer,
-  encodeVote,
+  decodeVoteResponse,
+  encodeAppendEntryResponse,
   encodeVoteRequest,
+  encodeVoteResponse,
 } from '../../../raft/messages.ts';
 import { RaftFormatError } from '../../../raft/words.ts';
 import { type Subscription, scopes } from '../../../subject/subscription.ts';
@@ -49,7 +49,7 @@ export interface RaftTransport {
 type Receive = (incoming: Incoming) => void;
 
 /** An answer to a request for votes is shorter than all others. */
-const voteBytes = 17;
+const voteResponseBytes = 17;
 
 export class SubjectTransport implements RaftTransport {
   private readonly client: InternalClient;
@@ -61,10 +61,12 @@ export class SubjectTransport implements RaftTransport {
     this.client = client;
     this.inbox = random.bytes(6).toString('base64url');
     this.on(`$NRG.R.${this.inbox}.*`, (bytes) =>
-      bytes.length === voteBytes ? decodeVote(bytes) : decodeAnswer(bytes),
+      bytes.length === voteResponseBytes
+        ? decodeVoteResponse(bytes)
+        : decodeAppendEntryResponse(bytes),
     );
     this.on(`$NRG.CR.${this.inbox}.*.*`, decodeAppendEntry);
-    this.on(`$NRG.CP.${this.inbox}.*.*`, decodeAnswer);
+    this.on(`$NRG.CP.${this.inbox}.*.*`, decodeAppendEntryResponse);
   }
 
   private on(subject: string, decode: (bytes: Buffer) => RaftMessage): void {
@@ -128,9 +130,9 @@ export class SubjectTransport implements RaftTransport {
 
   /** Votes and what does not want to be answered have none. */
   private replyTo({ kind }: RaftMessage, number: string, inbox: number): string {
-    if (kind === 'vote' || (kind === 'answer' && inbox === 0)) return '';
+    if (kind === 'voteResponse' || (kind === 'appendEntryResponse' && inbox === 0)) return '';
     if (inbox === 0) return `$NRG.R.${this.inbox}.${number}`;
-    const what = kind === 'answer' ? 'CR' : 'CP';
+    const what = kind === 'appendEntryResponse' ? 'CR' : 'CP';
     return `$NRG.${what}.${this.inbox}.${number}.${inbox}`;
   }
 }
@@ -149,8 +151,8 @@ function decodeIfPossible(
 }
 
 function encode(message: RaftMessage): Buffer {
-  if (message.kind === 'vote') return encodeVote(message);
+  if (message.kind === 'voteResponse') return encodeVoteResponse(message);
   if (message.kind === 'voteRequest') return encodeVoteRequest(message);
-  if (message.kind === 'answer') return encodeAnswer(message);
+  if (message.kind === 'appendEntryResponse') return encodeAppendEntryResponse(message);
   return message.encoded ?? encodeAppendEntry(message);
 }

@@ -26,7 +26,7 @@ import { scopes } from '../../../subject/subscription.ts';
 
 /** A server with fewer groups shares nothing. Tests lower it. */
 export const sharedHeartbeatLimits = { groupsMin: 100 };
-const subjects = { heartbeat: '$JSC.TNATSD.REST', answer: '$JSC.TNATSD.RESTS' } as const;
+const subjects = { heartbeat: '$JSC.TNATSD.REST', response: '$JSC.TNATSD.RESTS' } as const;
 const headBytes = peerIdBytes + 4;
 const nameBytesMax = 0xff;
 const positionBytes = 16;
@@ -55,7 +55,7 @@ export interface SharedHeartbeatsParts {
 }
 
 /** A group as it was when its heartbeat was due. */
-interface Told {
+interface NamedGroup {
   readonly group: RestingGroup;
   readonly term: number;
   readonly index: number;
@@ -65,9 +65,9 @@ interface Follower {
   answeredMs: number;
   askedMs: number;
   /** For the message of this turn. */
-  readonly due: Told[];
+  readonly due: NamedGroup[];
   /** By the number of the message, the oldest first. */
-  readonly unanswered: Map<number, readonly Told[]>;
+  readonly unanswered: Map<number, readonly NamedGroup[]>;
 }
 
 export class SharedHeartbeats {
@@ -78,7 +78,7 @@ export class SharedHeartbeats {
   constructor(parts: SharedHeartbeatsParts) {
     this.parts = parts;
     this.on(subjects.heartbeat, (bytes) => this.processHeartbeat(bytes));
-    this.on(subjects.answer, (bytes) => this.processAnswer(bytes));
+    this.on(subjects.response, (bytes) => this.processResponse(bytes));
   }
 
   private on(subject: string, process: (bytes: Buffer) => void): void {
@@ -102,17 +102,17 @@ export class SharedHeartbeats {
     if (groups.size < sharedHeartbeatLimits.groupsMin || group.name.length > nameBytesMax)
       return false;
     const peers = members.peers.filter((peer) => peer !== self);
-    if (peers.filter((peer) => !this.answers(peer, nowMs)).length > 0) return false;
-    const told = { group, term, index };
+    if (peers.filter((peer) => !this.isResponsive(peer, nowMs)).length > 0) return false;
+    const named = { group, term, index };
     for (const peer of peers) {
       const follower = this.followers.get(peer)!;
-      if (follower.due.push(told) === 1) scheduler.endOfTurn(() => this.sendDue(peer, follower));
+      if (follower.due.push(named) === 1) scheduler.endOfTurn(() => this.sendDue(peer, follower));
     }
     return true;
   }
 
   /** One that does not is asked now and then, by a message without groups. */
-  private answers(peer: PeerId, nowMs: number): boolean {
+  private isResponsive(peer: PeerId, nowMs: number): boolean {
     const never = Number.NEGATIVE_INFINITY;
     let follower = this.followers.get(peer);
     if (follower === undefined) {
@@ -131,14 +131,14 @@ export class SharedHeartbeats {
     while (follower.due.length > 0) this.send(peer, follower, follower.due.splice(0, groupsMax));
   }
 
-  private send(peer: PeerId, { unanswered }: Follower, told: readonly Told[]): void {
+  private send(peer: PeerId, { unanswered }: Follower, named: readonly NamedGroup[]): void {
     const number = ++this.sent >>> 0;
     if (unanswered.size >= unansweredMax) unanswered.delete(unanswered.keys().next().value!);
-    unanswered.set(number, told);
-    const size = told.reduce((sum, { group }) => sum + 1 + group.name.length + positionBytes, 0);
+    unanswered.set(number, named);
+    const size = named.reduce((sum, { group }) => sum + 1 + group.name.length + positionBytes, 0);
     const bytes = this.begin(number, size);
     let at = headBytes;
-    for (const { group, term, index } of told) {
+    for (const { group, term, index } of named) {
       bytes[at++] = group.name.length;
       at += bytes.latin1Write(group.name, at);
       writeCount(bytes, at, term);
@@ -155,18 +155,18 @@ export class SharedHeartbeats {
     return bytes;
   }
 
-  private processAnswer(bytes: Buffer): void {
+  private processResponse(bytes: Buffer): void {
     const peer = readPeer(bytes, 0);
     const number = bytes.readUInt32LE(peerIdBytes);
     const follower = this.followers.get(peer);
-    const told = follower?.unanswered.get(number);
-    if (follower === undefined || told === undefined) return;
+    const named = follower?.unanswered.get(number);
+    if (follower === undefined || named === undefined) return;
     const nowMs = this.parts.clock.monotonicMs();
     const refused = new Set<number>();
     follower.unanswered.delete(number);
     follower.answeredMs = nowMs;
     for (let at = headBytes; at + 2 <= bytes.length; at += 2) refused.add(bytes.readUInt16LE(at));
-    told.forEach(({ group, term }, place) => {
+    named.forEach(({ group, term }, place) => {
       if (refused.has(place)) group.heartbeat();
       else group.core.hearAtRest(peer, term, nowMs);
     });
@@ -178,9 +178,9 @@ export class SharedHeartbeats {
     const leader = readPeer(bytes, 0);
     const refused = /^\w+$/.test(leader) ? this.follow(leader, bytes) : undefined;
     if (refused === undefined) return;
-    const answer = this.begin(bytes.readUInt32LE(peerIdBytes), 2 * refused.length);
-    refused.forEach((place, i) => void answer.writeUInt16LE(place, headBytes + 2 * i));
-    this.parts.system.publish(`${subjects.answer}.${leader}`, answer);
+    const response = this.begin(bytes.readUInt32LE(peerIdBytes), 2 * refused.length);
+    refused.forEach((place, i) => void response.writeUInt16LE(place, headBytes + 2 * i));
+    this.parts.system.publish(`${subjects.response}.${leader}`, response);
   }
 
   /** Returns the places of the groups that need a real heartbeat; undefined: it cannot be read. */

@@ -1,7 +1,7 @@
 /** What a Raft group is about: the same entries make the same state on all members. */
 import type { AppendEntry } from '../../../raft/append-entry.ts';
 
-/** `apply`, `useState` and `encodeState` never overlap. If one fails the member stops to apply (`RaftGroup.problem`). */
+/** `apply`, `restoreSnapshot` and `encodeState` never overlap. If one fails the member stops to apply (`RaftGroup.problem`). */
 export interface StateMachine {
   /** The entries of one index, with those of Raft itself about members. A start applies again what no snapshot covers. */
   apply(entry: AppendEntry): void | Promise<void>;
@@ -12,7 +12,7 @@ export interface StateMachine {
   /** Resolves when what a snapshot relies on, and does not hold itself, is durable. */
   whenDurable?(): Promise<void>;
   /** A snapshot takes the place of the state: the own one at a start, or the leader's. */
-  useState(state: Buffer, index: number, annex: Buffer): void | Promise<void>;
+  restoreSnapshot(state: Buffer, index: number, annex: Buffer): void | Promise<void>;
   /** Begins to lead, with everything of its predecessors applied, or ends: then proposals may commit or not. */
   onLeader(leads: boolean): void;
   /** Once: everything is applied that the files knew to be committed. */

@@ -4,7 +4,7 @@
  */
 import { countOf, parseObject } from '../../../base/foreign-json.ts';
 import { goJson } from '../../../base/go-json.ts';
-import type { CommitGroup } from '../../../store/committer.ts';
+import type { CommitBatch } from '../../../store/committer.ts';
 import { streamConfigOf } from '../../config/decode-config.ts';
 import type { StreamConfig } from '../../config/stream-config.ts';
 import type { Stream } from '../../local/stream.ts';
@@ -42,7 +42,7 @@ export class ConfigStore {
   async change(config: StreamConfig, index: number): Promise<void> {
     const { stream, group } = this;
     const { path } = stream.account.storeParts(stream.name);
-    const mark = (to: CommitGroup): void =>
+    const mark = (to: CommitBatch): void =>
       to.replace(`${path}/${fileName}`, Buffer.from(JSON.stringify({ group, index })));
     const finish = await changeConfig(stream, config, mark);
     this.index = index;

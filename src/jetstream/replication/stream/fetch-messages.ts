@@ -51,7 +51,7 @@ export class MessageFetch {
     this.wakeup = new Wakeup(host.stream.host.timers);
   }
 
-  get lacks(): number {
+  get lag(): number {
     return Math.max(0, this.through - this.host.store.local.tailSequence);
   }
 
@@ -70,13 +70,13 @@ export class MessageFetch {
       notePosition(store.local.tailSequence);
       return this.ask();
     };
-    while (this.lacks > 0) {
+    while (this.lag > 0) {
       await new Promise<void>((resolve, reject) => {
         this.onCancel = resolve;
-        if (committer.isCrowded) resolve();
+        if (committer.hasBackPressure) resolve();
         else turns.run(ask).then(resolve, reject);
       });
-      if (this.lacks > 0 && !this.rounds.isCancelled) await this.wakeup.within(retryMs);
+      if (this.lag > 0 && !this.rounds.isCancelled) await this.wakeup.within(retryMs);
       if (this.rounds.isCancelled) throw new Error('the stream was closed');
     }
     await store.local.settled();
@@ -86,7 +86,7 @@ export class MessageFetch {
     const { stream, group } = this.host;
     const { leader } = group.core;
     return (
-      `JetStream stream ${stream.label} lacks ${this.lacks} sequences on this server, and has got none for ${stalledMs / 1000} s: ` +
+      `JetStream stream ${stream.label} lacks ${this.lag} sequences on this server, and has got none for ${stalledMs / 1000} s: ` +
       (leader === '' ? 'its group has no leader' : `look at the log of its leader ${leader}`)
     );
   }
@@ -109,7 +109,7 @@ export class MessageFetch {
       this.stage(this.decode(this.last)!);
       return false;
     }
-    if (range.last <= tailSequence || this.lacks === 0 || this.last !== undefined) return true;
+    if (range.last <= tailSequence || this.lag === 0 || this.last !== undefined) return true;
     if (range.first > tailSequence + 1) return false;
     if (range.last >= this.through) this.last = bytes;
     else this.stage(range);

@@ -88,9 +88,9 @@ export class GuardedReads {
     from: number,
     filters: readonly string[],
     lastPerSubject: boolean,
-    tell: (count: MatchCount) => void,
+    notify: (count: MatchCount) => void,
   ): Promise<void> {
-    return this.local.numPending(from, filters, lastPerSubject, tell);
+    return this.local.numPending(from, filters, lastPerSubject, notify);
   }
 
   deletedRanges(visit: (first: number, last: number) => boolean, from?: number): void {

@@ -28,9 +28,9 @@ export async function fetchLost(
   index: number,
 ): Promise<LostMessages | undefined> {
   const last = store.tailSequence;
-  const told = await askState(rounds, last, index);
-  const ranges = told && lostRanges(store, told.state);
-  if (told === undefined || ranges === undefined || ranges.length > lostMax.ranges)
+  const reported = await askState(rounds, last, index);
+  const ranges = reported && lostRanges(store, reported.state);
+  if (reported === undefined || ranges === undefined || ranges.length > lostMax.ranges)
     return undefined;
   const messages: RestoredMsg[] = [];
   let bytes = 0;
@@ -48,7 +48,7 @@ export async function fetchLost(
   }
   return ranges.length > 0 && messages.length === 0
     ? undefined
-    : { messages, correction: told.bytes };
+    : { messages, correction: reported.bytes };
 }
 
 /** A request for no messages is answered with the state alone. */
@@ -58,8 +58,8 @@ async function askState(
   index: number,
 ): Promise<{ state: StreamState; bytes: Buffer } | undefined> {
   let bytes: Buffer | undefined;
-  await rounds.ask({ first: last + 1, last, index }, (answer) => {
-    if (isCorrection(answer)) bytes = answer;
+  await rounds.ask({ first: last + 1, last, index }, (response) => {
+    if (isCorrection(response)) bytes = response;
     return false;
   });
   try {

@@ -88,8 +88,8 @@ export class MessageRun {
     const { msg, piece } = this;
     const last = this.request.last_seq;
     const { bytes, unconfirmedBytes } = this.window;
-    const room = Math.min(pieceBytesMax, bytes / piecesPerWindowMin, bytes - unconfirmedBytes);
-    while (this.next <= last && piece.bytes < room) {
+    const capacity = Math.min(pieceBytesMax, bytes / piecesPerWindowMin, bytes - unconfirmedBytes);
+    while (this.next <= last && piece.bytes < capacity) {
       const read = this.parts.store.readNext(this.next, everything, msg);
       if (read === 'damaged') this.end();
       if (read === 'damaged' || read === 'cold') return read === 'cold';

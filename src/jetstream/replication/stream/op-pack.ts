@@ -22,17 +22,17 @@ export class PackWriter {
   }
 
   add(op: Buffer): void {
-    const at = this.room(op.length);
+    const at = this.reserve(op.length);
     this.buffer.set(op, at);
   }
 
   addMessage(msg: StoredMsg): void {
-    const at = this.room(storedOpBytes(msg));
+    const at = this.reserve(storedOpBytes(msg));
     writeStoredOp(this.buffer, at, msg);
   }
 
   /** Returns where an op of this length goes. */
-  private room(length: number): number {
+  private reserve(length: number): number {
     const start = this.end;
     this.end += lengthBytes + length;
     if (this.end > this.buffer.length) {

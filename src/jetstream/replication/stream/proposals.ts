@@ -26,7 +26,7 @@ import {
  * nats-server leaves `Nats-Expected-Last-Msg-Id` to every member, whose answers differ when one has started again and
  * the last message is gone. This reply subject says that the leader has decided.
  */
-export const judgedReply = '$JSC.JUDGED';
+export const validatedReply = '$JSC.JUDGED';
 
 interface OfSubject {
   readonly subject: string;
@@ -90,7 +90,7 @@ export class Proposals {
     const head = {
       number: this.lastSequence + this.failed,
       subject: msg.sentAs || msg.subject,
-      reply: msg.expectsMsgId === true ? judgedReply : '',
+      reply: msg.expectsMsgId === true ? validatedReply : '',
     };
     const size = messageOpBytes(head, msg);
     const compresses = compressor.wants(size);

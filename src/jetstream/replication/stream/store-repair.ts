@@ -117,7 +117,7 @@ export class StoreRepair {
     const dueMs = this.isOutvoted ? this.refilled.atMs + this.refilled.restMs : 0;
     const isDue = (): boolean =>
       group.core.role === 'follower' && group.isCurrent && clock.monotonicMs() >= dueMs;
-    const isOver = (): boolean => this.isClosed || group.isClosed || group.problem !== undefined;
+    const isOver = (): boolean => this.isClosed || group.isClosed || group.error !== undefined;
     while (!isOver() && !isDue()) {
       const restMs = dueMs - clock.monotonicMs();
       await group.changes.until(() => isOver() || isDue(), restMs > 0 ? restMs : leaderWaitMs);
@@ -173,21 +173,21 @@ export class StoreRepair {
   private async refill(through: number): Promise<string> {
     const { host, files } = this;
     const { stream, store, group } = host;
-    const aside = `${files.directory}/${storeNames.damagedMessages}`;
+    const quarantined = `${files.directory}/${storeNames.damagedMessages}`;
     const { storeDir, host: server } = stream.account.js;
     const quarantine = { ...files, storeDir, logger: server.logger };
     let kept: string | undefined;
     await this.exchange(async () => {
       if (store.storage !== 'file') await store.local.destroy();
       else if (this.isOutvoted) kept = await keepOutvoted(quarantine, files);
-      else await this.putAside(aside);
+      else await this.quarantine(quarantined);
       if (store.storage === 'file') await this.removeMarks();
     });
     await host.fetch(through, group.applied);
     await host.applier.correct(group.applied);
     await host.committer.whenDurable();
-    if (store.storage === 'file' && (await files.disk.stat(aside)) !== undefined)
-      await removeTree(files.disk, aside);
+    if (store.storage === 'file' && (await files.disk.stat(quarantined)) !== undefined)
+      await removeTree(files.disk, quarantined);
     if (this.isOutvoted) this.noteRefilled(server.clock.monotonicMs());
     return `all its messages were fetched${kept === undefined ? '' : `; what it had is kept in ${kept}`}`;
   }
@@ -201,11 +201,11 @@ export class StoreRepair {
     };
   }
 
-  private putAside(aside: string): Promise<void> {
+  private quarantine(quarantined: string): Promise<void> {
     const { disk, directory, path, committer } = this.files;
     return committer.remove([`${path}/${storeNames.messages}`], async () => {
-      if ((await disk.stat(aside)) !== undefined) await removeTree(disk, aside);
-      await disk.rename(`${directory}/${storeNames.messages}`, aside);
+      if ((await disk.stat(quarantined)) !== undefined) await removeTree(disk, quarantined);
+      await disk.rename(`${directory}/${storeNames.messages}`, quarantined);
       await disk.syncDirectory(directory);
     });
   }

@@ -26,7 +26,7 @@ import { endedSchedule, StagedMsg } from '../../stream/stager.ts';
 import type { StreamChecks } from '../check/stream-checks.ts';
 import { Correction } from './correction.ts';
 import type { OrderedConfig } from './ordered-config.ts';
-import { judgedReply } from './proposals.ts';
+import { validatedReply } from './proposals.ts';
 import type { ReplicatedStore } from './replicated-store.ts';
 import {
   decodeGap,
@@ -151,7 +151,7 @@ export class StreamApplier {
     if (type === entryTypes.expire) return this.host.store.expiry.apply(this.local, data);
     if (type === entryTypes.check) return this.host.checks.member.apply(data, this.index);
     const isState = type === entryTypes.snapshot || type === entryTypes.oldSnapshot;
-    return isState ? this.useState(data, this.index) : undefined;
+    return isState ? this.restoreSnapshot(data, this.index) : undefined;
   }
 
   /** Resolves when limits have taken what the messages so far make them take. */
@@ -211,7 +211,7 @@ export class StreamApplier {
     const { local, host } = this;
     const isNew = sequence > local.tailSequence;
     scan.scan(op.header!, 0, op.header!.length);
-    if (scan.length(headers.expectedLastMsgId) > 0 && op.reply !== judgedReply) {
+    if (scan.length(headers.expectedLastMsgId) > 0 && op.reply !== validatedReply) {
       const found = isNew ? 'none' : local.read(sequence, looked);
       if (found === 'cold') return this.applyMessageAfter(local.warm(sequence), bytes, start, end);
       if (!this.meetsExpectation(found === 'ok')) {
@@ -233,7 +233,7 @@ export class StreamApplier {
     if (ended !== '') purges.push(this.purge({ filter: ended, below: sequence, keep: 0 }));
     if (purges.length === 0) return undefined;
     const done = Promise.all(purges).then(() => {});
-    host.stream.ingest.answers.holdFor(sequence, done);
+    host.stream.ingest.responses.holdFor(sequence, done);
     return done;
   }
 
@@ -247,14 +247,14 @@ export class StreamApplier {
   private stage(msg: MessageOp, subject: string, sequence: number): void {
     const { local } = this;
     if (sequence > local.tailSequence + 1) local.stageSkip(sequence - 1, 0, 0);
-    staged.usePlain(subject, msg.header, msg.payload);
+    staged.setPlain(subject, msg.header, msg.payload);
     staged.timeHi = msg.timeHi;
     staged.timeLo = msg.timeLo;
     staged.sequence = sequence;
     staged.apart = false;
     if (msg.header !== undefined) {
       const ttl = scan.has(headers.ttl) ? (parseMessageTtl(scan.text(headers.ttl)) ?? 0) : 0;
-      staged.useTimes(
+      staged.setTimes(
         ttl > 0 ? Math.max(ttl, this.rules.minTtl) : ttl,
         scan,
         this.host.stream.ingest,
@@ -354,7 +354,7 @@ export class StreamApplier {
     return encodeStreamState(this.local, { failed: this.failed, sources });
   }
 
-  async useState(bytes: Buffer, index: number, annex: Buffer = emptyPayload): Promise<void> {
+  async restoreSnapshot(bytes: Buffer, index: number, annex: Buffer = emptyPayload): Promise<void> {
     const state = decodeStreamState(bytes);
     const { last, failed, sources } = state;
     const { host, local } = this;

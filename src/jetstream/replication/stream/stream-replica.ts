@@ -36,7 +36,7 @@ export interface StreamReplicaParts extends ReplicaParts {
   readonly syncSubject: string;
   readonly source: ConfigSource;
   readonly checks: CheckExchange;
-  /** See `ClusterAnswers.whenWithdrawn`. */
+  /** See `ClusterResponses.whenWithdrawn`. */
   readonly whenWithdrawn: () => Promise<void>;
 }
 
@@ -46,8 +46,8 @@ const joinReadsMs = 2000;
 const readWaitMs = 100;
 const diskRetryMs = 250;
 /** Where no member has room, leadership goes round no faster. */
-const handOverEveryMs = 30_000;
-const noRoomHere = apiError('JSInsufficientResources').errCode;
+const transferEveryMs = 30_000;
+const noCapacityHere = apiError('JSInsufficientResources').errCode;
 
 export class StreamReplica implements Replica, StateMachine {
   readonly stream: Stream;
@@ -67,7 +67,7 @@ export class StreamReplica implements Replica, StateMachine {
   private fetching: MessageFetch | undefined;
   private joinTimer: Timer | undefined;
   private readonly reads: { readonly index: number; readonly wakeup: Wakeup }[] = [];
-  private handedOverMs = Number.NEGATIVE_INFINITY;
+  private transferredMs = Number.NEGATIVE_INFINITY;
   private isEnding = false;
 
   private constructor(stream: Stream, committer: DeferredCommitter, parts: StreamReplicaParts) {
@@ -135,7 +135,7 @@ export class StreamReplica implements Replica, StateMachine {
         label: `stream ${stream.label}`,
         clock,
         store: () => store.local,
-        isComparable: () => this.lacks === 0 && !applier.isStoreAhead && !applier.correction.isDue,
+        isComparable: () => this.lag === 0 && !applier.isStoreAhead && !applier.correction.isDue,
         onOutvoted: () => this.repair.onOutvoted(),
       },
     );
@@ -145,15 +145,15 @@ export class StreamReplica implements Replica, StateMachine {
     return this.repair.isOutvoted || this.checks.member.dispute !== undefined;
   }
 
-  get problem(): string | undefined {
-    if (this.group.problem !== undefined) return `stream write error: ${this.group.problem}`;
+  get error(): string | undefined {
+    if (this.group.error !== undefined) return `stream write error: ${this.group.error}`;
     if (this.differs) return 'stream differs from its other replicas';
-    return this.lacks > 0 ? 'stream catching up' : undefined;
+    return this.lag > 0 ? 'stream catching up' : undefined;
   }
 
   /** Sequences that are still to be fetched; not 0 while the store is damaged. */
-  get lacks(): number {
-    return this.fetching?.lacks || (this.repair.isDamaged ? 1 : 0);
+  get lag(): number {
+    return this.fetching?.lag || (this.repair.isDamaged ? 1 : 0);
   }
 
   /** The same of a follower, as its leader knows it. */
@@ -164,7 +164,7 @@ export class StreamReplica implements Replica, StateMachine {
   // ---- the state machine ----
 
   apply(entry: AppendEntry): Promise<void> | undefined {
-    if (this.committer.isCrowded) return this.awaitDisk().then(() => this.apply(entry));
+    if (this.committer.hasBackPressure) return this.awaitDisk().then(() => this.apply(entry));
     const index = entry.previousIndex + 1;
     const waiting = this.applier.apply(entry);
     return waiting === undefined
@@ -174,7 +174,7 @@ export class StreamReplica implements Replica, StateMachine {
 
   private async awaitDisk(): Promise<void> {
     const { timers } = this.stream.host;
-    while (this.committer.isCrowded) {
+    while (this.committer.hasBackPressure) {
       if (this.isEnding) throw new Error('the stream was closed');
       await this.committer.whenDurable().catch(() => new Wakeup(timers).within(diskRetryMs));
     }
@@ -193,8 +193,8 @@ export class StreamReplica implements Replica, StateMachine {
     return this.config.encodeAnnex();
   }
 
-  useState(state: Buffer, index: number, annex: Buffer): Promise<void> {
-    return this.applier.useState(state, index, annex);
+  restoreSnapshot(state: Buffer, index: number, annex: Buffer): Promise<void> {
+    return this.applier.restoreSnapshot(state, index, annex);
   }
 
   onCurrent(): void {
@@ -241,7 +241,7 @@ export class StreamReplica implements Replica, StateMachine {
   /** Every publisher gets an answer: an acknowledgement, or at once "no responders". */
   private async drain(): Promise<void> {
     const { stream } = this;
-    if (stream.leads && this.problem === undefined) {
+    if (stream.leads && this.error === undefined) {
       stream.ingest.withdraw();
       await this.parts.whenWithdrawn();
     }
@@ -267,8 +267,8 @@ export class StreamReplica implements Replica, StateMachine {
   onRefused({ errCode }: ApiError): void {
     const { clock, scheduler } = this.stream.host;
     const nowMs = clock.monotonicMs();
-    if (errCode !== noRoomHere || nowMs - this.handedOverMs < handOverEveryMs) return;
-    this.handedOverMs = nowMs;
+    if (errCode !== noCapacityHere || nowMs - this.transferredMs < transferEveryMs) return;
+    this.transferredMs = nowMs;
     // The publisher is told first.
     scheduler.yieldThen(() => scheduler.endOfTurn(() => void this.group.stepDown()));
   }
@@ -318,7 +318,7 @@ export class StreamReplica implements Replica, StateMachine {
   }
 
   onRepair(): void {
-    const isLacking = this.lacks > 0;
+    const isLacking = this.lag > 0;
     void this.group.abstain('lacks messages', isLacking);
     this.stream.consumers.onStoreChanged();
     if (isLacking) this.stream.directGet.stop();
@@ -335,8 +335,8 @@ export class StreamReplica implements Replica, StateMachine {
     if (this.isEnding) return;
     this.joinTimer?.clear();
     this.joinTimer = stream.host.timers.after(joinReadsMs, () => {
-      const isNear = group.applied >= group.core.commit * 0.9;
-      if (group.isCurrent && isNear && this.lacks === 0) stream.directGet.start();
+      const isNear = group.applied >= group.core.commitIndex * 0.9;
+      if (group.isCurrent && isNear && this.lag === 0) stream.directGet.start();
       else this.joinReadsSoon();
     });
   }
@@ -387,7 +387,7 @@ export class StreamReplica implements Replica, StateMachine {
     this.joinTimer?.clear();
     this.standIn?.close();
     repair.stop();
-    if (this.lacks > 0 || committer.isCrowded) void group.queue.stop();
+    if (this.lag > 0 || committer.hasBackPressure) void group.queue.stop();
     this.fetching?.cancel();
     await (deleted ? group.end() : group.close());
     repair.close();

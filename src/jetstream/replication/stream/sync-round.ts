@@ -20,7 +20,7 @@ export interface SyncHost {
   };
 }
 
-export interface SyncWish {
+export interface SyncRange {
   readonly first: number;
   readonly last: number;
   /** The sender must have applied it. */
@@ -43,7 +43,7 @@ export class SyncRounds {
   }
 
   /** One at a time. `take` gets each op, the correction and the empty end, and returns false to end the round. */
-  async ask(wish: SyncWish, take: (bytes: Buffer) => boolean): Promise<void> {
+  async ask(request: SyncRange, take: (bytes: Buffer) => boolean): Promise<void> {
     const { system, syncSubject } = this.host.parts;
     if (this.isCancelled) return;
     const reply = `$JSC.R.${this.host.stream.account.ids.next()}`;
@@ -58,17 +58,17 @@ export class SyncRounds {
         this.wakeup.wake();
       }
     });
-    const body = Buffer.from(JSON.stringify(this.requestOf(wish)));
+    const body = Buffer.from(JSON.stringify(this.requestOf(request)));
     const subjects = [syncSubject, leaderlessSubject(syncSubject)];
-    const isHeard = subjects.filter((to) => system.publish(to, body, { reply }) > 0).length > 0;
-    while (isHeard && heard < count && !sub.closed && !this.isCancelled) {
+    const hasInterest = subjects.filter((to) => system.publish(to, body, { reply }) > 0).length > 0;
+    while (hasInterest && heard < count && !sub.closed && !this.isCancelled) {
       heard = count;
       await this.wakeup.within(syncSilenceMs);
     }
     system.unsubscribe(sub);
   }
 
-  private requestOf({ first, last, index }: SyncWish): SyncRequest {
+  private requestOf({ first, last, index }: SyncRange): SyncRequest {
     const { group, parts } = this.host;
     return {
       peer: parts.groups.self,
@@ -86,7 +86,7 @@ export class SyncRounds {
     if (subject === '') return;
     const { committer, parts } = this.host;
     const send = (): void => void parts.system.publish(subject, emptyPayload);
-    if (committer.isCrowded) committer.whenDurable().then(send, () => {});
+    if (committer.hasBackPressure) committer.whenDurable().then(send, () => {});
     else send();
   }
 }

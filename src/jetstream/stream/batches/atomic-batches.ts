@@ -56,8 +56,8 @@ export class AtomicBatches {
   /** Takes a message of a batch, transform not yet applied. Throws ColdRead. */
   process(c: Candidate): void {
     const id = c.scan.text(headers.batchId);
-    const problem = this.checkFirst(c, id) ?? this.take(c, id);
-    if (problem !== undefined) this.ingest.answers.error(c.reply, problem);
+    const error = this.checkFirst(c, id) ?? this.take(c, id);
+    if (error !== undefined) this.ingest.responses.error(c.reply, error);
   }
 
   private checkFirst(c: Candidate, id: string): ApiError | undefined {
@@ -65,7 +65,7 @@ export class AtomicBatches {
     const { rules } = ingest;
     if (rules.sealed) return publishErrors.sealed;
     const size = c.headerSize + c.payload.length;
-    const limits = ingest.accountProblem(c);
+    const limits = ingest.accountError(c);
     if (limits !== undefined) return limits;
     if (rules.maxMsgSize >= 0 && size > rules.maxMsgSize) return publishErrors.tooLarge;
     if (!rules.allowAtomic) return publishErrors.atomicDisabled;
@@ -80,8 +80,8 @@ export class AtomicBatches {
     if (known?.committing === true) return this.commit(known, c);
     const sequence = c.scan.number(headers.batchSequence)!;
     const commit = c.scan.has(headers.batchCommit) ? c.scan.text(headers.batchCommit) : undefined;
-    const problem = known === undefined ? this.checkBegin(sequence, commit) : undefined;
-    if (problem !== undefined) return problem;
+    const error = known === undefined ? this.checkBegin(sequence, commit) : undefined;
+    if (error !== undefined) return error;
     const batch = known ?? this.begin(id);
     if (commit !== undefined && commit !== '1' && commit !== 'eob') {
       return this.end(batch, publishErrors.atomicBadCommit);
@@ -139,7 +139,7 @@ export class AtomicBatches {
       return this.end(batch, publishErrors.atomicIncomplete, 'incomplete');
     }
     if (commit === undefined) {
-      this.ingest.answers.empty(c.reply);
+      this.ingest.responses.empty(c.reply);
       return undefined;
     }
     if (commit === 'eob') markCommit(batch);
@@ -164,7 +164,7 @@ export class AtomicBatches {
   private commit(batch: Batch, c: Candidate): ApiError | undefined {
     if (this.ingest.mayMakeRoom) throw new ColdRead(0);
     const { reply } = c;
-    const candidates = this.judge(batch);
+    const candidates = this.validate(batch);
     if (!Array.isArray(candidates)) return this.end(batch, candidates);
     const last = candidates.at(-1)!;
     last.reply = reply;
@@ -180,10 +180,10 @@ export class AtomicBatches {
     return undefined;
   }
 
-  private judge(batch: Batch): Candidate[] | ApiError {
+  private validate(batch: Batch): Candidate[] | ApiError {
     const { ingest } = this;
     const { rules } = ingest;
-    const tail = new BatchTail(ingest, ingest.batchRoom());
+    const tail = new BatchTail(ingest, ingest.batchCapacity());
     const candidates: Candidate[] = [];
     for (const { subject, header, payload } of batch.msgs) {
       const c = new Candidate(this.scan).use(subject, '', header, payload);
@@ -193,17 +193,17 @@ export class AtomicBatches {
       if (c.scan.length(headers.expectedLastMsgId) > 0) {
         return atomicUnsupported(headerNames[headers.expectedLastMsgId]!);
       }
-      const problem = checkInBatch(c, rules, tail) ?? ingest.checkLast(c);
-      if (problem !== undefined) return problem;
+      const error = checkInBatch(c, rules, tail) ?? ingest.checkLast(c);
+      if (error !== undefined) return error;
       candidates.push(c);
     }
     return candidates;
   }
 
-  private end(batch: Batch, problem: ApiError, reason?: AbandonReason): ApiError {
+  private end(batch: Batch, error: ApiError, reason?: AbandonReason): ApiError {
     this.drop(batch);
     if (reason !== undefined) this.sayAbandoned(batch.id, reason);
-    return problem;
+    return error;
   }
 
   private drop(batch: Batch): void {

@@ -24,7 +24,7 @@ import {
 } from '../publish-errors.ts';
 
 /** What discard new needs to know of the store. */
-export interface BatchRoom {
+export interface BatchCapacity {
   readonly maxMsgs: number;
   readonly maxBytes: number;
   readonly maxMsgsPerSubject: number;
@@ -42,7 +42,7 @@ interface InBatch extends LastMessage {
 /** The end of the stream as the next message of the batch finds it. */
 export class BatchTail implements Tail {
   private readonly tail: Tail;
-  private readonly room: BatchRoom | undefined;
+  private readonly capacity: BatchCapacity | undefined;
   readonly msgIds = new Set<string>();
   /** Messages of this batch by subject: the last one, and how many. */
   private readonly bySubject = new Map<string, InBatch>();
@@ -51,9 +51,9 @@ export class BatchTail implements Tail {
   private bytes = 0;
 
   /** `room`: of a stream that discards new messages. */
-  constructor(tail: Tail, room?: BatchRoom) {
+  constructor(tail: Tail, capacity?: BatchCapacity) {
     this.tail = tail;
-    this.room = room;
+    this.capacity = capacity;
   }
 
   get lastMsgId(): string {
@@ -105,20 +105,28 @@ export class BatchTail implements Tail {
     this.bySubject.set(c.subject, { header, payload, count });
     this.count++;
     this.bytes += storedSize(rules.file, c.subject.length, c.headerSize, payload.length);
-    return this.room === undefined ? undefined : this.checkRoom(c, count, this.room);
+    return this.capacity === undefined ? undefined : this.checkCapacity(c, count, this.capacity);
   }
 
-  private checkRoom(c: Candidate, count: number, room: BatchRoom): ApiError | undefined {
-    if (room.maxMsgs > 0 && room.msgs + this.count > room.maxMsgs) {
+  private checkCapacity(
+    c: Candidate,
+    count: number,
+    capacity: BatchCapacity,
+  ): ApiError | undefined {
+    if (capacity.maxMsgs > 0 && capacity.msgs + this.count > capacity.maxMsgs) {
       return storeFailed(refusalTexts.maxMsgs);
     }
-    if (room.maxBytes > 0 && room.bytes + this.bytes > room.maxBytes) {
+    if (capacity.maxBytes > 0 && capacity.bytes + this.bytes > capacity.maxBytes) {
       return storeFailed(refusalTexts.maxBytes);
     }
-    if (!room.perSubject || room.maxMsgsPerSubject <= 0 || c.scan.length(headers.rollup) > 0) {
+    if (
+      !capacity.perSubject ||
+      capacity.maxMsgsPerSubject <= 0 ||
+      c.scan.length(headers.rollup) > 0
+    ) {
       return undefined;
     }
-    const full = room.countOf(c.subject) + count > room.maxMsgsPerSubject;
+    const full = capacity.countOf(c.subject) + count > capacity.maxMsgsPerSubject;
     return full ? storeFailed(refusalTexts.maxMsgsPerSubject) : undefined;
   }
 }

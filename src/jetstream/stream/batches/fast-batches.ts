@@ -32,7 +32,7 @@ interface Batch {
   last: number;
   streamSequence: number;
   /** The highest that a flow message told of. */
-  told: number;
+  reported: number;
   /** A flow message is due every so many. */
   flow: number;
   /** Where the last message came from. */
@@ -60,14 +60,14 @@ export class FastBatches {
 
   /** Takes a message of a batch, transform applied. Throws ColdRead before it changes anything. */
   process(c: Candidate, reply: FastReply | null): void {
-    const problem = this.checkFirst(c, reply) ?? this.take(c, reply!);
-    if (problem !== undefined) this.ingest.answers.error(c.reply, problem);
+    const error = this.checkFirst(c, reply) ?? this.take(c, reply!);
+    if (error !== undefined) this.ingest.responses.error(c.reply, error);
   }
 
   private checkFirst(c: Candidate, reply: FastReply | null): ApiError | undefined {
     const { rules } = this.ingest;
     if (rules.sealed) return publishErrors.sealed;
-    const limits = this.ingest.accountProblem(c);
+    const limits = this.ingest.accountError(c);
     if (limits !== undefined) return limits;
     const size = c.headerSize + c.payload.length;
     if (rules.maxMsgSize >= 0 && size > rules.maxMsgSize) return publishErrors.tooLarge;
@@ -78,17 +78,17 @@ export class FastBatches {
 
   private take(c: Candidate, reply: FastReply): ApiError | undefined {
     const known = this.batches.get(reply.id);
-    const problem = known === undefined ? this.checkBegin(reply) : undefined;
-    if (problem !== undefined) return problem;
+    const error = known === undefined ? this.checkBegin(reply) : undefined;
+    if (error !== undefined) return error;
     if (requiresHigherApiLevel(c.header)) {
       if (known !== undefined) this.drop(known);
       return publishErrors.requiredLevel;
     }
     if (c.header !== undefined) {
-      c.useHeader(withoutRequiredLevel(c.header));
+      c.setHeader(withoutRequiredLevel(c.header));
     }
     // A message that is to be stored is judged first: what the judgement needs may be on disk.
-    const verdict = reply.ping || reply.commitEob ? undefined : this.judge(c);
+    const verdict = reply.ping || reply.commitEob ? undefined : this.validate(c);
     const batch = known ?? this.begin(reply);
     batch.reply = c.reply;
     batch.idle.restart(batchLimits(this.ingest.stream.account.js).timeoutMs);
@@ -98,17 +98,17 @@ export class FastBatches {
   }
 
   /** What is against the message as one of a batch. */
-  private judge(c: Candidate): ApiError | undefined {
+  private validate(c: Candidate): ApiError | undefined {
     const { ingest } = this;
     const { rules } = ingest;
     if (c.header === undefined && !rules.allowCounter && !rules.discardNew) {
       return checkRecord(c, rules);
     }
-    return checkInBatch(c, rules, new BatchTail(ingest, ingest.batchRoom()));
+    return checkInBatch(c, rules, new BatchTail(ingest, ingest.batchCapacity()));
   }
 
   /** What is against it as any message: told as to any publisher, and the batch goes on. */
-  private judgeLast(c: Candidate): ApiError | undefined {
+  private validateLast(c: Candidate): ApiError | undefined {
     const { ingest } = this;
     const expected = c.scan.text(headers.expectedLastMsgId);
     if (expected !== '' && expected !== ingest.lastMsgId) return wrongLastMsgId(ingest.lastMsgId);
@@ -132,7 +132,7 @@ export class FastBatches {
       gapOk,
       flowMax: flow,
       idle: new IdleTimer(this.ingest.stream.account.js, () => this.drop(batch)),
-      ...{ last: 0, streamSequence: 0, told: 0, reply: '' },
+      ...{ last: 0, streamSequence: 0, reported: 0, reply: '' },
       // Alone it may have what it asks for; others are to be found out slowly.
       flow: this.batches.size > 0 ? 1 : Math.min(flowShared, flow),
       durable: nowhere,
@@ -202,15 +202,15 @@ export class FastBatches {
   }
 
   private store(batch: Batch, reply: FastReply, c: Candidate): void {
-    const problem = this.judgeLast(c);
-    if (problem !== undefined) {
-      this.ingest.answers.error(c.reply, problem);
+    const error = this.validateLast(c);
+    if (error !== undefined) {
+      this.ingest.responses.error(c.reply, error);
       if (reply.commit) this.drop(batch);
       return;
     }
     c.reply = '';
     batch.streamSequence = this.ingest.admitChecked(c);
-    if (batch.next.streamSequence <= this.ingest.answers.durableSequence) {
+    if (batch.next.streamSequence <= this.ingest.responses.durableSequence) {
       const { last, streamSequence } = batch;
       batch.durable = batch.next;
       batch.next = { last, streamSequence };
@@ -220,21 +220,21 @@ export class FastBatches {
   }
 
   /** Answers a message that is not stored; a duplicate counts as if it were. */
-  private refuse(batch: Batch, reply: FastReply, c: Candidate, problem: ApiError): void {
-    const duplicate = problem === publishErrors.atomicDuplicate;
+  private refuse(batch: Batch, reply: FastReply, c: Candidate, failure: ApiError): void {
+    const duplicate = failure === publishErrors.atomicDuplicate;
     if (duplicate && !reply.commit) {
       this.checkFlow(batch);
       return;
     }
     if (!batch.gapOk && batch.last === 1) {
       if (duplicate && c.duplicateOf > 0) this.sayDuplicate(batch, reply, c);
-      else this.ingest.answers.error(c.reply, problem);
+      else this.ingest.responses.error(c.reply, failure);
       this.drop(batch);
       return;
     }
     if (!duplicate) {
-      const error = problem.body();
-      this.say(batch, this.ingest.answers.waitFor(), { type: 'err', seq: reply.sequence, error });
+      const error = failure.body();
+      this.say(batch, this.ingest.responses.waitFor(), { type: 'err', seq: reply.sequence, error });
       if (batch.gapOk && !reply.commit) return;
       batch.last--;
     }
@@ -243,14 +243,14 @@ export class FastBatches {
 
   private sayDuplicate(batch: Batch, reply: FastReply, c: Candidate): void {
     const tail = `,"duplicate": true,"batch":${quoted(batch.id)},"count":${reply.sequence}}`;
-    this.ingest.answers.ackWith(c.reply, c.duplicateOf, tail);
+    this.ingest.responses.ackWith(c.reply, c.duplicateOf, tail);
   }
 
   /** The batch ends with what arrived so far. */
   private finish(batch: Batch): void {
     this.drop(batch);
     const tail = `,"batch":${quoted(batch.id)},"count":${batch.last}}`;
-    this.ingest.answers.ackWith(batch.reply, batch.streamSequence, tail);
+    this.ingest.responses.ackWith(batch.reply, batch.streamSequence, tail);
   }
 
   /** The disk did not take what was staged: batches that had a part in it end with what is durable for certain. */
@@ -271,8 +271,8 @@ export class FastBatches {
 
   /** Tells the publisher how far it got, when it is time for that, and how often it will be told. */
   private checkFlow(batch: Batch): boolean {
-    if (batch.last < batch.told + batch.flow) return false;
-    batch.told += Math.floor((batch.last - batch.told) / batch.flow) * batch.flow;
+    if (batch.last < batch.reported + batch.flow) return false;
+    batch.reported += Math.floor((batch.last - batch.reported) / batch.flow) * batch.flow;
     const share = Math.max(1, Math.floor(flowShared / this.batches.size));
     const max = Math.min(share, batch.flowMax);
     if (batch.flow < max) batch.flow = Math.min(batch.flow * 2, max);
@@ -282,8 +282,8 @@ export class FastBatches {
   }
 
   private sayFlow(batch: Batch): void {
-    const document = { type: 'ack', seq: batch.told, msgs: batch.flow };
-    this.say(batch, this.ingest.answers.waitFor(), document);
+    const document = { type: 'ack', seq: batch.reported, msgs: batch.flow };
+    this.say(batch, this.ingest.responses.waitFor(), document);
   }
 
   private sayGap(batch: Batch, expected: number, found: number): void {
@@ -291,7 +291,7 @@ export class FastBatches {
   }
 
   private say(batch: Batch, waitFor: number, document: object): void {
-    this.ingest.answers.later(batch.reply, waitFor, goJson(document));
+    this.ingest.responses.later(batch.reply, waitFor, goJson(document));
   }
 }
 

@@ -41,14 +41,14 @@ export class IdleTimer {
   restart(idleMs: number): void {
     const { clock, timers } = this.js.host;
     this.dueMs = clock.monotonicMs() + idleMs;
-    this.timer ??= timers.after(idleMs, () => this.look());
+    this.timer ??= timers.after(idleMs, () => this.poll());
   }
 
-  private look(): void {
+  private poll(): void {
     const { clock, timers } = this.js.host;
     this.timer = undefined;
     const left = this.dueMs - clock.monotonicMs();
-    if (left > 0) this.timer = timers.after(Math.ceil(left), () => this.look());
+    if (left > 0) this.timer = timers.after(Math.ceil(left), () => this.poll());
     else this.onIdle();
   }
 

@@ -56,10 +56,10 @@ export class DirectBatch {
     for (let i = 0; i < most; i++) {
       const plain = i === 0 && !isBatch && request.nextBySubject === '';
       const found = await this.next(from, plain, filters);
-      if (this.direct.stream.closed) return this.direct.answer(this.reply, directStatus.gone);
+      if (this.direct.stream.closed) return this.direct.respond(this.reply, directStatus.gone);
       if (found !== 'ok') {
         if (most > 1 && i > 0) break;
-        return this.direct.answer(this.reply, directStatus.notFound);
+        return this.direct.respond(this.reply, directStatus.notFound);
       }
       // nats-server counts where it tells the count.
       if (pending > 0 && !request.noHeaders) pending--;
@@ -94,7 +94,7 @@ export class DirectBatch {
     let upTo = request.upToSequence;
     if (request.upToTimeNs !== undefined) {
       upTo = await this.sequenceAt(request.upToTimeNs);
-      if (upTo <= store.state().firstSequence) return direct.answer(reply, directStatus.noResults);
+      if (upTo <= store.state().firstSequence) return direct.respond(reply, directStatus.noResults);
       upTo--;
     }
     if (upTo === 0) upTo = store.state().lastSequence;
@@ -103,16 +103,16 @@ export class DirectBatch {
       sequences = await store.multiLast(request.multiLast, upTo, multiLastMax);
     } catch (error) {
       if (!(error instanceof TooManySubjectsError)) throw error;
-      return direct.answer(reply, directStatus.tooMany);
+      return direct.respond(reply, directStatus.tooMany);
     }
-    if (sequences.length === 0) return direct.answer(reply, directStatus.noResults);
+    if (sequences.length === 0) return direct.respond(reply, directStatus.noResults);
     let pending = sequences.length;
     let sent = 0;
     for (const sequence of sequences) {
       pending--;
       if (sequence < request.seq) continue;
       if ((await this.next(sequence, true, everything)) !== 'ok') {
-        return direct.answer(reply, directStatus.notFound);
+        return direct.respond(reply, directStatus.notFound);
       }
       this.send(true, pending);
       sent++;
@@ -142,26 +142,26 @@ export class DirectBatch {
     const counts = `Nats-Num-Pending: ${pending}\r\nNats-Last-Sequence: ${this.lastSequence}\r\n`;
     // A request for many subjects gets headers in any case, as in nats-server.
     const without = this.request.noHeaders && this.request.multiLast.length === 0;
-    this.direct.answerWith(this.reply, msg, without, counted ? counts : '');
+    this.direct.respondWith(this.reply, msg, without, counted ? counts : '');
     this.lastSequence = msg.sequence;
     this.sentBytes += msg.subjectEnd - msg.subjectStart + msg.headerSize + msg.payloadSize;
   }
 
   private end(lines: string): void {
-    this.direct.answer(this.reply, Buffer.from(`NATS/1.0 204 EOB\r\n${lines}\r\n`, 'latin1'));
+    this.direct.respond(this.reply, Buffer.from(`NATS/1.0 204 EOB\r\n${lines}\r\n`, 'latin1'));
   }
 
   /** Others have their turn after so many messages, and a receiver that is behind has time. */
   private async pause(): Promise<void> {
     const { account } = this.direct.stream;
-    if (++this.inPiece < pieceMsgs && !account.delivery.crowded) return;
+    if (++this.inPiece < pieceMsgs && !account.delivery.hasBackPressure) return;
     this.inPiece = 0;
     const { scheduler, timers } = account.host;
     await new Promise<void>((resolve) => {
-      if (account.delivery.crowded) timers.after(crowdedWaitMs, resolve);
+      if (account.delivery.hasBackPressure) timers.after(backPressureWaitMs, resolve);
       else scheduler.yieldThen(resolve);
     });
   }
 }
 
-const crowdedWaitMs = 1;
+const backPressureWaitMs = 1;

@@ -115,9 +115,10 @@ export class DirectGet implements StreamPart {
   private processRequest(reply: string, header: Buffer | undefined, payload: Buffer): void {
     if (reply === '') return;
     const request = readRequest(header, payload);
-    if (Buffer.isBuffer(request)) this.answer(reply, request);
-    else if (isAboutMany(request)) this.runAside(() => new DirectBatch(this, request, reply).run());
-    else this.answerCaughtUp(request, reply);
+    if (Buffer.isBuffer(request)) this.respond(reply, request);
+    else if (isAboutMany(request))
+      this.runDetached(() => new DirectBatch(this, request, reply).run());
+    else this.respondCaughtUp(request, reply);
   }
 
   private processSubject(
@@ -128,16 +129,16 @@ export class DirectGet implements StreamPart {
   ): void {
     if (reply === '') return;
     const request = readSubjectRequest(header, payload);
-    if (Buffer.isBuffer(request)) this.answer(reply, request);
-    else this.answerCaughtUp({ ...request, lastBySubject: key }, reply);
+    if (Buffer.isBuffer(request)) this.respond(reply, request);
+    else this.respondCaughtUp({ ...request, lastBySubject: key }, reply);
   }
 
-  private answerCaughtUp(request: DirectGetRequest, reply: string): void {
-    if (this.waiting >= waitingMax || !this.isStaged(request)) this.answerOne(request, reply);
+  private respondCaughtUp(request: DirectGetRequest, reply: string): void {
+    if (this.waiting >= waitingMax || !this.isStaged(request)) this.respondOnce(request, reply);
     else {
-      this.runAside(async () => {
+      this.runDetached(async () => {
         await settledSoon(this.stream);
-        this.answerOne(request, reply);
+        this.respondOnce(request, reply);
       });
     }
   }
@@ -152,7 +153,7 @@ export class DirectGet implements StreamPart {
   }
 
   /** One message: by sequence, the next or the last of a subject. */
-  private answerOne(request: DirectGetRequest, reply: string): void {
+  private respondOnce(request: DirectGetRequest, reply: string): void {
     const { store } = this.stream;
     const { seq, lastBySubject, nextBySubject } = request;
     const { msg } = this;
@@ -163,19 +164,19 @@ export class DirectGet implements StreamPart {
         : seq > 0
           ? store.read(seq, msg)
           : store.readLast(lastBySubject, msg);
-    if (result === 'ok') this.answerWith(reply, msg, request.noHeaders);
-    else if (result !== 'cold') this.answer(reply, directStatus.notFound);
+    if (result === 'ok') this.respondWith(reply, msg, request.noHeaders);
+    else if (result !== 'cold') this.respond(reply, directStatus.notFound);
     else {
-      this.runAside(async () => {
+      this.runDetached(async () => {
         if (nextBySubject !== '') await store.warmNext(seq, filters);
         else if (seq > 0) await store.warm(seq);
         else await store.warmLast(lastBySubject);
-        this.answerOne(request, reply);
+        this.respondOnce(request, reply);
       });
     }
   }
 
-  private runAside(work: () => Promise<void>): void {
+  private runDetached(work: () => Promise<void>): void {
     if (this.waiting >= waitingMax) return;
     this.waiting++;
     work()
@@ -191,15 +192,15 @@ export class DirectGet implements StreamPart {
 
   // ---- answers ----
 
-  answer(reply: string, header: Buffer): void {
+  respond(reply: string, header: Buffer): void {
     const { closed, account } = this.stream;
     account.publish(reply, none, closed ? directStatus.gone : header);
   }
 
   /** `extra`: more header lines, each with its line end. */
-  answerWith(reply: string, msg: StoredMsg, noHeaders: boolean, extra = ''): void {
+  respondWith(reply: string, msg: StoredMsg, noHeaders: boolean, extra = ''): void {
     if (this.stream.closed) {
-      this.answer(reply, directStatus.gone);
+      this.respond(reply, directStatus.gone);
       return;
     }
     const header = noHeaders ? none : this.headerOf(msg, extra);

@@ -17,7 +17,7 @@ import { halfOf } from '../deliver/remote-latency.ts';
 import { tracePayload } from '../deliver/trace.ts';
 import { mayBeTraced, startTrace, traceRefused } from '../deliver/trace-request.ts';
 import type { StreamHandler } from '../platform/network.ts';
-import type { MatchResult } from '../subject/route.ts';
+import type { MatchResult } from '../subject/match-result.ts';
 import { isValidLiteralSubjectBytes } from '../subject/validate.ts';
 import { type ClientOperations, ClientParser, type ReadBuffer } from '../wire/client-parser.ts';
 import { jsonProblem } from '../wire/connect.ts';

@@ -1,6 +1,6 @@
 /** Messages that the server makes, in the shape of those that arrive. */
 import { type OutBuffer, takeBuffer } from '../connection/out-buffer.ts';
-import { copySlack } from '../subject/route.ts';
+import { copySlack } from '../subject/match-result.ts';
 import { InboundMsg } from '../wire/inbound-msg.ts';
 
 /** Two sizes with their blanks, and two line ends. */

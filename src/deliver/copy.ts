@@ -3,7 +3,7 @@
  * 55 to 80 ns for `set` or `copy`; from about 160 bytes `Buffer.copy` wins.
  */
 
-import { copySlack } from '../subject/route.ts';
+import { copySlack } from '../subject/match-result.ts';
 
 /** From this length on use Buffer.copy. */
 export const shortCopyMax = 160;

@@ -19,7 +19,7 @@ import type { ServerCounters } from '../connection/connection-host.ts';
 import { fitsPeerLine } from '../connection/link.ts';
 import { returnBuffer } from '../connection/out-buffer.ts';
 import type { Random } from '../platform/clock.ts';
-import type { MatchResult, Members } from '../subject/route.ts';
+import type { MatchResult, Members } from '../subject/match-result.ts';
 import {
   type ImportedSubject,
   roles,

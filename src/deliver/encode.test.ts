@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import * as fc from 'fast-check';
 import { FlushQueue } from '../connection/flush-queue.ts';
 import { Outbound } from '../connection/outbound.ts';
-import { Members } from '../subject/route.ts';
+import { Members } from '../subject/match-result.ts';
 import { Subscription } from '../subject/subscription.ts';
 import { ClientParser } from '../wire/client-parser.ts';
 import type { InboundMsg } from '../wire/inbound-msg.ts';

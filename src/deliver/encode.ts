@@ -10,7 +10,7 @@
 import { arenaCopy, arenaCopyMax } from '../base/arena.ts';
 import type { Outbound } from '../connection/outbound.ts';
 import { earlyFlush } from '../connection/outbound.ts';
-import type { Members } from '../subject/route.ts';
+import type { Members } from '../subject/match-result.ts';
 import type { Subscription } from '../subject/subscription.ts';
 import type { InboundMsg } from '../wire/inbound-msg.ts';
 import { copyShort, shortCopyMax } from './copy.ts';

@@ -13,7 +13,7 @@
 import type { Account } from '../account/account.ts';
 import { type Connection, connectionKinds } from '../connection/connection.ts';
 import type { Random } from '../platform/clock.ts';
-import type { MatchResult, Members, QueueMatch } from '../subject/route.ts';
+import type { MatchResult, Members, QueueMatch } from '../subject/match-result.ts';
 import type { Subscription } from '../subject/subscription.ts';
 import type { InboundMsg } from '../wire/inbound-msg.ts';
 import { wayPrefix } from './reply-way.ts';

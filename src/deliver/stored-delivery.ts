@@ -13,7 +13,7 @@ import type { Account } from '../account/account.ts';
 import type { Connection } from '../connection/connection.ts';
 import { earlyFlush } from '../connection/outbound.ts';
 import type { StoredMsg } from '../store/stored-msg.ts';
-import type { MatchResult } from '../subject/route.ts';
+import type { MatchResult } from '../subject/match-result.ts';
 import { roles, type Subscription } from '../subject/subscription.ts';
 import type { InboundMsg } from '../wire/inbound-msg.ts';
 import { buildMsg } from './build-msg.ts';

@@ -6,7 +6,7 @@ import { goQuote } from '../base/go-quote.ts';
 import { printable } from '../client/quote-subject.ts';
 import { closeReasons } from '../connection/close-reason.ts';
 import type { Connection } from '../connection/connection.ts';
-import { openMax } from './inbound/answers.ts';
+import { openMax } from './inbound/inbound-responses.ts';
 import { topicAliasMax } from './inbound/publisher.ts';
 import type { MqttAccount } from './mqtt-account.ts';
 import type { MqttClient } from './mqtt-client.ts';

@@ -2,7 +2,7 @@ import type { Account } from '../account/account.ts';
 import { goQuote } from '../base/go-quote.ts';
 import { Router } from './inbound/router.ts';
 import type { MqttHost } from './mqtt-host.ts';
-import { ParkedMessages } from './outbound/parked-flights.ts';
+import { ParkedMessages } from './outbound/parked-messages.ts';
 import { SessionStore } from './session/session-store.ts';
 import { Sessions } from './session/sessions.ts';
 import { JsClient } from './stored/js-client.ts';

@@ -14,7 +14,7 @@ import { errorText } from '../base/error-text.ts';
 import { friendlyBytes } from '../base/friendly-bytes.ts';
 import { goQuote } from '../base/go-quote.ts';
 import { ApiError } from '../jetstream/errors/api-error.ts';
-import { checkAccountCapacity, hasPromises } from '../jetstream/local/account-room.ts';
+import { checkAccountCapacity, hasPromises } from '../jetstream/local/account-capacity.ts';
 import type { JetStream } from '../jetstream/local/jetstream.ts';
 import type { JsAccount } from '../jetstream/local/js-account.ts';
 import { recoverAccount } from '../jetstream/local/recover-account.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as fc from 'fast-check';
 import { matchesSubject, subjectsCollide } from './match.ts';
-import type { MatchResult } from './route.ts';
+import type { MatchResult } from './match-result.ts';
 import { InvalidSubjectError, Sublist } from './sublist.ts';
 import { Subscription } from './subscription.ts';
 

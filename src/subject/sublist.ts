@@ -15,7 +15,7 @@
  *
  * Subjects are latin1 strings of their bytes. The obvious reference is match.ts.
  */
-import { MatchResult } from './route.ts';
+import { MatchResult } from './match-result.ts';
 import { roles, type Subscription } from './subscription.ts';
 import { TrieNode } from './trie.ts';
 import { collectBelow, piecesBelow, reverseWalk } from './trie-walk.ts';

@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { connect, type NatsConnection } from '@nats-io/transport-node';
-import { mapConcurrently } from '../../src/base/in-lanes.ts';
+import { mapConcurrently } from '../../src/base/concurrently.ts';
 import { nodePlatform } from '../../src/platform/node.ts';
 import { openCommitter } from '../../src/store/commit/open-committer.ts';
 import {

@@ -11,7 +11,7 @@
  */
 import type { Connection } from '../../connection/connection.ts';
 import { matchesSubject } from '../../subject/match.ts';
-import type { MatchResult } from '../../subject/route.ts';
+import type { MatchResult } from '../../subject/match-result.ts';
 import { InvalidSubjectError } from '../../subject/sublist.ts';
 import { roles, Subscription } from '../../subject/subscription.ts';
 import type { RemoteInterest } from './gateway-lines.ts';

@@ -19,7 +19,7 @@ import {
   wayLength,
   wayPrefix,
 } from '../../deliver/reply-way.ts';
-import type { MatchResult } from '../../subject/route.ts';
+import type { MatchResult } from '../../subject/match-result.ts';
 import { Subscription } from '../../subject/subscription.ts';
 import type { InboundMsg } from '../../wire/inbound-msg.ts';
 import { revealSubject } from '../reveal-subject.ts';

@@ -4,7 +4,7 @@
  * belongs to the outbound connection over which it was announced.
  */
 import type { Random } from '../../platform/clock.ts';
-import type { MatchResult } from '../../subject/route.ts';
+import type { MatchResult } from '../../subject/match-result.ts';
 import { Sublist } from '../../subject/sublist.ts';
 import type { Subscription } from '../../subject/subscription.ts';
 

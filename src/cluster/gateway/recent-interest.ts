@@ -5,7 +5,7 @@
 import type { Account } from '../../account/account.ts';
 import { RecentMap } from '../../base/recent-map.ts';
 import type { Clock } from '../../platform/clock.ts';
-import type { QueueMatch } from '../../subject/route.ts';
+import type { QueueMatch } from '../../subject/match-result.ts';
 import type { Subscription } from '../../subject/subscription.ts';
 import type { InboundMsg } from '../../wire/inbound-msg.ts';
 

@@ -14,7 +14,7 @@ export interface ApiHandler {
   /** What stands behind the error when the request fails: Go prints empty fields that are not omitted. */
   readonly whenFailed?: ApiResponse;
   /**
-   * A change that may be under way beside others of other keys (change-lane.ts); undefined: beside no other. `tokens`:
+   * A change that may be under way beside others of other keys (change-queue.ts); undefined: beside no other. `tokens`:
    * of the subject, as in `subjects`.
    */
   alongside?(tokens: readonly string[], body: Buffer): string | undefined;

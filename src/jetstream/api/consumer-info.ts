@@ -1,7 +1,7 @@
 /** CONSUMER.INFO.<stream>.<consumer>: nothing → what the consumer is and where it stands. */
 
 import type { Consumer } from '../consumer/consumer.ts';
-import { reportedInfo } from '../consumer/told-info.ts';
+import { reportedInfo } from '../consumer/reported-info.ts';
 import { apiError } from '../errors/error-table.ts';
 import type { ApiCall } from './api-call.ts';
 import type { ApiHandler } from './api-handler.ts';

@@ -5,7 +5,7 @@ import { reported, setConsumerLevel } from '../config/asset-metadata.ts';
 import { checkStreamConfig } from '../config/check-stream-config.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
-import { listedInfo, reportedInfo } from '../consumer/told-info.ts';
+import { listedInfo, reportedInfo } from '../consumer/reported-info.ts';
 import { Advisories } from '../context/advisories.ts';
 import { apiError } from '../errors/error-table.ts';
 import { checkNewStreamLimits } from '../local/account-limits.ts';

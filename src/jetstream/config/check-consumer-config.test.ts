@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import type { GoInt } from '../../base/go-struct-decode.ts';
 import { ApiError } from '../errors/api-error.ts';
 import { checkConsumerConfig } from './check-consumer-config.ts';
-import { checkConsumerCapacity, type Neighbour } from './check-consumer-room.ts';
+import { checkConsumerCapacity, type Neighbour } from './check-consumer-capacity.ts';
 import { checkConsumerUpdate, sameConsumerConfig } from './check-consumer-update.ts';
 import type { ConsumerConfig } from './consumer-config.ts';
 import { setConsumerDefaults } from './consumer-defaults.ts';

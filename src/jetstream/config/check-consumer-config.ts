@@ -1,6 +1,6 @@
 /**
  * What a consumer's configuration must be: nats-server's rules in its order, with its errors. The defaults are
- * set before (consumer-defaults.ts); what other consumers have to say to it is in check-consumer-room.ts.
+ * set before (consumer-defaults.ts); what other consumers have to say to it is in check-consumer-capacity.ts.
  */
 import { formatDuration, millisecond } from '../../base/duration.ts';
 import { goQuote } from '../../base/go-quote.ts';

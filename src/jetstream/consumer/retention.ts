@@ -7,8 +7,8 @@
 import { StoredMsg } from '../../store/stored-msg.ts';
 import type { StreamContext } from '../stream/stream-context.ts';
 import type { ConsumerCluster } from './consumer-cluster.ts';
-import type { Retaining } from './owed-sweeps.ts';
-import { PendingSweeps, type SweepKind } from './owed-sweeps.ts';
+import type { Retaining } from './pending-sweeps.ts';
+import { PendingSweeps, type SweepKind } from './pending-sweeps.ts';
 
 /** Up to so many consumers are asked before the subject of a message is looked up. */
 const askedMax = 8;

@@ -9,7 +9,7 @@
  */
 
 import { apiError } from '../errors/error-table.ts';
-import { ChangeQueue } from './change-lane.ts';
+import { ChangeQueue } from './change-queue.ts';
 
 /** Requests that wait for the streams of one account, and what they hold. */
 export const waitingMax = 1000;

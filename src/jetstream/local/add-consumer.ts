@@ -12,7 +12,7 @@ import {
   checkConsumerCapacity,
   isFilterUnique,
   type Neighbour,
-} from '../config/check-consumer-room.ts';
+} from '../config/check-consumer-capacity.ts';
 import { checkConsumerUpdate, sameConsumerConfig } from '../config/check-consumer-update.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
 import { setConsumerDefaults } from '../config/consumer-defaults.ts';

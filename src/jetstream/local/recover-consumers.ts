@@ -17,7 +17,7 @@ import {
   type GoStructValue,
   goTime,
 } from '../../base/go-struct-decode.ts';
-import { mapConcurrently } from '../../base/in-lanes.ts';
+import { mapConcurrently } from '../../base/concurrently.ts';
 import { parseRfc3339 } from '../../base/rfc3339.ts';
 import { apiLevel } from '../../base/version.ts';
 import { type FoundStore, findConsumers } from '../../store/consumer/find-stores.ts';

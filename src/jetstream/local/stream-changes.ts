@@ -9,7 +9,7 @@ import { wireSubject } from '../../subject/tokens.ts';
 import { SubjectTransform, TransformError } from '../../subject/transform.ts';
 import { isValidSubject } from '../../subject/validate.ts';
 import { copyLevel } from '../config/asset-metadata.ts';
-import type { Neighbour } from '../config/check-consumer-room.ts';
+import type { Neighbour } from '../config/check-consumer-capacity.ts';
 import {
   checkDiscardPerSubject,
   checkFirstSequence,

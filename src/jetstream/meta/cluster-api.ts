@@ -1,7 +1,7 @@
 /**
  * API requests in a cluster. Accounts import `$JS.API.>` from the system account, where every server listens; the
  * header `Nats-Request-Info` says who asks. A request goes on to its handler only on the server that is to answer
- * (who-answers.ts). One that does no harm when two servers take it waits for an election that is under way.
+ * (disposition.ts). One that does no harm when two servers take it waits for an election that is under way.
  */
 
 import { utf8FromLatin1 } from '../../base/go-json.ts';
@@ -23,7 +23,7 @@ import { type ApiRequest, apiPrefix } from '../local/api-listener.ts';
 import { metaCatalog } from './assign/meta-catalog.ts';
 import type { ClusterContext } from './cluster-context.ts';
 import { accountOf } from './group/assignment.ts';
-import { type Addressee, type Disposition, dispositionFor, suspicionMs } from './who-answers.ts';
+import { type Addressee, type Disposition, dispositionFor, suspicionMs } from './disposition.ts';
 
 type ClusterView = Pick<
   ClusterContext,

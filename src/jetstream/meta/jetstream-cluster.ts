@@ -20,7 +20,7 @@ import { SubjectTransport } from '../replication/driver/raft-transport.ts';
 import { AssetInfos } from './assets/asset-infos.ts';
 import { LocalAssets } from './assets/local-assets.ts';
 import { MemberRequests } from './assign/member-requests.ts';
-import { ClusterResponses } from './cluster-answers.ts';
+import { ClusterResponses } from './cluster-responses.ts';
 import { ClusterApi } from './cluster-api.ts';
 import type { ClusterContext } from './cluster-context.ts';
 import type { JetStreamClusterHost } from './cluster-host.ts';

@@ -3,7 +3,7 @@
  * speaks and no tombstone, go to `<store>.quarantine/strays/<time>/`, from where `tnatsd store` brings them back.
  * nats-server deletes them, and so all streams when the meta group has lost its state.
  */
-import { mapConcurrently } from '../../base/in-lanes.ts';
+import { mapConcurrently } from '../../base/concurrently.ts';
 import { rfc3339 } from '../../base/rfc3339.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Disk } from '../../platform/disk.ts';

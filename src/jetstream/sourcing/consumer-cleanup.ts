@@ -15,7 +15,7 @@ import { decodeApiError } from '../errors/api-error.ts';
 import { emptyPayload } from '../stream/candidate.ts';
 import type { StreamContext } from '../stream/stream-context.ts';
 import { mirrorConsumerName, type Reader, sourceConsumerName } from './consumer-names.ts';
-import { apiSubject, randomLetters } from './consumer-request.ts';
+import { apiSubject, randomLetters } from './upstream-request.ts';
 
 /** After each request: about ten minutes in all. */
 const waitsMs = [2000, 2000, 4000, 8000, 15_000, 30_000, 60_000, 120_000, 180_000, 180_000];

@@ -1,5 +1,5 @@
 /**
- * What one consumer delivers, on its way into the stream. Messages may have to wait (late-msgs.ts). If one is refused,
+ * What one consumer delivers, on its way into the stream. Messages may have to wait (deferred-msgs.ts). If one is refused,
  * or the consumer is given up, those behind it are discarded and requested again.
  */
 import type { Inflow, InternalMsg } from '../stream/internal-msg.ts';

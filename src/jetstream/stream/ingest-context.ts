@@ -3,7 +3,7 @@
 import type { Deliverer } from '../../deliver/deliver.ts';
 import type { StreamStore } from '../../store/stream-store.ts';
 import type { ApiError } from '../errors/api-error.ts';
-import type { PublishResponses } from './answers.ts';
+import type { PublishResponses } from './publish-responses.ts';
 import type { BatchCapacity } from './batches/batch-checks.ts';
 import type { Candidate } from './candidate.ts';
 import type { DedupeWindow } from './dedupe-window.ts';

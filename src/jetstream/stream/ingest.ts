@@ -4,13 +4,13 @@
  *
  * The stream gets each message while it is being delivered. A plain message (no header, or only `Nats-Msg-Id`, and a
  * stream without rare options) is checked and staged at once. Its acknowledgement is queued and leaves when the
- * message is on disk. Every other message is copied into a Candidate and goes through judge.ts, batches
+ * message is on disk. Every other message is copied into a Candidate and goes through publish-validator.ts, batches
  * through atomic-batches.ts and fast-batches.ts, all in the order of arrival. stager.ts stages those that pass.
  *
  * What must stay true:
  * - Replies leave in the order in which their messages were checked, errors included. If a message was refused because
  *   of another one that is not on disk yet, the error waits for that one, and changes if that one fails.
- * - If a check needs a message from disk (ColdRead), all messages behind it wait: late-msgs.ts keeps copies, with the
+ * - If a check needs a message from disk (ColdRead), all messages behind it wait: deferred-msgs.ts keeps copies, with the
  *   same limits as for staged messages. Nothing is changed before all checks have passed.
  * - If many messages of a publisher wait for the disk, its socket is not read until the next commit. Above the limits
  *   (max_buffered_msgs and max_buffered_size) messages are refused with 429.
@@ -25,7 +25,7 @@ import { isLiteral } from '../../subject/tokens.ts';
 import type { InboundMsg } from '../../wire/inbound-msg.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
 import type { ApiError } from '../errors/api-error.ts';
-import { PublishResponses } from './answers.ts';
+import { PublishResponses } from './publish-responses.ts';
 import { BackPressure } from './back-pressure.ts';
 import type { BatchCapacity } from './batches/batch-checks.ts';
 import { type Candidate, emptyPayload } from './candidate.ts';
@@ -36,15 +36,15 @@ import { IngestClock, nextPlace } from './ingest-clock.ts';
 import type { IngestContext } from './ingest-context.ts';
 import { headerMax, IngestRules, recordMax, recordSize } from './ingest-rules.ts';
 import type { InternalMsg } from './internal-msg.ts';
-import { headerOf, PublishValidator } from './judge.ts';
+import { headerOf, PublishValidator } from './publish-validator.ts';
 import { LastSubject } from './last-subject.ts';
-import { DeferredMsgs } from './late-msgs.ts';
+import { DeferredMsgs } from './deferred-msgs.ts';
 import { ColdRead, checkTtl, type LastMessage } from './publish-checks.ts';
 import { commitFailed, publishErrors, refusalTexts, storeFailed } from './publish-errors.ts';
 import { recoverMsgIds, saveMsgIds } from './recover-msg-ids.ts';
 import { replyKinds } from './reply-queue.ts';
 import { Stager } from './stager.ts';
-import { StreamTimers } from './stream-clockwork.ts';
+import { StreamTimers } from './stream-timers.ts';
 import type { StreamContext, StreamPart } from './stream-context.ts';
 
 const msgIdOnly = 1 << headers.msgId;

@@ -19,7 +19,7 @@ import { JsError } from '../stored/js-error.ts';
 import { heldSubject, streams } from '../stored/names.ts';
 import { packetTypes, protocolError, Refusal, reasons } from '../wire/codes.ts';
 import { mayPublish } from './admission.ts';
-import { openMax, PendingAck } from './answers.ts';
+import { openMax, PendingAck } from './inbound-responses.ts';
 import type { Publisher } from './publisher.ts';
 
 /** Beyond this, messages are read from the stream again when they are released. */

@@ -24,7 +24,7 @@ import {
   setProperties,
   withdrawReply,
 } from './admission.ts';
-import { InboundResponses, type PendingAck } from './answers.ts';
+import { InboundResponses, type PendingAck } from './inbound-responses.ts';
 import { noAckLine, respondersOf } from './device-rights.ts';
 import { HeldMessages, heldLines } from './held-messages.ts';
 import { isRetained, type Router } from './router.ts';

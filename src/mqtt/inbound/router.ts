@@ -4,7 +4,7 @@
  */
 
 import type { Connection } from '../../connection/connection.ts';
-import type { MatchResult } from '../../subject/route.ts';
+import type { MatchResult } from '../../subject/match-result.ts';
 import { publishHeader, storedLines } from '../message/headers.ts';
 import type { Message } from '../message/message.ts';
 import { msgWriter } from '../message/msg-writer.ts';
@@ -14,7 +14,7 @@ import { JsError } from '../stored/js-error.ts';
 import { prefixes } from '../stored/names.ts';
 import type { Retained } from '../stored/retained.ts';
 import { Span } from '../wire/span.ts';
-import { PendingAck } from './answers.ts';
+import { PendingAck } from './inbound-responses.ts';
 import { noAckLine } from './device-rights.ts';
 
 const storedPrefix = Span.of(prefixes.messages);

@@ -15,9 +15,9 @@ import { afterDelivery } from '../mqtt-host.ts';
 import { isClient } from '../stored/js-client.ts';
 import { prefixes } from '../stored/names.ts';
 import { Span } from '../wire/span.ts';
-import { InFlightMessage } from './flights.ts';
+import { InFlightMessage } from './in-flight-messages.ts';
 import { Releases } from './releases.ts';
-import { type MqttSubscription, MqttSubscriptions } from './taps.ts';
+import { type MqttSubscription, MqttSubscriptions } from './mqtt-subscriptions.ts';
 import { Window, type WindowParts } from './window.ts';
 
 /** The message that is being delivered. */

@@ -12,8 +12,8 @@ import { nothing } from '../message/msg-writer.ts';
 import { afterDelivery } from '../mqtt-host.ts';
 import { prefixes } from '../stored/names.ts';
 import { packetTypes, reasons } from '../wire/codes.ts';
-import type { InFlightMessage } from './flights.ts';
-import type { MqttSubscriptions } from './taps.ts';
+import type { InFlightMessage } from './in-flight-messages.ts';
+import type { MqttSubscriptions } from './mqtt-subscriptions.ts';
 import type { Window } from './window.ts';
 
 const ack = new AckSubject();

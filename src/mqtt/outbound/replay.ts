@@ -7,7 +7,7 @@ import { pause } from '../mqtt-host.ts';
 import type { Retained } from '../stored/retained.ts';
 import { Span } from '../wire/span.ts';
 import type { Receiver } from './receiver.ts';
-import type { MqttSubscription } from './taps.ts';
+import type { MqttSubscription } from './mqtt-subscriptions.ts';
 
 const lookAgainMs = 5;
 

@@ -16,9 +16,9 @@ import type { JsClient } from '../stored/js-client.ts';
 import { prefixes, streams } from '../stored/names.ts';
 import type { Properties } from '../wire/properties.ts';
 import { Span } from '../wire/span.ts';
-import type { InFlightMessage, InFlightMessages } from './flights.ts';
+import type { InFlightMessage, InFlightMessages } from './in-flight-messages.ts';
 import { PublishWriter } from './publish-writer.ts';
-import type { MqttSubscription } from './taps.ts';
+import type { MqttSubscription } from './mqtt-subscriptions.ts';
 
 const keptBytesMax = 4 * 1024 * 1024;
 const nak = Span.of('-NAK');

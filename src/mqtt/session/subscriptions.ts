@@ -9,7 +9,7 @@ import { quoteSubject } from '../../client/quote-subject.ts';
 import type { Channel } from '../channel.ts';
 import { subjectBytesMax } from '../mqtt-host.ts';
 import type { Receiver } from '../outbound/receiver.ts';
-import type { MqttSubscription } from '../outbound/taps.ts';
+import type { MqttSubscription } from '../outbound/mqtt-subscriptions.ts';
 import { JsError } from '../stored/js-error.ts';
 import { reasons } from '../wire/codes.ts';
 import type { FilterRequest } from '../wire/subscribe.ts';

@@ -22,7 +22,7 @@ import { headerOf, linesOf } from '../message/headers.ts';
 import { msgWriter, nothing } from '../message/msg-writer.ts';
 import { apiTimeoutMs, type MqttHost, pause } from '../mqtt-host.ts';
 import { Span } from '../wire/span.ts';
-import { AckSender } from './ack-route.ts';
+import { AckSender } from './ack-sender.ts';
 import { errorCodes, JsError, tolerate } from './js-error.ts';
 import { decodeReply, Replies, type Waiter } from './replies.ts';
 

@@ -9,7 +9,7 @@
  * own. If a batch fails, the file is cut as well, but only after another batch has replaced the failed one, which may
  * have reached the disk. Batches that come before that repeat the extent.
  */
-import { GatheredBatch } from './commit-group.ts';
+import { GatheredBatch } from './commit-batch.ts';
 import { forEach } from './file-syncs.ts';
 import type { FileTable } from './file-table.ts';
 import type { Journal } from './journal.ts';

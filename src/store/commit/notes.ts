@@ -2,7 +2,7 @@
  * Notes that are still needed, which a crash would give back to their owners. A batch that ends the validity of
  * earlier batches repeats them, until their owner drops them.
  */
-import type { GatheredBatch } from './commit-group.ts';
+import type { GatheredBatch } from './commit-batch.ts';
 import { entryKinds } from './journal-format.ts';
 import { PathMap } from './path-map.ts';
 

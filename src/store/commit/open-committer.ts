@@ -17,7 +17,7 @@ import { makeDirectory } from '../../platform/replace-file.ts';
 import type { Committer } from '../committer.ts';
 import type { CheckpointRules } from './checkpoint.ts';
 import { FileAccess } from './file-access.ts';
-import { BatchCommitter } from './group-committer.ts';
+import { BatchCommitter } from './batch-committer.ts';
 import { Journal, type JournalParts } from './journal.ts';
 import { entryKinds, type JournalEntry, journalIdBytes, noBytes } from './journal-format.ts';
 import { type FoundSegment, type JournalScan, scanJournal } from './journal-scan.ts';

@@ -4,7 +4,7 @@
  * - `gone`: files that are deleted already. The next batch that can be written says so, whoever it is for. So a full
  *   disk, which accepts no batch, does not prevent deletions.
  */
-import type { GatheredBatch } from './commit-group.ts';
+import type { GatheredBatch } from './commit-batch.ts';
 import { entryKinds } from './journal-format.ts';
 import type { JournaledFile } from './journaled-file.ts';
 import { isInside } from './replay.ts';

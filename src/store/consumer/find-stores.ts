@@ -6,7 +6,7 @@
  * in front) or restored, and directories of consumers without any file. Anything else that cannot be read is left as
  * it is and reported.
  */
-import { mapConcurrently } from '../../base/in-lanes.ts';
+import { mapConcurrently } from '../../base/concurrently.ts';
 import type { Random } from '../../platform/clock.ts';
 import type { Disk } from '../../platform/disk.ts';
 import { namesIn, readIfThere, removeTree } from '../../platform/read-if-there.ts';

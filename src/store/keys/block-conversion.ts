@@ -21,7 +21,7 @@ import {
   blockNumber,
   stagedSuffix,
 } from '../format/meta-files.ts';
-import { eachInLanes } from './each-in-lanes.ts';
+import { eachInLanes } from './each-concurrently.ts';
 import { type KeyedFolder, listFolder } from './keyed-folder.ts';
 import {
   type ConversionParts,

@@ -12,13 +12,13 @@
  *   part with half of its streams locked.
  */
 import { errorText } from '../../base/error-text.ts';
-import { mapConcurrently } from '../../base/in-lanes.ts';
+import { mapConcurrently } from '../../base/concurrently.ts';
 import type { Logger } from '../../platform/logger.ts';
 import { journalDirectoryName } from '../commit/open-committer.ts';
 import { isOutOfSpace } from '../commit/write-all.ts';
 import { raftGroupCipher } from '../format/cipher.ts';
 import { storeNames } from '../format/meta-files.ts';
-import { eachInLanes } from './each-in-lanes.ts';
+import { eachInLanes } from './each-concurrently.ts';
 import { beginConversion, convertFolder, type FinishConversion } from './folder-conversion.ts';
 import { findKeyedFolders, type KeyedFolder, labelOf, listFolder } from './keyed-folder.ts';
 import type { ConversionParts } from './keyring.ts';

@@ -14,7 +14,7 @@ import { StoreFormatError } from '../format/format-error.ts';
 import { storeNames } from '../format/meta-files.ts';
 import { convertBlocks } from './block-conversion.ts';
 import { stagedKeyName } from './definition-key.ts';
-import { eachInLanes } from './each-in-lanes.ts';
+import { eachInLanes } from './each-concurrently.ts';
 import { blockFoldersOf, foldersInside, type KeyedFolder, listFolder } from './keyed-folder.ts';
 import {
   type ConversionParts,

@@ -3,7 +3,7 @@
  * little: lists of names, meta.key, meta.inf and the first bytes of the index. The key files of blocks are read only
  * while there is a `prev_key`.
  */
-import { mapConcurrently } from '../../base/in-lanes.ts';
+import { mapConcurrently } from '../../base/concurrently.ts';
 import { HighwayKey } from '../../codec/highway-hash.ts';
 import type { Disk } from '../../platform/disk.ts';
 import { keyContexts, type StoreKey } from '../format/cipher.ts';

@@ -3,7 +3,7 @@
  * not compared afterwards, and said.
  */
 
-import { mapConcurrently } from '../../../src/base/in-lanes.ts';
+import { mapConcurrently } from '../../../src/base/concurrently.ts';
 import { referenceVersion } from '../target.ts';
 import { clusterScenarios, writeClusterRecorded } from './cluster/recorded.ts';
 import { showDifference } from './compare.ts';

@@ -4,7 +4,7 @@
  */
 
 import { writeFileSync } from 'node:fs';
-import { mapConcurrently } from '../../../src/base/in-lanes.ts';
+import { mapConcurrently } from '../../../src/base/concurrently.ts';
 import { readClusterRecorded } from './cluster/recorded.ts';
 import { compareScenario, type Difference, showDifference } from './compare.ts';
 import { formatRanges, type PendingSteps, readPending, writePending } from './pending.ts';

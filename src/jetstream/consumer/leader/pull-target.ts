@@ -19,7 +19,7 @@ import type { Subscription } from '../../../subject/subscription.ts';
 import { wireSubject } from '../../../subject/tokens.ts';
 import { requiresHigherApiLevel } from '../../context/required-api-level.ts';
 import type { ConsumerContext } from '../consumer-context.ts';
-import { backPressureMs } from './crowded.ts';
+import { backPressureMs } from './back-pressure.ts';
 import { heartbeatHeader } from './heartbeat.ts';
 import type { LeaderContext } from './leader-context.ts';
 import { PinnedClient } from './pinned-client.ts';

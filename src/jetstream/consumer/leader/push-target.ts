@@ -20,7 +20,7 @@ import type { StoredMsg } from '../../../store/stored-msg.ts';
 import type { Subscription } from '../../../subject/subscription.ts';
 import type { ConsumerSettings } from '../../config/consumer-settings.ts';
 import type { ConsumerContext } from '../consumer-context.ts';
-import { backPressureMs } from './crowded.ts';
+import { backPressureMs } from './back-pressure.ts';
 import { flowControlHeader, heartbeatHeader } from './heartbeat.ts';
 import type { LeaderContext } from './leader-context.ts';
 import { RateLimit } from './rate-limit.ts';

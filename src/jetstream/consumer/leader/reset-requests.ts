@@ -16,7 +16,7 @@ import { apiError } from '../../errors/error-table.ts';
 import { LeadershipLost } from '../../errors/leadership-lost.ts';
 import { identityBlock, identityHeader } from '../../stream/stream-identity.ts';
 import type { ConsumerContext } from '../consumer-context.ts';
-import { reportedInfo } from '../told-info.ts';
+import { reportedInfo } from '../reported-info.ts';
 
 type ConsumerView = Pick<
   ConsumerContext,

@@ -3,14 +3,14 @@
 import { Buffer } from 'node:buffer';
 import { parseObject } from '../../../base/foreign-json.ts';
 import { goJson } from '../../../base/go-json.ts';
-import { mapConcurrently } from '../../../base/in-lanes.ts';
+import { mapConcurrently } from '../../../base/concurrently.ts';
 import { rfc3339, zeroTimeText } from '../../../base/rfc3339.ts';
 import type { Subscription } from '../../../subject/subscription.ts';
 import { wireSubject } from '../../../subject/tokens.ts';
 import { isValidLiteralSubject } from '../../../subject/validate.ts';
 import { consumerStateOf } from '../../backup/restored-consumer.ts';
 import { streamConfigOf } from '../../config/decode-config.ts';
-import { listedInfo } from '../../consumer/told-info.ts';
+import { listedInfo } from '../../consumer/reported-info.ts';
 import type { BackedUpConsumer } from '../../local/cluster-hooks.ts';
 import { type StreamInfo, streamInfo, streamState } from '../../local/stream-info.ts';
 import type { StreamContext } from '../../stream/stream-context.ts';
@@ -18,7 +18,7 @@ import type { ClusterContext } from '../cluster-context.ts';
 import { type Assignment, accountOf } from '../group/assignment.ts';
 import { holdersOf, without } from '../place/peer-sets.ts';
 import { decodeStoreEnd, storeEndQuestion } from '../store-end.ts';
-import { dispositionFor, suspicionMs } from '../who-answers.ts';
+import { dispositionFor, suspicionMs } from '../disposition.ts';
 
 type ClusterView = Pick<
   ClusterContext,

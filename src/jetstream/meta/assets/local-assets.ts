@@ -20,9 +20,9 @@ import { isConfirmed, mayFollow } from '../group/meta-state.ts';
 import { GroupFolders } from '../reconcile/group-folders.ts';
 import type { ClusterKnowledge } from '../reconcile/run.ts';
 import { type ReconcilerParts, StreamReconciler } from '../reconcile/stream-reconciler.ts';
-import { isOffline } from '../who-answers.ts';
-import type { AssetRecord } from './asset-slot.ts';
-import { respondToRemoval } from './owed-answers.ts';
+import { isOffline } from '../disposition.ts';
+import type { AssetRecord } from './asset-record.ts';
+import { respondToRemoval } from './pending-responses.ts';
 
 /** The name of a stream has no dot. */
 const keyOf = (account: string, stream: string): string => `${stream}.${account}`;

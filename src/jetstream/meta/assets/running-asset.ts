@@ -16,7 +16,7 @@ import {
   isReplicated,
   type StreamAssignment,
 } from '../group/assignment.ts';
-import type { AssetRecord } from './asset-slot.ts';
+import type { AssetRecord } from './asset-record.ts';
 import { assignedConsumerConfig, runningConfig, streamConfigSource } from './assigned-config.ts';
 
 export class RunningAsset implements LocalAsset {

@@ -14,7 +14,7 @@ import { type ConsumerRequest, checkConsumerRequest } from '../../local/add-cons
 import type { JsAccount } from '../../local/js-account.ts';
 import type { ClusterContext } from '../cluster-context.ts';
 import type { ConsumerAssignment, StreamAssignment } from '../group/assignment.ts';
-import { isOffline, offlineError } from '../who-answers.ts';
+import { isOffline, offlineError } from '../disposition.ts';
 import { assignedStream } from './assign-streams.ts';
 import { isSettled, unchangedResponse } from './unchanged.ts';
 

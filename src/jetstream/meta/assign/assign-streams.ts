@@ -14,7 +14,7 @@ import { checkNewStreamLimits, noCapacityFor } from '../../local/account-limits.
 import { checkAmongStreams, checkStreamUpdate, isSameConfig } from '../../local/stream-changes.ts';
 import type { ClusterContext } from '../cluster-context.ts';
 import type { StreamAssignment } from '../group/assignment.ts';
-import { isOffline, offlineError } from '../who-answers.ts';
+import { isOffline, offlineError } from '../disposition.ts';
 import { isSettled, unchangedResponse } from './unchanged.ts';
 
 type ClusterView = Pick<ClusterContext, 'js' | 'self' | 'meta' | 'assets' | 'peers' | 'infos'>;

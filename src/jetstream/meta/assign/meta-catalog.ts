@@ -6,7 +6,7 @@ import type { Catalog, Description, Listed } from '../../api/catalog.ts';
 import type { ClusterContext } from '../cluster-context.ts';
 import type { Assignment } from '../group/assignment.ts';
 import { accountOf } from '../group/assignment.ts';
-import { isOffline } from '../who-answers.ts';
+import { isOffline } from '../disposition.ts';
 import {
   assignedConsumer,
   proposeConsumer,

@@ -8,7 +8,7 @@ import type { Consumer } from '../../consumer/consumer.ts';
 import { updateConsumer } from '../../local/add-consumer.ts';
 import type { Stream } from '../../local/stream.ts';
 import type { Quarantine } from '../../replication/quarantine.ts';
-import type { AssetRecord } from '../assets/asset-slot.ts';
+import type { AssetRecord } from '../assets/asset-record.ts';
 import { RunningAsset } from '../assets/running-asset.ts';
 import { createdNsOf, idOf } from '../group/asset-id.ts';
 import { type Assignment, type ConsumerAssignment, checkNames } from '../group/assignment.ts';

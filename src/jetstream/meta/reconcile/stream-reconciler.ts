@@ -4,13 +4,13 @@
  * there, the stream keeps every message that one of them might want (`LocalAssets.knowsAll`).
  */
 
-import { mapConcurrently } from '../../../base/in-lanes.ts';
+import { mapConcurrently } from '../../../base/concurrently.ts';
 import { apiError } from '../../errors/error-table.ts';
 import type { JsAccount } from '../../local/js-account.ts';
 import type { Stream } from '../../local/stream.ts';
 import type { Quarantine } from '../../replication/quarantine.ts';
 import type { StreamContext } from '../../stream/stream-context.ts';
-import { AssetRecord } from '../assets/asset-slot.ts';
+import { AssetRecord } from '../assets/asset-record.ts';
 import { AssignedRestore } from '../assets/assigned-restore.ts';
 import type { ClusterContext } from '../cluster-context.ts';
 import { idOf, isSameId } from '../group/asset-id.ts';

@@ -10,7 +10,7 @@ import type { JsAccount } from '../../local/js-account.ts';
 import type { Stream } from '../../local/stream.ts';
 import { createStream } from '../../local/stream-life.ts';
 import type { Quarantine } from '../../replication/quarantine.ts';
-import type { AssetRecord } from '../assets/asset-slot.ts';
+import type { AssetRecord } from '../assets/asset-record.ts';
 import { runningConfig } from '../assets/assigned-config.ts';
 import { RunningAsset } from '../assets/running-asset.ts';
 import { createdNsOf, idOf } from '../group/asset-id.ts';

@@ -10,7 +10,7 @@ import { decodeOwner, ownerFileName } from '../../context/owner-file.ts';
 import { apiError } from '../../errors/error-table.ts';
 import type { JetStream } from '../../local/jetstream.ts';
 import type { Quarantine } from '../../replication/quarantine.ts';
-import type { AssetRecord } from '../assets/asset-slot.ts';
+import type { AssetRecord } from '../assets/asset-record.ts';
 import type { StreamAssignment } from '../group/assignment.ts';
 import type { Stored } from './facts.ts';
 import type { History } from './history.ts';

@@ -12,7 +12,7 @@ import type { NumberedReply } from '../../../deliver/numbered-reply.ts';
 import type { Shown } from '../../../deliver/stored-delivery.ts';
 import { viewOf } from '../../../store/file/record.ts';
 import { StoredMsg } from '../../../store/stored-msg.ts';
-import { copySlack } from '../../../subject/route.ts';
+import { copySlack } from '../../../subject/match-result.ts';
 import type { Outlet } from '../../consumer/commit-log.ts';
 import type { ConsumerContext } from '../../consumer/consumer-context.ts';
 import { hasReplyInterest } from '../../consumer/leader/reply-interest.ts';

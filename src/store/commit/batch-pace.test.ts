@@ -1,7 +1,7 @@
 /** When a batch waits for more, with publishers that are numbers. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { BatchPace } from './group-pace.ts';
+import { BatchPace } from './batch-pace.ts';
 
 /** Batches that take a millisecond. */
 class Publishers {

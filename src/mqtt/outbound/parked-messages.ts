@@ -1,4 +1,4 @@
-import { InFlightMessages } from './flights.ts';
+import { InFlightMessages } from './in-flight-messages.ts';
 
 const weightMax = 16 * 1024 * 1024;
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ChangeQueue } from './change-lane.ts';
+import { ChangeQueue } from './change-queue.ts';
 
 /** Works that end when they are told to. */
 class Works {

@@ -6,7 +6,7 @@
 import { errorText } from '../../../base/error-text.ts';
 import { reported } from '../../config/asset-metadata.ts';
 import type { Consumer } from '../../consumer/consumer.ts';
-import { reportedInfo } from '../../consumer/told-info.ts';
+import { reportedInfo } from '../../consumer/reported-info.ts';
 import { Advisories } from '../../context/advisories.ts';
 import { ApiError } from '../../errors/api-error.ts';
 import { apiError } from '../../errors/error-table.ts';

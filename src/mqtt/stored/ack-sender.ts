@@ -6,7 +6,7 @@
 
 import type { Account } from '../../account/account.ts';
 import type { Deliverer } from '../../deliver/deliver.ts';
-import type { MatchResult } from '../../subject/route.ts';
+import type { MatchResult } from '../../subject/match-result.ts';
 import { msgWriter, nothing } from '../message/msg-writer.ts';
 
 export class AckSender {

@@ -3,7 +3,7 @@
  */
 import { errorText } from '../../base/error-text.ts';
 import type { Logger } from '../../platform/logger.ts';
-import type { GatheredBatch } from './commit-group.ts';
+import type { GatheredBatch } from './commit-batch.ts';
 import type { FileTable } from './file-table.ts';
 import type { Durable, Journal } from './journal.ts';
 import { entryKinds, type JournalEntry } from './journal-format.ts';

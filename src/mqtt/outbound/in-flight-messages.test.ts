@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { InFlightMessages } from './flights.ts';
-import { ParkedMessages } from './parked-flights.ts';
+import { InFlightMessages } from './in-flight-messages.ts';
+import { ParkedMessages } from './parked-messages.ts';
 
 /** 0: it has to wait. */
 function idOf(flights: InFlightMessages, sequence: number, qos: number, taken = new Map()): number {

@@ -8,7 +8,7 @@ import { Subscription, type SubscriptionFilter } from '../../subject/subscriptio
 import type { Filter, FilterPart } from '../session/filter.ts';
 import type { ConsumerConfig } from '../session/record.ts';
 import type { Span } from '../wire/span.ts';
-import type { InFlightMessage } from './flights.ts';
+import type { InFlightMessage } from './in-flight-messages.ts';
 
 const everything: SubscriptionFilter = { denies: () => true, deniesBytes: () => true };
 const dollar = 0x24;

@@ -1,4 +1,4 @@
-import { mapConcurrently } from '../../base/in-lanes.ts';
+import { mapConcurrently } from '../../base/concurrently.ts';
 
 /**
  * Works on so many at a time. After an error nothing more begins, and it rejects when what had begun has ended: whoever

@@ -6,7 +6,7 @@ import type { ClusterContext } from '../cluster-context.ts';
 import type { Assignment, MetaOp } from '../group/assignment.ts';
 import type { OpOrigin } from '../group/assignment-follower.ts';
 import { History } from '../reconcile/history.ts';
-import { PendingResponses } from './owed-answers.ts';
+import { PendingResponses } from './pending-responses.ts';
 import type { RunningAsset } from './running-asset.ts';
 
 export interface RecordParts<A extends Assignment> {

@@ -7,7 +7,7 @@
  */
 
 import type { Message } from '../message/message.ts';
-import type { MqttSubscription } from './taps.ts';
+import type { MqttSubscription } from './mqtt-subscriptions.ts';
 
 const idMax = 0xffff;
 const computedFrom = 0x8000;

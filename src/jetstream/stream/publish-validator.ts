@@ -18,7 +18,7 @@ import { withoutHeader, withoutStatus } from './header-edit.ts';
 import { headerNames, headers } from './header-scan.ts';
 import type { IngestContext } from './ingest-context.ts';
 import { transformed } from './ingest-rules.ts';
-import type { DeferredMsg, LateHost } from './late-msgs.ts';
+import type { DeferredMsg, LateHost } from './deferred-msgs.ts';
 import { ColdRead, checkReplicated, checkSingle } from './publish-checks.ts';
 import { commitFailed } from './publish-errors.ts';
 import { replyKinds } from './reply-queue.ts';

@@ -1,8 +1,10 @@
 /** What the claims of a user's JWT, judged already, make of a connection. */
+
 import type { AuthUser, ConnectionType } from './auth-user.ts';
 import type { AccountClaims } from './jwt/account-claims.ts';
 import { userMayConnectNow } from './jwt/connect-times.ts';
 import { allowedConnectionTypes, mayConnectBy } from './jwt/connection-types.ts';
+import { expiresMs } from './jwt/expiry.ts';
 import type { ClaimPermission, ClaimPermissions, UserClaims } from './jwt/user-claims.ts';
 import {
   denyPublish,
@@ -69,9 +71,7 @@ function given({ allow, deny }: ClaimPermission): SubjectPermissionInput | undef
 /** When the connection must end; `late` when it may not even begin now. */
 export function connectionEnd(claims: UserClaims, nowMs: number): number | undefined | 'late' {
   const { allowed, endsMs } = userMayConnectNow(claims.nats, nowMs);
-  if (!allowed) return 'late';
-  if (claims.exp === 0) return endsMs;
-  return Math.min(claims.exp * 1000, endsMs ?? Number.POSITIVE_INFINITY);
+  return allowed ? expiresMs(claims, endsMs) : 'late';
 }
 
 /** Types that this server does not know allow nothing, and do not turn the restriction off. */

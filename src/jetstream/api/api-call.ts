@@ -13,6 +13,7 @@ import type { ApiRequest } from '../local/api-listener.ts';
 import type { JetStream } from '../local/jetstream.ts';
 import type { JsAccount } from '../local/js-account.ts';
 import type { Stream } from '../local/stream.ts';
+import { settledSoon } from '../stream/settled-soon.ts';
 
 export type ApiResponse = Record<string, unknown>;
 export type Handled = ApiResponse | undefined | Promise<ApiResponse | undefined>;
@@ -98,6 +99,14 @@ export class ApiCall {
     if (offline !== undefined) throw apiError('JSStreamOfflineReason', offline);
     if (stream === undefined || stream.closed) throw apiError('JSStreamNotFound');
     return stream;
+  }
+
+  /** The same, caught up with all that it was sent. */
+  async caughtUpStream(name: string): Promise<Stream> {
+    const stream = this.stream(name);
+    if (stream.store.stagedCount === 0) return stream;
+    await settledSoon(stream);
+    return this.stream(name);
   }
 }
 

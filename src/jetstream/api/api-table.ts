@@ -1,8 +1,15 @@
-/** Every API request that is answered, one line each. */
+/** Every API request that is answered, one line each. Pull requests, resets and direct gets go to their consumer or stream itself. */
 
 import { accountInfoApi } from './account-info.ts';
 import type { ApiHandler } from './api-handler.ts';
-import { consumerApis } from './consumer-apis.ts';
+import { clusteredOnlyApis } from './clustered-only.ts';
+import { consumerCreate } from './consumer-create.ts';
+import { consumerDelete } from './consumer-delete.ts';
+import { consumerInfoApi } from './consumer-info.ts';
+import { consumerList } from './consumer-list.ts';
+import { consumerNames } from './consumer-names.ts';
+import { consumerPause } from './consumer-pause.ts';
+import { consumerUnpin } from './consumer-unpin.ts';
 import { msgDelete } from './msg-delete.ts';
 import { msgGet } from './msg-get.ts';
 import { streamCreate } from './stream-create.ts';
@@ -29,5 +36,12 @@ export const apiHandlers: readonly ApiHandler[] = [
   msgDelete,
   streamSnapshot,
   streamRestore,
-  ...consumerApis,
+  consumerCreate,
+  consumerNames,
+  consumerList,
+  consumerInfoApi,
+  consumerDelete,
+  consumerPause,
+  consumerUnpin,
+  ...clusteredOnlyApis,
 ];

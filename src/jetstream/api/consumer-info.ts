@@ -5,7 +5,6 @@ import { reportedInfo } from '../consumer/reported-info.ts';
 import { apiError } from '../errors/error-table.ts';
 import type { ApiCall } from './api-call.ts';
 import type { ApiHandler } from './api-handler.ts';
-import { caughtUpStream } from './caught-up.ts';
 
 export const consumerInfoApi: ApiHandler = {
   subjects: ['CONSUMER.INFO.*.*'],
@@ -17,7 +16,7 @@ export const consumerInfoApi: ApiHandler = {
   },
   async handle(call) {
     requestedConsumer(call);
-    await caughtUpStream(call, call.token(2));
+    await call.caughtUpStream(call.token(2));
     return { ...reportedInfo(requestedConsumer(call)) };
   },
 };

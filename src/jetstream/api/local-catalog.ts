@@ -19,7 +19,6 @@ import { createStream, updateStream } from '../local/stream-life.ts';
 import { identityBlock, streamIdentity } from '../stream/stream-identity.ts';
 import { advisedClient } from './api-call.ts';
 import type { Catalog } from './catalog.ts';
-import { caughtUpStream } from './caught-up.ts';
 import { checkIdentity, keepUnchangeable, makeSourcingDurable } from './consumer-create.ts';
 import { refuseOffline, requestedConsumer } from './consumer-info.ts';
 import { beginRestore } from './stream-restore.ts';
@@ -96,7 +95,7 @@ export const localCatalog: Catalog = {
     })),
 
   async consumers(call, stream, forInfos) {
-    const { consumers } = forInfos ? await caughtUpStream(call, stream) : call.stream(stream);
+    const { consumers } = forInfos ? await call.caughtUpStream(stream) : call.stream(stream);
     return [
       ...[...consumers.listed()].map((consumer) => ({
         name: consumer.name,

@@ -11,7 +11,6 @@ import type { ReadResult, StreamStore } from '../../store/stream-store.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import { apiError } from '../errors/error-table.ts';
 import type { ApiHandler } from './api-handler.ts';
-import { caughtUpStream } from './caught-up.ts';
 import { type MsgGetBody, shapes } from './request-shapes.ts';
 
 export const msgGet: ApiHandler = {
@@ -25,7 +24,7 @@ export const msgGet: ApiHandler = {
     if ((asked.batch ?? 0) > 0 || (asked.max_bytes ?? 0) > 0 || isContradictory(asked)) {
       throw apiError('JSBadRequest');
     }
-    const { store } = await caughtUpStream(call, call.token(3));
+    const { store } = await call.caughtUpStream(call.token(3));
     const msg = new StoredMsg();
     if (!(await find(store, asked, msg))) throw apiError('JSNoMessageFound');
     call.unseen = true;

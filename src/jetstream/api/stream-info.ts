@@ -9,7 +9,6 @@ import { reported } from '../config/asset-metadata.ts';
 import { addDeleted, addSubjects } from '../local/stream-details.ts';
 import { streamInfo } from '../local/stream-info.ts';
 import type { ApiHandler } from './api-handler.ts';
-import { caughtUpStream } from './caught-up.ts';
 import { type InfoRequest, shapes } from './request-shapes.ts';
 
 const subjectsLimit = 100_000;
@@ -23,7 +22,7 @@ export const streamInfoApi: ApiHandler = {
   async handle(call) {
     if (call.header('Nats-Response-Type') === 'create') call.type = 'stream_create_response';
     const asked = call.hasObject ? (call.decode(shapes.info) as InfoRequest) : {};
-    const stream = await caughtUpStream(call, call.token(2));
+    const stream = await call.caughtUpStream(call.token(2));
     const info = streamInfo(stream, reported(stream.config));
     if (asked.deleted_details === true) await addDeleted(stream, info.state);
     const filter = wireSubject(asked.subjects_filter ?? '');

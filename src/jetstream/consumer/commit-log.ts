@@ -37,3 +37,6 @@ export interface Outlet {
   readonly hasBackPressure: boolean;
   deliver(to: string, msg: StoredMsg, reply: NumberedReply, shown: Shown | undefined): number;
 }
+
+/** How long a consumer waits for a receiver that has much unsent, in milliseconds. */
+export const backPressureMs = 2;

@@ -1,9 +1,10 @@
 /** Whether the server can give an account what its limits promise, as nats-server judges it when one is enabled. */
+
 import type { Account } from '../../account/account.ts';
 import type { AccountSpec } from '../../account/account-spec.ts';
 import { apiError } from '../errors/error-table.ts';
+import { reservedOfServer } from './account-limits.ts';
 import type { JetStream } from './jetstream.ts';
-import { reservedOfServer } from './reserved-of-server.ts';
 
 /** Throws JSMemoryResourcesExceeded or JSStorageResourcesExceeded. */
 export function checkAccountCapacity(js: JetStream, account: Account): void {

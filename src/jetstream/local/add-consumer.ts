@@ -7,12 +7,12 @@ import { parseRfc3339, rfc3339 } from '../../base/rfc3339.ts';
 import type { ConsumerState } from '../../store/format/consumer-state.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import { byteLength, nameMax } from '../config/asset-names.ts';
-import { checkConsumerConfig } from '../config/check-consumer-config.ts';
 import {
   checkConsumerCapacity,
   isFilterUnique,
   type Neighbour,
 } from '../config/check-consumer-capacity.ts';
+import { checkConsumerConfig } from '../config/check-consumer-config.ts';
 import { checkConsumerUpdate, sameConsumerConfig } from '../config/check-consumer-update.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
 import { setConsumerDefaults } from '../config/consumer-defaults.ts';

@@ -8,6 +8,7 @@
  * that a missing consumer still needs.
  */
 
+import { mapConcurrently } from '../../base/concurrently.ts';
 import { GoDecodeError } from '../../base/go-json-decode.ts';
 import {
   decodeLeniently,
@@ -17,7 +18,6 @@ import {
   type GoStructValue,
   goTime,
 } from '../../base/go-struct-decode.ts';
-import { mapConcurrently } from '../../base/concurrently.ts';
 import { parseRfc3339 } from '../../base/rfc3339.ts';
 import { apiLevel } from '../../base/version.ts';
 import { type FoundStore, findConsumers } from '../../store/consumer/find-stores.ts';

@@ -22,8 +22,8 @@ import { apiError } from '../errors/error-table.ts';
 import { type ApiRequest, apiPrefix } from '../local/api-listener.ts';
 import { metaCatalog } from './assign/meta-catalog.ts';
 import type { ClusterContext } from './cluster-context.ts';
-import { accountOf } from './group/assignment.ts';
 import { type Addressee, type Disposition, dispositionFor, suspicionMs } from './disposition.ts';
+import { accountOf } from './group/assignment.ts';
 
 type ClusterView = Pick<
   ClusterContext,

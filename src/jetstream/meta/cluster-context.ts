@@ -11,9 +11,9 @@ import type { CheckExchange } from '../replication/check/check-exchange.ts';
 import type { AccountTransports } from '../replication/driver/account-transports.ts';
 import type { RaftGroups } from '../replication/driver/raft-groups.ts';
 import type { AssetInfos } from './assets/asset-infos.ts';
-import type { ClusterResponses } from './cluster-responses.ts';
 import type { JetStreamClusterHost } from './cluster-host.ts';
 import type { ClusterPart, LocalAsset } from './cluster-part.ts';
+import type { ClusterResponses } from './cluster-responses.ts';
 import type { Delays } from './delays.ts';
 import type {
   AssignedGroup,

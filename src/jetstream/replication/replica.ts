@@ -4,7 +4,8 @@ import type { Feature } from '../../base/features.ts';
 import type { InternalClient } from '../../deliver/internal-client.ts';
 import type { PeerId } from '../../raft/words.ts';
 import type { GroupMembership } from '../context/membership.ts';
-import type { RaftGroup, RaftGroupRules } from './driver/raft-group.ts';
+import type { RaftGroupRules } from './driver/group-rules.ts';
+import type { RaftGroup } from './driver/raft-group.ts';
 import type { RaftGroups } from './driver/raft-groups.ts';
 
 /** A place in the log of the meta group. */

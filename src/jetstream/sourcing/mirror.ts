@@ -8,7 +8,7 @@ import type { ConsumerConfig } from '../config/consumer-config.ts';
 import type { StreamSource } from '../config/stream-config.ts';
 import type { StreamContext, StreamPart } from '../stream/stream-context.ts';
 import { mirrorConsumerName } from './consumer-names.ts';
-import { withoutForeignHeaders } from './foreign-headers.ts';
+import { withoutForeignHeaders } from './source-header.ts';
 import type { SourcedMsg, SourceInflow } from './source-inflow.ts';
 import { type StreamSourceInfo, sourceInfoOf } from './source-info.ts';
 import { SourceTransforms, sourceFilters } from './source-transforms.ts';

@@ -5,6 +5,7 @@
  * the stream's, with a hash of the API prefix and of the consumer where there are such. Older forms: an
  * ack subject, or stream and sequence alone.
  */
+import { withoutHeaderPrefix } from '../stream/header-edit.ts';
 import { parseAckReply } from './ack-reply.ts';
 
 export const sourceHeaderName = 'Nats-Stream-Source';
@@ -42,4 +43,10 @@ export function parseSourceHeader(header: string): SourcePosition | undefined {
   if (!Number.isSafeInteger(sequence) || sequence < 0) return undefined;
   const source = fields.length >= 4 ? `${fields[0]} ${fields[2]} ${fields[3]}` : '';
   return { source, stream: fields[0]!, sequence, identity: fields[5] ?? '' };
+}
+
+/** What was for the first stream only goes: expectations and batches (2.15 drops the same). */
+export function withoutForeignHeaders(header: Buffer | undefined): Buffer | undefined {
+  const unexpecting = header && withoutHeaderPrefix(header, 'Nats-Expected-');
+  return unexpecting && withoutHeaderPrefix(unexpecting, 'Nats-Batch-');
 }

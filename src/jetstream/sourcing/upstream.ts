@@ -25,10 +25,10 @@ import { type ApiErrorBody, decodeApiError } from '../errors/api-error.ts';
 import { apiError } from '../errors/error-table.ts';
 import type { StreamContext } from '../stream/stream-context.ts';
 import { type AckReply, parseAckReply } from './ack-reply.ts';
-import { randomLetters, upstreamRequest } from './upstream-request.ts';
 import { FlowControl } from './flow-control.ts';
 import { RetryPace } from './retry-pace.ts';
 import { type SourcedMsg, SourceInflow } from './source-inflow.ts';
+import { randomLetters, upstreamRequest } from './upstream-request.ts';
 import { decodeUpstreamResponse, type UpstreamResponse } from './upstream-response.ts';
 
 type StreamView = Pick<

@@ -3,13 +3,13 @@
 import type { Deliverer } from '../../deliver/deliver.ts';
 import type { StreamStore } from '../../store/stream-store.ts';
 import type { ApiError } from '../errors/api-error.ts';
-import type { PublishResponses } from './publish-responses.ts';
 import type { BatchCapacity } from './batches/batch-checks.ts';
 import type { Candidate } from './candidate.ts';
 import type { DedupeWindow } from './dedupe-window.ts';
 import type { IngestClock } from './ingest-clock.ts';
 import type { IngestRules } from './ingest-rules.ts';
 import type { Tail } from './publish-checks.ts';
+import type { PublishResponses } from './publish-responses.ts';
 import type { Stager } from './stager.ts';
 import type { StreamContext } from './stream-context.ts';
 

@@ -1,6 +1,7 @@
 /** For tests: backups by the API. */
+
 import assert from 'node:assert/strict';
-import type { ApiWorld } from './api-world.ts';
+import type { ApiReply, ApiWorld } from './api-world.ts';
 
 /** A backup of S, as the chunks that came. */
 export async function backUp(world: ApiWorld, more: object = {}): Promise<Buffer> {
@@ -30,7 +31,7 @@ export async function restore(
   world: ApiWorld,
   config: { name: string },
   archive: Buffer,
-): Promise<PendingResponse> {
+): Promise<ApiReply> {
   const subject = await begin(world, config);
   for (let at = 0; at < archive.length; at += 700) {
     const { text } = await world.request(subject, archive.subarray(at, at + 700));

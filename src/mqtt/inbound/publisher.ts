@@ -24,9 +24,9 @@ import {
   setProperties,
   withdrawReply,
 } from './admission.ts';
-import { InboundResponses, type PendingAck } from './inbound-responses.ts';
 import { noAckLine, respondersOf } from './device-rights.ts';
 import { HeldMessages, heldLines } from './held-messages.ts';
+import { InboundResponses, type PendingAck } from './inbound-responses.ts';
 import { isRetained, type Router } from './router.ts';
 
 export const topicAliasMax = 64;

@@ -14,8 +14,8 @@ import { JsError } from '../stored/js-error.ts';
 import { prefixes } from '../stored/names.ts';
 import type { Retained } from '../stored/retained.ts';
 import { Span } from '../wire/span.ts';
-import { PendingAck } from './inbound-responses.ts';
 import { noAckLine } from './device-rights.ts';
+import { PendingAck } from './inbound-responses.ts';
 
 const storedPrefix = Span.of(prefixes.messages);
 

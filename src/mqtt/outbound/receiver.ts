@@ -16,8 +16,8 @@ import { isClient } from '../stored/js-client.ts';
 import { prefixes } from '../stored/names.ts';
 import { Span } from '../wire/span.ts';
 import { InFlightMessage } from './in-flight-messages.ts';
-import { Releases } from './releases.ts';
 import { type MqttSubscription, MqttSubscriptions } from './mqtt-subscriptions.ts';
+import { Releases } from './releases.ts';
 import { Window, type WindowParts } from './window.ts';
 
 /** The message that is being delivered. */
@@ -89,7 +89,7 @@ export class Receiver {
     }
   }
 
-  /** The tap's consumer delivers here no more. With MQTT 5, exchanges that have begun are finished. */
+  /** The subscription's consumer delivers here no more. With MQTT 5, exchanges that have begun are finished. */
   detach(subscription: MqttSubscription): void {
     const { window } = this;
     const { inFlightMessages, channel } = window.parts;

@@ -6,8 +6,8 @@
 import { pause } from '../mqtt-host.ts';
 import type { Retained } from '../stored/retained.ts';
 import { Span } from '../wire/span.ts';
-import type { Receiver } from './receiver.ts';
 import type { MqttSubscription } from './mqtt-subscriptions.ts';
+import type { Receiver } from './receiver.ts';
 
 const lookAgainMs = 5;
 

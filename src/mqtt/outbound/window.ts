@@ -17,8 +17,8 @@ import { prefixes, streams } from '../stored/names.ts';
 import type { Properties } from '../wire/properties.ts';
 import { Span } from '../wire/span.ts';
 import type { InFlightMessage, InFlightMessages } from './in-flight-messages.ts';
-import { PublishWriter } from './publish-writer.ts';
 import type { MqttSubscription } from './mqtt-subscriptions.ts';
+import { PublishWriter } from './publish-writer.ts';
 
 const keptBytesMax = 4 * 1024 * 1024;
 const nak = Span.of('-NAK');
@@ -80,7 +80,7 @@ export class Window {
       connection.onPendingExceeded(this.keptBytes);
   }
 
-  /** What was held back for the tap goes on. */
+  /** What was held back for the subscription goes on. */
   open(subscription: MqttSubscription): void {
     const held = subscription.held ?? [];
     subscription.held = null;

@@ -7,9 +7,9 @@
  * last mark deletes the consumer.
  */
 
+import { mapConcurrently } from '../../base/concurrently.ts';
 import { countOf, type Json } from '../../base/foreign-json.ts';
 import { utf8FromLatin1 } from '../../base/go-json.ts';
-import { mapConcurrently } from '../../base/concurrently.ts';
 import { nameHash } from '../../base/name-hash.ts';
 import { nothing } from '../message/msg-writer.ts';
 import { maxAckPending, pause } from '../mqtt-host.ts';

@@ -15,7 +15,7 @@ import { Span } from '../wire/span.ts';
 import { SessionConsumers } from './consumers.ts';
 import { decodeRecord, encodeRecord, SessionRecord } from './record.ts';
 
-/** Lanes at work: when all devices come at once, JetStream's queue of requests must not run over. */
+/** Queues at work: when all devices come at once, JetStream's queue of requests must not run over. */
 const workingMax = 256;
 
 /** Another server has written the record meanwhile. */

@@ -93,7 +93,7 @@ export class Session {
       );
   }
 
-  /** In the lane, after the connection has ended. `evicted`: another server has the session. */
+  /** In the session's queue, after the connection has ended. `evicted`: another server has the session. */
   async end(evicted: boolean): Promise<void> {
     const { account, record, publisher, receiver } = this;
     receiver.giveBackShared();
@@ -108,7 +108,7 @@ export class Session {
       account.parked.park(record.hash, record.sequence, receiver.window.parts.inFlightMessages);
   }
 
-  /** In the lane, before `end`. */
+  /** In the session's queue, before `end`. */
   async leaveWill(): Promise<void> {
     const { channel, will } = this;
     const { connection, v5 } = channel;

@@ -52,7 +52,7 @@ export class Sessions {
     return sinceMs !== undefined && this.store.js.host.clock.monotonicMs() - sinceMs < jailMs;
   }
 
-  /** The connection that had the id is closed, and its end is in the lane when this returns. */
+  /** The connection that had the id is closed, and its end is in the session's queue when this returns. */
   claim(tenant: Tenant): void {
     const { id, hash } = tenant.record;
     const old = this.tenants.get(hash);
@@ -70,7 +70,7 @@ export class Sessions {
     if (this.tenants.get(tenant.record.hash) === tenant) this.tenants.delete(tenant.record.hash);
   }
 
-  /** In the lane. Resolves with the sequence of the record that it goes on from; 0: the session is new. */
+  /** In the session's queue. Resolves with the sequence of the record that it goes on from; 0: the session is new. */
   async open(tenant: Tenant, cleanStart: boolean): Promise<number> {
     for (let tries = 1; tries < openTriesMax; tries++) {
       const resumed = await this.openOnce(tenant, cleanStart).catch(tolerate(...conflicts));
@@ -80,7 +80,7 @@ export class Sessions {
     return await this.openOnce(tenant, cleanStart);
   }
 
-  /** In the lane, after the connection has ended. What fails here is left to the sweeper. */
+  /** In the session's queue, after the connection has ended. What fails here is left to the sweeper. */
   async leave(record: SessionRecord, mayHold: boolean): Promise<void> {
     const { store, sweeper } = this;
     if (record.expirySeconds === 0) return await store.discard(record, mayHold);
@@ -116,7 +116,7 @@ export class Sessions {
     this.sweeper.onWritten(sequence);
     const tenant = this.tenants.get(hash);
     if (tenant === undefined) return;
-    // In the lane, where the sequence of its own record is known.
+    // In the session's queue, where the sequence of its own record is known.
     void this.store.inOrder(hash, async () => {
       if (sequence >= tenant.record.sequence && !tenant.connection.closed) this.evict(tenant);
     });

@@ -1,6 +1,6 @@
 /**
- * SUBSCRIBE and UNSUBSCRIBE of one session: the filters in its record, their consumers and their taps. The asynchronous
- * methods run in the session's lane, and resolve with a reason code for each filter when the change is stored.
+ * SUBSCRIBE and UNSUBSCRIBE of one session: the filters in its record, their consumers and their subscriptions. The asynchronous
+ * methods run in the session's queue, and resolve with a reason code for each filter when the change is stored.
  */
 
 import { isDeepStrictEqual } from 'node:util';
@@ -8,8 +8,8 @@ import { errorText } from '../../base/error-text.ts';
 import { quoteSubject } from '../../client/quote-subject.ts';
 import type { Channel } from '../channel.ts';
 import { subjectBytesMax } from '../mqtt-host.ts';
-import type { Receiver } from '../outbound/receiver.ts';
 import type { MqttSubscription } from '../outbound/mqtt-subscriptions.ts';
+import type { Receiver } from '../outbound/receiver.ts';
 import { JsError } from '../stored/js-error.ts';
 import { reasons } from '../wire/codes.ts';
 import type { FilterRequest } from '../wire/subscribe.ts';
@@ -158,7 +158,7 @@ export class Subscriptions {
     else filters.set(key, filter);
   }
 
-  /** Makes the taps of the filter what the record says; those that are left hold back what arrives. */
+  /** Makes the subscriptions of the filter what the record says; those that are left hold back what arrives. */
   private follow(name: Filter): MqttSubscription[] {
     const { receiver } = this;
     const filter = this.record.filters.get(keyOf(name));

@@ -21,7 +21,7 @@ import {
   blockNumber,
   stagedSuffix,
 } from '../format/meta-files.ts';
-import { eachInLanes } from './each-concurrently.ts';
+import { eachConcurrently } from './each-concurrently.ts';
 import { type KeyedFolder, listFolder } from './keyed-folder.ts';
 import {
   type ConversionParts,
@@ -58,7 +58,7 @@ export async function convertBlocks(parts: BlockConversionParts): Promise<void> 
     rewriting = rewriting.then(rewrite);
     return rewriting;
   };
-  await eachInLanes(numbers, keyFilesTogether, async (number) => {
+  await eachConcurrently(numbers, keyFilesTogether, async (number) => {
     const path = `${directory}/${blockKeyFileName(number)}`;
     const file = await readIfThere(disk, path);
     if (file === undefined) {

@@ -11,14 +11,15 @@
  * - The meta group is begun first and finished last. A server of a cluster does not start without it, so it never takes
  *   part with half of its streams locked.
  */
-import { errorText } from '../../base/error-text.ts';
+
 import { mapConcurrently } from '../../base/concurrently.ts';
+import { errorText } from '../../base/error-text.ts';
 import type { Logger } from '../../platform/logger.ts';
 import { journalDirectoryName } from '../commit/open-committer.ts';
 import { isOutOfSpace } from '../commit/write-all.ts';
 import { raftGroupCipher } from '../format/cipher.ts';
 import { storeNames } from '../format/meta-files.ts';
-import { eachInLanes } from './each-concurrently.ts';
+import { eachConcurrently } from './each-concurrently.ts';
 import { beginConversion, convertFolder, type FinishConversion } from './folder-conversion.ts';
 import { findKeyedFolders, type KeyedFolder, labelOf, listFolder } from './keyed-folder.ts';
 import type { ConversionParts } from './keyring.ts';
@@ -126,8 +127,8 @@ class StoreConversion {
 
   private async convertAll(folders: readonly KeyedFolder[]): Promise<void> {
     const left = new Set(folders);
-    const convertLeft = (lanes: number): Promise<void> =>
-      eachInLanes([...left], lanes, async (folder) => {
+    const convertLeft = (concurrency: number): Promise<void> =>
+      eachConcurrently([...left], concurrency, async (folder) => {
         await this.convertOne(folder);
         left.delete(folder);
       });

@@ -14,7 +14,7 @@ import { StoreFormatError } from '../format/format-error.ts';
 import { storeNames } from '../format/meta-files.ts';
 import { convertBlocks } from './block-conversion.ts';
 import { stagedKeyName } from './definition-key.ts';
-import { eachInLanes } from './each-concurrently.ts';
+import { eachConcurrently } from './each-concurrently.ts';
 import { blockFoldersOf, foldersInside, type KeyedFolder, listFolder } from './keyed-folder.ts';
 import {
   type ConversionParts,
@@ -103,7 +103,7 @@ async function finishConversion(
     await resealIndex(resealing, blocks);
     await resealSchedules(resealing, blocks);
   }
-  await eachInLanes(await foldersInside(disk, folder, names), consumersTogether, (inside) =>
+  await eachConcurrently(await foldersInside(disk, folder, names), consumersTogether, (inside) =>
     convertInside(parts, inside, target),
   );
   if (folder.kind === 'consumer') await resealConsumerState(resealing);

@@ -20,6 +20,7 @@ import type { ConsumerClients } from '../consumer-info.ts';
 import { AckInbox } from './ack-inbox.ts';
 import { AckWait } from './ack-wait.ts';
 import { ConsumerLife } from './consumer-life.ts';
+import type { Target } from './deliveries.ts';
 import { Deliveries } from './deliveries.ts';
 import type { TurnTaker } from './delivery-turns.ts';
 import { type DeliveryTurns, deliveryTurns } from './delivery-turns.ts';
@@ -29,7 +30,6 @@ import { MessageFinder } from './message-finder.ts';
 import { PullTarget } from './pull-target.ts';
 import { PushTarget } from './push-target.ts';
 import { ResetRequests } from './reset-requests.ts';
-import type { Target } from './target.ts';
 
 const noPayload = Buffer.alloc(0);
 

@@ -8,8 +8,8 @@
 import type { Timer } from '../../../platform/clock.ts';
 import type { ConsumerConfig } from '../../config/consumer-config.ts';
 import type { ConsumerContext } from '../consumer-context.ts';
+import type { Target } from './deliveries.ts';
 import type { LeaderContext } from './leader-context.ts';
-import type { Target } from './target.ts';
 
 type ConsumerView = Pick<
   ConsumerContext,

@@ -9,9 +9,10 @@ import { NumberedReply } from '../../../deliver/numbered-reply.ts';
 import type { ConsumerContext } from '../consumer-context.ts';
 import type { LeaderContext } from './leader-context.ts';
 import type { MessageFinder } from './message-finder.ts';
+import type { PullTarget } from './pull-target.ts';
+import type { PushTarget } from './push-target.ts';
 import { headersOnly } from './shown-header.ts';
 import { subjectNames } from './subject-names.ts';
-import type { Target } from './target.ts';
 
 type ConsumerView = Pick<
   ConsumerContext,
@@ -70,4 +71,10 @@ export class Deliveries {
     const left = Math.max(0, again ? count.value : count.value - 1);
     this.reply.set(deliveries, msg.sequence, state.deliveredConsumer + 1, left, msg);
   }
+}
+
+/** Who gets the messages of a consumer: exactly one of the two. */
+export interface Target {
+  readonly pull: PullTarget | null;
+  readonly push: PushTarget | null;
 }

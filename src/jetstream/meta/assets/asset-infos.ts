@@ -1,9 +1,9 @@
 /** Infos of streams and consumers in a cluster, and how servers ask each other for them: `$JSC.SI` and `$JSC.CI`. */
 
 import { Buffer } from 'node:buffer';
+import { mapConcurrently } from '../../../base/concurrently.ts';
 import { parseObject } from '../../../base/foreign-json.ts';
 import { goJson } from '../../../base/go-json.ts';
-import { mapConcurrently } from '../../../base/concurrently.ts';
 import { rfc3339, zeroTimeText } from '../../../base/rfc3339.ts';
 import type { Subscription } from '../../../subject/subscription.ts';
 import { wireSubject } from '../../../subject/tokens.ts';
@@ -15,10 +15,10 @@ import type { BackedUpConsumer } from '../../local/cluster-hooks.ts';
 import { type StreamInfo, streamInfo, streamState } from '../../local/stream-info.ts';
 import type { StreamContext } from '../../stream/stream-context.ts';
 import type { ClusterContext } from '../cluster-context.ts';
+import { dispositionFor, suspicionMs } from '../disposition.ts';
 import { type Assignment, accountOf } from '../group/assignment.ts';
 import { holdersOf, without } from '../place/peer-sets.ts';
 import { decodeStoreEnd, storeEndQuestion } from '../store-end.ts';
-import { dispositionFor, suspicionMs } from '../disposition.ts';
 
 type ClusterView = Pick<
   ClusterContext,

@@ -13,6 +13,7 @@ import type { StreamContext } from '../../stream/stream-context.ts';
 import { reportUnused } from '../assign/member-requests.ts';
 import type { AssetDirectory, ClusterContext } from '../cluster-context.ts';
 import type { LocalAsset } from '../cluster-part.ts';
+import { isOffline } from '../disposition.ts';
 import { type Assignment, accountOf, isReplicated, type MetaOp } from '../group/assignment.ts';
 import type { AssignmentFollower, OpOrigin } from '../group/assignment-follower.ts';
 import type { Assignments } from '../group/assignments.ts';
@@ -20,7 +21,6 @@ import { isConfirmed, mayFollow } from '../group/meta-state.ts';
 import { GroupFolders } from '../reconcile/group-folders.ts';
 import type { ClusterKnowledge } from '../reconcile/run.ts';
 import { type ReconcilerParts, StreamReconciler } from '../reconcile/stream-reconciler.ts';
-import { isOffline } from '../disposition.ts';
 import type { AssetRecord } from './asset-record.ts';
 import { respondToRemoval } from './pending-responses.ts';
 

@@ -4,7 +4,7 @@ import type { Consumer } from '../../consumer/consumer.ts';
 import type { Stream } from '../../local/stream.ts';
 import { begin, updateStream } from '../../local/stream-life.ts';
 import { ConsumerReplica } from '../../replication/consumer/consumer-replica.ts';
-import type { RaftGroupRules } from '../../replication/driver/raft-group.ts';
+import type { RaftGroupRules } from '../../replication/driver/group-rules.ts';
 import type { RaftTransport } from '../../replication/driver/raft-transport.ts';
 import type { Replica, ReplicaParts } from '../../replication/replica.ts';
 import { configText } from '../../replication/stream/config-store.ts';

@@ -13,8 +13,8 @@ import { apiError } from '../../errors/error-table.ts';
 import { type ConsumerRequest, checkConsumerRequest } from '../../local/add-consumer.ts';
 import type { JsAccount } from '../../local/js-account.ts';
 import type { ClusterContext } from '../cluster-context.ts';
-import type { ConsumerAssignment, StreamAssignment } from '../group/assignment.ts';
 import { isOffline, offlineError } from '../disposition.ts';
+import type { ConsumerAssignment, StreamAssignment } from '../group/assignment.ts';
 import { assignedStream } from './assign-streams.ts';
 import { isSettled, unchangedResponse } from './unchanged.ts';
 

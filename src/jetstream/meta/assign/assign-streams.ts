@@ -13,8 +13,8 @@ import { apiError } from '../../errors/error-table.ts';
 import { checkNewStreamLimits, noCapacityFor } from '../../local/account-limits.ts';
 import { checkAmongStreams, checkStreamUpdate, isSameConfig } from '../../local/stream-changes.ts';
 import type { ClusterContext } from '../cluster-context.ts';
-import type { StreamAssignment } from '../group/assignment.ts';
 import { isOffline, offlineError } from '../disposition.ts';
+import type { StreamAssignment } from '../group/assignment.ts';
 import { isSettled, unchangedResponse } from './unchanged.ts';
 
 type ClusterView = Pick<ClusterContext, 'js' | 'self' | 'meta' | 'assets' | 'peers' | 'infos'>;

@@ -4,9 +4,9 @@ import { parseObject } from '../../../base/foreign-json.ts';
 import { JsonText } from '../../../base/go-json.ts';
 import type { Catalog, Description, Listed } from '../../api/catalog.ts';
 import type { ClusterContext } from '../cluster-context.ts';
+import { isOffline } from '../disposition.ts';
 import type { Assignment } from '../group/assignment.ts';
 import { accountOf } from '../group/assignment.ts';
-import { isOffline } from '../disposition.ts';
 import {
   assignedConsumer,
   proposeConsumer,

@@ -10,8 +10,8 @@ import type { Timer } from '../../../platform/clock.ts';
 import type { PeerId } from '../../../raft/words.ts';
 import { scopes } from '../../../subject/subscription.ts';
 import { tokenAt } from '../../../subject/tokens.ts';
+import { reservedOfServer } from '../../local/account-limits.ts';
 import type { JetStream } from '../../local/jetstream.ts';
-import { reservedOfServer } from '../../local/reserved-of-server.ts';
 import type { MetaGroup } from '../group/meta-group.ts';
 import { decodeStatsz, freeBytes, type Peer, type ReportedPeer } from './peer.ts';
 

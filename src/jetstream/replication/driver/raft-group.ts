@@ -25,6 +25,7 @@ import { ApplyQueue } from './apply-queue.ts';
 import { CatchUps } from './catch-ups.ts';
 import { CommitPace } from './commit-pace.ts';
 import type { GroupBudgets } from './group-budgets.ts';
+import type { RaftGroupRules } from './group-rules.ts';
 import { GroupSnapshots } from './group-snapshots.ts';
 import { ProposedEntries } from './proposed-entries.ts';
 import type { RaftAlarms, Sleeper } from './raft-alarms.ts';
@@ -50,23 +51,6 @@ export interface RaftGroupHost {
   readonly snapshotTurns: SnapshotTurns;
   readonly heartbeats: SharedHeartbeats | undefined;
   onClosed(group: RaftGroup): void;
-}
-
-export interface RaftGroupRules {
-  readonly name: string;
-  readonly isManaged: boolean;
-  /** It was made a moment ago, and nobody has anything of it. Never of one that a start or a catch-up learns of. */
-  readonly isNew: boolean;
-  /** Who is a member where no file says so. Without this server it begins as a learner. */
-  readonly peers: PeerState;
-  /** Of a new group: this server is to lead it first. */
-  readonly isPreferred?: boolean;
-  /** Log and snapshot end with the process. */
-  readonly inMemory?: boolean;
-  /** Whether these are all who are to hear the leader: a learner knows of it only by real heartbeats. */
-  readonly areAll?: (members: readonly PeerId[]) => boolean;
-  /** Instead of that of the system account. */
-  readonly transport?: RaftTransport;
 }
 
 /** A follower is current when it has heard its leader within. */

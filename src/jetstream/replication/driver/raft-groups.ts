@@ -1,4 +1,5 @@
 /** All Raft groups of this server: what they share, and where their files are. */
+
 import type { InternalClient } from '../../../deliver/internal-client.ts';
 import type { Clock, Random, Scheduler, Timers } from '../../../platform/clock.ts';
 import type { Disk } from '../../../platform/disk.ts';
@@ -10,8 +11,9 @@ import { storeNames } from '../../../store/format/meta-files.ts';
 import { GroupFiles } from '../../../store/raft/group-files.ts';
 import { StagedWrites } from '../../../store/raft/staged-writes.ts';
 import { GroupBudgets } from './group-budgets.ts';
+import type { RaftGroupRules } from './group-rules.ts';
 import { RaftAlarms } from './raft-alarms.ts';
-import { RaftGroup, type RaftGroupHost, type RaftGroupRules } from './raft-group.ts';
+import { RaftGroup, type RaftGroupHost } from './raft-group.ts';
 import type { RaftTransport } from './raft-transport.ts';
 import { SharedHeartbeats } from './shared-heartbeats.ts';
 import { SnapshotTurns } from './snapshot-turns.ts';

@@ -1,9 +1,10 @@
 /** What a member begins with: what its files have, or else what its assignment says. */
+
 import { annexOf, decodePeerState } from '../../../raft/peer-state.ts';
 import type { RestoredGroup } from '../../../raft/raft-state.ts';
 import type { PeerId } from '../../../raft/words.ts';
 import type { FoundGroup } from '../../../store/raft/group-files.ts';
-import type { RaftGroupRules } from './raft-group.ts';
+import type { RaftGroupRules } from './group-rules.ts';
 
 export function restoredGroup(
   found: FoundGroup,

@@ -1,0 +1,22 @@
+/** How one Raft group is to begin and to talk, as its owner says. */
+
+import type { PeerState } from '../../../raft/peer-state.ts';
+import type { PeerId } from '../../../raft/words.ts';
+import type { RaftTransport } from './raft-transport.ts';
+
+export interface RaftGroupRules {
+  readonly name: string;
+  readonly isManaged: boolean;
+  /** It was made a moment ago, and nobody has anything of it. Never of one that a start or a catch-up learns of. */
+  readonly isNew: boolean;
+  /** Who is a member where no file says so. Without this server it begins as a learner. */
+  readonly peers: PeerState;
+  /** Of a new group: this server is to lead it first. */
+  readonly isPreferred?: boolean;
+  /** Log and snapshot end with the process. */
+  readonly inMemory?: boolean;
+  /** Whether these are all who are to hear the leader: a learner knows of it only by real heartbeats. */
+  readonly areAll?: (members: readonly PeerId[]) => boolean;
+  /** Instead of that of the system account. */
+  readonly transport?: RaftTransport;
+}

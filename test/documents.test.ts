@@ -108,7 +108,7 @@ test('NOTICE has the license of each library that is built into dist/', async ()
     // That text is in LICENSE already.
     const isApache = license.startsWith('Apache License Version 2.0');
     assert.ok(flat(read('NOTICE')).includes(isApache ? `- ${name},` : license), name);
-    assert.ok(read('ARCHITECTURE.md').includes(`| \`${name}\` |`), name);
+    assert.ok(read('scripts/README.md').includes(`| \`${name}\` |`), name);
   }
 });
 

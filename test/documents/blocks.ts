@@ -10,7 +10,11 @@ const pagesIn = (folder: string): string[] =>
     .filter((name) => name.endsWith('.md'))
     .map((name) => join(folder, name));
 
-export const documents = [...pagesIn('.'), ...pagesIn('docs'), ...pagesIn('bench')];
+const besideCode = (readdirSync(join(__PROJECT_ROOT__, 'src'), { recursive: true }) as string[])
+  .filter((name) => name.endsWith('.md'))
+  .map((name) => join('src', name));
+
+export const documents = [...['.', 'docs', 'bench', 'scripts'].flatMap(pagesIn), ...besideCode];
 
 /** What a user types and copies; the other documents are for those who work on tnatsd. */
 export const manual = ['README.md', ...pagesIn('docs')];

@@ -31,8 +31,8 @@ type Again = (bytes: Buffer) => Buffer;
 
 const kinds: Readonly<Record<string, Again>> = {
   voteRequest: (bytes) => encodeVoteRequest(decodeVoteRequest(bytes)),
-  vote: (bytes) => encodeVoteResponse(decodeVoteResponse(bytes)),
-  answer: (bytes) => encodeAppendEntryResponse(decodeAppendEntryResponse(bytes)),
+  voteResponse: (bytes) => encodeVoteResponse(decodeVoteResponse(bytes)),
+  appendEntryResponse: (bytes) => encodeAppendEntryResponse(decodeAppendEntryResponse(bytes)),
   peer: (bytes) => encodePeer(decodePeer(bytes)),
   peerState: (bytes) => encodePeerState(decodePeerState(bytes)),
   appendEntry: (bytes) => encodeAppendEntry(decodeAppendEntry(bytes)),

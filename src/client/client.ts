@@ -51,7 +51,7 @@ export class Client implements AnyClient, ClientOperations, StreamHandler {
   traceIn = false;
   private readonly input: InputCount;
   /** The route of the last subject published to. */
-  private lastRoute: MatchResult | null = null;
+  private lastMatched: MatchResult | null = null;
 
   constructor(connection: Connection, context: ClientContext) {
     this.connection = connection;
@@ -182,7 +182,7 @@ export class Client implements AnyClient, ClientOperations, StreamHandler {
   /** Removes all: a close, or a second CONNECT. */
   dropSubscriptions(): void {
     this.subscriptions.dropAll();
-    this.lastRoute = null;
+    this.lastMatched = null;
   }
 
   /** Permissions changed: subscriptions that they do not cover any more are removed. */
@@ -236,14 +236,14 @@ export class Client implements AnyClient, ClientOperations, StreamHandler {
     if (connection.verbose) connection.sendOk();
     if (connection.measured !== null) this.tellHalf(msg);
     if (connection.waysBack !== null && this.answer(msg)) return;
-    let matched = this.lastRoute;
+    let matched = this.lastMatched;
     if (
       matched === null ||
       matched.dead ||
       !matched.matches(msg.buffer, msg.subjectStart, msg.subjectEnd)
     ) {
       matched = connection.account.sublist.match(msg.buffer, msg.subjectStart, msg.subjectEnd);
-      if (!matched.dead) this.lastRoute = matched;
+      if (!matched.dead) this.lastMatched = matched;
     }
     const { deliverer } = this.context;
     const delivered = deliverer.reaches(matched)

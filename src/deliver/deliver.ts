@@ -173,7 +173,7 @@ export class Deliverer implements Courier {
   ): number {
     const origin = originOf(from, this.throughService);
     const { throughService: imported, returning } = this;
-    const passage = { from, account, route: matched, msg, origin, imported, returns: returning };
+    const passage = { from, account, matched, msg, origin, imported, returns: returning };
     const returns = from?.link?.messageReturns === true;
     const served: string[] = matched.groups.length === 0 ? noNames : [];
     let picks = noPicks;
@@ -197,7 +197,7 @@ export class Deliverer implements Courier {
   }
 
   deliverToMember(
-    { from, account, route: matched, msg }: Passage,
+    { from, account, matched, msg }: Passage,
     members: Members,
     at: number,
   ): boolean {
@@ -559,7 +559,7 @@ export class Deliverer implements Courier {
     const passage = {
       from,
       account,
-      route: matched,
+      matched,
       msg,
       origin: originOf(from, this.throughService),
     };

@@ -25,7 +25,7 @@ const serviceReply = Buffer.from('_R_.', 'latin1');
 export interface Passage {
   readonly from: Connection | null;
   readonly account: Account;
-  readonly route: MatchResult;
+  readonly matched: MatchResult;
   readonly msg: InboundMsg;
   /** The leaf node's cluster that it comes from; empty for others. */
   readonly origin: string;
@@ -80,7 +80,7 @@ export class Forwarder {
     for (const sub of group.remotes) {
       const { kind } = sub.owner as Connection;
       if (kind === leafKind && isEcho(passage, sub)) continue;
-      const isWanted = passage.route.remotes.some(({ owner }) => owner === sub.owner);
+      const isWanted = passage.matched.remotes.some(({ owner }) => owner === sub.owner);
       if (isWanted && !mayGo(passage, sub)) continue;
       if (pick === null || ((pick.owner as Connection).kind === routeKind && kind === leafKind)) {
         pick = sub;
@@ -138,7 +138,7 @@ export class Forwarder {
     const picks =
       chosen.length === 0 ? chosen : chosen.filter((sub) => !isDenied(sub, passage.msg));
     let count = 0;
-    for (const sub of passage.route.remotes) {
+    for (const sub of passage.matched.remotes) {
       const link = (sub.owner as Connection).link!;
       if (link.reached === fanOut || !mayGo(passage, sub)) continue;
       link.reached = fanOut;
@@ -156,7 +156,7 @@ export class Forwarder {
   /** An answer whose subject names the way back to another cluster. */
   forwardBack(passage: Passage): boolean {
     let sent = false;
-    for (const sub of passage.route.remotes) {
+    for (const sub of passage.matched.remotes) {
       if (leadsBeyond(sub) && mayGo(passage, sub)) {
         sent = this.courier.sendTo(passage, sub, noQueues) || sent;
       }

@@ -51,10 +51,10 @@ export class StoredDelivery {
   /** Accounts that requests came from. */
   private readonly others = new Map<Account, StoredDelivery>();
   private depth = 0;
-  private last: { to: string; bytes: Buffer; route: MatchResult | null } = {
+  private last: { to: string; bytes: Buffer; matched: MatchResult | null } = {
     to: '',
     bytes: empty,
-    route: null,
+    matched: null,
   };
   /** Undefined before its first use, and during each. */
   private spare: StoredAsInbound | undefined;
@@ -91,7 +91,7 @@ export class StoredDelivery {
     if (known !== null && this.isPlain(known, msg, shown)) {
       return this.append(known, msg, reply, shown);
     }
-    const matched = this.routeOf(to);
+    const matched = this.match(to);
     let count = 0;
     if (this.deliverer.reaches(matched)) {
       const single = this.singleReceiver(matched);
@@ -105,12 +105,12 @@ export class StoredDelivery {
   }
 
   /** To be released. A cached result stays right until it is dead. */
-  private routeOf(to: string): MatchResult {
-    if (to !== this.last.to) this.last = { to, bytes: Buffer.from(to, 'latin1'), route: null };
+  private match(to: string): MatchResult {
+    if (to !== this.last.to) this.last = { to, bytes: Buffer.from(to, 'latin1'), matched: null };
     const { last } = this;
-    if (last.route === null || last.route.dead)
-      last.route = this.account.sublist.matchUncached(last.bytes, 0, last.bytes.length);
-    return last.route;
+    if (last.matched === null || last.matched.dead)
+      last.matched = this.account.sublist.matchUncached(last.bytes, 0, last.bytes.length);
+    return last.matched;
   }
 
   /** To a requester in another cluster. */

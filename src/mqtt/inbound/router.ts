@@ -26,7 +26,7 @@ export const isRetained = (message: Message): boolean =>
 export class Router {
   private readonly js: JsClient;
   private readonly retained: Retained;
-  private lastRoute: MatchResult | null = null;
+  private lastMatched: MatchResult | null = null;
   /** Set during a delivery: a subscription wants the message, and its consumer is made when this ends. */
   subscribing: Promise<unknown> | undefined = undefined;
 
@@ -40,7 +40,7 @@ export class Router {
     const { account, host } = this.js;
     const { subject, reply, payload } = message;
     const way = from?.waysBack?.find(subject.text(), host.deliverer.nowMs) ?? '';
-    const matched = this.routeOf(subject);
+    const matched = this.match(subject);
     if (way === '' && !host.deliverer.reaches(matched)) return;
     const lines = message.lines + noAckLine(from?.permissions, reply);
     const header = publishHeader(message, lines, showsRetain && message.retain);
@@ -91,11 +91,11 @@ export class Router {
     }).catch(this.js.complain('store a will'));
   }
 
-  private routeOf({ buffer, start, end }: Span): MatchResult {
-    const last = this.lastRoute;
+  private match({ buffer, start, end }: Span): MatchResult {
+    const last = this.lastMatched;
     if (last !== null && !last.dead && last.matches(buffer, start, end)) return last;
     const matched = this.js.account.sublist.match(buffer, start, end);
-    if (!matched.dead) this.lastRoute = matched;
+    if (!matched.dead) this.lastMatched = matched;
     return matched;
   }
 }

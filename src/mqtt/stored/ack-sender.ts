@@ -12,7 +12,7 @@ import { msgWriter, nothing } from '../message/msg-writer.ts';
 export class AckSender {
   private readonly deliverer: Deliverer;
   private readonly account: Account;
-  private route: MatchResult | undefined = undefined;
+  private matched: MatchResult | undefined = undefined;
   private consumer = '';
   /** Of the account's subscriptions, when the route was found. */
   private changes = 0;
@@ -28,16 +28,16 @@ export class AckSender {
     const msg = msgWriter.begin(subject.length).text(subject).endSubject().end(nothing, nothing);
     const changes = sublist.inserts + sublist.removes;
     if (
-      !this.route?.isScratch ||
-      this.route.size !== 1 ||
+      !this.matched?.isScratch ||
+      this.matched.size !== 1 ||
       consumer !== this.consumer ||
       changes !== this.changes
     ) {
-      if (this.route !== undefined) sublist.release(this.route);
-      this.route = sublist.matchUncached(msg.buffer, msg.subjectStart, msg.subjectEnd);
+      if (this.matched !== undefined) sublist.release(this.matched);
+      this.matched = sublist.matchUncached(msg.buffer, msg.subjectStart, msg.subjectEnd);
       this.consumer = consumer;
       this.changes = changes;
     }
-    this.deliverer.deliver(null, account, this.route, msg);
+    this.deliverer.deliver(null, account, this.matched, msg);
   }
 }

@@ -139,7 +139,7 @@ export class GatewaySender implements Beyond {
   private passOn(from: Connection, member: Connection, account: Account, msg: InboundMsg): void {
     const matched = account.sublist.matchUncached(msg.buffer, msg.subjectStart, msg.subjectEnd);
     const to = new Subscription(member, '', '', '');
-    this.parts.deliverer.sendTo({ from, account, route: matched, msg, origin: '' }, to, noQueues);
+    this.parts.deliverer.sendTo({ from, account, matched, msg, origin: '' }, to, noQueues);
     account.sublist.release(matched);
   }
 

@@ -5,12 +5,13 @@
  * in the order in which they were made: a scrape must stay small.
  */
 
-import type { consumerInfo } from '../jetstream/consumer/consumer-info.ts';
+import type { ConsumerInfo } from '../jetstream/consumer/consumer-info.ts';
 import type { GroupMembership, GroupView } from '../jetstream/context/membership.ts';
 import type { JetStream } from '../jetstream/local/jetstream.ts';
 import type { JsAccount } from '../jetstream/local/js-account.ts';
 import type { Stream } from '../jetstream/local/stream.ts';
 import { clusterOf } from '../jetstream/meta/cluster-of.ts';
+import type { StreamSourceInfo } from '../jetstream/sourcing/source-info.ts';
 import type { MonitorContext } from './context.ts';
 import { accountStats, jetStreamTotals } from './jetstream-numbers.ts';
 import type { Labels, MetricsText } from './metrics-text.ts';
@@ -176,7 +177,8 @@ function addDiffers(add: Add, kind: string, { differs }: GroupMembership, labels
   );
 }
 
-function addStream(add: Add, { store, consumers }: Stream, labels: Labels): void {
+function addStream(add: Add, stream: Stream, labels: Labels): void {
+  const { store, consumers, config } = stream;
   const state = store.state();
   const count = [...consumers.listed()].length;
   add('stream_total_messages', 'Total number of messages from a stream', state.msgs, labels);
@@ -185,9 +187,46 @@ function addStream(add: Add, { store, consumers }: Stream, labels: Labels): void
   add('stream_last_seq', 'Last sequence from a stream', state.lastSequence, labels);
   add('stream_consumer_count', 'Total number of consumers from a stream', count, labels);
   add('stream_subject_count', 'Total number of subjects in a stream', state.numSubjects, labels);
+  add('stream_limit_messages', 'max_msgs of a stream; -1: none', config.max_msgs, labels);
+  add('stream_limit_bytes', 'max_bytes of a stream; -1: none', config.max_bytes, labels);
+  // Only the leader reads from them.
+  if (!stream.leads) return;
+  if (stream.mirror !== undefined) addUpstream(add, 'mirror', [stream.mirror.info()], labels);
+  addUpstream(add, 'source', stream.sources.infos(), labels);
 }
 
-function addConsumer(add: Add, info: ReturnType<typeof consumerInfo>, labels: Labels): void {
+/** Sources that differ only in their filters have the same labels: the worst values stand for them. */
+function addUpstream(
+  add: Add,
+  kind: 'mirror' | 'source',
+  infos: readonly StreamSourceInfo[],
+  stream: Labels,
+): void {
+  const worst = new Map<string, { labels: Labels; lag: number; active: bigint }>();
+  for (const { name, external, lag, active } of infos) {
+    const own: Labels = [
+      [`${kind}_name`, name],
+      [`${kind}_api`, external?.api ?? ''],
+      [`${kind}_deliver`, external?.deliver ?? ''],
+    ];
+    const key = JSON.stringify(own);
+    const known = worst.get(key) ?? { labels: [...stream, ...own], lag, active };
+    known.lag = Math.max(known.lag, lag);
+    if (known.active >= 0n && (active < 0n || active > known.active)) known.active = active;
+    worst.set(key, known);
+  }
+  for (const { labels, lag, active } of worst.values()) {
+    add(`stream_${kind}_lag`, `Messages that a ${kind} has yet to get`, lag, labels);
+    add(
+      `stream_${kind}_active_duration_ns`,
+      `Since the origin of a ${kind} was heard; -1: never`,
+      active,
+      labels,
+    );
+  }
+}
+
+function addConsumer(add: Add, info: ConsumerInfo, labels: Labels): void {
   const values: [string, string, number | undefined][] = [
     [
       'delivered_consumer_seq',
@@ -215,4 +254,12 @@ function addConsumer(add: Add, info: ReturnType<typeof consumerInfo>, labels: La
     ],
   ];
   for (const [name, help, value] of values) add(`consumer_${name}`, help, value ?? 0, labels);
+  for (const [what, { last_active }] of [
+    ['delivery', info.delivered],
+    ['ack', info.ack_floor],
+  ] as const) {
+    if (last_active === undefined) continue;
+    const seconds = Math.max(0, Date.parse(info.ts) - Date.parse(last_active)) / 1000;
+    add(`consumer_last_${what}_seconds`, `Seconds since the last ${what}`, seconds, labels);
+  }
 }

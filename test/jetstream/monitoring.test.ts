@@ -162,6 +162,47 @@ test('/metrics: JetStream under the names of the exporter', async () => {
   );
 });
 
+test('/metrics: limits of streams, the lag of mirrors and sources, and the last activity of consumers', async () => {
+  await withJetStream(
+    async (server, client) => {
+      const value = async (name: string, label: string): Promise<number[]> => {
+        const text = await (
+          await fetch(`http://127.0.0.1:${server.server.ports.monitoring}/metrics`)
+        ).text();
+        const lines = text
+          .split('\n')
+          .filter((line) => line.startsWith(`jetstream_${name}{`) && line.includes(label));
+        return lines.map((line) => Number(line.split(' ').at(-1)));
+      };
+      good(await client.stream('S', { max_msgs: 7 }));
+      good(await client.ask('.s.x', 'x'));
+      good(await client.ask('STREAM.CREATE.M', { name: 'M', mirror: { name: 'NONE' } }));
+      const sources = ['s.x', 's.y'].map((filter_subject) => ({ name: 'S', filter_subject }));
+      good(await client.ask('STREAM.CREATE.T', { name: 'T', sources }));
+      good(await client.consumer('S', 'C'));
+      assert.deepEqual(await value('stream_limit_messages', 'stream_name="S"'), [7]);
+      assert.deepEqual(await value('stream_limit_bytes', 'stream_name="S"'), [-1]);
+      assert.deepEqual(await value('stream_mirror_lag', 'mirror_name="NONE"'), [0]);
+      assert.deepEqual(await value('stream_mirror_active_duration_ns', 'mirror_name="NONE"'), [-1]);
+      assert.equal((await value('stream_source_lag', 'source_name="S"')).length, 1);
+      assert.equal((await value('stream_source_active_duration_ns', 'source_name="S"')).length, 1);
+      assert.deepEqual(await value('consumer_last_delivery_seconds', 'consumer_name="C"'), []);
+      const { reply } = await new Promise<{ reply: string }>((resolve) => {
+        client.raw.subscribe('pulled', resolve);
+        client.raw.publish('$JS.API.CONSUMER.MSG.NEXT.S.C', '', 'pulled');
+      });
+      assert.deepEqual(await value('consumer_last_ack_seconds', 'consumer_name="C"'), []);
+      await client.ask(reply, '+ACK');
+      for (const what of ['delivery', 'ack']) {
+        const [seconds = -1] = await value(`consumer_last_${what}_seconds`, 'consumer_name="C"');
+        assert.ok(seconds >= 0 && seconds < 60, `${what}: ${seconds}`);
+      }
+    },
+    { config },
+    'a',
+  );
+});
+
 async function withStoreOf(
   prepare: (client: JsClient) => Promise<void>,
   harm: (streams: string) => void,

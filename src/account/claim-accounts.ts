@@ -4,7 +4,9 @@
  * fetched first; where that fails, the import waits until the exporter appears (`incomplete`).
  * What a change means for connections is the business of the layers above (`onUpdated`).
  */
+
 import type { AccountClaims } from '../auth/jwt/account-claims.ts';
+import { newAccountClaims } from '../auth/jwt/account-claims.ts';
 import { errorText } from '../base/error-text.ts';
 import type { Clock, Timer, Timers } from '../platform/clock.ts';
 import type { Logger } from '../platform/logger.ts';
@@ -81,6 +83,13 @@ export class ClaimAccounts {
     }
   }
 
+  /** Until its JWT comes the account has no limits, and takes users that its own key has signed. */
+  standIn(name: string, issuer: string): void {
+    const claims = { ...newAccountClaims(name), iss: issuer };
+    claims.nats.signing_keys = new Map([[name, undefined]]);
+    this.build(this.parts.accounts.ensure(name), claims, undefined);
+  }
+
   /** Makes the account what this JWT says. Rejects with an Error to show. */
   async update(name: string, jwt: string): Promise<Account> {
     const account = await this.apply(name, jwt, new Set());
@@ -122,12 +131,12 @@ export class ClaimAccounts {
     }
   }
 
-  private build(account: Account, claims: AccountClaims, jwt: string): void {
+  private build(account: Account, claims: AccountClaims, jwt: string | undefined): void {
     const { accounts, logger } = this.parts;
     const before = account.claims;
     account.claims = claims;
     this.watchExpiry(account, claims);
-    const spec = { ...this.parts.specOf(claims), jwt };
+    const spec = { ...this.parts.specOf(claims), ...(jwt !== undefined && { jwt }) };
     const problems = accounts.configure([spec]);
     this.watchActivations(account, spec);
     account.incomplete = problems.length > 0;

@@ -38,6 +38,7 @@ import type { InternalClient } from './internal-client.ts';
 import { forLeafNode } from './leaf-request-info.ts';
 import { type MessageTrace, notDelivered, type TracePublisher } from './message-trace.ts';
 import { isMeasured, noteRequest } from './remote-latency.ts';
+import { shownSubject } from './shown-subject.ts';
 import { traceDelivery, traceForwarded } from './trace.ts';
 
 /** What the path needs from the client layer: dropping a subscription that reached its maximum. */
@@ -196,11 +197,7 @@ export class Deliverer implements Courier {
     return count;
   }
 
-  deliverToMember(
-    { from, account, matched, msg }: Passage,
-    members: Members,
-    at: number,
-  ): boolean {
+  deliverToMember({ from, account, matched, msg }: Passage, members: Members, at: number): boolean {
     const canonical = msg.tailStart >= 0 && !matched.dead;
     if (canonical && members.stale) members.rebuild(matched.bytes);
     const sub = members.subs[at]!;
@@ -362,7 +359,7 @@ export class Deliverer implements Courier {
     const { trace } = this;
     const { account } = sub.owner as InternalClient;
     const subject = msg.subject();
-    const shown = msg.toEnd > msg.toStart ? subject : imported.localSubject(subject);
+    const shown = shownSubject(sub, msg);
     trace?.addStreamExport(account, shown);
     const isUntraced = trace !== null && !(imported as StreamImport).allowTrace;
     if (isUntraced && trace.only) return true;
@@ -388,7 +385,7 @@ export class Deliverer implements Courier {
     const { filter } = sub;
     if (sub.role === roles.imported) {
       if (this.throughService) return false;
-      if (filter?.denies(sub.imported!.localSubject(msg.subject()))) return false;
+      if (filter?.denies(shownSubject(sub, msg))) return false;
     } else if (filter?.deniesBytes(msg.buffer, msg.subjectStart, msg.subjectEnd)) return false;
     if (out.crowded && from !== null && !this.waitFor(from, to)) return false;
     if (to.dialect !== null) return this.deliverInDialect(from, to, sub, msg);
@@ -442,7 +439,7 @@ export class Deliverer implements Courier {
     const to = sub.owner as Connection;
     if (sub.role === roles.imported) {
       if (this.throughService) return 'refused';
-      trace.addStreamExport(to.account, sub.imported!.localSubject(msg.subject()));
+      trace.addStreamExport(to.account, shownSubject(sub, msg));
       if (!(sub.imported as StreamImport).allowTrace) {
         // The trace ends at the border.
         if (trace.only) this.uncounted++;
@@ -595,7 +592,7 @@ function refusal(
   msg: InboundMsg,
 ): string {
   if (to === from && !to.echo) return notDelivered.noEcho;
-  const subject = sub.imported?.localSubject(msg.subject()) ?? msg.subject();
+  const subject = shownSubject(sub, msg);
   if (sub.filter?.denies(subject)) return notDelivered.subscriptionDenied;
   return to.outbound.closed ? notDelivered.clientClosed : '';
 }

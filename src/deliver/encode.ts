@@ -7,6 +7,7 @@
  * property test demands the same bytes of both. `appendOnce` is the fast path of subjects that are seen once, such
  * as reply inboxes: the subject is copied from the message too.
  */
+
 import { arenaCopy, arenaCopyMax } from '../base/arena.ts';
 import type { Outbound } from '../connection/outbound.ts';
 import { earlyFlush } from '../connection/outbound.ts';
@@ -14,6 +15,7 @@ import type { Members } from '../subject/match-result.ts';
 import type { Subscription } from '../subject/subscription.ts';
 import type { InboundMsg } from '../wire/inbound-msg.ts';
 import { copyShort, shortCopyMax } from './copy.ts';
+import { shownSubject } from './shown-subject.ts';
 
 /** 'MSG ' as a big-endian number. */
 const msgWord = 0x4d534720;
@@ -107,7 +109,7 @@ export function appendGeneral(
   withHeader: boolean,
 ): void {
   const { sid } = sub;
-  const shown = sub.imported === null ? '' : sub.imported.localSubject(msg.subject());
+  const shown = sub.imported === null ? '' : shownSubject(sub, msg);
   const strip = msg.headerSize >= 0 && !withHeader;
   const payloadStart = strip ? msg.payloadStart + msg.headerSize : msg.payloadStart;
   const need =

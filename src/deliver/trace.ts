@@ -1,9 +1,11 @@
 /** Protocol trace lines of messages (`-V`), as nats-server writes them. */
+
 import { goQuote } from '../base/go-quote.ts';
 import { type Connection, connectionKinds } from '../connection/connection.ts';
 import type { Subscription } from '../subject/subscription.ts';
 import type { InboundMsg } from '../wire/inbound-msg.ts';
 import { type ForwardedLine, forwardedLine } from './encode-forwarded.ts';
+import { shownSubject } from './shown-subject.ts';
 
 /** `->> [MSG foo 1 5]` and its payload. */
 export function traceDelivery(to: Connection, sub: Subscription, msg: InboundMsg): void {
@@ -12,7 +14,7 @@ export function traceDelivery(to: Connection, sub: Subscription, msg: InboundMsg
   const sizes = withHeader
     ? `${msg.headerSize} ${msg.size}`
     : `${msg.size - Math.max(0, msg.headerSize)}`;
-  const subject = sub.imported?.localSubject(msg.subject()) ?? msg.subject();
+  const subject = shownSubject(sub, msg);
   to.traceOut(withHeader ? 'HMSG' : 'MSG', `${subject} ${sub.sid}${reply} ${sizes}`);
   tracePayload(to, msg, '->>', withHeader ? 0 : Math.max(0, msg.headerSize));
 }

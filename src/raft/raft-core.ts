@@ -132,6 +132,11 @@ export class RaftCore {
     return this.state.members.current;
   }
 
+  /** A change of the members is in the log, and not committed. */
+  get isChangingMembers(): boolean {
+    return this.state.members.changing(this.state.commitIndex) !== '';
+  }
+
   get quorum(): number {
     return this.state.members.quorum;
   }

@@ -94,6 +94,10 @@ export class OperatorMode implements KnownAccounts {
     if (this.resolvers.kind === 'memory' || this.resolvers.kind === undefined) {
       throw new Error('error resolving system account: account missing');
     }
+    // Somebody has to log in to push the JWT.
+    const [operator, ...others] = this.parts.options.operatorJwts.map(decodeOperatorClaims);
+    if (operator !== undefined && others.length === 0)
+      this.claims.standIn(systemAccount, operator.iss);
     this.resolvers.awaitSystemAccount(systemAccount, async (jwt) => {
       await this.claims.update(systemAccount, jwt);
     });

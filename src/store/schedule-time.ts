@@ -52,7 +52,8 @@ export function nextSchedule(
 function at(text: string): ScheduleTime | undefined | null {
   const ns = parseRfc3339(text);
   if (ns === undefined) return undefined;
-  return ns === zeroTimeNs ? null : { atNs: ns, repeats: false };
+  // To stores 0 means that there is no schedule, and they know no earlier time.
+  return ns === zeroTimeNs ? null : { atNs: ns > 0n ? ns : 1n, repeats: false };
 }
 
 function every(text: string, fromNs: bigint, nowNs: bigint): ScheduleTime | undefined {

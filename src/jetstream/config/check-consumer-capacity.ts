@@ -1,9 +1,11 @@
 /** Whether a stream has room for one more consumer: limits of their number, and the rules of work queues. */
+
 import { subjectsCollide } from '../../subject/match.ts';
 import { apiError } from '../errors/error-table.ts';
 import { filtersOfConfig } from './check-consumer-config.ts';
 import type { ConsumerConfig } from './consumer-config.ts';
 import type { ConsumerRules } from './consumer-rules.ts';
+import { replicasOf } from './consumer-rules.ts';
 
 /** A consumer that is there. */
 export interface Neighbour {
@@ -17,21 +19,31 @@ export function checkConsumerCapacity(
   rules: ConsumerRules,
   neighbours: () => readonly Neighbour[],
 ): void {
+  const { stream, hasTiers = false } = rules;
   const most = consumersMax(rules);
-  if (config.direct || config.sourcing || (most <= 0 && rules.stream.retention !== 'workqueue'))
-    return;
+  const isLimited = most.ofStream > 0 || most.ofTier > 0;
+  if (config.direct || config.sourcing || (!isLimited && stream.retention !== 'workqueue')) return;
   const countable = neighbours().filter(({ config: { direct, sourcing } }) => !direct && !sourcing);
-  if (most > 0 && countable.length >= most) throw apiError('JSMaximumConsumersLimit');
+  const replicas = replicasOf(config, stream);
+  const ofTier = countable.filter(
+    (other) => !hasTiers || replicasOf(other.config, stream) === replicas,
+  );
+  if (isReached(most.ofStream, countable) || isReached(most.ofTier, ofTier))
+    throw apiError('JSMaximumConsumersLimit');
   if (rules.stream.retention === 'workqueue') checkWorkQueue(config, countable);
 }
 
-/** The stricter of stream and account; the server's only where neither says anything. */
-function consumersMax({ stream, account, defaultMaxConsumers }: ConsumerRules): number {
-  let most = Number(stream.max_consumers);
-  if (most <= 0 || (account.maxConsumers > 0 && account.maxConsumers < most)) {
-    most = account.maxConsumers;
-  }
-  return most <= 0 && defaultMaxConsumers > 0 ? defaultMaxConsumers : most;
+const isReached = (most: number, { length }: readonly Neighbour[]): boolean =>
+  most > 0 && length >= most;
+
+/** The server's limit counts only where neither stream nor account has one. */
+function consumersMax({ stream, account, defaultMaxConsumers }: ConsumerRules): {
+  ofStream: number;
+  ofTier: number;
+} {
+  const ofStream = Number(stream.max_consumers);
+  const ofTier = account.maxConsumers;
+  return { ofStream: ofStream <= 0 && ofTier <= 0 ? defaultMaxConsumers : ofStream, ofTier };
 }
 
 function checkWorkQueue(config: ConsumerConfig, others: readonly Neighbour[]): void {

@@ -11,6 +11,8 @@ export interface ConsumerRules {
   readonly defaultMaxConsumers: number;
   /** Limits of the account, of the tier that the consumer belongs to. */
   readonly account: { readonly maxAckPending: number; readonly maxConsumers: number };
+  /** The account has limits by the number of replicas. */
+  readonly hasTiers?: boolean;
   /** The consumer was there before: what older servers allowed stays allowed. */
   readonly recovering?: boolean | undefined;
 }

@@ -51,7 +51,7 @@ export function consumerRules(
   config: ConsumerConfig,
 ): ConsumerRules {
   const { account } = stream;
-  const { limits } = limitsFor(account, replicasOf(config, stream.config));
+  const { limits, tier } = limitsFor(account, replicasOf(config, stream.config));
   const server = account.host.options.jetstream.limits;
   return {
     stream: stream.config,
@@ -59,5 +59,6 @@ export function consumerRules(
     maxAckPending: server.maxAckPending,
     defaultMaxConsumers: server.defaultMaxConsumers,
     account: limits,
+    hasTiers: tier !== '',
   };
 }

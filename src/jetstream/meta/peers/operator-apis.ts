@@ -71,7 +71,10 @@ export function operatorApis(
       subject: 'SERVER.REMOVE',
       type: 'meta_server_remove_response',
       async handle(call) {
-        await removal.remove(namedServer(parts, call, shapes.remove));
+        const peer = decodeServerRequest(call, shapes.remove);
+        // One that is on its way out is no member any more.
+        removal.checkIdle();
+        await removal.remove(checkMember(parts, peer));
         return { success: true };
       },
     },
@@ -79,7 +82,7 @@ export function operatorApis(
       subject: 'SERVER.EVACUATE',
       type: 'meta_server_evacuate_response',
       handle(call) {
-        const peer = namedServer(parts, call, shapes.evacuate);
+        const peer = checkMember(parts, decodeServerRequest(call, shapes.evacuate));
         reassignments.evacuate(peer, reassignments.streamsOf(peer));
         return { success: true };
       },
@@ -104,16 +107,19 @@ export function operatorApis(
   ];
 }
 
-function namedServer({ planner }: PeerParts, call: ApiCall, shape: GoShape): PeerId {
+function decodeServerRequest(call: ApiCall, shape: GoShape): PeerId {
   if (call.isEmpty) throw apiError('JSBadRequest');
   const { peer: name = '', peer_id: id } = call.decode(shape) as {
     peer?: string;
     peer_id?: string;
   };
   // By the hash, so that one can be named that was not heard since this server started.
-  const wanted = id || nameHash(name);
-  if (!planner.members.includes(wanted)) throw apiError('JSClusterServerNotMember');
-  return wanted;
+  return id || nameHash(name);
+}
+
+function checkMember({ planner }: PeerParts, peer: PeerId): PeerId {
+  if (!planner.members.includes(peer)) throw apiError('JSClusterServerNotMember');
+  return peer;
 }
 
 function namedStream(parts: PeerParts, call: ApiCall): StreamAssignment {

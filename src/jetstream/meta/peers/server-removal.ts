@@ -5,6 +5,7 @@
 
 import { omitEmpty } from '../../../base/omit-empty.ts';
 import type { PeerId } from '../../../raft/words.ts';
+import type { ApiError } from '../../errors/api-error.ts';
 import { apiError } from '../../errors/error-table.ts';
 import { LeadershipLost } from '../../errors/leadership-lost.ts';
 import type { ClusterContext } from '../cluster-context.ts';
@@ -24,6 +25,8 @@ type ClusterView = Pick<
 const moving = { polls: 16, apartMs: 250 } as const;
 const commitMs = 10_000;
 
+const underWay = (): ApiError => apiError('JSClusterServerMemberChangeInflight');
+
 export class ServerRemoval implements ClusterPart {
   private readonly cluster: ClusterView;
   private readonly planner: Planner;
@@ -37,10 +40,14 @@ export class ServerRemoval implements ClusterPart {
     this.reassignments = reassignments;
   }
 
-  /** Resolves when it is committed. Rejects with ApiError or LeadershipLost. */
+  /** Throws ApiError while another change of the members is not committed. */
+  checkIdle(): void {
+    if (this.leaving !== undefined || this.cluster.meta.group.core.isChangingMembers)
+      throw underWay();
+  }
+
+  /** After `checkIdle`. Resolves when it is committed. Rejects with ApiError or LeadershipLost. */
   async remove(peer: PeerId): Promise<void> {
-    const underWay = apiError('JSClusterServerMemberChangeInflight');
-    if (this.leaving !== undefined) throw underWay;
     if (this.planner.members.length === 1)
       throw apiError('JSRaftGeneral', 'raft: cannot remove the last peer');
     this.leaving = peer;
@@ -50,7 +57,7 @@ export class ServerRemoval implements ClusterPart {
       const isProposed = this.cluster.meta.group.act((core, nowMs) =>
         core.changeMember('remove', peer, nowMs),
       );
-      if (!isProposed) throw underWay;
+      if (!isProposed) throw underWay();
       if (!(await this.cluster.changes.until(() => this.isRemoved, commitMs)))
         throw new LeadershipLost();
     } finally {

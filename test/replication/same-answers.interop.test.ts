@@ -1,0 +1,170 @@
+/** Situations in which tnatsd must do what nats-server does. Each is played on both, with one expectation. */
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { createAccount, createUser, encodeAccount, encodeUser } from '@nats-io/jwt';
+import { connect, headers, jwtAuthenticator, type NatsConnection } from '@nats-io/transport-node';
+import { accountJwt, type Keys, makeTrust } from '../resolver/world.ts';
+import type { Json } from './harness/js-client.ts';
+import { ProcessJsCluster, type ProcessJsNode } from './harness/process-js-cluster.ts';
+
+type Kind = ProcessJsNode['kind'];
+
+function onBoth(name: string, play: (t: TestContext, kind: Kind) => Promise<void>): void {
+  for (const kind of ['nats-server', 'tnatsd'] as const)
+    test(`${name} (${kind})`, (t) => play(t, kind));
+}
+
+async function single(t: TestContext, kind: Kind, config: (folder: string) => string) {
+  const cluster = await ProcessJsCluster.prepare(t, [kind]);
+  const node = cluster.nodes[0]!;
+  node.config = config(node.storeDir);
+  await node.start();
+  return { cluster, node };
+}
+
+const withJetStream = (folder: string): string =>
+  `jetstream { store_dir: ${JSON.stringify(folder)} }`;
+
+async function logIn(
+  t: TestContext,
+  { url }: ProcessJsNode,
+  account: Keys,
+): Promise<NatsConnection> {
+  const user = createUser();
+  const authenticator = jwtAuthenticator(await encodeUser('u', user, account), user.getSeed());
+  const nc = await connect({ servers: url, authenticator, reconnect: false });
+  t.after(() => nc.close());
+  return nc;
+}
+
+async function ask(nc: NatsConnection, subject: string, body: object | string): Promise<Json> {
+  const text = typeof body === 'string' ? body : JSON.stringify(body);
+  return (await nc.request(subject, text, { timeout: 5000 })).json();
+}
+
+onBoth(
+  'a system user pushes the JWT of its own account to a resolver that lacks it',
+  async (t, kind) => {
+    const { operatorJwt, system, systemJwt, signing } = await makeTrust();
+    const { node } = await single(
+      t,
+      kind,
+      (folder) =>
+        `operator: ${operatorJwt}\nresolver { type: full, dir: ${JSON.stringify(folder)} }`,
+    );
+    const other = createAccount();
+    await assert.rejects(logIn(t, node, other), /Authorization Violation/);
+    const nc = await logIn(t, node, system);
+    for (const jwt of [systemJwt, await accountJwt(other, signing)]) {
+      assert.equal((await ask(nc, '$SYS.REQ.CLAIMS.UPDATE', jwt)).data?.message, 'jwt updated');
+    }
+    await logIn(t, node, other);
+    const again = await logIn(t, node, system);
+    assert.ok((await ask(again, '$SYS.REQ.SERVER.PING', '')).statsz);
+  },
+);
+
+onBoth('a limit of consumers counts those of its tier', async (t, kind) => {
+  const { operatorJwt, system, systemJwt, signing } = await makeTrust();
+  const account = createAccount();
+  const tier = (consumer: number) => ({ mem_storage: -1, disk_storage: -1, streams: -1, consumer });
+  const limits = {
+    subs: -1,
+    conn: -1,
+    payload: -1,
+    data: -1,
+    tiered_limits: { R1: tier(1), R3: tier(2) },
+  };
+  const jwt = await encodeAccount('A', account, { limits } as Json, { signer: signing });
+  const accounts = `operator: ${operatorJwt}\nresolver: MEMORY\nresolver_preload { ${system.getPublicKey()}: ${systemJwt}, ${account.getPublicKey()}: ${jwt} }`;
+  const cluster = await ProcessJsCluster.prepare(t, [kind, kind, kind], { accounts });
+  await cluster.startAll();
+  const nc = await logIn(t, cluster.nodes[0]!, account);
+  const create = () => ask(nc, '$JS.API.STREAM.CREATE.S', { name: 'S', num_replicas: 3 });
+  await cluster.until('a stream', async () => (await create().catch(() => undefined))?.config);
+  const codes: unknown[] = [];
+  for (const [index, num_replicas] of [3, 1, 1, 0, 3].entries()) {
+    const config = { durable_name: `C${index}`, ack_policy: 'explicit', num_replicas };
+    const { error } = await ask(nc, `$JS.API.CONSUMER.CREATE.S.C${index}`, {
+      stream_name: 'S',
+      config,
+    });
+    codes.push(error?.err_code);
+  }
+  assert.deepEqual(codes, [undefined, undefined, 10026, undefined, 10026]);
+});
+
+onBoth(
+  "a push consumer's messages keep their subject through an import that renames",
+  async (t, kind) => {
+    const accounts = `accounts {
+    A { jetstream: enabled, users: [{ user: a, password: a }], exports: [{ stream: "p.*" }, { stream: q }] }
+    B { users: [{ user: b, password: b }], imports: [{ stream: { account: A, subject: "p.*" }, to: "d.*" }, { stream: { account: A, subject: q }, to: e }] }
+    SYS { users: [{ user: sys, password: sys }] }
+  }
+  system_account: SYS`;
+    const cluster = await ProcessJsCluster.start(t, [kind, kind], { accounts });
+    const owner = await cluster.connect();
+    await owner.api('STREAM.CREATE.S', { name: 'S', subjects: ['s.>'] });
+    await owner.store('s.one', 'x');
+    const seen: string[] = [];
+    for (const node of cluster.nodes) {
+      const nc = await connect({ servers: node.url, user: 'b', pass: 'b', reconnect: false });
+      t.after(() => nc.close());
+      for (const [listened, deliver_subject] of [
+        ['d.y', 'p.y'],
+        ['e', 'q'],
+      ] as const) {
+        for (const queue of [undefined, 'g']) {
+          const before = seen.length;
+          const sub = nc.subscribe(listened, {
+            ...(queue && { queue }),
+            callback: (_error, { subject }) => void seen.push(subject),
+          });
+          await nc.flush();
+          const config = { name: 'C', deliver_subject, deliver_group: queue, ack_policy: 'none' };
+          await owner.api('CONSUMER.CREATE.S.C', { stream_name: 'S', config });
+          await cluster.until(`a message on ${listened}`, () => seen.length > before, 10_000);
+          await owner.api('CONSUMER.DELETE.S.C');
+          await sub.drain();
+        }
+      }
+    }
+    assert.deepEqual(seen, Array(8).fill('s.one'));
+  },
+);
+
+onBoth('a schedule for the beginning of 1970, or before, is due at once', async (t, kind) => {
+  const { cluster } = await single(t, kind, withJetStream);
+  const nc = await connect({ servers: cluster.nodes[0]!.url, reconnect: false });
+  t.after(() => nc.close());
+  for (const storage of ['file', 'memory']) {
+    await ask(nc, `$JS.API.STREAM.CREATE.${storage}`, {
+      name: storage,
+      subjects: [`${storage}.>`],
+      storage,
+      allow_msg_schedules: true,
+    });
+    for (const [index, time] of ['1970-01-01T00:00:00Z', '1969-07-20T20:17:00Z'].entries()) {
+      const target = `${storage}.due.${index}`;
+      const set = headers();
+      set.set('Nats-Schedule', `@at ${time}`);
+      set.set('Nats-Schedule-Target', target);
+      await nc.request(`${storage}.plan.${index}`, 'x', { headers: set, timeout: 5000 });
+      const get = () => ask(nc, `$JS.API.STREAM.MSG.GET.${storage}`, { last_by_subj: target });
+      await cluster.until(`${time} in ${storage}`, async () => (await get()).message, 10_000);
+    }
+  }
+});
+
+onBoth('a removal that is repeated while the first has no quorum is told so', async (t, kind) => {
+  const cluster = await ProcessJsCluster.start(t, [kind, kind, kind]);
+  const leader = await cluster.metaLeader();
+  const system = await cluster.connect(leader, 'SYS');
+  const [one, other] = cluster.others(leader);
+  other!.pause();
+  one!.pause();
+  const remove = () => system.tryApi('SERVER.REMOVE', { peer: one!.name }, { timeoutMs: 500 });
+  assert.equal(await remove(), undefined);
+  assert.equal((await remove())?.error?.err_code, 10202);
+});

@@ -1,5 +1,5 @@
 // Every row of the table of options names the test that shows its behaviour, as
-// `file: part of the test's name`, or says `inactive`. A key inside a block is shown with its block
+// `file: part of the test's name`, or is listed in unsupported-options.ts. A key inside a block is shown with its block
 // unless it names a test of its own. Keys are unique, and docs/OPTIONS.md is up to date.
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -8,6 +8,7 @@ import { root, run } from './setup.mjs';
 
 const { optionGroups } = await loadSource('src/options/table.ts');
 const { flagRows } = await loadSource('src/options/flags.ts');
+const { unsupportedAt } = await loadSource('src/options/unsupported-options.ts');
 const problems = [];
 const flagNames = new Set(flagRows.flatMap(({ names }) => names));
 const titles = new Map();
@@ -28,7 +29,7 @@ function titlesOf(file) {
 }
 
 function checkShownBy(where, shownBy, top) {
-  if (shownBy === 'inactive' || (!top && shownBy === 'block')) return;
+  if (shownBy === 'block' && (!top || unsupportedAt(where) !== undefined)) return;
   const [, file, name] = /^(\S+\.test\.ts): (.+)$/.exec(shownBy) ?? [];
   if (file === undefined) problems.push(`${where}: names no test: ${shownBy}`);
   else if (!existsSync(join(root, file))) problems.push(`${where}: no file ${file}`);

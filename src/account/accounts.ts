@@ -33,7 +33,7 @@ import {
   systemImports,
 } from './system-services.ts';
 
-const defaultThresholdMs = 120_000;
+export const defaultThresholdMs = 120_000;
 
 export interface AccountsParts {
   readonly random: Random;

@@ -3,6 +3,7 @@ import { natsVersion, tnatsdVersion } from '../base/version.ts';
 import { type FlagRow, flagGroups } from '../options/flags.ts';
 import { reloadWords, shapeText } from '../options/options-doc.ts';
 import { optionGroups } from '../options/table.ts';
+import { unsupportedNote } from '../options/unsupported-options.ts';
 import { commandRows } from './command-rows.ts';
 import { print } from './print.ts';
 import { spelling } from './usage.ts';
@@ -31,7 +32,7 @@ function optionItem(row: (typeof optionGroups)[number]['rows'][number]): string 
     row.doc,
     row.children?.length && `Keys: ${row.children.map(({ keys }) => keys[0]).join(', ')}.`,
     row.byDefault && `Default: ${row.byDefault}.`,
-    row.shownBy === 'inactive' ? 'No effect yet.' : `Reload: ${reloadWords[row.reload]}.`,
+    unsupportedNote(row.keys[0]) || `Reload: ${reloadWords[row.reload]}.`,
   ];
   return item(`${bold(row.keys)}: ${shapeText(row.shape)}`, facts.filter(Boolean).join(' '));
 }

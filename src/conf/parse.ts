@@ -16,7 +16,7 @@ import {
 } from './node.ts';
 import { isBroken, textOf } from './runes.ts';
 import { readBoolean, readDate, readFloat, readInteger, type Scalar } from './scalars.ts';
-import { syntaxAdvice } from './syntax-advice.ts';
+import { fenceAdvice, isFence, syntaxAdvice } from './syntax-advice.ts';
 
 /*
  * Builds values from lexed items. Two stacks do the work: the open containers, and the keys that
@@ -85,7 +85,18 @@ function parseBytes(bytes: string, file: string, context: Context): ConfMap {
   if (problem !== undefined) {
     throw new ConfError('CONF_LIMIT', problem, { file, line: 0, column: 0 });
   }
-  return new Parser(bytes, file, context).parse();
+  try {
+    return new Parser(bytes, file, context).parse();
+  } catch (error) {
+    throw error instanceof ConfError && error.file === file ? blameFence(error, bytes) : error;
+  }
+}
+
+/** The language stumbles far from a fence that was copied with the text, mostly at the end of the file. */
+function blameFence(error: ConfError, bytes: string): ConfError {
+  const line = bytes.split('\n').findIndex(isFence) + 1;
+  if (error.code !== 'CONF_SYNTAX' || line === 0) return error;
+  return new ConfError(error.code, error.message, error, fenceAdvice(line));
 }
 
 /** The name under which the value of an environment variable is parsed. */

@@ -20,3 +20,12 @@ const advice: readonly [RegExp, string][] = [
 export function syntaxAdvice(text: string): string {
   return advice.find(([pattern]) => pattern.test(text))?.[1] ?? '';
 }
+
+/** Does a block of code in Markdown begin or end so? */
+export function isFence(line: string): boolean {
+  return /^[ \t]*(```|~~~)/.test(line);
+}
+
+export function fenceAdvice(line: number): string {
+  return `line ${line} is a Markdown fence, which is no part of a configuration`;
+}

@@ -32,6 +32,7 @@ export function subjectBytesMax(options: Options): number {
 }
 
 export const maxAckPending = ({ mqtt }: Options): number => mqtt.maxAckPending || 1024;
+export const ackWaitNs = ({ mqtt }: Options): number => Number(mqtt.ackWaitNs) || 30e9;
 export const apiTimeoutMs = ({ mqtt }: Options): number =>
   Number(mqtt.jsApiTimeoutNs) / 1e6 || 5000;
 

@@ -79,7 +79,10 @@ export const calloutRows: OptionRow<AuthCalloutOptions>[] = [
   {
     keys: ['allowed_accounts'],
     shape: 'string array',
-    ...factsOf({ doc: 'Accounts that the service may place users in.', byDefault: 'all' }),
+    ...factsOf({
+      doc: 'Accounts whose users are judged by the service; the others log in without it.',
+      byDefault: 'all',
+    }),
     read: (_context, node, target) => {
       target.allowedAccounts.push(...calloutNames(node, 'allowed accounts'));
     },

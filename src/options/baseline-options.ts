@@ -107,6 +107,9 @@ function setGateway(options: Options): void {
   if (gateway.port === 0) return;
   gateway.host ||= defaultHost;
   gateway.authTimeoutSeconds = setTimeouts(gateway.tls, gateway.authTimeoutSeconds);
+  for (const { tls } of gateway.gateways) {
+    if (tls !== undefined) tls.timeoutSeconds ||= gateway.tls?.timeoutSeconds ?? tlsTimeoutSeconds;
+  }
 }
 
 function setOtherListeners({ websocket, mqtt }: Options): void {
@@ -124,6 +127,7 @@ function setJetStream({ jetstream }: Options): void {
   }
   if (jetstream.requestQueueLimit <= 0n) jetstream.requestQueueLimit = 10_000n;
   if (jetstream.infoQueueLimit <= 0n) jetstream.infoQueueLimit = jetstream.requestQueueLimit;
+  jetstream.maxCatchup ||= 64n << 20n;
   if (jetstream.concurrentIos <= 0) jetstream.concurrentIos = 4096;
   jetstream.limits.defaultMaxConsumers ||= 1000;
 }

@@ -156,15 +156,22 @@ export const clusterRows: OptionRow<Options>[] = [
       cluster.pinnedAccounts = readStrings(context, node, 'accounts') ?? [];
     },
   },
-  compressionRow('s2_fast', ofCluster),
+  compressionRow('s2_fast', 'accept', ofCluster),
   {
     keys: ['ping_interval'],
     shape: 'duration',
-    ...factsOf({ doc: 'How often routes are pinged; at most 30s.', byDefault: '30s' }),
+    ...factsOf({
+      doc: 'How often routes are pinged; at most 30s.',
+      byDefault: 'as at the top level',
+    }),
     read: readPingInterval,
   },
-  intRow(['ping_max'], { doc: 'Unanswered pings before a route is closed.' }, (options, value) => {
-    options.cluster.maxPingsOut = value;
-  }),
+  intRow(
+    ['ping_max'],
+    { doc: 'Unanswered pings before a route is closed.', byDefault: 'as at the top level' },
+    (options, value) => {
+      options.cluster.maxPingsOut = value;
+    },
+  ),
   ...writeRows(ofCluster),
 ];

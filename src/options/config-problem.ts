@@ -8,6 +8,7 @@ import {
   shapeWords,
   type ValueWords,
   valueWords,
+  wantsUnit,
 } from './value-words.ts';
 
 /*
@@ -55,8 +56,8 @@ export function placeText({ file, line, column }: ConfNode): string {
 }
 
 export function toProblem(error: ConfigError, audience: Audience): ReportedProblem {
-  const wrong = wrongKind(error, audience);
-  const node = wrong === undefined ? error.node : error.option?.value;
+  const wrong = wrongKind(error, audience) ?? wrongForm(error, audience) ?? error.said;
+  const node = wrong === undefined ? (error.exactNode ?? error.node) : error.option?.value;
   const message = wrong ?? audience.names(error.message);
   const hint = wrong === undefined ? audience.names(error.hint) + formHint(error, audience) : '';
   return {
@@ -68,8 +69,8 @@ export function toProblem(error: ConfigError, audience: Audience): ReportedProbl
 }
 
 /** `"port" takes a whole number, not a text: …`, where the value is of a kind that the option does not take. */
-function wrongKind({ option, said }: ConfigError, audience: Audience): string | undefined {
-  if (option === undefined || fitsShape(option.row.shape, option.value.value)) return said;
+function wrongKind({ option }: ConfigError, audience: Audience): string | undefined {
+  if (option === undefined || fitsShape(option.row.shape, option.value.value)) return undefined;
   const { row, key, value } = option;
   const { words } = audience;
   const advice = words === fileWords ? quotesAdvice(row.shape, value) : '';
@@ -77,10 +78,24 @@ function wrongKind({ option, said }: ConfigError, audience: Audience): string | 
   return `${audience.option(key, value)} takes ${what}${advice === '' ? '' : `: ${advice}`}`;
 }
 
+/** A number in quotes where texts have another form, and texts that Go's parser of numbers speaks of. */
+function wrongForm({ option, message }: ConfigError, audience: Audience): string | undefined {
+  if (option === undefined || !hasForm(option.row.shape) || !unreadable.test(message)) return;
+  const { row, key, value } = option;
+  if (typeof value.value !== 'string') return;
+  const { words } = audience;
+  const takes = `${audience.option(key, value)} takes ${shapeWords(row.shape, words)}`;
+  // Without quotes, a duration that lacks its unit would only earn a warning.
+  const advice = words === fileWords && !wantsUnit(row.shape) ? quotesAdvice(row.shape, value) : '';
+  if (advice !== '') return `${takes}, not ${words.quote(value.value)}: ${advice}`;
+  return message.includes('strconv.') ? `${takes}, not ${words.quote(value.value)}` : undefined;
+}
+
+const unreadable = /pars(e|ing)|must end|missing unit/;
+
 /** A text that should have had a certain form. */
 function formHint({ option, message }: ConfigError, { words, option: name }: Audience): string {
-  if (option === undefined || !hasForm(option.row.shape) || !/pars(e|ing)|must end/.test(message))
-    return '';
+  if (option === undefined || !hasForm(option.row.shape) || !unreadable.test(message)) return '';
   const { row, key, value } = option;
   if (typeof value.value !== 'string') return '';
   return ` (${name(key, value)} takes ${shapeWords(row.shape, words)})`;

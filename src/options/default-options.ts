@@ -250,6 +250,7 @@ export function defaultOptions(): Options {
     configFile: '',
     configDigest: '',
     portOrigins: {},
+    written: [],
     checkConfig: false,
     serverName: '',
     host: '',

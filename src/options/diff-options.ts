@@ -38,6 +38,7 @@ const ignored = new Set<keyof Options>([
   'configFile',
   'configDigest',
   'portOrigins',
+  'written',
   'checkConfig',
   'noLog',
   'noSigs',

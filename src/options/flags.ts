@@ -1,4 +1,5 @@
 import type { ListenerName, Options } from './types.ts';
+import { unsupportedNote } from './unsupported-options.ts';
 
 export type FlagKind = 'bool' | 'string' | 'int' | 'int64' | 'duration';
 
@@ -357,8 +358,12 @@ const profilingFlags: FlagRow[] = [
     names: ['profile'],
     kind: 'int',
     argument: 'port',
-    doc: 'Port for profiling over HTTP',
-    apply: int((options, value) => (options.profPort = value)),
+    doc: `Port for profiling over HTTP. ${unsupportedNote('prof_port')}`,
+    apply: int((options, value) => {
+      options.profPort = value;
+      const written = { path: 'prof_port', option: '--profile', place: '', name: '' };
+      if (value !== 0) options.written.push(written);
+    }),
   },
 ];
 

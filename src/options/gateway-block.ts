@@ -24,7 +24,10 @@ const remoteGatewayRows: OptionRow<RemoteGatewayOptions>[] = [
   stringRow(['name'], { doc: 'Name of the remote cluster.' }, (target, value) => {
     target.name = value;
   }),
-  gatewayTls(),
+  {
+    ...gatewayTls(),
+    doc: 'TLS to this cluster. Without a `timeout` it has that of `gateway.tls`.',
+  },
   {
     keys: ['url'],
     shape: 'string',

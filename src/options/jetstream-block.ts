@@ -24,7 +24,6 @@ type Row = OptionRow<Options>;
 /** The tests that show the rows, by the beginnings of their names. */
 const shows = (name: string) => `test/jetstream/options.test.ts: ${name}`;
 const compacts = 'test/replication/meta-life.test.ts: meta_compact and meta_compact_size';
-const inactive = 'inactive';
 
 const DEFAULT_SYNC_NS = 2n * minute;
 const IOS_MIN = 4n;
@@ -111,10 +110,23 @@ function limitDuration(
 }
 
 const batchRows: OptionRow<Limits>[] = [
-  limit('max_inflight_per_stream', 'maxBatchInflightPerStream', 'Most open batches per stream.'),
-  limit('max_inflight_total', 'maxBatchInflightTotal', 'Most open batches.'),
-  limit('max_msgs', 'maxBatchSize', 'Most messages in a batch.'),
-  limitDuration('timeout', 'maxBatchTimeoutNs', 'How long a batch may stay open.'),
+  {
+    ...limit(
+      'max_inflight_per_stream',
+      'maxBatchInflightPerStream',
+      'Most open batches per stream.',
+    ),
+    byDefault: '50 atomic, 1000 fast',
+  },
+  {
+    ...limit('max_inflight_total', 'maxBatchInflightTotal', 'Most open batches.'),
+    byDefault: '1000 atomic, 50000 fast',
+  },
+  { ...limit('max_msgs', 'maxBatchSize', 'Most messages in an atomic batch.'), byDefault: '1000' },
+  {
+    ...limitDuration('timeout', 'maxBatchTimeoutNs', 'How long a batch may wait for a message.'),
+    byDefault: '10s',
+  },
 ];
 
 const limitsRows: OptionRow<Limits>[] = [
@@ -202,7 +214,7 @@ const tpmRows: OptionRow<{ tpm: Tpm; jetstream: JetStreamOptions }>[] = [
       tpm.srkPassword = value;
     },
   ),
-  intRow(['pcr'], { doc: 'Platform configuration register.', byDefault: '22' }, (target, value) => {
+  intRow(['pcr'], { doc: 'Platform configuration register.' }, (target, value) => {
     target.tpm.pcr = value;
   }),
   cipherRow(({ jetstream }) => jetstream),
@@ -302,7 +314,8 @@ export const jetstreamRows: Row[] = [
     shape: { oneOf: ['duration', { values: ['always'] }] },
     ...factsOf({
       shownBy: shows('sync_interval'),
-      doc: 'A duration: messages are acknowledged before they are synced to disk, which happens this often. Not set, or always: after the sync.',
+      doc: 'A duration: messages are acknowledged before they are synced to disk, which happens this often. always: after the sync. In a cluster it is always so.',
+      byDefault: 'always',
     }),
     read: readSync,
   },
@@ -390,7 +403,7 @@ export const jetstreamRows: Row[] = [
     keys: ['tpm'],
     shape: 'block',
     children: asChildren(tpmRows),
-    ...factsOf({ shownBy: inactive, doc: 'Key from a trusted platform module.' }),
+    ...factsOf({ doc: 'Key from a trusted platform module.' }),
     read: readTpm,
   },
   text(
@@ -403,7 +416,7 @@ export const jetstreamRows: Row[] = [
   ),
   size(
     ['max_outstanding_catchup'],
-    'Most bytes in flight to replicas that catch up.',
+    'Most bytes in flight to replicas that catch up; half of `max_pending` at most.',
     '64MB',
     'test/replication/streams.test.ts: max_outstanding_catchup',
     (jetstream, value) => {
@@ -440,7 +453,7 @@ export const jetstreamRows: Row[] = [
   count(
     'info_queue_limit',
     'Most waiting info requests.',
-    '10000',
+    'as `request_queue_limit`',
     shows('request_queue_limit and info_queue_limit'),
     (jetstream, value) => {
       jetstream.infoQueueLimit = value;
@@ -467,7 +480,6 @@ export const jetstreamRows: Row[] = [
     {
       doc: 'Compact the meta log in the foreground, not beside other work.',
       byDefault: 'false',
-      shownBy: inactive,
     },
     ({ jetstream }, value) => {
       jetstream.metaCompactSync = value;
@@ -476,7 +488,7 @@ export const jetstreamRows: Row[] = [
   {
     keys: ['max_concurrent_io'],
     shape: 'integer',
-    ...factsOf({ shownBy: inactive, doc: 'Most disk operations at a time, 4 to 8192.' }),
+    ...factsOf({ doc: 'Most disk operations at a time, 4 to 8192.' }),
     read: readConcurrentIos,
   },
 ];

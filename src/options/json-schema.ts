@@ -1,5 +1,6 @@
 import type { OptionRow, ValueShape } from './option-row.ts';
 import { optionRows } from './table.ts';
+import { unsupportedNote } from './unsupported-options.ts';
 
 /*
  * A JSON Schema (draft 2020-12) of the configuration, for editors: a configuration file may be
@@ -36,41 +37,49 @@ export function configJsonSchema(): Schema {
   return {
     $schema: 'https://json-schema.org/draft/2020-12/schema',
     title: 'Configuration of tnatsd',
-    ...objectSchema(optionRows as unknown as readonly OptionRow<never>[]),
+    ...objectSchema(optionRows as unknown as readonly OptionRow<never>[], ''),
   };
 }
 
-function objectSchema(rows: readonly OptionRow<never>[]): Schema {
+/** `above` is the path of the block with a dot, or empty. */
+function objectSchema(rows: readonly OptionRow<never>[], above: string): Schema {
   const properties: Record<string, Schema> = {};
   for (const row of rows) {
     const [first, ...others] = row.keys;
-    properties[first] = rowSchema(row);
+    properties[first] = rowSchema(row, above + first);
     for (const key of others) {
-      properties[key] = { ...rowSchema(row), description: `Other spelling of ${first}.` };
+      properties[key] = {
+        ...rowSchema(row, above + first),
+        description: `Other spelling of ${first}.`,
+      };
     }
   }
   return { type: 'object', properties, additionalProperties: false };
 }
 
-function rowSchema(row: OptionRow<never>): Schema {
+function rowSchema(row: OptionRow<never>, path: string): Schema {
   const byDefault = row.byDefault === '' ? '' : ` Default: ${row.byDefault}.`;
-  return { description: row.doc + byDefault, ...shapeSchema(row.shape, row.children ?? []) };
+  const description = `${row.doc}${byDefault} ${unsupportedNote(path)}`.trimEnd();
+  return {
+    description,
+    ...shapeSchema(row.shape, () => objectSchema(row.children ?? [], `${path}.`)),
+  };
 }
 
-function shapeSchema(shape: ValueShape, children: readonly OptionRow<never>[]): Schema {
+function shapeSchema(shape: ValueShape, block: () => Schema): Schema {
   if (typeof shape === 'object') {
     if ('values' in shape) return { enum: shape.values };
-    return { anyOf: shape.oneOf.map((one) => shapeSchema(one, children)) };
+    return { anyOf: shape.oneOf.map((one) => shapeSchema(one, block)) };
   }
   switch (shape) {
     case 'any':
       return {};
     case 'block':
-      return objectSchema(children);
+      return block();
     case 'block array':
-      return { type: 'array', items: objectSchema(children) };
+      return { type: 'array', items: block() };
     case 'named blocks':
-      return { type: 'object', additionalProperties: objectSchema(children) };
+      return { type: 'object', additionalProperties: block() };
     default:
       return plain[shape] ?? {};
   }

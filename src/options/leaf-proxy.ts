@@ -47,7 +47,10 @@ const proxyRows: OptionRow<Proxy>[] = [
   {
     keys: ['timeout'],
     shape: 'duration',
-    ...factsOf({ doc: 'How long connecting through the proxy may take.', byDefault: '5s' }),
+    ...factsOf({
+      doc: 'How long connecting through the proxy may take.',
+      byDefault: 'as `dial_timeout`',
+    }),
     read: (context, node, proxy) => {
       proxy.timeoutNs = readDuration(context, 'proxy timeout', node);
     },

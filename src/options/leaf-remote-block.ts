@@ -128,11 +128,12 @@ function duration(
   key: string,
   field: 'firstInfoTimeoutNs' | 'dialTimeoutNs',
   doc: string,
+  byDefault: string,
 ): OptionRow<RemoteLeafOptions> {
   return {
     keys: [key],
     shape: 'duration',
-    ...factsOf({ doc, byDefault: '1s' }),
+    ...factsOf({ doc, byDefault }),
     // The error names the key as it was written.
     read: (context, node, remote, written) => {
       remote[field] = readDuration(context, written, node);
@@ -196,9 +197,9 @@ export const leafRemoteRows: OptionRow<RemoteLeafOptions>[] = [
   },
   flag(['isolate_leafnode_interest', 'isolate'], 'localIsolation', 'Keep interest local.'),
   flag(['request_isolation'], 'requestIsolation', 'Ask the remote to keep its interest local.'),
-  compressionRow('s2_auto', (remote) => remote),
-  duration('first_info_timeout', 'firstInfoTimeoutNs', 'How long to wait for INFO.'),
-  duration('dial_timeout', 'dialTimeoutNs', 'How long connecting may take.'),
+  compressionRow('s2_auto', 's2_auto', (remote) => remote),
+  duration('first_info_timeout', 'firstInfoTimeoutNs', 'How long to wait for INFO.', '1s'),
+  duration('dial_timeout', 'dialTimeoutNs', 'How long connecting may take.', 'as in `leafnodes`'),
   flag(['disabled'], 'disabled', 'Do not connect.'),
   leafProxyRow,
   flag(['ignore_discovered_servers'], 'ignoreDiscoveredServers', 'Use the given URLs only.'),

@@ -65,7 +65,10 @@ const leafAuthorizationRows: OptionRow<LeafAuthorization>[] = [
   {
     keys: ['timeout'],
     shape: 'seconds',
-    ...factsOf({ doc: 'How long a leaf node may take to authenticate.', byDefault: '2' }),
+    ...factsOf({
+      doc: 'How long a leaf node may take to authenticate.',
+      byDefault: '2 (with TLS: the TLS timeout and one second)',
+    }),
     read: (context, node, target, key) => {
       target.authTimeoutSeconds = readSeconds(node, 'leafnode authorization');
       warnHighTimeout(context, node, key, target.authTimeoutSeconds);
@@ -201,7 +204,7 @@ export const leafNodeRows: OptionRow<Options>[] = [
       leafNode.minVersion = readMinVersion(node);
     },
   },
-  compressionRow('s2_auto', ofLeafNode),
+  compressionRow('s2_auto', 's2_auto', ofLeafNode),
   boolRow(
     ['isolate_leafnode_interest', 'isolate'],
     { doc: 'Do not pass interest of one leaf node to another.', byDefault: 'false' },

@@ -40,7 +40,7 @@ export const limitRows: OptionRow<Options>[] = [
     keys: ['max_connections', 'max_conn'],
     shape: 'integer',
     ...factsOf({
-      doc: 'Most client connections; 0 and -1 are unlimited.',
+      doc: 'Most client connections; with 0 or less every client is refused, as by nats-server.',
       byDefault: '65536',
       reload: 'hot',
       fields: ['maxConn'],
@@ -140,7 +140,7 @@ export const limitRows: OptionRow<Options>[] = [
     shape: { values: ['default', 'close', 'retry'] },
     ...factsOf({
       doc: 'What happens to a client after a missed write deadline: it is closed, or the write is tried again.',
-      byDefault: 'default',
+      byDefault: 'close',
       reload: 'refused',
       fields: ['writeTimeout'],
       shownBy: 'test/options/behaviour.test.ts: limits and times that are configured',

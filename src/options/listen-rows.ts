@@ -39,9 +39,13 @@ export function listenRows<Target>(of: (target: Target) => Listening): OptionRow
     intRow(['port'], { doc: 'Port to listen on; -1 takes a free one.' }, (target, value) => {
       of(target).port = value;
     }),
-    stringRow(['host', 'net'], { doc: 'Address to listen on.' }, (target, value) => {
-      of(target).host = value;
-    }),
+    stringRow(
+      ['host', 'net'],
+      { doc: 'Address to listen on.', byDefault: '0.0.0.0' },
+      (target, value) => {
+        of(target).host = value;
+      },
+    ),
   ];
 }
 
@@ -52,7 +56,7 @@ export function writeRows<Target>(
   return [
     durationRow(
       ['write_deadline'],
-      { doc: 'How long a write may take.', byDefault: 'that of clients' },
+      { doc: 'How long a write may take.', byDefault: 'as at the top level' },
       (target, ns) => {
         of(target).writeDeadlineNs = ns;
       },
@@ -60,7 +64,7 @@ export function writeRows<Target>(
     {
       keys: ['write_timeout'],
       shape: { values: ['default', 'close', 'retry'] },
-      ...factsOf({ doc: 'What happens when a write took too long.', byDefault: 'default' }),
+      ...factsOf({ doc: 'What happens when a write took too long.', byDefault: 'retry' }),
       read: (context, node, target) => {
         of(target).writeTimeout = readWriteTimeout(context, node);
       },
@@ -71,7 +75,7 @@ export function writeRows<Target>(
 const compressionRows: OptionRow<CompressionOptions>[] = [
   stringRow(
     ['mode'],
-    { doc: 'off, accept, s2_fast, s2_better, s2_best, s2_uncompressed or s2_auto.' },
+    { doc: 'off, accept, s2_fast, s2_better, s2_best or s2_auto.' },
     (target, value) => {
       target.mode = value;
     },
@@ -104,13 +108,14 @@ export function plainDuration(node: ConfNode | undefined, text: string): bigint 
 /** `compression: true | "mode" | { mode, rtt_thresholds }`; `on` is the mode that `true` means. */
 export function compressionRow<Target>(
   on: string,
+  byDefault: string,
   of: (target: Target) => { compression: CompressionOptions },
 ): OptionRow<Target> {
   return {
     keys: ['compression'],
     shape: { oneOf: ['boolean', 'string', 'block'] },
     children: asChildren(compressionRows),
-    ...factsOf({ doc: `Compression of these connections; true means ${on}.` }),
+    ...factsOf({ doc: `Compression of these connections; true means ${on}.`, byDefault }),
     read: (context, node, target, key) => readCompression(context, node, key, on, of(target)),
   };
 }
@@ -195,7 +200,10 @@ const simpleAuthorizationRows: OptionRow<SimpleAuthorization>[] = [
   {
     keys: ['timeout'],
     shape: 'number',
-    ...factsOf({ doc: 'Seconds that a client may take to authenticate.', byDefault: '2' }),
+    ...factsOf({
+      doc: 'Seconds that a client may take to authenticate.',
+      byDefault: 'as at the top level',
+    }),
     read: (_context, node, target) => {
       const { value } = node;
       // Any other type counts as one second, as in nats-server.

@@ -9,6 +9,7 @@ import { ConfigError, type ParseContext, TypeMismatch } from './parse-context.ts
 import { asMap, parseGoInt } from './readers.ts';
 import { factsOf, stringRow } from './row-makers.ts';
 import type { MappingDestination, SubjectMappingOptions } from './types.ts';
+import { makeWhole } from './value-words.ts';
 
 /*
  * `mappings { "source": "dest" | { destination, weight, cluster } | [ … ] }` of the global account
@@ -42,6 +43,7 @@ export const destinationRows: OptionRow<Destination>[] = [
 ];
 
 function readWeight(node: ConfNode): number {
+  makeWhole('integer', node);
   const value = node.value;
   if (typeof value !== 'bigint' && typeof value !== 'string') {
     throw new ConfigError(node, `Unknown entry type for weight of ${goValueText(value)}\n`);

@@ -54,13 +54,17 @@ export const mqttRows: OptionRow<MqttOptions>[] = [
   stringRow(['js_domain'], { doc: 'JetStream domain of the sessions.' }, (mqtt, value) => {
     mqtt.jsDomain = value;
   }),
-  intRow(['stream_replicas'], { doc: 'Replicas of the streams.' }, (mqtt, value) => {
-    mqtt.streamReplicas = value;
-  }),
+  intRow(
+    ['stream_replicas'],
+    { doc: 'Replicas of the streams.', byDefault: 'one for each route, 3 at most' },
+    (mqtt, value) => {
+      mqtt.streamReplicas = value;
+    },
+  ),
   {
     keys: ['consumer_replicas'],
     shape: 'any',
-    ...factsOf({ doc: 'Ignored; kept so that old files are read.' }),
+    ...factsOf({ doc: 'Replicas of the consumers.' }),
     read: (context, node, _mqtt, key) => {
       context.warnField(node, key, 'consumer replicas setting ignored in this server version');
     },
@@ -105,7 +109,10 @@ export const mqttRows: OptionRow<MqttOptions>[] = [
   ),
   durationRow(
     ['max_keep_alive'],
-    { doc: 'The longest keep-alive of MQTT 5 clients. Only in tnatsd.', byDefault: 'their own' },
+    {
+      doc: 'The longest keep-alive that MQTT 5 clients may ask for. Only in tnatsd.',
+      byDefault: 'unlimited',
+    },
     (mqtt, ns) => {
       mqtt.maxKeepAliveNs = ns;
     },

@@ -171,7 +171,10 @@ const ocspBlockRows: OptionRow<Ocsp>[] = [
   {
     keys: ['mode'],
     shape: { values: MODES },
-    ...factsOf({ doc: 'When answers are stapled, and whether they must be.', byDefault: 'auto' }),
+    ...factsOf({
+      doc: 'When answers are stapled, and whether they must be; auto: when the certificate demands it.',
+      byDefault: 'auto',
+    }),
     read: (_context, node, ocsp) => {
       ocsp.mode = asString(node);
     },
@@ -192,8 +195,8 @@ export const ocspRows: OptionRow<Options>[] = [
     shape: { oneOf: ['boolean', 'block'] },
     children: asChildren(ocspBlockRows),
     ...factsOf({
-      doc: "OCSP stapling of this server's certificates.",
-      byDefault: 'auto when the certificate demands it',
+      doc: "OCSP stapling of this server's certificates, on the ports for clients.",
+      byDefault: 'true',
       reload: 'hot',
       fields: ['ocsp'],
       shownBy: 'test/ocsp/server.test.ts: mode always staples a status',

@@ -49,10 +49,13 @@ export interface OptionRow<Target> {
   /** The key, then its other spellings. Compared without regard to case. */
   readonly keys: readonly [string, ...string[]];
   readonly shape: ValueShape;
-  /** The value that holds when the key is absent, as a reader of the documentation writes it. */
+  /**
+   * The value that holds when the key is absent, as a reader of the documentation writes it.
+   * test/options/defaults.test.ts compares it with what the server uses.
+   */
   readonly byDefault: string;
   readonly doc: string;
-  /** `file: part of the test's name` that shows the behaviour, `inactive`, or `block`: as its block. */
+  /** `file: part of the test's name` that shows the behaviour, or `block`: as its block, or unsupported. */
   readonly shownBy: string;
   /** Command-line flags that set the same option, without dashes. */
   readonly flags?: readonly string[];
@@ -77,6 +80,14 @@ function indexOf<Target>(rows: readonly OptionRow<Target>[]): Map<string, Option
     indexes.set(rows, index as unknown as Map<string, OptionRow<never>>);
   }
   return index;
+}
+
+/** The row of a key as it was written. */
+export function rowOf<Target>(
+  rows: readonly OptionRow<Target>[],
+  key: string,
+): OptionRow<Target> | undefined {
+  return indexOf(rows).get(key.toLowerCase());
 }
 
 /** How a block treats what it cannot read. */

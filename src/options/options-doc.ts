@@ -1,6 +1,9 @@
 import { flagGroups } from './flags.ts';
-import type { OptionRow, ReloadRule, ValueShape } from './option-row.ts';
-import { optionGroups } from './table.ts';
+import { asChildren, type OptionRow, type ReloadRule, type ValueShape } from './option-row.ts';
+import { optionGroups, type PlacedRow, placedRows } from './table.ts';
+import { fateWords, unsupportedAt } from './unsupported-options.ts';
+
+type Rows = readonly OptionRow<never>[];
 
 /** docs/OPTIONS.md as Markdown: every key of the configuration and every flag, from the tables. */
 export function optionsMarkdown(): string {
@@ -11,11 +14,13 @@ export function optionsMarkdown(): string {
     '',
     'Upper and lower case of keys make no difference. Durations are texts such as `"30s"`; sizes may have a suffix (`64KB`).',
     'The column *Reload* says what `--signal reload` does with a change: *hot* applies it, *partly* applies some changes, *restart* refuses it.',
+    'An option marked **No effect** gets a warning at the start and from `tnatsd -t`. With one marked **Refused** the server does not start.',
     '',
   ];
+  const blocks = new Blocks();
   for (const { title, rows } of optionGroups) {
-    parts.push(`## ${title}`, '', ...tableOf(rows as unknown as OptionRow<never>[], true));
-    for (const row of rows) parts.push(...blocksOf(row as unknown as OptionRow<never>, ''));
+    parts.push(`## ${title}`, '', ...blocks.table(asChildren(rows), ['']));
+    for (const one of placedRows(asChildren(rows))) parts.push(...blocks.section(one));
   }
   parts.push('## Command line', '', ...flagTables());
   return `${parts.join('\n').trimEnd()}\n`;
@@ -28,17 +33,67 @@ export const reloadWords: Record<ReloadRule, string> = {
   inert: 'at start',
 };
 
-function tableOf(rows: readonly OptionRow<never>[], top: boolean): string[] {
-  const head = ['Key', 'Value', 'Default', ...(top ? ['Reload'] : []), 'What it does'];
-  const lines = [row(head), row(head.map(() => '---'))];
-  for (const one of rows) {
-    const keys = one.keys.map((key) => `\`${key}\``).join(' ');
-    const cells = [keys, shapeText(one.shape), one.byDefault];
-    if (top) cells.push(reloadWords[one.reload]);
-    cells.push(one.doc + flagsText(one.flags) + stateText(one.shownBy));
-    lines.push(row(cells));
+/** A block that may stand in several places is explained at the first, and the others link to it. */
+class Blocks {
+  /** The paths of each block, without those inside of an option that is not supported. */
+  private readonly places = new Map<Rows, string[]>();
+
+  constructor() {
+    for (const { path, row } of placedRows()) {
+      if (row.children === undefined || isInUnsupported(path)) continue;
+      this.places.set(row.children, [...this.placesOf(row), path]);
+    }
   }
-  return [...lines, ''];
+
+  private placesOf({ children }: OptionRow<never>): string[] {
+    return (children && this.places.get(children)) ?? [];
+  }
+
+  section({ path, row }: PlacedRow): string[] {
+    const places = this.placesOf(row);
+    if (places[0] !== path) return [];
+    const prefixes = places.map((place) => `${place}.`);
+    return [`### ${heading(path)}`, '', ...this.table(row.children ?? [], prefixes)];
+  }
+
+  /** `prefixes` are the places of the block, each with a dot; the top level is the empty one. */
+  table(rows: Rows, prefixes: readonly string[]): string[] {
+    const top = prefixes[0] === '';
+    const head = ['Key', 'Value', 'Default', ...(top ? ['Reload'] : []), 'What it does'];
+    const lines = rows.map((one) => {
+      const keys = one.keys.map((key) => `\`${key}\``).join(' ');
+      const reload = top ? [reloadWords[one.reload]] : [];
+      const paths = prefixes.map((prefix) => prefix + one.keys[0]);
+      const doc = one.doc + flagsText(one.flags) + unsupportedText(paths);
+      return row([keys, this.valueText(one), one.byDefault, ...reload, doc]);
+    });
+    return [row(head), row(head.map(() => '---')), ...lines, ''];
+  }
+
+  private valueText(one: OptionRow<never>): string {
+    const [first] = this.placesOf(one);
+    const text = shapeText(one.shape);
+    return first === undefined ? text : `[${text}](#block-${first.replaceAll('.', '')})`;
+  }
+}
+
+const heading = (path: string): string => `Block \`${path}\``;
+
+function isInUnsupported(path: string): boolean {
+  const keys = path.split('.');
+  return keys.some((_, index) => unsupportedAt(keys.slice(0, index + 1).join('.')) !== undefined);
+}
+
+/** Where among its places a key does not work, and why. */
+function unsupportedText(paths: readonly string[]): string {
+  const entries = new Set(paths.map(unsupportedAt).filter((entry) => entry !== undefined));
+  const sentences = [...entries].map((entry) => {
+    const hit = paths.filter((path) => entry.paths.includes(path));
+    const blocks = hit.map((path) => `\`${path.slice(0, path.lastIndexOf('.'))}\``);
+    const where = hit.length === paths.length ? '' : ` in ${blocks.join(', ')}`;
+    return ` **${fateWords[entry.fate]}**${where}: ${entry.why}.`;
+  });
+  return sentences.join('');
 }
 
 function row(cells: readonly string[]): string {
@@ -48,10 +103,6 @@ function row(cells: readonly string[]): string {
 function flagsText(flags: readonly string[] | undefined): string {
   if (flags === undefined || flags.length === 0) return '';
   return ` Flags: ${flags.map((flag) => `\`${dashed(flag)}\``).join(' ')}.`;
-}
-
-function stateText(shownBy: string): string {
-  return shownBy === 'inactive' ? ' *No effect yet.*' : '';
 }
 
 function dashed(flag: string): string {
@@ -65,20 +116,6 @@ export function shapeText(shape: ValueShape): string {
   if (typeof shape === 'string') return shape;
   if ('values' in shape) return shape.values.map((value) => `\`${value}\``).join(' ');
   return shape.oneOf.map(shapeText).join(' or ');
-}
-
-function blocksOf(row: OptionRow<never>, path: string): string[] {
-  const children = row.children ?? [];
-  if (children.length === 0) return [];
-  const name = path === '' ? row.keys[0] : `${path}.${row.keys[0]}`;
-  const lines = [`### \`${name}\``, '', ...tableOf(children, false)];
-  // Blocks that stand in several places are explained once, at the outermost.
-  const shared = ['tls', 'permissions', 'default_permissions', 'users'];
-  for (const child of children) {
-    if (path !== '' && shared.includes(child.keys[0])) continue;
-    lines.push(...blocksOf(child, name));
-  }
-  return lines;
 }
 
 function flagTables(): string[] {

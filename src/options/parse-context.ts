@@ -1,9 +1,11 @@
 import { goQuote } from '../base/go-quote.ts';
 import { type ConfMap, type ConfNode, type ConfValue, isConfMap } from '../conf/node.ts';
+import { fenceAdvice, isFence } from '../conf/syntax-advice.ts';
 import { goTypeName } from './go-values.ts';
 import { nearestKey } from './nearest-key.ts';
 import type { ValueShape } from './option-row.ts';
 import type { OptionsIo } from './options-io.ts';
+import { makeWhole } from './value-words.ts';
 
 /*
  * The frame in which every option of the configuration is read.
@@ -23,7 +25,7 @@ import type { OptionsIo } from './options-io.ts';
  *    (context, node, target, key) and sets fields of the target;
  * 2. add one top-level row to a group of table.ts, with these rows as `children` and a `read` that calls
  *    `readBlock(context, node, xRows, options.x, 'text when it is no map, got ')`;
- * 3. checks over several options go into validate-options.ts; what is not there yet into
+ * 3. checks over several options go into validate-options.ts; what has no effect or is refused into
  *    unsupported-options.ts.
  * Schema, documentation, suggestions for misspelt keys and the reload rule come from the row.
  */
@@ -32,7 +34,9 @@ import type { OptionsIo } from './options-io.ts';
 export class ConfigError extends Error {
   readonly node: ConfNode | undefined;
   /** Text that we add behind nats-server's own message, e.g. a suggestion. */
-  readonly hint: string;
+  hint: string;
+  /** Where we point instead, when nats-server names a whole block or no place. */
+  exactNode: ConfNode | undefined;
   /** What we say instead, where nats-server's message does not name the cause. */
   said: string | undefined;
   /** The innermost option that was being read. */
@@ -160,6 +164,7 @@ export class ParseContext {
 
   /** Runs `read`; what it throws or notes is then about `option`, where no inner one is at fault. */
   reading<T>(option: ReadOption, read: () => T): T {
+    makeWhole(option.row.shape, option.value);
     const before = [this.errors.length, this.warnings.length];
     try {
       return read();
@@ -186,6 +191,7 @@ export function unknownFieldError(
   known: Iterable<string>,
   message = `unknown field ${goQuote(key)}`,
 ): ConfigError {
+  if (isFence(key)) return new ConfigError(node, message, `: ${fenceAdvice(node.line)}`);
   const nearest = nearestKey(key, known);
   const hint = nearest === undefined ? '' : ` (did you mean ${goQuote(nearest)}?)`;
   return new ConfigError(node, message, hint);

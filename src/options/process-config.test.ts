@@ -95,7 +95,8 @@ test('what the language stumbles over comes with what to do about it', () => {
     ],
     ['server_name: 2024-a', 'a text that begins like a number needs quotes'],
     ['server_name: "a', 'a quote or bracket is not closed'],
-    ['port: 1\n```', 'its last word has no value'],
+    ['port: 1\ndebug', 'its last word has no value'],
+    ['port: 1\n```', 'line 2 is a Markdown fence'],
   ] as const;
   for (const [text, advice] of cases) {
     const { message } = refusal(text);

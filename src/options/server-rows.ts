@@ -2,6 +2,7 @@ import { goQuote } from '../base/go-quote.ts';
 import { type ConfNode, isConfArray, isConfMap } from '../conf/node.ts';
 import { goTypeName } from './go-values.ts';
 import type { OptionRow } from './option-row.ts';
+import { honouredFeatureFlag } from './option-warnings.ts';
 import { ConfigError, type ParseContext } from './parse-context.ts';
 import { asString, readListen, setEntry } from './readers.ts';
 import { boolRow, factsOf, intRow, stringRow } from './row-makers.ts';
@@ -162,7 +163,6 @@ export const serverRows: OptionRow<Options>[] = [
       reload: 'refused',
       flags: ['profile'],
       fields: ['profPort'],
-      shownBy: 'inactive',
     },
     (options, value) => {
       options.profPort = value;
@@ -174,7 +174,6 @@ export const serverRows: OptionRow<Options>[] = [
       doc: 'Rate of the block profile of Go.',
       reload: 'hot',
       fields: ['profBlockRate'],
-      shownBy: 'inactive',
     },
     (options, value) => {
       options.profBlockRate = value;
@@ -206,7 +205,7 @@ export const serverRows: OptionRow<Options>[] = [
     keys: ['feature_flags'],
     shape: 'boolean map',
     ...factsOf({
-      doc: 'Features of nats-server to turn on or off, by name.',
+      doc: `Features of nats-server by name. Only ${honouredFeatureFlag} has an effect.`,
       reload: 'refused',
       fields: ['featureFlags'],
       shownBy: 'src/jetstream/consumer/push-target.test.ts: with the flag js_ack_fc_v2',

@@ -3,7 +3,7 @@ import { limitRows } from './limit-rows.ts';
 import { loggingRows } from './logging-rows.ts';
 import { ocspRows } from './ocsp-rows.ts';
 import { operatorRows } from './operator-rows.ts';
-import type { OptionRow } from './option-row.ts';
+import { asChildren, type OptionRow } from './option-row.ts';
 import { proxiesRow } from './proxies-rows.ts';
 import { securityRows } from './security-rows.ts';
 import { serverRows } from './server-rows.ts';
@@ -32,3 +32,18 @@ export const optionGroups: readonly OptionGroup[] = [
 export const optionRows: readonly OptionRow<Options>[] = optionGroups.flatMap(
   (group) => group.rows,
 );
+
+/** A row at one of the places where it may stand. */
+export interface PlacedRow {
+  /** First keys from the top level down, joined by dots. */
+  readonly path: string;
+  readonly row: OptionRow<never>;
+}
+
+/** Every row at each of its places; a block comes before its keys. */
+export function placedRows(rows = asChildren(optionRows), above = ''): PlacedRow[] {
+  return rows.flatMap((row) => {
+    const path = above + row.keys[0];
+    return [{ path, row }, ...placedRows(row.children ?? [], `${path}.`)];
+  });
+}

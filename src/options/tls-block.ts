@@ -119,9 +119,13 @@ export const tlsRows: OptionRow<TlsReading>[] = [
   flagRow('insecure', 'Do not verify the certificate of the other side.', (tls, value) => {
     tls.insecure = value;
   }),
-  flagRow('verify', 'Require and verify client certificates.', (tls, value) => {
-    tls.verify = value;
-  }),
+  flagRow(
+    'verify',
+    'Require and verify client certificates. Routes and gateways always do.',
+    (tls, value) => {
+      tls.verify = value;
+    },
+  ),
   flagRow('verify_and_map', 'As verify, and the certificate names the user.', (tls, value) => {
     if (value) tls.verify = true;
     tls.map = value;
@@ -195,7 +199,7 @@ export const tlsRows: OptionRow<TlsReading>[] = [
   plain(
     ['pinned_certs'],
     'string array',
-    'SHA-256 (hex) of the public keys that client certificates may have.',
+    'SHA-256 (hex) of the public keys that certificates of peers may have.',
     'any',
     readPinned,
   ),
@@ -205,12 +209,16 @@ export const tlsRows: OptionRow<TlsReading>[] = [
     tls.certStore = value;
     throw new ConfigError(node, 'cert_store not compatible with current operating system');
   }),
-  storeRow('cert_match_by', 'subject, issuer or thumbprint.', (tls, value, node) => {
-    if (!['subject', 'issuer', 'thumbprint'].includes(value.toLowerCase())) {
-      throw new ConfigError(node, 'cert match by type not implemented');
-    }
-    tls.certMatchBy = value;
-  }),
+  storeRow(
+    'cert_match_by',
+    'Search the store by subject, issuer or thumbprint.',
+    (tls, value, node) => {
+      if (!['subject', 'issuer', 'thumbprint'].includes(value.toLowerCase())) {
+        throw new ConfigError(node, 'cert match by type not implemented');
+      }
+      tls.certMatchBy = value;
+    },
+  ),
   storeRow('cert_match', 'What to look for in the store.', (tls, value) => {
     tls.certMatch = value;
   }),

@@ -378,12 +378,26 @@ export interface AuthCalloutOptions {
   allowedAccounts: string[];
 }
 
+/** An option as its author wrote it, for messages that come after the reading. */
+export interface WrittenOption {
+  /** As in the table: `leafnodes.remotes.account`. */
+  readonly path: string;
+  /** The key in a file, the property in a program, or the flag. */
+  readonly option: string;
+  /** `file:line:column`; empty without a file. */
+  readonly place: string;
+  /** The account or user that it names; else empty. */
+  readonly name: string;
+}
+
 export interface Options {
   configFile: string;
   /** `sha256:…` of the parsed file; empty without one. */
   configDigest: string;
   /** Where the port of a listener was given, as it was typed: `"-p 4222"`. */
   portOrigins: Partial<Record<ListenerName, string>>;
+  /** Options without effect, and those that name something: see written-options.ts. */
+  written: WrittenOption[];
   checkConfig: boolean;
   serverName: string;
   host: string;

@@ -37,9 +37,11 @@ test('an option that only adds is named in a warning', () => {
     'mqtt { port: 1883 }\n' +
       'server_name: m\nprof_port: 6060\nserver_tags: [a]\nauthorization { users: [ { user: a, password: b } ] }',
   );
-  assert.deepEqual(lines, ['Option "prof_port" (port 6060) is not active yet']);
+  assert.deepEqual(lines, [
+    'Option "prof_port" (s.conf:3:1) has no effect: tnatsd has no profiler of Go',
+  ]);
 });
 
 test('switched off, an option is no matter', () => {
-  assert.deepEqual(judge('jetstream: false'), []);
+  assert.deepEqual(judge('jetstream: false, prof_port: 0'), []);
 });

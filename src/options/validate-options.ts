@@ -5,6 +5,7 @@ import { goQuote } from '../base/go-quote.ts';
 import { isValidSubject } from '../subject/validate.ts';
 import { formatDuration } from './duration.ts';
 import { parseGoUrl, splitHostPort, UrlError } from './go-url.ts';
+import { withReference } from './name-references.ts';
 import { permissionSubjectsProblem } from './permissions.ts';
 import { pinnedCertsProblem } from './pinned-certs.ts';
 import type { Options, Permissions, UserOptions } from './types.ts';
@@ -19,7 +20,7 @@ import { operatorProblem } from './validate-operator.ts';
  * first broken rule is reported. Defaults are filled in before (setBaselineOptions).
  */
 
-/** Options that contradict each other. The message is nats-server's. */
+/** Options that contradict each other. The message begins with nats-server's. */
 export class OptionsError extends Error {
   readonly code = 'OPTIONS_INVALID';
 
@@ -44,7 +45,7 @@ export function validateOptions(options: Options): void {
     websocketProblem(options) ??
     trustedKeysProblem(options) ??
     systemAccountProblem(options);
-  if (problem !== undefined) throw new OptionsError(problem);
+  if (problem !== undefined) throw new OptionsError(withReference(problem, options));
 }
 
 function generalProblem(options: Options): string | undefined {

@@ -150,6 +150,12 @@ export function fitsShape(shape: ValueShape, value: ConfValue): boolean {
   return shape.oneOf.some((one) => fitsShape(one, value));
 }
 
+/** Programs that keep numbers as floats write `4222.0`: where only whole numbers fit, it becomes one. */
+export function makeWhole(shape: ValueShape, node: ConfNode): void {
+  if (typeof node.value !== 'number' || !Number.isSafeInteger(node.value)) return;
+  if (fitsShape(shape, 1n) && !fitsShape(shape, 0.5)) node.value = BigInt(node.value);
+}
+
 /** What stands where something else was wanted: `a number`, `a list with a number`. */
 export function valueWords(value: ConfValue, words: ValueWords): string {
   const outer = words.kinds[kindOf(value)];
@@ -170,6 +176,12 @@ const formed = new Set<unknown>([
 export function hasForm(shape: ValueShape): boolean {
   const choices = typeof shape === 'object' && 'oneOf' in shape ? shape.oneOf : [shape];
   return choices.some((one) => formed.has(one));
+}
+
+/** Is a number without a unit only tolerated there? */
+export function wantsUnit(shape: ValueShape): boolean {
+  const choices = typeof shape === 'object' && 'oneOf' in shape ? shape.oneOf : [shape];
+  return choices.includes('duration');
 }
 
 const number = /^[+-]?\d+(\.\d+)?([kmgtpe]i?b?)?$/i;

@@ -88,7 +88,7 @@ export const websocketRows: OptionRow<WebsocketOptions>[] = [
   {
     keys: ['handshake_timeout'],
     shape: 'duration',
-    ...factsOf({ doc: 'How long the upgrade may take.', byDefault: '2s' }),
+    ...factsOf({ doc: 'How long TLS and the upgrade may take.', byDefault: '10s' }),
     read: readHandshakeTimeout,
   },
   boolRow(
@@ -112,7 +112,11 @@ export const websocketRows: OptionRow<WebsocketOptions>[] = [
     ...factsOf({ doc: 'Headers added to the answer of an upgrade.' }),
     read: readHeaders,
   },
-  durationRow(['ping_interval'], { doc: 'How often clients are pinged.' }, (ws, ns) => {
-    ws.pingIntervalNs = ns;
-  }),
+  durationRow(
+    ['ping_interval'],
+    { doc: 'How often clients are pinged.', byDefault: 'as at the top level' },
+    (ws, ns) => {
+      ws.pingIntervalNs = ns;
+    },
+  ),
 ];

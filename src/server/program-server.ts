@@ -11,8 +11,8 @@ import { featureFlagDefaults } from '../monitor/feature-flags.ts';
 import { monitorProblem } from '../monitor/monitor-problem.ts';
 import type { MonitorListenOptions, MonitorServer } from '../monitor/start-monitoring.ts';
 import { setBaselineOptions } from '../options/baseline-options.ts';
+import { optionWarnings } from '../options/option-warnings.ts';
 import type { Options, TlsOptions } from '../options/types.ts';
-import { refuseUnsupported } from '../options/unsupported-options.ts';
 import { OptionsError, validateOptions } from '../options/validate-options.ts';
 import type { Logger } from '../platform/logger.ts';
 import type { Stream } from '../platform/network.ts';
@@ -64,7 +64,7 @@ const largePayload = 8 * 1024 * 1024;
 export class ProgramServer {
   readonly server: Server;
   private readonly parts: ProgramServerParts;
-  private readonly notActive: readonly string[];
+  private readonly warnings: readonly string[];
   private readonly context: ServerMonitorContext;
   private readonly ocsp: ServerOcsp;
   private monitor: MonitorServer | undefined;
@@ -78,7 +78,7 @@ export class ProgramServer {
     this.parts = parts;
     setBaselineOptions(parts.options);
     validateOptions(parts.options);
-    this.notActive = refuseUnsupported(parts.options);
+    this.warnings = optionWarnings(parts.options);
     this.server = new Server(parts.options, parts);
     this.ocsp = this.createOcsp();
     this.context = new ServerMonitorContext(this.server, parts.platform, this.ocsp);
@@ -196,7 +196,7 @@ export class ProgramServer {
         'The option `default_js_domain` is a temporary backwards compatibility measure and will be removed',
       );
     }
-    for (const line of this.notActive) logger.warn(line);
+    for (const line of this.warnings) logger.warn(line);
     warnOfDamagedAuthorities(options, platform.disk, logger);
   }
 

@@ -8,8 +8,8 @@ import { closeReasons } from '../connection/close-reason.ts';
 import { setBaselineOptions } from '../options/baseline-options.ts';
 import { diffOptions, type OptionChange } from '../options/diff-options.ts';
 import { formatDuration } from '../options/duration.ts';
+import { optionWarnings } from '../options/option-warnings.ts';
 import type { Options } from '../options/types.ts';
-import { refuseUnsupported } from '../options/unsupported-options.ts';
 import { validateOptions } from '../options/validate-options.ts';
 import { protocolErrors } from '../wire/protocol-errors.ts';
 import { logTlsReload, recheckPinnedCerts } from './reload-tls.ts';
@@ -110,7 +110,7 @@ export async function reloadServer(
   }
   validateOptions(next);
   const changes = diffOptions(old, next);
-  const notActive = refuseUnsupported(next);
+  const warnings = optionWarnings(next);
   const useTls = await server.listeners.prepare(next);
   server.useOptions(next);
   useTls();
@@ -126,7 +126,7 @@ export async function reloadServer(
     server.mqtt?.recheckRetained(old);
   }
   await server.jetstream?.reload();
-  for (const line of notActive) server.logger.warn(line);
+  for (const line of warnings) server.logger.warn(line);
   const digest = next.configDigest === '' ? '' : ` (${next.configDigest})`;
   server.logger.notice(`Reloaded server configuration${digest}`);
   recheckPinnedCerts(server, old);

@@ -51,7 +51,7 @@ export interface WebSocketListenerHost {
 }
 
 /** Where `handshake_timeout` is not set nats-server waits for ever. */
-const handshakeTimeoutDefaultMs = 10_000;
+export const handshakeTimeoutDefaultMs = 10_000;
 const tlsHandshakeByte = 0x16;
 /** First letters of HTTP methods: what Go takes for HTTP where TLS is expected. */
 const httpFirstBytes = new Set([...'GHPO'].map((letter) => letter.charCodeAt(0)));

@@ -91,7 +91,7 @@ test('warnings about the configuration reach the logger', async () => {
   });
   await close();
   assert.ok(
-    log.some((line) => /^\[WRN\] .*prof_port.*not active yet/.test(line)),
+    log.some((line) => /^\[WRN\] .*prof_port.*has no effect/.test(line)),
     `${log}`,
   );
 });

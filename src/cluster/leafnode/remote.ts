@@ -17,7 +17,7 @@ import type { PeerInfo } from '../../wire/peer-info.ts';
 import type { ClusterHost } from '../cluster-host.ts';
 import { type Credentials, credentialsOfFile, credentialsOfSeed } from './leaf-credentials.ts';
 
-const dialTimeoutDefaultMs = 1000;
+export const dialTimeoutDefaultMs = 1000;
 /** URLs that a hub may tell. */
 const toldUrlsMax = 1000;
 

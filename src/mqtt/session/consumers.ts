@@ -12,7 +12,7 @@ import { utf8FromLatin1 } from '../../base/go-json.ts';
 import { inLanes } from '../../base/in-lanes.ts';
 import { nameHash } from '../../base/name-hash.ts';
 import { nothing } from '../message/msg-writer.ts';
-import { maxAckPending, pause } from '../mqtt-host.ts';
+import { ackWaitNs, maxAckPending, pause } from '../mqtt-host.ts';
 import type { JsClient } from '../stored/js-client.ts';
 import { errorCodes, JsError, tolerate } from '../stored/js-error.ts';
 import { prefixes, sessionSubject, streams } from '../stored/names.ts';
@@ -164,7 +164,7 @@ export class SessionConsumers {
       durable_name: name,
       deliver_policy: 'new',
       ack_policy: 'explicit',
-      ack_wait: Number(options.mqtt.ackWaitNs) || 30e9,
+      ack_wait: ackWaitNs(options),
       filter_subject: utf8FromLatin1(filter),
       replay_policy: 'instant',
       max_ack_pending: maxAckPending(options),

@@ -2,7 +2,7 @@
 container:
   image:
     # Where you have pushed the image.
-    fullImageName: registry.example.com/tnatsd:0.4.0
+    fullImageName: registry.example.com/tnatsd:0.5.0
   # One core handles all messages. There is no limit for it, because throttling delays every client.
   resources:
     requests: { cpu: "1", memory: 1Gi }
@@ -32,6 +32,10 @@ podTemplate:
 config:
   jetstream:
     enabled: true
+  cluster:
+    routeURLs:
+      # The chart asks routes for a login only if a password is set too: do that whenever you enable the cluster.
+      user: route
 
 # Prometheus reads /metrics on the port "monitor" of the server itself.
 promExporter:

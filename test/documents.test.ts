@@ -53,7 +53,7 @@ test('tables are whole: a head, a line below it, and rows with as many cells', (
 });
 
 test('each difference from nats-server has its test', () => {
-  const rows = tablesOf('DIFFERENCES.md')
+  const rows = tablesOf('docs/DIFFERENCES.md')
     .filter(([head = '']) => head.endsWith('| Test |'))
     .flatMap((table) => table.slice(2));
   assert.ok(rows.length > 100, `${rows.length} rows`);
@@ -134,18 +134,19 @@ test('links lead to files and headings that exist', () => {
 });
 
 test('the figures of the README are those of the page about performance', () => {
-  const [, text = ''] = /^\*\*Speed\*\*([\s\S]*?)\n\n/m.exec(read('README.md')) ?? [];
-  const figures = text.match(/\d+\.\d+|\d+ MiB/g) ?? [];
+  const [, text = ''] = /^## Speed$([\s\S]*?)^## /m.exec(read('README.md')) ?? [];
+  const figure = /\d+(\.\d+| MiB)?/g;
+  const figures = text.match(figure) ?? [];
   assert.ok(figures.length > 5, text);
-  const page = new Set(read('docs/PERFORMANCE.md').match(/\d+\.\d+|\d+ MiB/g));
+  const page = new Set(read('docs/PERFORMANCE.md').match(figure));
   assert.deepEqual(
-    figures.filter((figure) => !page.has(figure)),
+    figures.filter((one) => !page.has(one)),
     [],
   );
 });
 
 /** Names that stand for others, and files that a build or a run makes. */
-const notInTheTree = /^(x\.test\.ts|(dist|build|\.cache|bench\/results)\/.*)$/;
+const notInTheTree = /^(x\.test\.ts|greet\.test\.mjs|(dist|build|\.cache|bench\/results)\/.*)$/;
 
 test('files and folders that the documents name exist', () => {
   for (const document of documents) {
@@ -173,7 +174,12 @@ test('commands that the documents name exist, with their flags', () => {
     const spans = [...text.matchAll(/`([^`\n]+)`/g)].map(([, span = '']) => span);
     for (const command of [...spans, ...commandsOf(document).map((line) => line.text)]) {
       // Programs with flags of their own.
-      if (/^(npm install|go|git|nats|sudo|skopeo|docker|helm|codesign) /.test(command)) continue;
+      if (
+        /^(npm install|npm pack|node --test|curl|go|git|nats|nsc|sudo|skopeo|docker|helm|codesign)( |$)/.test(
+          command,
+        )
+      )
+        continue;
       for (const [, name = ''] of command.matchAll(/(?:^| )--?([a-z][\w-]*)/g)) {
         const known =
           flags.has(name) || new RegExp(`--${name}\\b|^ *'?${name}'?: `, 'm').test(sources);

@@ -15,6 +15,20 @@ export const documents = [...pagesIn('.'), ...pagesIn('docs'), ...pagesIn('bench
 /** What a user types and copies; the other documents are for those who work on tnatsd. */
 export const manual = ['README.md', ...pagesIn('docs')];
 
+/** Their commands need the `nats` CLI and whole clusters: runbooks.interop.test.ts runs each of them. */
+export const runbooks = [
+  'docs/REPLICATION.md',
+  'docs/SECURITY.md',
+  'docs/TROUBLESHOOTING.md',
+  'docs/UPGRADE.md',
+] as const;
+
+export const certificates = join(__PROJECT_ROOT__, 'test/fixtures/tls');
+
+/** A configuration of the manual, with certificates that exist. */
+export const withCertificates = (text: string): string =>
+  text.replace(/\/etc\/nats(?=\/[\w-]+\.pem)/g, certificates);
+
 export interface Block {
   /** `document:line` */
   readonly place: string;

@@ -8,7 +8,7 @@ import { connect, type NatsConnection } from '@nats-io/transport-node';
 import { setBaselineOptions } from '../../src/options/baseline-options.ts';
 import { defaultOptions } from '../../src/options/default-options.ts';
 import { eventually, patienceMs } from '../patience.ts';
-import { commandsOf, manual, portsForExamples, read } from './blocks.ts';
+import { commandsOf, manual, portsForExamples, read, runbooks } from './blocks.ts';
 
 /*
  * Types what the manual tells its readers to type, in the same order, on free ports of 127.0.0.1 and in a folder of its own.
@@ -20,7 +20,10 @@ mkdirSync(join(folder, 'store', 'jetstream'), { recursive: true });
 writeFileSync(join(folder, 'server.conf'), 'max_payload: 1MB\n');
 after(() => rmSync(folder, { recursive: true, force: true }));
 
-const { scripts } = JSON.parse(read('package.json')) as { scripts: Record<string, string> };
+const { scripts, version } = JSON.parse(read('package.json')) as {
+  scripts: Record<string, string>;
+  version: string;
+};
 
 /** One reader: the server that was started last, and what runs behind `&`. */
 class Reader {
@@ -104,8 +107,12 @@ const ways: [RegExp, (reader: Reader, words: string[], comment: string) => Promi
       /^nats pub (\S+) (\S+)$/,
       (reader, [subject = '', text = '']) => reader.publish(subject, text),
     ],
-    // Installed by test/embed/git-package.interop.test.ts.
-    [/^npm install --save-dev git\+<url of this repository>$/, () => {}],
+    // runbooks.interop.test.ts runs these two: they need a registry.
+    [/^npm pack --pack-destination ~$/, () => {}],
+    [
+      /^npm install --save-dev ~\/tnatsd-(\S+)\.tgz @nats-io\/transport-node$/,
+      (_, [named]) => assert.equal(named, version),
+    ],
     // They would change the machine, or need a registry. test/release uses the same files.
     [
       /^(?:sudo|skopeo|docker|helm) (.*)$/,
@@ -117,7 +124,7 @@ const ways: [RegExp, (reader: Reader, words: string[], comment: string) => Promi
 
 for (const document of manual) {
   const commands = commandsOf(document);
-  if (commands.length === 0) continue;
+  if (commands.length === 0 || runbooks.some((page) => page === document)) continue;
   test(`the commands of ${document}`, async (t) => {
     const withFreePorts = await portsForExamples();
     const reader = new Reader(withFreePorts('4222'));

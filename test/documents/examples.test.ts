@@ -6,12 +6,19 @@ import { after, test } from 'node:test';
 import { transform } from 'esbuild';
 import { setBaselineOptions } from '../../src/options/baseline-options.ts';
 import { defaultOptions } from '../../src/options/default-options.ts';
+import { optionWarnings } from '../../src/options/option-warnings.ts';
 import { processConfigString } from '../../src/options/process-config.ts';
-import { refuseUnsupported } from '../../src/options/unsupported-options.ts';
 import { validateOptions } from '../../src/options/validate-options.ts';
 import { nodeConfigFiles } from '../../src/platform/node-config-files.ts';
 import { patienceMs } from '../patience.ts';
-import { type Block, blocksOf, manual, portsForExamples } from './blocks.ts';
+import {
+  type Block,
+  blocksOf,
+  commandsOf,
+  manual,
+  portsForExamples,
+  withCertificates,
+} from './blocks.ts';
 
 /* Who copies an example of the manual gets something that works. */
 
@@ -24,11 +31,11 @@ test('a server starts with each configuration that the manual shows', () => {
   for (const { place, text } of blocks) {
     const options = defaultOptions();
     assert.doesNotThrow(() => {
-      const { warnings } = processConfigString(text, nodeConfigFiles, options);
+      const { warnings } = processConfigString(withCertificates(text), nodeConfigFiles, options);
       assert.deepEqual(warnings, []);
       setBaselineOptions(options);
       validateOptions(options);
-      assert.deepEqual(refuseUnsupported(options), []);
+      assert.deepEqual(optionWarnings(options), []);
     }, `${place}\n${text}`);
   }
 });
@@ -48,6 +55,17 @@ function runNode(args: readonly string[], place: string): void {
 }
 
 const programs = blocksOfManual('ts');
+
+test('a page that says what to install installs all that its programs import', () => {
+  for (const page of ['README.md', 'docs/EMBEDDING.md']) {
+    const install = commandsOf(page).find(({ text }) => text.startsWith('npm install'))?.text;
+    for (const { place, text } of blocksOf(page, 'ts')) {
+      for (const [, name = ''] of text.matchAll(/from '(?!node:)((?:@[^/]+\/)?[^/']+)/g)) {
+        assert.ok(install?.includes(name), `${place}: ${name}`);
+      }
+    }
+  }
+});
 
 test('the TypeScript of the manual has the right types', () => {
   assert.ok(programs.length >= 5, `${programs.length} blocks`);

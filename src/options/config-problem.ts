@@ -57,7 +57,7 @@ export function placeText({ file, line, column }: ConfNode): string {
 
 export function toProblem(error: ConfigError, audience: Audience): ReportedProblem {
   const wrong = wrongKind(error, audience) ?? wrongForm(error, audience) ?? error.said;
-  const node = wrong === undefined ? (error.exactNode ?? error.node) : error.option?.value;
+  const node = wrong === undefined ? error.node : error.option?.value;
   const message = wrong ?? audience.names(error.message);
   const hint = wrong === undefined ? audience.names(error.hint) + formHint(error, audience) : '';
   return {

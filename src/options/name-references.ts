@@ -90,7 +90,7 @@ export function isRefusedBy(problem: string, written: WrittenOption): boolean {
 }
 
 /** ` (did you mean "SYS"?)`, or nothing. */
-export function nearestName(written: WrittenOption, options: Options): string {
+function nearestName(written: WrittenOption, options: Options): string {
   const kind = referenceOf(written)?.kind;
   const known = kind === undefined ? [] : namesOf[kind](options).filter((name) => name !== '');
   const nearest = nearestKey(written.name, known);
@@ -103,11 +103,15 @@ function naming(written: WrittenOption): string {
   return `${goQuote(option)}${place && ` (${place})`} names ${goQuote(shownNkey(name))}`;
 }
 
+/** What follows nats-server's refusal. It has a line of its own, so that the log of a reload keeps that one as it is. */
+export function namingLine(written: WrittenOption, options: Options): string {
+  return `\n${naming(written)}${nearestName(written, options)}`;
+}
+
 /** A problem of the options, with the place of the name that it is about. Of several texts the last one counts. */
 export function withReference(problem: string, options: Options): string {
   const written = options.written.findLast((one) => isRefusedBy(problem, one));
-  if (written === undefined) return problem;
-  return `${problem}: ${naming(written)}${nearestName(written, options)}`;
+  return written === undefined ? problem : problem + namingLine(written, options);
 }
 
 /** A warning for each name of nothing with which the server starts. A resolver may know more accounts. */

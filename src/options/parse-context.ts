@@ -35,8 +35,6 @@ export class ConfigError extends Error {
   readonly node: ConfNode | undefined;
   /** Text that we add behind nats-server's own message, e.g. a suggestion. */
   hint: string;
-  /** Where we point instead, when nats-server names a whole block or no place. */
-  exactNode: ConfNode | undefined;
   /** What we say instead, where nats-server's message does not name the cause. */
   said: string | undefined;
   /** The innermost option that was being read. */

@@ -9,14 +9,14 @@ import {
   type ReportedProblem,
   toProblem,
 } from './config-problem.ts';
-import { isRefusedBy, nearestName } from './name-references.ts';
+import { isRefusedBy, namingLine } from './name-references.ts';
 import { asChildren, type OptionRow, readEntries } from './option-row.ts';
 import type { OptionsIo } from './options-io.ts';
 import { BlockLost, type ConfigError, ParseContext } from './parse-context.ts';
 import { notePortOrigins } from './port-origins.ts';
 import { optionRows } from './table.ts';
-import type { Options } from './types.ts';
-import { type FoundOption, findWritten } from './written-options.ts';
+import type { Options, WrittenOption } from './types.ts';
+import { findWritten } from './written-options.ts';
 
 export type { ConfigProblem, ReportedProblem } from './config-problem.ts';
 
@@ -128,9 +128,9 @@ function processRoot(
   readEntries(context, root, optionRows, options);
   checkCalloutAccounts(context, options);
   notePortOrigins(root, options, audience);
-  const found = findWritten(root, asChildren(optionRows), audience);
-  for (const { written } of found) options.written.push(written);
-  pointAtNames(context.errors, found, options);
+  const written = findWritten(root, asChildren(optionRows), audience);
+  options.written = options.written.concat(written);
+  pointAtNames(context.errors, written, options);
   const warnings = context.warnings.map((warning) => toProblem(warning, audience));
   const errors = context.errors
     .filter((error) => !(error instanceof BlockLost))
@@ -143,14 +143,12 @@ function processRoot(
 }
 
 /** Gives each error about a name that does not exist the place of that name, and the nearest one. */
-function pointAtNames(errors: ConfigError[], found: FoundOption[], options: Options): void {
-  const left = [...found];
+function pointAtNames(errors: ConfigError[], written: WrittenOption[], options: Options): void {
+  const left = [...written];
   for (const error of errors) {
-    const index = left.findIndex(({ written }) => isRefusedBy(error.message, written));
+    const index = left.findIndex((one) => isRefusedBy(error.message, one));
     const [one] = index < 0 ? [] : left.splice(index, 1);
-    if (one === undefined) continue;
-    error.exactNode = one.node;
-    error.hint = nearestName(one.written, options);
+    if (one !== undefined) error.hint = namingLine(one, options);
   }
 }
 

@@ -145,18 +145,18 @@ const refused: [file: string, message: string][] = [
 
 /** What tnatsd adds where the cause is a name. */
 const named: Record<string, string> = {
-  'no_auth_user: x': ': "no_auth_user" names "x"',
+  'no_auth_user: x': '\n"no_auth_user" names "x"',
   'no_auth_user: x\nauthorization { users: [ {user: a, password: b} ] }':
-    ': "no_auth_user" names "x" (did you mean "a"?)',
+    '\n"no_auth_user" names "x" (did you mean "a"?)',
   'gateway { name: x, port: -1 }\ncluster { name: y, port: -1 }':
-    ': "name" names "x" (did you mean "y"?)',
-  'server_name: m\nmqtt { port: -1, no_auth_user: x }': ': "no_auth_user" names "x"',
-  'websocket { port: -1, no_tls: true, no_auth_user: a }': ': "no_auth_user" names "a"',
-  'leafnodes { port: -1, authorization { account: X } }': ': "account" names "X"',
-  'leafnodes { remotes: [ { url: "nats://localhost:1", account: X } ] }': ': "account" names "X"',
-  'default_js_domain { X: y }': ': "default_js_domain" names "X"',
-  'system_account: FOO': ': "system_account" names "FOO"',
-  'system_account: "$SYS"': ': "system_account" names "$SYS"',
+    '\n"name" names "x" (did you mean "y"?)',
+  'server_name: m\nmqtt { port: -1, no_auth_user: x }': '\n"no_auth_user" names "x"',
+  'websocket { port: -1, no_tls: true, no_auth_user: a }': '\n"no_auth_user" names "a"',
+  'leafnodes { port: -1, authorization { account: X } }': '\n"account" names "X"',
+  'leafnodes { remotes: [ { url: "nats://localhost:1", account: X } ] }': '\n"account" names "X"',
+  'default_js_domain { X: y }': '\n"default_js_domain" names "X"',
+  'system_account: FOO': '\n"system_account" names "FOO"',
+  'system_account: "$SYS"': '\n"system_account" names "$SYS"',
 };
 
 test('options that contradict each other are refused with the words of nats-server', () => {

@@ -10,12 +10,6 @@ import { unsupportedOptions } from './unsupported-options.ts';
  * read are remembered with their places: those that have no effect, and names of accounts and users.
  */
 
-/** A remembered option while its file is still at hand. */
-export interface FoundOption {
-  readonly written: WrittenOption;
-  readonly node: ConfNode;
-}
-
 type Rows = readonly OptionRow<never>[];
 
 const wanted = new Set([...referencePaths, ...unsupportedOptions.flatMap(({ paths }) => paths)]);
@@ -28,8 +22,8 @@ const onTheWay = new Set(
 );
 
 /** In the order of the file. `rows` are those of the top level. */
-export function findWritten(root: ConfMap, rows: Rows, audience: Audience): FoundOption[] {
-  const found: FoundOption[] = [];
+export function findWritten(root: ConfMap, rows: Rows, audience: Audience): WrittenOption[] {
+  const found: WrittenOption[] = [];
   const visit = (map: ConfMap, rows: Rows, above: string): void => {
     for (const [key, node] of map.entries) {
       const row = rowOf(rows, key);
@@ -52,10 +46,10 @@ function blocksIn({ value }: ConfNode, path: string): ConfMap[] {
   return accounts.map((entry) => entry.value).filter(isConfMap);
 }
 
-function describe(path: string, option: string, node: ConfNode): FoundOption[] {
-  const one = (at: ConfNode, name: string): FoundOption => {
+function describe(path: string, option: string, node: ConfNode): WrittenOption[] {
+  const one = (at: ConfNode, name: string): WrittenOption => {
     const place = at.file === '' ? '' : `${at.file}:${at.line}:${at.column}`;
-    return { node: at, written: { path, option: option.replaceAll('"', ''), place, name } };
+    return { path, option: option.replaceAll('"', ''), place, name };
   };
   if (referencePaths.includes(path)) return namesIn(node).map(([name, at]) => one(at, name));
   // Switched off, it asks for nothing.

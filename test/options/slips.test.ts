@@ -60,11 +60,11 @@ test('a name of nothing is told with its place and the nearest name', () => {
     for (const part of [place, `"${wrong}"`, `(did you mean "${right}"?)`]) {
       assert.ok(said(text).includes(part), `${path}: ${said(text)}`);
     }
-    assert.ok(!said(text).includes('\n'), said(text));
+    assert.equal(said(text).split('did you mean').length, 2, said(text));
   }
   assert.equal(
     said('accounts { SYS {} }\nsystem_account: sys'),
-    'error resolving system account: account missing: "system_account" (s.conf:2:1) names "sys" (did you mean "SYS"?)',
+    'error resolving system account: account missing\n"system_account" (s.conf:2:1) names "sys" (did you mean "SYS"?)',
   );
 });
 

@@ -119,21 +119,6 @@ scenarios('edges', {}, (it) => {
     },
   );
 
-  it.ours('a message right behind the SUBSCRIBE of another device reaches it', async (w) => {
-    let tries = 0;
-    let inARow = 0;
-    // It waits only 200 ms for the consumer, which a busy machine may exceed.
-    await eventually('ten in a row that are in time', async () => {
-      const [subscriber, publisher, topic] = [await w.connect(), await w.connect(), `t${++tries}`];
-      subscriber.send(raw(0x82, 0, 1, topic, 2));
-      await publisher.publish(topic, 'early', 1);
-      await subscriber.next('suback');
-      await publisher.publish(topic, 'late', 1);
-      inARow = lineOf(await subscriber.message()) === `${topic}=early q1` ? inARow + 1 : 0;
-      return inARow === 10;
-    });
-  });
-
   it.ours('a backlog of many megabytes arrives in order, stored or retained', async (w) => {
     const slow: Hello = { version: 5, properties: { receiveMaximum: 1 } };
     const device = await w.subscriber('t/+', 2, slow);

@@ -54,6 +54,22 @@ async function bearer(claims = {}, times = {}, user = createUser()): Promise<Hel
   };
 }
 
+function inEachVersion(w: World, hello: Hello): Promise<Device[]> {
+  const versions = w.isOurs ? ([4, 5] as const) : ([4] as const);
+  return Promise.all(versions.map((version) => w.connect({ ...hello, version })));
+}
+
+/** A JWT that has expired before its login was answered shows nothing: the next one lasts longer. */
+async function aboutToExpire(w: World, seconds = 2): Promise<Device[]> {
+  const exp = inSeconds(seconds);
+  try {
+    return await inEachVersion(w, await bearer({}, { exp }));
+  } catch (error) {
+    if (Date.now() < exp * 1000 || seconds >= 16) throw error;
+    return aboutToExpire(w, 2 * seconds);
+  }
+}
+
 const issuer = nkeys.createAccount();
 const callout = `accounts { AUTH { users: [${userLine('auth')}] }, APP { jetstream: enabled } }
   authorization { timeout: 10, auth_callout { issuer: ${issuer.getPublicKey()}, account: AUTH, auth_users: [auth] } }`;
@@ -63,7 +79,7 @@ const publicKey = new X509Certificate(credentials('client').cert).publicKey.expo
   format: 'der',
 });
 const pinned = tlsBlock(
-  `, verify: true, pinned_certs: ["${createHash('sha256').update(publicKey).digest('hex')}"]`,
+  `, timeout: 30, verify: true, pinned_certs: ["${createHash('sha256').update(publicKey).digest('hex')}"]`,
 );
 const mapped = {
   logins: 'authorization { users: [{ user: "derek@example.com" }] }',
@@ -145,14 +161,8 @@ scenarios('logins', {}, (it) => {
     server: operator,
   }, async (w) => {
     const user = createUser();
-    const both = (hello: Hello) =>
-      Promise.all(
-        (w.isOurs ? ([4, 5] as const) : ([4] as const)).map((version) =>
-          w.connect({ ...hello, version }),
-        ),
-      );
-    const revoked = await both(await bearer({}, {}, user));
-    const expiring = await both(await bearer({}, { exp: inSeconds(2) }));
+    const revoked = await inEachVersion(w, await bearer({}, {}, user));
+    const expiring = await aboutToExpire(w);
     const wrong = {
       'no bearer': await bearer({ bearer_token: false }),
       expired: await bearer({}, { exp: 1000 }),
@@ -304,11 +314,14 @@ scenarios('logins', {}, (it) => {
     );
   });
 
-  it('TLS is required in time, with a pinned certificate; a reload changes that of the server', {
-    server: { mqtt: pinned },
-  }, async (w) => {
+  it('TLS is required in time', { server: { mqtt: tlsBlock() } }, async (w) => {
     const [silent, clear] = [w.dial(), w.dial().send(w.hello())];
     await eventually('the ends', () => silent.isClosed && clear.isClosed);
+  });
+
+  it('a certificate must be pinned; a reload changes that of the server', {
+    server: { mqtt: pinned },
+  }, async (w) => {
     assert.match(
       await w.broker.reload({ mqtt: pinned.replace(/server(?=(-key)?\.pem)/g, 'server-ecdsa') }),
       /^Reloaded/,

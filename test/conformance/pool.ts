@@ -6,7 +6,8 @@ import { startTarget, type Target, type TargetConfig, type TargetKind } from './
 const serversPerConfig = 6;
 
 export interface Visitor {
-  visit(target: Target, session: Session): Promise<void>;
+  /** `renew` stops the server and starts another one. */
+  visit(target: Target, session: Session, renew: () => Promise<Target>): Promise<void>;
   /** A configuration in which the server did not start; its sessions are not visited. */
   onStartFailure(config: string, sessions: Session[], error: Error): void;
 }
@@ -19,13 +20,20 @@ async function drain(
   visitor: Visitor,
 ): Promise<void> {
   let target: Target | undefined;
+  const renew = async (): Promise<Target> => {
+    await target?.stop();
+    target = await start().catch(() => {
+      throw new Error('the server did not start again');
+    });
+    return target;
+  };
   try {
     for (;;) {
       if (queue.length === 0) return;
       target ??= await start();
       const session = queue.shift();
       if (!session) return;
-      await visitor.visit(target, session);
+      await visitor.visit(target, session, renew);
       if (session.fresh) {
         await target.stop();
         target = undefined;

@@ -68,8 +68,10 @@ export interface ReplayOptions {
   cut?: Cut;
   /** How long a missing answer is waited for. */
   patienceMs?: number;
-  /** Told when a session that waits for a timer differs and is played again. */
+  /** Told when a session that may have met a timer differs and is played again. */
   onRepeat?: (difference: Difference) => void;
+  /** Replaces the server. Without it a session that changes its server is played only once. */
+  renew?: () => Promise<Target>;
 }
 
 /** Waits until the answers equal the step's; false when they do not within the patience. */
@@ -112,6 +114,8 @@ interface Outcome {
   difference: Difference | undefined;
   /** A difference may be a matter of chance: see `replaySession`. */
   saysNothing: boolean;
+  /** How much longer than its waits the session took until the answer that differs. */
+  delayMs: number;
 }
 
 const secondNow = (): number => Math.floor(Date.now() / 1_000);
@@ -123,45 +127,66 @@ async function replayOnce(
 ): Promise<Outcome> {
   const run = new SessionRun(target, options.cut);
   const patienceMs = options.patienceMs ?? 4_000;
+  let dueMs = Date.now();
+  const delayMs = () => run.lastActivity - dueMs;
   try {
     for (const [i, step] of session.steps.entries()) {
       const second = secondNow();
+      if (step.do[0] === '!wait') dueMs += Number(step.do[1]);
+      if (!step.out && !step.closed) dueMs += silenceMs;
       const found = await replayStep(run, session, step, patienceMs);
       if (!found) continue;
       const action = JSON.stringify(step.do).slice(0, 200);
       const isLate = action.includes('+0)@') && run.lastActivity >= (second + 1) * 1_000;
-      return { difference: { step: i, action, ...found }, saysNothing: isLate || run.anyFailed() };
+      const difference = { step: i, action, ...found };
+      return { difference, saysNothing: isLate || run.anyFailed(), delayMs: delayMs() };
     }
     await sleep(silenceMs);
     const extra = run.peek(maskOptionsOf(session));
     const silent = Object.keys(extra).length === 0;
     const last = { step: session.steps.length, action: 'end', expected: {}, got: { out: extra } };
-    return { difference: silent ? undefined : last, saysNothing: run.anyFailed() };
+    return {
+      difference: silent ? undefined : last,
+      saysNothing: run.anyFailed(),
+      delayMs: delayMs(),
+    };
   } finally {
     run.end();
   }
 }
 
+/** Half of the shortest timer that a session can meet: of those that depend on time, and the limit for a login. */
+const delayMsMax = { timed: 100, other: 1_000 };
+const repeatsMax = 4;
+
 /**
  * Replays a recorded session; undefined when the server answered exactly as recorded. A server
  * that closes before it read everything resets the connection, and a write of ours that meets the
  * reset discards answers that had already arrived: such a run says nothing and is repeated. Nor does
- * one in which a JWT that ends with the present second was answered in the next. A session that waits for
- * a timer of the server is repeated once: on a busy machine that may fire during the step before.
+ * one in which a JWT that ends with the present second was answered in the next.
+ *
+ * On a busy machine a timer of the server may fire a step too early for the script. So a run that was held up is
+ * repeated, too, and a session with waits once in any case: a delay during a wait does not show. Both are told.
  */
 export async function replaySession(
-  target: Target,
+  first: Target,
   session: Session,
   options: ReplayOptions = {},
 ): Promise<Difference | undefined> {
-  let mayBeLate =
-    options.patienceMs === undefined && session.steps.some((step) => step.do[0] === '!wait');
-  for (let left = session.fresh ? 0 : 4; ; left -= 1) {
-    const { difference, saysNothing } = await replayOnce(target, session, options);
+  const { renew, onRepeat } = options;
+  const isPatient = options.patienceMs === undefined;
+  let hasWaits = session.steps.some((step) => step.do[0] === '!wait');
+  const slackMs = session.whole || hasWaits ? delayMsMax.timed : delayMsMax.other;
+  let target = first;
+  for (let left = session.fresh && !renew ? 0 : repeatsMax; ; left -= 1) {
+    const { difference, saysNothing, delayMs } = await replayOnce(target, session, options);
     if (!difference || left <= 0) return difference;
-    if (saysNothing) continue;
-    if (!mayBeLate) return difference;
-    mayBeLate = false;
-    options.onRepeat?.(difference);
+    if (!saysNothing) {
+      const wasHeldUp = delayMs > slackMs;
+      if (!isPatient || !(wasHeldUp || hasWaits)) return difference;
+      if (!wasHeldUp) hasWaits = false;
+      onRepeat?.(difference);
+    }
+    if (session.fresh && renew) target = await renew();
   }
 }

@@ -5,6 +5,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { patienceMs } from '../patience.ts';
 import { fillFixtures } from './placeholders.ts';
 
 declare const __PROJECT_ROOT__: string;
@@ -94,7 +95,7 @@ const verdictPattern =
   /(Reloaded server configuration|Failed to reload server configuration: .*(?=\n))/;
 
 async function waitForVerdict(sinceThen: () => string): Promise<string> {
-  const deadline = Date.now() + 5_000;
+  const deadline = Date.now() + patienceMs;
   for (;;) {
     const verdict = verdictPattern.exec(sinceThen())?.[1];
     if (verdict !== undefined || Date.now() > deadline) return verdict ?? 'no verdict';

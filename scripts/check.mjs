@@ -1,4 +1,4 @@
-// npm run check: format, lint, layers, option table, types, unit tests.
+// npm run check: format, lint, layers, option table, types, the quick tests.
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { ensureInstalled, root, run } from './setup.mjs';

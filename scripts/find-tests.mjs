@@ -1,10 +1,13 @@
-// The test files of the project, and which of them are random.
+// The test files of the project, the suite of each, and which of them are random.
 import { readdirSync, statSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { root } from './setup.mjs';
+import { slowTests } from './slow-tests.mjs';
 
-/** They begin first. */
-const slow =
+export const suites = ['quick', 'slow', 'cluster', 'interop'];
+
+/** They begin right after the slow ones. */
+const longer =
   /^test\/(conformance|crash|sim|replication|release|embed|auth-matrix|mqtt)\/|^test\/interop\/(python|javascript|go)\./;
 
 function* walk(dir) {
@@ -15,16 +18,30 @@ function* walk(dir) {
   }
 }
 
-/** Paths in the project of those that contain one of the texts; without texts, of those that need nothing but Node. */
-export function findTests(texts = []) {
-  return [...walk(join(root, 'test')), ...walk(join(root, 'src'))]
-    .map((path) => relative(root, path).replaceAll('\\', '/'))
-    .filter((name) =>
-      texts.length > 0
-        ? texts.some((text) => name.includes(text))
-        : !/\.interop\.test\.ts$/.test(name),
-    )
-    .sort((a, b) => Number(slow.test(b)) - Number(slow.test(a)));
+const endsWith = (name, end) => `/${name}`.endsWith(`/${end}`);
+
+/** Every file is in exactly one. */
+export function suiteOf(name) {
+  if (name.endsWith('.interop.test.ts')) return 'interop';
+  if (endsWith(name, 'jetstream/replay-cluster.test.ts')) return 'cluster';
+  return slowTests.some((end) => endsWith(name, end)) ? 'slow' : 'quick';
+}
+
+function placeOf(name) {
+  const place = slowTests.findIndex((end) => endsWith(name, end));
+  return place >= 0 ? place : slowTests.length + Number(!longer.test(name));
+}
+
+/** The paths of all of them in the project, in the order in which they should begin. */
+export function findTests() {
+  const names = [...walk(join(root, 'test')), ...walk(join(root, 'src'))].map((path) =>
+    relative(root, path).replaceAll('\\', '/'),
+  );
+  for (const end of slowTests) {
+    const { length } = names.filter((name) => endsWith(name, end));
+    if (length !== 1) throw new Error(`scripts/slow-tests.mjs: ${length} files end with ${end}`);
+  }
+  return names.sort((a, b) => placeOf(a) - placeOf(b));
 }
 
 /** Whether a test takes its seed from src/base/seeds.ts, by itself or by what it imports. */

@@ -1,8 +1,8 @@
-// npm run hunt -- [minutes] [tests|sim|replication|fuzz…]: plays what is random in `npm test` and .ci/run with fresh seeds, for so
+// npm run hunt -- [minutes] [tests|sim|replication|fuzz…]: plays what is random in the tests and in .ci/run with fresh seeds, for so
 // many minutes (10). Prints the command that repeats each failure, and ends with 1 if there was any.
 import { spawn } from 'node:child_process';
 import { randomInt } from 'node:crypto';
-import { findTests, isRandom } from './find-tests.mjs';
+import { findTests, isRandom, suiteOf } from './find-tests.mjs';
 import { runTests } from './run-tests.mjs';
 import { ensureBuilt, ensureInstalled, root } from './setup.mjs';
 
@@ -18,7 +18,7 @@ let randomTests;
 
 async function playTests(seed) {
   if (randomTests === undefined) {
-    const names = findTests();
+    const names = findTests().filter((name) => ['quick', 'slow'].includes(suiteOf(name)));
     const { pathOf, inputs } = await bundleTests(names);
     randomTests = names
       .filter((name) => isRandom(name, inputs))

@@ -32,7 +32,7 @@ for (const signal of ['SIGINT', 'SIGTERM']) {
 }
 
 /** Resolves with what the file printed, its counters, and whether all was well. */
-function runFile(path, { cwd, flags = [], env = process.env }, faster = []) {
+function runFile({ path, msMax = fileMsMax }, { cwd, flags = [], env = process.env }, faster = []) {
   const began = performance.now();
   const args = ['--enable-source-maps', '--expose-gc', '--test-reporter=tap', ...faster, ...flags];
   const child = spawn(process.execPath, [...args, path], {
@@ -51,7 +51,7 @@ function runFile(path, { cwd, flags = [], env = process.env }, faster = []) {
   const timer = setTimeout(() => {
     late = true;
     child.kill('SIGKILL');
-  }, fileMsMax);
+  }, msMax);
   return new Promise((done) => {
     child.on('close', (code, signal) => {
       clearTimeout(timer);
@@ -63,7 +63,7 @@ function runFile(path, { cwd, flags = [], env = process.env }, faster = []) {
       if (!ok && counts.fail + counts.cancelled === 0) {
         counts.fail = 1;
         const [uncaught = ''] = /created the error .*/.exec(output) ?? [];
-        const end = late ? `took more than ${fileMsMax / 1000} s` : `ended with ${signal ?? code}`;
+        const end = late ? `took more than ${msMax / 1000} s` : `ended with ${signal ?? code}`;
         const why = uncaught === '' ? end : `${end}; something ${uncaught}`;
         output += `not ok 1 - the whole file\n  ---\n  error: '${why}'\n  ...\n`;
       }
@@ -92,8 +92,8 @@ function tell(name, { ok, output, counts, seconds }) {
 }
 
 /**
- * Runs `files` (a list of { name, path }) in `cwd`; `flags` are for Node. Resolves with the names of those that failed,
- * and of those that failed once.
+ * Runs `files` (a list of { name, path, isAlone?, msMax? }) in `cwd`; `flags` are for Node. Resolves with the names of those
+ * that failed, and of those that failed once.
  */
 export async function runTests(files, options) {
   const total = Object.fromEntries(counters.map((name) => [name, 0]));
@@ -102,19 +102,20 @@ export async function runTests(files, options) {
     for (const name of counters) total[name] += counts[name];
   };
   const began = performance.now();
-  const left = [...files];
-  const work = async () => {
+  const work = async (left) => {
     for (let file = left.shift(); file !== undefined; file = left.shift()) {
-      const outcome = await runFile(file.path, options, firstRunFlags);
+      const outcome = await runFile(file, options, firstRunFlags);
       tell(file.name, outcome);
       if (outcome.ok) add(outcome);
       else failed.push({ file, outcome });
     }
   };
-  await Promise.all(Array.from({ length: atOnce }, work));
+  const together = files.filter(({ isAlone }) => !isAlone);
+  await Promise.all(Array.from({ length: atOnce }, () => work(together)));
+  await work(files.filter(({ isAlone }) => isAlone));
   const result = { failed: [], flaky: [] };
   for (const { file, outcome } of failed) {
-    const again = failed.length > retriesMax ? outcome : await runFile(file.path, options);
+    const again = failed.length > retriesMax ? outcome : await runFile(file, options);
     if (again !== outcome) tell(`${file.name}, once more and alone`, again);
     add(again);
     if (again.ok) console.log(`FLAKY ${file.name}: ${firstErrorOf(outcome.output)}`);

@@ -30,12 +30,13 @@ export const platforms = Object.keys(runtimes);
 export const hostPlatform = `${process.platform}-${process.arch}`;
 export const suffixOf = (platform) => (platform.startsWith('win32') ? '.exe' : '');
 
-function packageOf(platform) {
+/** The folder with a version of Node for a platform; downloads it once. */
+export function packageOf(platform, version = nodeVersion) {
   const [name] = runtimes[platform];
-  return keptFolder(`${name}-${nodeVersion}`, (cwd) => {
+  return keptFolder(`${name}-${version}`, (cwd) => {
     const shell = process.platform === 'win32';
-    output('npm', ['pack', '--loglevel=error', `${name}@${nodeVersion}`], { cwd, shell });
-    const archive = `${name}-${nodeVersion}.tgz`;
+    output('npm', ['pack', '--loglevel=error', `${name}@${version}`], { cwd, shell });
+    const archive = `${name}-${version}.tgz`;
     output('tar', ['-xf', archive, '--strip-components=1', '--exclude=include'], { cwd });
     rmSync(join(cwd, archive));
   });

@@ -1,6 +1,6 @@
 /**
  * Every recorded monitoring request gets the same answer from our server: status, content type,
- * keys and their order, and all values that are not masked. Environment as in ../replay.test.ts.
+ * keys and their order, and all values that are not masked. Environment as in ../replay-sessions.ts.
  */
 import assert from 'node:assert/strict';
 import { appendFileSync, readdirSync, readFileSync } from 'node:fs';

@@ -1,6 +1,6 @@
 /**
  * Every recorded step in the system account has the same outcome with our server: answers and events,
- * keys in their order and all values that are not masked. Environment as in ../replay.test.ts.
+ * keys in their order and all values that are not masked. Environment as in ../replay-sessions.ts.
  */
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';

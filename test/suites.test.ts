@@ -1,0 +1,41 @@
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { pathToFileURL } from 'node:url';
+
+const inProject = (path: string): string => join(__PROJECT_ROOT__, path);
+const script = (name: string) => import(pathToFileURL(inProject(`scripts/${name}.mjs`)).href);
+const { findTests, suiteOf, suites } = await script('find-tests');
+const { slowTests } = await script('slow-tests');
+
+test('a new file is quick, and no suite is empty', () => {
+  assert.equal(suiteOf('src/new/thing.test.ts'), 'quick');
+  assert.equal(suiteOf('src/new/thing.interop.test.ts'), 'interop');
+  assert.deepEqual(new Set(findTests().map(suiteOf)), new Set(suites));
+});
+
+test('continuous integration runs each suite once', () => {
+  const text = readFileSync(inProject('.ci/run'), 'utf8');
+  const calls = text.matchAll(/^step .* npm test --silent(?: -- --suite=([\w,]+))?(?: &)?$/gm);
+  const called = [...calls].flatMap(([, named = 'quick']) => named.split(','));
+  assert.deepEqual(called.sort(), [...suites].sort());
+});
+
+test('an entry among the slow tests must name exactly one file', () => {
+  for (const [entry, problem] of [
+    ['gone.test.ts', /: 0 files end with gone/],
+    ['replay.test.ts', /: \d+ files end with replay/],
+  ] as const) {
+    slowTests.push(entry);
+    assert.throws(findTests, problem);
+    slowTests.pop();
+  }
+});
+
+test('an unknown suite is refused, with the list of suites', () => {
+  const args = [inProject('scripts/test.mjs'), '--suite=quik'];
+  const { status, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
+  assert.deepEqual([status, stderr], [1, `no suite "quik"; there are: ${suites.join(' ')}\n`]);
+});

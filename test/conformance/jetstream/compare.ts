@@ -1,6 +1,6 @@
 /** Plays recorded scenarios on a server and says which steps came out otherwise. */
 import type { TargetKind } from '../target.ts';
-import { ScenarioRun } from './run.ts';
+import { messageSeparator, ScenarioRun } from './run.ts';
 import type { RecordedScenario, Step } from './step.ts';
 
 /** What a scenario may take; npm test must end. */
@@ -23,6 +23,11 @@ const isDeliberate = (step: Step): boolean =>
  */
 const withoutActivity = (text: string): string => text.replaceAll(',"last_active":"<time>"', '');
 
+/** Each server of a cluster answers such a request by itself, in no defined order. */
+const asksAllServers = (step: Step): boolean =>
+  step.do === 'gather' && step.to.startsWith('$SYS.REQ.');
+const sorted = (text: string): string => text.split(messageSeparator).sort().join(messageSeparator);
+
 export async function compareScenario(
   kind: TargetKind,
   recorded: RecordedScenario,
@@ -39,6 +44,7 @@ export async function compareScenario(
     const got = outcomes[number] ?? '';
     const isRestarted = restartAt >= 0 && number > restartAt;
     if (isRestarted && withoutActivity(got) === withoutActivity(expected)) return [];
+    if (recorded.isClustered && asksAllServers(step) && sorted(got) === sorted(expected)) return [];
     return got === expected ? [] : [{ number, step, expected, got }];
   });
 }

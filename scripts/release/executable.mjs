@@ -5,7 +5,7 @@ import { copyFileSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path';
 import { root } from '../project.mjs';
 import { fuse, linuxExecutable, resourceName } from './elf.mjs';
-import { hostPlatform, runtimeOf } from './runtimes.mjs';
+import { hostPlatform, runtimeOf, versionOf } from './runtimes.mjs';
 import { isInstalled, output, ReleaseError, scratchFolder } from './tools.mjs';
 
 const filesIn = (folder) => readdirSync(folder).map((name) => join(folder, name));
@@ -18,7 +18,7 @@ function programFiles() {
 }
 
 /** The same version of Node must write it that will read it. */
-function buildBlob(files) {
+function buildBlob(version, files) {
   const cwd = scratchFolder();
   const assets = Object.fromEntries(files.map((path) => [basename(path), path]));
   const config = {
@@ -30,7 +30,7 @@ function buildBlob(files) {
   // The blob has the path of the main script.
   copyFileSync(join(root, 'bin', config.main), join(cwd, config.main));
   writeFileSync(join(cwd, 'sea.json'), JSON.stringify(config));
-  output(runtimeOf(hostPlatform), ['--experimental-sea-config', 'sea.json'], { cwd });
+  output(runtimeOf(hostPlatform, version), ['--experimental-sea-config', 'sea.json'], { cwd });
   return readFileSync(join(cwd, config.output));
 }
 
@@ -107,7 +107,7 @@ async function makeCaches(path) {
 export async function buildExecutable(platform, path) {
   const node = runtimeOf(platform);
   const write = (to, files) =>
-    writers[platform.split('-')[0]](to, readFileSync(node), buildBlob(files));
+    writers[platform.split('-')[0]](to, readFileSync(node), buildBlob(versionOf(platform), files));
   const files = programFiles();
   if (platform === hostPlatform) {
     const first = join(scratchFolder(), basename(path));

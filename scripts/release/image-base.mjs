@@ -2,7 +2,7 @@
 // checks. They are Debian's packages, downloaded and verified by apt with this machine's sources; nothing is installed.
 import { existsSync, mkdirSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { isInstalled, keptFolder, output, ReleaseError, scratchFolder } from './tools.mjs';
+import { isInstalled, keptFolder, output, ReleaseError, scratchFolder, sha256 } from './tools.mjs';
 
 const packages = ['libc6', 'libgcc-s1', 'libstdc++6', 'busybox', 'base-files'];
 const applets =
@@ -34,8 +34,9 @@ export function basePackages(architecture) {
     );
   }
   const day = new Date().toISOString().slice(0, 10);
-  const folder = keptFolder(`debian-${architecture}-${day}`, (cwd) => download(architecture, cwd));
-  return readdirSync(folder).map((name) => join(folder, name));
+  const name = `debian-${architecture}-${day}-${sha256(packages.join()).slice(0, 8)}`;
+  const folder = keptFolder(name, (cwd) => download(architecture, cwd));
+  return readdirSync(folder).map((file) => join(folder, file));
 }
 
 function unpack(file, tree) {

@@ -4,7 +4,7 @@ import { existsSync, mkdirSync, readdirSync, rmSync, symlinkSync, writeFileSync 
 import { join } from 'node:path';
 import { isInstalled, keptFolder, output, ReleaseError, scratchFolder, sha256 } from './tools.mjs';
 
-const packages = ['libc6', 'libgcc-s1', 'libstdc++6', 'busybox', 'base-files'];
+const packages = ['libc6', 'libgcc-s1', 'libstdc++6', 'libatomic1', 'busybox', 'base-files'];
 const applets =
   'sh cat cp df du env grep hostname id kill ls mkdir mv nc ps rm sed sleep tail tar wget';
 

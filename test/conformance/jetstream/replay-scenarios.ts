@@ -13,6 +13,7 @@ import { parseRanges, readPending } from './pending.ts';
 import { readRecorded } from './recorded.ts';
 import { isJetStreamActive } from './run.ts';
 import type { RecordedScenario } from './step.ts';
+import { Turns } from './turns.ts';
 
 const kind: TargetKind =
   process.env.CONFORMANCE_TARGET === 'nats-server' ? 'nats-server' : 'tnatsd';
@@ -42,20 +43,23 @@ const isTimed = ({ steps, isClustered }: RecordedScenario): boolean =>
   steps.some((step) => step.do === 'wait' || ('ms' in step && step.ms !== undefined));
 
 /**
- * On a busy machine a step may come too late for what it is about. So scenarios with waits are played again when
- * something differs, and what differs both times counts; what differed once is told.
+ * Beside others a step may come too late for what it is about: some have less than a tenth of a second. So scenarios with
+ * waits are played again when something differs, at the end and alone. What differs both times counts; what differed once is told.
  */
 async function differencesOf(
   recorded: RecordedScenario,
+  turns: Turns,
   tell: (text: string) => void,
 ): Promise<Difference[]> {
-  const first = await compareScenario(kind, recorded);
+  const play = () => compareScenario(kind, recorded);
+  const first = await turns.together(play);
   const { failing, unsteady } = pendingOf(recorded.name);
   const isKnown = first.every(({ number }) => failing.has(number) || unsteady.has(number));
   if (isKnown || !isTimed(recorded)) return first;
-  const again = await compareScenario(kind, recorded);
+  const again = await turns.alone(play);
   for (const one of first) {
-    if (!again.some(({ number }) => number === one.number)) tell(`once: ${showDifference(one)}`);
+    if (!again.some(({ number }) => number === one.number))
+      tell(`once: ${recorded.name} ${showDifference(one)}`);
   }
   return again.filter(({ number }) => first.some((one) => one.number === number));
 }
@@ -89,12 +93,13 @@ export function replayScenarios(part: Part, concurrency: number): void {
   // Each server is ended with this process.
   process.setMaxListeners(10 * concurrency);
   const active = isJetStreamActive(kind);
-  describe('JetStream as recorded', { concurrency }, () => {
+  const turns = new Turns(concurrency);
+  describe('JetStream as recorded', { concurrency: true }, () => {
     for (const recorded of scenarios) {
       const compared = recorded.outcomes.filter((outcome) => outcome !== undefined).length;
       test(`jetstream ${recorded.name}: ${compared} recorded steps`, async (t) => {
         if (!(await active)) return t.skip('SKIPPED: JetStream is not active');
-        const differences = await differencesOf(recorded, (text) => t.diagnostic(text));
+        const differences = await differencesOf(recorded, turns, (text) => t.diagnostic(text));
         t.diagnostic(judge(recorded.name, differences));
       });
     }

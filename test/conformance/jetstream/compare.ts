@@ -28,6 +28,18 @@ const asksAllServers = (step: Step): boolean =>
   step.do === 'gather' && step.to.startsWith('$SYS.REQ.');
 const sorted = (text: string): string => text.split(messageSeparator).sort().join(messageSeparator);
 
+/** While the answer to a change waits for the other servers, a source may already have made its first contact. */
+const changesStream = (step: Step): boolean =>
+  step.do === 'ask' && /^\$JS\.API\.STREAM\.(CREATE|UPDATE)\./.test(step.to);
+const beforeContact = (text: string): string =>
+  text.replaceAll('"lag":0,"active":<duration>', '"lag":0,"active":-1');
+
+/** They differ only in what is a matter of chance in a cluster. */
+function isSameInCluster(step: Step, got: string, expected: string): boolean {
+  if (asksAllServers(step)) return sorted(got) === sorted(expected);
+  return changesStream(step) && beforeContact(got) === expected;
+}
+
 export async function compareScenario(
   kind: TargetKind,
   recorded: RecordedScenario,
@@ -44,7 +56,7 @@ export async function compareScenario(
     const got = outcomes[number] ?? '';
     const isRestarted = restartAt >= 0 && number > restartAt;
     if (isRestarted && withoutActivity(got) === withoutActivity(expected)) return [];
-    if (recorded.isClustered && asksAllServers(step) && sorted(got) === sorted(expected)) return [];
+    if (recorded.isClustered && isSameInCluster(step, got, expected)) return [];
     return got === expected ? [] : [{ number, step, expected, got }];
   });
 }

@@ -1,4 +1,4 @@
-// The test files that `npm test` leaves out because they take more than about ten seconds beside others, the longest first.
+// The test files that `npm test` leaves out because they take more than about eight seconds beside others, the longest first.
 // Each entry is the end of the path of exactly one file; otherwise no test runs.
 export const slowTests = [
   'conformance/replay-rest.test.ts',
@@ -38,4 +38,19 @@ export const slowTests = [
   'replication/meta-life.test.ts',
   'documents/examples.test.ts',
   'mqtt/v5-cluster.test.ts',
+  'fault/websocket.test.ts',
+  'orders.test.ts',
+  'replication/many-groups.test.ts',
+  'replication/peers-leaders.test.ts',
+  'fault/back-pressure.test.ts',
+  'replication/meta-api.test.ts',
+  'security/node.test.ts',
+  'jetstream/account-model.test.ts',
+  'resolver/options.test.ts',
+  'stores/one-owner.test.ts',
+  'conformance/check.test.ts',
+  'jetstream/sourcing-faults.test.ts',
+  'replication/two-leaders.test.ts',
+  'jetstream/follow-hub.test.ts',
+  'replication/meta-churn.test.ts',
 ];

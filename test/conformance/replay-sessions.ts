@@ -123,7 +123,7 @@ export function replaySessions(wanted: 'sample' | 'rest'): void {
     .filter(({ sessions }) => sessions.length > 0);
   assert.ok(all.length > 0, `no session has "${only}" in its name`);
   const plays = all.filter(({ part }) => part === wanted);
-  if (plays.length === 0) test.skip('the chosen sessions are in the other part');
+  if (plays.length === 0) void test.skip('the chosen sessions are in the other part');
   for (const { group, sessions, cutFor, label } of plays) {
     test(label, async (t) => {
       check(label, await replayGroup(group, sessions, cutFor, (text) => t.diagnostic(text)));

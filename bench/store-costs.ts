@@ -6,13 +6,13 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { HighwayKey, hash64 } from '../src/codec/highway-hash.ts';
 import type { FileHandle } from '../src/platform/disk.ts';
-import { nodePlatform } from '../src/platform/node.ts';
+import { nodePlatform } from '../src/platform/node/node.ts';
 import { openCommitter } from '../src/store/commit/open-committer.ts';
 import type { Committer } from '../src/store/committer.ts';
 import { openFileStore } from '../src/store/file/file-store.ts';
 import { encodeRecord, recordSize } from '../src/store/file/record.ts';
-import { plainConfig } from '../src/store/plain-config.ts';
 import type { NewMsg, StoreConfig, StoreListener } from '../src/store/stream-store.ts';
+import { plainConfig } from '../src/store/test-support/plain-config.ts';
 
 export interface Cost {
   readonly what: string;

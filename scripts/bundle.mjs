@@ -64,7 +64,7 @@ const libraryBeside = {
   },
 };
 
-/** Property tests begin with the seed of all others, and try as much: src/base/seeds.ts. */
+/** Property tests begin with the seed of all others, and try as much: src/base/test-support/seeds.ts. */
 const seededProperties = {
   name: 'seeded-properties',
   setup(build) {
@@ -76,7 +76,7 @@ const seededProperties = {
     build.onLoad({ filter: /.*/, namespace: 'seeded' }, () => ({
       resolveDir: root,
       contents: `import * as all from 'fast-check';
-        import { firstSeed as seed, times } from './src/base/seeds.ts';
+        import { firstSeed as seed, times } from './src/base/test-support/seeds.ts';
         const seeded = (rules = {}) => ({ seed, ...rules, numRuns: (rules.numRuns ?? 100) * times });
         export const assert = (property, rules) => all.assert(property, seeded(rules));
         export default { ...all, assert };

@@ -100,7 +100,7 @@ function* determinismErrors(file, line, spec) {
     yield 'take the clock, timers and randomness from platform/';
   // The dashboard runs in a browser.
   if (folder !== 'platform' && folder !== 'dashboard' && nodeTimers.test(code))
-    yield "Node's timers overflow; take those of platform/node-timers.ts";
+    yield "Node's timers overflow; take those of platform/node/node-timers.ts";
 }
 
 /** The sets of files that all import each other, directly or not (Tarjan's algorithm). */

@@ -8,7 +8,7 @@ import { root, run } from './setup.mjs';
 
 const { optionGroups } = await loadSource('src/options/table.ts');
 const { flagRows } = await loadSource('src/options/flags.ts');
-const { unsupportedAt } = await loadSource('src/options/unsupported-options.ts');
+const { unsupportedAt } = await loadSource('src/options/validate/unsupported-options.ts');
 const problems = [];
 const flagNames = new Set(flagRows.flatMap(({ names }) => names));
 const titles = new Map();

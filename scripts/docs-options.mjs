@@ -5,7 +5,7 @@ import { loadSource } from './load-source.mjs';
 import { root } from './setup.mjs';
 
 const path = join(root, 'docs/OPTIONS.md');
-const { optionsMarkdown } = await loadSource('src/options/options-doc.ts');
+const { optionsMarkdown } = await loadSource('src/options/reference/options-doc.ts');
 const text = optionsMarkdown();
 if (process.argv.includes('--check')) {
   if (!existsSync(path) || readFileSync(path, 'utf8') !== text) {

@@ -44,9 +44,9 @@ export function findTests() {
   return names.sort((a, b) => placeOf(a) - placeOf(b));
 }
 
-/** Whether a test takes its seed from src/base/seeds.ts, by itself or by what it imports. */
+/** Whether a test takes its seed from src/base/test-support/seeds.ts, by itself or by what it imports. */
 export function isRandom(name, inputs, seen = new Set()) {
-  if (name.endsWith('src/base/seeds.ts')) return true;
+  if (name.endsWith('src/base/test-support/seeds.ts')) return true;
   if (seen.has(name)) return false;
   seen.add(name);
   return (inputs[name]?.imports ?? []).some(({ path }) => isRandom(path, inputs, seen));

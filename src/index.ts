@@ -23,27 +23,25 @@ import {
   type ReportedProblem,
 } from './options/process-config.ts';
 import type { Options } from './options/types.ts';
-import { OptionsError } from './options/validate-options.ts';
+import { OptionsError } from './options/validate/validate-options.ts';
 import { type Logger, silentLogger } from './platform/logger.ts';
-import { nodePlatform } from './platform/node.ts';
-import { nodeConfigFiles } from './platform/node-config-files.ts';
-import { checkEmbedOptions } from './server/check-embed-options.ts';
-import { ConfigText, typedOptionNames } from './server/config-text.ts';
+import { nodePlatform } from './platform/node/node.ts';
+import { nodeConfigFiles } from './platform/node/node-config-files.ts';
+import { checkEmbedOptions } from './server/embed/check-embed-options.ts';
+import { ConfigText, typedOptionNames } from './server/embed/config-text.ts';
+import type { ServerConfig } from './server/embed/server-config.ts';
 import { ProgramServer } from './server/program-server.ts';
-import type { ServerConfig } from './server/server-config.ts';
 import { NodeNetwork } from './transport/node-network.ts';
 
 export { natsVersion, tnatsdVersion } from './base/version.ts';
-export { ReloadRefusedError } from './options/diff-options.ts';
 export {
   ConfigFileError,
   type ConfigProblem,
   type ReportedProblem,
 } from './options/process-config.ts';
-export { UnsupportedOptionError } from './options/unsupported-options.ts';
-export { OptionsError } from './options/validate-options.ts';
-export { JetStreamStartError } from './server/jetstream-start-error.ts';
-export { ListenError } from './server/listen-error.ts';
+export { ReloadRefusedError } from './options/reload/diff-options.ts';
+export { UnsupportedOptionError } from './options/validate/unsupported-options.ts';
+export { OptionsError } from './options/validate/validate-options.ts';
 export type {
   AuthorizationConfig,
   MappingDestination,
@@ -52,7 +50,9 @@ export type {
   ServerConfig,
   TlsConfig,
   UserConfig,
-} from './server/server-config.ts';
+} from './server/embed/server-config.ts';
+export { JetStreamStartError } from './server/jetstream/jetstream-start-error.ts';
+export { ListenError } from './server/listeners/listen-error.ts';
 
 export interface CreateServerOptions extends ServerConfig {
   /** A configuration file, read first; the other options win over it. */

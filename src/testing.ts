@@ -16,10 +16,10 @@ import {
   type NatsServer,
   type ServerLogger,
 } from './index.ts';
-import { freePorts } from './platform/free-ports.ts';
-import { nodeTimers } from './platform/node-timers.ts';
-import { makeTempDirectory, removeTempDirectory } from './platform/temp-directory.ts';
-import { missingInCluster } from './server/cluster-readiness.ts';
+import { makeTempDirectory, removeTempDirectory } from './platform/files/temp-directory.ts';
+import { nodeTimers } from './platform/node/node-timers.ts';
+import { freePorts } from './platform/sockets/free-ports.ts';
+import { missingInCluster } from './server/jetstream/cluster-readiness.ts';
 
 export type { CreateServerOptions, NatsServer } from './index.ts';
 

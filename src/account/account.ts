@@ -4,7 +4,7 @@
  * replies to its exported services that are still due. accounts.ts builds and changes it.
  */
 import type { AccountClaims } from '../auth/jwt/account-claims.ts';
-import { Links } from '../options/account-links.ts';
+import { Links } from '../options/rows/account-links.ts';
 import type { AccountLimits, SubjectMappingOptions } from '../options/types.ts';
 import type { SubjectMappings } from '../subject/mapping.ts';
 import type { Sublist } from '../subject/sublist.ts';

@@ -4,7 +4,12 @@
  * that live on, with their connections and subscriptions. Exports come first, then imports one by
  * one, each judged against those before it; one that is not allowed is reported and left out.
  */
-import { type ExportRule, linkService, linkStream, prefixed } from '../options/account-links.ts';
+import {
+  type ExportRule,
+  linkService,
+  linkStream,
+  prefixed,
+} from '../options/rows/account-links.ts';
 import type { SubjectMappingOptions } from '../options/types.ts';
 import type { Clock, Random, Timers } from '../platform/clock.ts';
 import { SubjectMappings } from '../subject/mapping.ts';

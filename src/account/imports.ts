@@ -1,7 +1,7 @@
 /**
  * What crosses the border of an account, as the data plane needs it. A stream import turns the
  * exporter's subjects into local ones; a service import turns a local request into one for the
- * exporter. Whether an import is allowed at all was judged before (options/account-links.ts).
+ * exporter. Whether an import is allowed at all was judged before (options/rows/account-links.ts).
  * Subjects are wire subjects.
  */
 import type { ServiceLatencyOptions } from '../options/types.ts';

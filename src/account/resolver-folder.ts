@@ -9,8 +9,8 @@
 import { dirname, join } from 'node:path';
 import { isAnyPublicNkey } from '../auth/nkeys.ts';
 import type { Disk } from '../platform/disk.ts';
-import { goFileError } from '../platform/go-file-error.ts';
-import { makeDirectory, replaceFile, unfinishedSuffix } from '../platform/replace-file.ts';
+import { goFileError } from '../platform/files/go-file-error.ts';
+import { makeDirectory, replaceFile, unfinishedSuffix } from '../platform/files/replace-file.ts';
 import { JwtStoreError } from './resolver-errors.ts';
 
 const extension = '.jwt';

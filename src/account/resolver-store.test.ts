@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { KeyPair } from '../auth/nkeys.ts';
-import { type SimPlatform, simPlatform } from '../platform/sim.ts';
+import { type SimPlatform, simPlatform } from '../platform/sim/sim.ts';
 import {
   type JwtFacts,
   JwtStore,

@@ -1,6 +1,6 @@
 import { errorText } from '../base/error-text.ts';
 import { goQuote } from '../base/go-quote.ts';
-import { parseGoUrl, redactUrl } from '../options/go-url.ts';
+import { parseGoUrl, redactUrl } from '../options/read/go-url.ts';
 import type { HttpClient } from '../platform/http-client.ts';
 import type { AccountResolver } from './resolver.ts';
 import { AccountFetchError } from './resolver-errors.ts';

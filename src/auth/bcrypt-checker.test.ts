@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hashSync } from 'bcryptjs';
-import { nodeWorkers } from '../platform/node-worker.ts';
+import { nodeWorkers } from '../platform/node/node-worker.ts';
 import type { WorkerHandler, Workers } from '../platform/worker.ts';
 import { BcryptChecker, questionsMax, waitersMax } from './bcrypt-checker.ts';
 import { equalSecrets, hasPlaintextPasswords, isBcrypt, normalizeBcrypt } from './password.ts';

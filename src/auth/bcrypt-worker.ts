@@ -1,6 +1,6 @@
 /** Runs in a worker thread: one comparison per message, answered in order. */
 import { compareSync } from 'bcryptjs';
-import { serveWorker } from '../platform/node-worker.ts';
+import { serveWorker } from '../platform/node/node-worker.ts';
 
 serveWorker((message) => {
   const { hash, password } = message as { hash: string; password: string };

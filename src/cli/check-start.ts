@@ -1,7 +1,7 @@
 import { errorText } from '../base/error-text.ts';
 import type { Options } from '../options/types.ts';
 import { silentLogger } from '../platform/logger.ts';
-import { nodePlatform } from '../platform/node.ts';
+import { nodePlatform } from '../platform/node/node.ts';
 import { dryStart } from '../server/dry-start.ts';
 import { print } from './print.ts';
 

@@ -1,6 +1,6 @@
 import { goQuote } from '../base/go-quote.ts';
 import { loginProblem, withoutLogin } from '../base/url-login.ts';
-import { parseGoUrl, UrlError } from '../options/go-url.ts';
+import { parseGoUrl, UrlError } from '../options/read/go-url.ts';
 import type { Options, OptionUrl } from '../options/types.ts';
 
 /** A command line that parses but asks for what cannot be. */

@@ -5,9 +5,9 @@
  */
 import { systemAccountName } from '../account/account.ts';
 import { configuredKeys } from '../jetstream/local/configured-keys.ts';
-import { unlimitedAccountJetStream } from '../options/account-jetstream-block.ts';
-import { emptyAccount } from '../options/account-rows.ts';
 import { defaultOptions } from '../options/default-options.ts';
+import { unlimitedAccountJetStream } from '../options/rows/account-jetstream-block.ts';
+import { emptyAccount } from '../options/rows/account-rows.ts';
 import type { JetStreamOptions, Options } from '../options/types.ts';
 import type { Logger } from '../platform/logger.ts';
 import type { Platform } from '../platform/platform.ts';

@@ -1,6 +1,6 @@
 import { errorText } from '../base/error-text.ts';
 import { defaultOptions } from '../options/default-options.ts';
-import { nodeConfigFiles } from '../platform/node-config-files.ts';
+import { nodeConfigFiles } from '../platform/node/node-config-files.ts';
 import { ProgramServer } from '../server/program-server.ts';
 import { NodeNetwork } from '../transport/node-network.ts';
 import { type CommandName, commandRows } from './command-rows.ts';
@@ -49,7 +49,7 @@ async function readers(
 ): Promise<Pick<ConfigureParts, 'readConfigFile' | 'jsonSchema'>> {
   if (!asksForTable(args)) return { readConfigFile: () => '', jsonSchema: () => '' };
   const { processConfigFile } = await import('../options/process-config.ts');
-  const { configJsonSchema } = await import('../options/json-schema.ts');
+  const { configJsonSchema } = await import('../options/reference/json-schema.ts');
   return {
     readConfigFile: (path, options) =>
       processConfigFile(path, nodeConfigFiles, options).warningText,

@@ -1,9 +1,9 @@
 /** `tnatsd man`: the page in the language of man(7), made from the tables of flags, commands and options. */
 import { natsVersion, tnatsdVersion } from '../base/version.ts';
 import { type FlagRow, flagGroups } from '../options/flags.ts';
-import { reloadWords, shapeText } from '../options/options-doc.ts';
+import { reloadWords, shapeText } from '../options/reference/options-doc.ts';
 import { optionGroups } from '../options/table.ts';
-import { unsupportedNote } from '../options/unsupported-options.ts';
+import { unsupportedNote } from '../options/validate/unsupported-options.ts';
 import { commandRows } from './command-rows.ts';
 import { print } from './print.ts';
 import { spelling } from './usage.ts';

@@ -1,11 +1,11 @@
 import { basename } from 'node:path';
 import { errorText } from '../base/error-text.ts';
 import type { Options } from '../options/types.ts';
-import { goLogSecond } from '../platform/log-format.ts';
-import type { LogSink } from '../platform/log-sink.ts';
+import { goLogSecond } from '../platform/log/log-format.ts';
+import type { LogSink } from '../platform/log/log-sink.ts';
+import { openLog } from '../platform/log/open-log.ts';
 import { type Logger, silentLogger } from '../platform/logger.ts';
-import { nodePlatform } from '../platform/node.ts';
-import { openLog } from '../platform/open-log.ts';
+import { nodePlatform } from '../platform/node/node.ts';
 import type { Platform } from '../platform/platform.ts';
 import { print } from './print.ts';
 import { handleSignals, type SignalTarget } from './signals.ts';

@@ -4,10 +4,10 @@ import { isAssetName } from '../jetstream/config/asset-names.ts';
 import { moveTree } from '../jetstream/replication/move-tree.ts';
 import { detach, orphanPlace, orphansFolder } from '../jetstream/replication/quarantine.ts';
 import type { Disk } from '../platform/disk.ts';
+import { namesIn, removeTree } from '../platform/files/read-if-there.ts';
 import { silentLogger } from '../platform/logger.ts';
 import type { Platform } from '../platform/platform.ts';
-import { namesIn, removeTree } from '../platform/read-if-there.ts';
-import { lockStoreOf } from '../server/jetstream-start.ts';
+import { lockStoreOf } from '../server/jetstream/jetstream-start.ts';
 import { journalDirectoryName } from '../store/commit/open-committer.ts';
 import { storeNames } from '../store/format/meta-files.ts';
 

@@ -1,5 +1,5 @@
 import { type FlagRow, flagGroups } from '../options/flags.ts';
-import { curveNames, insecureCipherSuites, secureCipherSuites } from '../options/tls-names.ts';
+import { curveNames, insecureCipherSuites, secureCipherSuites } from '../options/read/tls-names.ts';
 import { commandRows } from './command-rows.ts';
 
 const COLUMN = 37;

@@ -1,5 +1,5 @@
 import { flagRows } from '../options/flags.ts';
-import { nearestKey } from '../options/nearest-key.ts';
+import { nearestKey } from '../options/read/nearest-key.ts';
 import { commandRows } from './command-rows.ts';
 import type { FlagError } from './go-flags.ts';
 

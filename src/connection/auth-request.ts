@@ -1,7 +1,7 @@
 /** The question who a connection is, in the words of its CONNECT and of how it came in. */
 import type { AuthRequest, ClientDescription, ConnectionType } from '../auth/auth-user.ts';
 import { goQuote } from '../base/go-quote.ts';
-import { clientCertificate } from '../transport/certificate-identities.ts';
+import { clientCertificate } from '../transport/tls/certificate-identities.ts';
 import { clientTypeOf } from './client-info.ts';
 import { type Connection, connectionKinds } from './connection.ts';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { FakeContext } from '../monitor/fake-context.ts';
+import { FakeContext } from '../monitor/test-support/fake-context.ts';
 import { closeReasons } from './close-reason.ts';
 import { ClosedConnections, closedConnection, keptSubscriptionsMax } from './closed-connections.ts';
 

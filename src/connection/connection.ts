@@ -19,7 +19,7 @@ import { formatDuration } from '../options/duration.ts';
 import type { Timer } from '../platform/clock.ts';
 import type { Stream } from '../platform/network.ts';
 import type { Subscription } from '../subject/subscription.ts';
-import type { CertificateIdentities } from '../transport/certificate-identities.ts';
+import type { CertificateIdentities } from '../transport/tls/certificate-identities.ts';
 import { type ConnectOptions, defaultConnectOptions } from '../wire/connect.ts';
 import { encodeErr, protocolErrors } from '../wire/protocol-errors.ts';
 import { type CloseReason, closeReasons, closesWithoutFlush } from './close-reason.ts';

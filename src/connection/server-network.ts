@@ -6,11 +6,11 @@
 import type { Options, TlsOptions } from '../options/types.ts';
 import type { HttpClient } from '../platform/http-client.ts';
 import type { Listener, Stream } from '../platform/network.ts';
-import type { BoundPort } from '../transport/bound-port.ts';
-import type { listenHttp } from '../transport/http-listener.ts';
-import type { ProxyTarget } from '../transport/http-tunnel.ts';
+import type { BoundPort } from '../transport/addresses/bound-port.ts';
+import type { listenHttp } from '../transport/http/http-listener.ts';
 import type { BlockOcsp } from '../transport/ocsp/ocsp.ts';
-import type { ProxySource } from '../transport/proxy-protocol.ts';
+import type { ProxyTarget } from '../transport/proxy/http-tunnel.ts';
+import type { ProxySource } from '../transport/proxy/proxy-protocol.ts';
 import type { TlsState } from './connection.ts';
 
 /** An accepted connection before anybody reads it. */

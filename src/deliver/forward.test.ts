@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { Account } from '../account/account.ts';
 import { type Connection, connectionKinds } from '../connection/connection.ts';
 import { Link } from '../connection/link.ts';
-import { SimRandom } from '../platform/sim-random.ts';
+import { SimRandom } from '../platform/sim/sim-random.ts';
 import { Sublist } from '../subject/sublist.ts';
 import { roles, Subscription } from '../subject/subscription.ts';
 import { buildMsg } from './build-msg.ts';

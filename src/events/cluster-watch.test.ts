@@ -3,7 +3,7 @@ import test from 'node:test';
 import { plainUser } from '../auth/auth-user.ts';
 import { connectionKinds } from '../connection/connection.ts';
 import { buildMsg } from '../deliver/build-msg.ts';
-import { FakeEventsHost } from './fake-events-host.ts';
+import { FakeEventsHost } from './test-support/fake-events-host.ts';
 
 /** Speaks as another server: what comes from a connection is not this server's own word. */
 function started() {

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { InternalClient } from '../deliver/internal-client.ts';
 import { Subscription } from '../subject/subscription.ts';
-import { FakeEventsHost } from './fake-events-host.ts';
 import { countSubscribers } from './subscriber-counts.ts';
+import { FakeEventsHost } from './test-support/fake-events-host.ts';
 
 test('subscriptions of clients are counted, by queue, by wildcard', () => {
   const host = new FakeEventsHost();

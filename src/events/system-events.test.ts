@@ -5,7 +5,7 @@ import { jsonList } from '../base/json-pieces.ts';
 import { decodeS2Stream } from '../codec/s2-stream.ts';
 import { closeReasons } from '../connection/close-reason.ts';
 import { noAnswer } from './events-host.ts';
-import { FakeEventsHost, type Heard } from './fake-events-host.ts';
+import { FakeEventsHost, type Heard } from './test-support/fake-events-host.ts';
 
 function started(): FakeEventsHost {
   const host = new FakeEventsHost();

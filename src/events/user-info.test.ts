@@ -3,7 +3,7 @@ import test from 'node:test';
 import { plainUser } from '../auth/auth-user.ts';
 import { PermissionSet } from '../auth/permissions.ts';
 import { goJson } from '../base/go-json.ts';
-import { FakeEventsHost } from './fake-events-host.ts';
+import { FakeEventsHost } from './test-support/fake-events-host.ts';
 import { buildUserInfo } from './user-info.ts';
 
 const host = new FakeEventsHost();

@@ -12,7 +12,7 @@ import type {
 import { revocationTimes } from '../auth/shown-claims.ts';
 import { utf8FromLatin1 } from '../base/go-json.ts';
 import { omitEmpty } from '../base/omit-empty.ts';
-import type { ExportRule } from '../options/account-links.ts';
+import type { ExportRule } from '../options/rows/account-links.ts';
 import type { ServiceLatencyOptions } from '../options/types.ts';
 import { wireSubject } from '../subject/tokens.ts';
 

@@ -6,8 +6,8 @@ import { goJson } from '../base/go-json.ts';
 import { closeReasons } from '../connection/close-reason.ts';
 import { closedConnection } from '../connection/closed-connections.ts';
 import { buildConnz, connzOptions } from './connz.ts';
-import { FakeContext } from './fake-context.ts';
 import { BadArgumentError, Query } from './query.ts';
+import { FakeContext } from './test-support/fake-context.ts';
 
 const connz = (context: FakeContext, query = '') =>
   JSON.parse(goJson(buildConnz(context, connzOptions(new Query(query)))));

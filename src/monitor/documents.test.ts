@@ -6,7 +6,6 @@ import { goJson } from '../base/go-json.ts';
 import { jsonPieces } from '../base/json-pieces.ts';
 import { buildAccountz } from './accountz.ts';
 import { buildAccstatz } from './accstatz.ts';
-import { FakeContext } from './fake-context.ts';
 import { buildGatewayz } from './gatewayz.ts';
 import { buildHealthz, healthzOptions } from './healthz.ts';
 import { buildJsz, jszOptions } from './jsz.ts';
@@ -14,6 +13,7 @@ import { buildLeafz } from './leafz.ts';
 import { Query } from './query.ts';
 import { buildRoutez } from './routez.ts';
 import { buildSubsz, subszOptions } from './subsz.ts';
+import { FakeContext } from './test-support/fake-context.ts';
 
 const printed = (document: unknown, indent = 0) => [...jsonPieces(document, indent)].join('');
 const text = (document: unknown) =>

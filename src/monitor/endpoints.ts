@@ -10,7 +10,7 @@
 import { goJson } from '../base/go-json.ts';
 import { jsonBody } from '../base/json-pieces.ts';
 import { clusterOf } from '../jetstream/meta/cluster-of.ts';
-import type { HttpAnswer } from '../transport/http-listener.ts';
+import type { HttpAnswer } from '../transport/http/http-listener.ts';
 import { buildAccountz } from './accountz.ts';
 import { buildAccstatz } from './accstatz.ts';
 import { buildConnz, connzOptions } from './connz.ts';

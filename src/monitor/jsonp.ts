@@ -2,7 +2,7 @@
  * JSONP, with the option `jsonp` only: gnatsd had it, nats-server dropped it in 2026.
  * The callback must be a name (dotted or indexed), so that nothing else is run by the page.
  */
-import type { HttpAnswer } from '../transport/http-listener.ts';
+import type { HttpAnswer } from '../transport/http/http-listener.ts';
 import { textAnswer } from './endpoints.ts';
 
 const callbackName = /^[A-Za-z_$][\w$]*(?:\.[A-Za-z_$][\w$]*|\[\d+\])*$/;

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { FakeContext } from './fake-context.ts';
 import { buildMetrics } from './metrics.ts';
 import { MetricsText } from './metrics-text.ts';
+import { FakeContext } from './test-support/fake-context.ts';
 
 const textOf = (body: string | Iterable<string>): string =>
   typeof body === 'string' ? body : [...body].join('');

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import fc from 'fast-check';
 import { endpoints } from './endpoints.ts';
-import { FakeContext } from './fake-context.ts';
 import { createRouter } from './router.ts';
+import { FakeContext } from './test-support/fake-context.ts';
 
 function router(change: (context: FakeContext) => void = () => {}) {
   const context = new FakeContext();

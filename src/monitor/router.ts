@@ -2,7 +2,7 @@
  * From a request target to an answer, by the rules of Go's http.ServeMux and of nats-server: exact
  * paths below `http_base_path`, a redirect for paths that are not clean, 404 for the rest.
  */
-import type { HttpAnswer, HttpRequest } from '../transport/http-listener.ts';
+import type { HttpAnswer, HttpRequest } from '../transport/http/http-listener.ts';
 import type { MonitorContext } from './context.ts';
 import { answerEndpoint, type Endpoint, endpoints, textAnswer } from './endpoints.ts';
 import { escapeHtml } from './index-page.ts';

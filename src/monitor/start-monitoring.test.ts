@@ -6,9 +6,9 @@ import * as https from 'node:https';
 import * as net from 'node:net';
 import { join } from 'node:path';
 import test from 'node:test';
-import { FakeContext } from './fake-context.ts';
 import { monitorProblem } from './monitor-problem.ts';
 import { type MonitorServer, startMonitoring } from './start-monitoring.ts';
+import { FakeContext } from './test-support/fake-context.ts';
 
 declare const __PROJECT_ROOT__: string;
 const pem = (name: string) => readFileSync(join(__PROJECT_ROOT__, 'test/fixtures/tls', name));

@@ -1,12 +1,12 @@
 /** Starts the monitoring listener that the options ask for. */
-import { joinHostPort } from '../options/go-url.ts';
+import { joinHostPort } from '../options/read/go-url.ts';
 import {
   type HttpHandler,
   type HttpListener,
   type HttpListenOptions,
   listenHttp,
-} from '../transport/http-listener.ts';
-import type { HttpsServerSettings } from '../transport/tls-context.ts';
+} from '../transport/http/http-listener.ts';
+import type { HttpsServerSettings } from '../transport/tls/tls-context.ts';
 import type { MonitorContext } from './context.ts';
 import { DashboardSwitch } from './dashboard/dashboard-switch.ts';
 import { createRouter } from './router.ts';

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { goJson } from '../base/go-json.ts';
 import { emptyRemoteLeaf, emptyTls, emptyUser } from '../options/default-options.ts';
-import { parseGoUrl } from '../options/go-url.ts';
-import { FakeContext } from './fake-context.ts';
+import { parseGoUrl } from '../options/read/go-url.ts';
+import { FakeContext } from './test-support/fake-context.ts';
 import { buildVarz } from './varz.ts';
 
 // Keys of /varz of nats-server 2.15.2 with nothing but ports configured, ours at the end.

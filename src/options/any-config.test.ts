@@ -3,14 +3,14 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { setBaselineOptions } from './baseline-options.ts';
 import { defaultOptions } from './default-options.ts';
-import { diffOptions, ReloadRefusedError } from './diff-options.ts';
-import { memoryIo } from './memory-io.ts';
-import type { OptionRow } from './option-row.ts';
 import { ConfigFileError, processConfigString } from './process-config.ts';
+import { diffOptions, ReloadRefusedError } from './reload/diff-options.ts';
+import type { OptionRow } from './rows/option-row.ts';
 import { optionRows } from './table.ts';
+import { memoryIo } from './test-support/memory-io.ts';
 import type { Options } from './types.ts';
-import { refuseUnsupported, UnsupportedOptionError } from './unsupported-options.ts';
-import { OptionsError, validateOptions } from './validate-options.ts';
+import { refuseUnsupported, UnsupportedOptionError } from './validate/unsupported-options.ts';
+import { OptionsError, validateOptions } from './validate/validate-options.ts';
 
 /*
  * Whatever is written behind whatever keys, a configuration is accepted or refused with an error of

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { setBaselineOptions } from './baseline-options.ts';
 import { defaultOptions, emptyRemoteLeaf, emptyTls } from './default-options.ts';
 import { minute, second } from './duration.ts';
-import { parseGoUrl } from './go-url.ts';
+import { parseGoUrl } from './read/go-url.ts';
 import type { Options } from './types.ts';
 
 function baseline(change: (options: Options) => void = () => {}): Options {

@@ -1,5 +1,5 @@
 import { second } from './duration.ts';
-import { joinHostPort, parseGoUrl } from './go-url.ts';
+import { joinHostPort, parseGoUrl } from './read/go-url.ts';
 import type { CompressionOptions, Options, OptionUrl, TlsOptions } from './types.ts';
 
 /*

@@ -1,5 +1,5 @@
 import type { ListenerName, Options } from './types.ts';
-import { unsupportedNote } from './unsupported-options.ts';
+import { unsupportedNote } from './validate/unsupported-options.ts';
 
 export type FlagKind = 'bool' | 'string' | 'int' | 'int64' | 'duration';
 

@@ -2,23 +2,23 @@ import { goQuote } from '../base/go-quote.ts';
 import { ConfError } from '../conf/errors.ts';
 import type { ConfMap } from '../conf/node.ts';
 import { type ConfSource, type ParsedConfig, parseConfig, parseConfigFile } from '../conf/parse.ts';
+import type { OptionsIo } from './options-io.ts';
 import {
   type Audience,
   type ConfigProblem,
   fileAudience,
   type ReportedProblem,
   toProblem,
-} from './config-problem.ts';
-import { isRefusedBy, namingLine } from './name-references.ts';
-import { asChildren, type OptionRow, readEntries } from './option-row.ts';
-import type { OptionsIo } from './options-io.ts';
-import { BlockLost, type ConfigError, ParseContext } from './parse-context.ts';
-import { notePortOrigins } from './port-origins.ts';
+} from './read/config-problem.ts';
+import { BlockLost, type ConfigError, ParseContext } from './read/parse-context.ts';
+import { notePortOrigins } from './read/port-origins.ts';
+import { asChildren, type OptionRow, readEntries } from './rows/option-row.ts';
 import { optionRows } from './table.ts';
 import type { Options, WrittenOption } from './types.ts';
+import { isRefusedBy, namingLine } from './validate/name-references.ts';
 import { findWritten } from './written-options.ts';
 
-export type { ConfigProblem, ReportedProblem } from './config-problem.ts';
+export type { ConfigProblem, ReportedProblem } from './read/config-problem.ts';
 
 /** A configuration that is refused: `message` is what nats-server prints, all problems in lines. */
 export class ConfigFileError extends Error {

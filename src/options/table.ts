@@ -1,13 +1,13 @@
-import { accountOptionRows } from './account-rows.ts';
-import { limitRows } from './limit-rows.ts';
-import { loggingRows } from './logging-rows.ts';
-import { ocspRows } from './ocsp-rows.ts';
-import { operatorRows } from './operator-rows.ts';
-import { asChildren, type OptionRow } from './option-row.ts';
-import { proxiesRow } from './proxies-rows.ts';
-import { securityRows } from './security-rows.ts';
-import { serverRows } from './server-rows.ts';
-import { jetstreamTopRows, topologyRows } from './topology-rows.ts';
+import { accountOptionRows } from './rows/account-rows.ts';
+import { limitRows } from './rows/limit-rows.ts';
+import { loggingRows } from './rows/logging-rows.ts';
+import { ocspRows } from './rows/ocsp-rows.ts';
+import { operatorRows } from './rows/operator-rows.ts';
+import { asChildren, type OptionRow } from './rows/option-row.ts';
+import { proxiesRow } from './rows/proxies-rows.ts';
+import { securityRows } from './rows/security-rows.ts';
+import { serverRows } from './rows/server-rows.ts';
+import { jetstreamTopRows, topologyRows } from './rows/topology-rows.ts';
 import type { Options } from './types.ts';
 
 /** A titled part of the table: a chapter of docs/OPTIONS.md. */

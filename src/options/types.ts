@@ -6,8 +6,8 @@
  * Zero values mean "not set" as in nats-server until `setBaselineOptions` filled the defaults.
  */
 import type { GoUrl } from '../base/go-url.ts';
-import type { OcspPeerOptions } from './ocsp-peer-block.ts';
-import type { OcspCache } from './ocsp-rows.ts';
+import type { OcspPeerOptions } from './rows/ocsp-peer-block.ts';
+import type { OcspCache } from './rows/ocsp-rows.ts';
 
 /** A parsed URL that keeps its text; `hostname` has no brackets. Never log `href`: see redactUrl. */
 export type OptionUrl = GoUrl;

@@ -1,9 +1,9 @@
 import { type ConfMap, type ConfNode, isConfArray, isConfMap } from '../conf/node.ts';
-import type { Audience } from './config-problem.ts';
-import { referencePaths } from './name-references.ts';
-import { type OptionRow, rowOf } from './option-row.ts';
+import type { Audience } from './read/config-problem.ts';
+import { type OptionRow, rowOf } from './rows/option-row.ts';
 import type { WrittenOption } from './types.ts';
-import { unsupportedOptions } from './unsupported-options.ts';
+import { referencePaths } from './validate/name-references.ts';
+import { unsupportedOptions } from './validate/unsupported-options.ts';
 
 /*
  * Options hold values, not where they stood. The few of which a message may have to speak after the file was

@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as fc from 'fast-check';
 import type { Stream, StreamHandler } from './network.ts';
-import { createPipe } from './pipe.ts';
-import { SimNetwork } from './sim-network.ts';
-import { SimRandom } from './sim-random.ts';
-import type { SimStream } from './sim-stream.ts';
-import { SimTime } from './sim-time.ts';
-import { SimTrace } from './sim-trace.ts';
+import { SimNetwork } from './sim/sim-network.ts';
+import { SimRandom } from './sim/sim-random.ts';
+import type { SimStream } from './sim/sim-stream.ts';
+import { SimTime } from './sim/sim-time.ts';
+import { SimTrace } from './sim/sim-trace.ts';
+import { createPipe } from './sockets/pipe.ts';
 
 /* What network.ts promises of every Stream, asked of the in-process pipe and the simulated network. */
 

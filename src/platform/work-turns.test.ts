@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { SimRandom } from './sim-random.ts';
-import { SimTime } from './sim-time.ts';
-import { SimTrace } from './sim-trace.ts';
+import { SimRandom } from './sim/sim-random.ts';
+import { SimTime } from './sim/sim-time.ts';
+import { SimTrace } from './sim/sim-trace.ts';
 import { workTurns } from './work-turns.ts';
 
 test('however many work in pieces, one of them goes on in each turn of the loop', async () => {

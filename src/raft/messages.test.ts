@@ -3,9 +3,9 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { type Recorded, readRecording, recordings } from '../../test/sim/raft/recorded.ts';
-import { eachSeed } from '../base/seeds.ts';
+import { eachSeed } from '../base/test-support/seeds.ts';
 import { HighwayKey } from '../codec/highway-hash.ts';
-import { SimRandom } from '../platform/sim-random.ts';
+import { SimRandom } from '../platform/sim/sim-random.ts';
 import {
   type AppendEntry,
   decodeAppendEntry,

@@ -3,13 +3,13 @@
  * taken, the store is an empty one, files are written elsewhere, nobody is asked over the network.
  */
 import type { Options } from '../options/types.ts';
-import { dryDisk } from '../platform/dry-disk.ts';
-import { goFileError } from '../platform/go-file-error.ts';
+import { dryDisk } from '../platform/files/dry-disk.ts';
+import { goFileError } from '../platform/files/go-file-error.ts';
+import { makeTempDirectory, removeTempDirectory } from '../platform/files/temp-directory.ts';
 import type { Logger } from '../platform/logger.ts';
 import type { Platform } from '../platform/platform.ts';
-import { makeTempDirectory, removeTempDirectory } from '../platform/temp-directory.ts';
 import { DryNetwork } from '../transport/dry-network.ts';
-import { storeDirectory } from './jetstream-start.ts';
+import { storeDirectory } from './jetstream/jetstream-start.ts';
 import { ProgramServer } from './program-server.ts';
 
 /** Rejects with what would end the start; `logger` gets the lines of it. Changes the options. */

@@ -7,7 +7,7 @@ import { jsonPieces } from '../base/json-pieces.ts';
 import { closeExcess } from '../client/account-changes.ts';
 import { connectionKinds } from '../connection/connection.ts';
 import { type DocumentName, noAnswer, RefusedDocument } from '../events/events-host.ts';
-import { FakeContext } from '../monitor/fake-context.ts';
+import { FakeContext } from '../monitor/test-support/fake-context.ts';
 import { MonitorDocuments } from './events-host.ts';
 
 function build(

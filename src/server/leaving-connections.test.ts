@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Connection } from '../connection/connection.ts';
-import { simPlatform } from '../platform/sim.ts';
+import { simPlatform } from '../platform/sim/sim.ts';
 import { LeavingConnections } from './leaving-connections.ts';
 
 const target = { buffer: Buffer.alloc(128), headroom: 0, capacity: 64 };

@@ -20,9 +20,9 @@ import type { Platform } from '../platform/platform.ts';
 import type { ProcessStats } from '../platform/process-stats.ts';
 import type { CacheStats } from '../transport/ocsp/response-cache.ts';
 import type { ServerInfo } from '../wire/info.ts';
-import { hasSystemAccount } from './account-rules.ts';
+import type { ServerOcsp } from './listeners/server-ocsp.ts';
+import { hasSystemAccount } from './logins/account-rules.ts';
 import type { Server } from './server.ts';
-import type { ServerOcsp } from './server-ocsp.ts';
 
 export class ServerMonitorContext implements MonitorContext {
   private readonly server: Server;

@@ -11,36 +11,36 @@ import { featureFlagDefaults } from '../monitor/feature-flags.ts';
 import { monitorProblem } from '../monitor/monitor-problem.ts';
 import type { MonitorListenOptions, MonitorServer } from '../monitor/start-monitoring.ts';
 import { setBaselineOptions } from '../options/baseline-options.ts';
-import { optionWarnings } from '../options/option-warnings.ts';
 import type { Options, TlsOptions } from '../options/types.ts';
-import { OptionsError, validateOptions } from '../options/validate-options.ts';
-import type { Logger } from '../platform/logger.ts';
-import type { Stream } from '../platform/network.ts';
-import { createPipe } from '../platform/pipe.ts';
-import { PipeSocket } from '../platform/pipe-socket.ts';
-import { PipeWebSocket, type WebSocketLike } from '../platform/pipe-web-socket.ts';
-import type { Platform } from '../platform/platform.ts';
+import { optionWarnings } from '../options/validate/option-warnings.ts';
+import { OptionsError, validateOptions } from '../options/validate/validate-options.ts';
 import {
   type PortsFacts,
   portsFilePath,
   removePortsFile,
   writePidFile,
   writePortsFile,
-} from '../platform/run-files.ts';
-import type { HttpsServerSettings } from '../transport/tls-context.ts';
-import { hasSystemAccount } from './account-rules.ts';
+} from '../platform/files/run-files.ts';
+import type { Logger } from '../platform/logger.ts';
+import type { Stream } from '../platform/network.ts';
+import type { Platform } from '../platform/platform.ts';
+import { createPipe } from '../platform/sockets/pipe.ts';
+import { PipeSocket } from '../platform/sockets/pipe-socket.ts';
+import { PipeWebSocket, type WebSocketLike } from '../platform/sockets/pipe-web-socket.ts';
+import type { HttpsServerSettings } from '../transport/tls/tls-context.ts';
 import { logBanner, logFeatureFlags } from './banner.ts';
-import { bindPorts } from './bind-ports.ts';
-import { warnOfDamagedAuthorities } from './damaged-authorities.ts';
 import { ServerEventsHost } from './events-host.ts';
-import { LateJetStream } from './late-jetstream.ts';
-import { startMonitoringLate } from './late-listeners.ts';
-import { reloadLate } from './late-reload.ts';
-import { listenErrorOf } from './listen-error.ts';
+import { LateJetStream } from './jetstream/late-jetstream.ts';
+import { bindPorts } from './listeners/bind-ports.ts';
+import { warnOfDamagedAuthorities } from './listeners/damaged-authorities.ts';
+import { startMonitoringLate } from './listeners/late-listeners.ts';
+import { listenErrorOf } from './listeners/listen-error.ts';
+import { ServerOcsp } from './listeners/server-ocsp.ts';
+import { StartGate } from './listeners/start-gate.ts';
+import { hasSystemAccount } from './logins/account-rules.ts';
 import { ServerMonitorContext } from './monitor-context.ts';
+import { reloadLate } from './reload/late-reload.ts';
 import { Server } from './server.ts';
-import { ServerOcsp } from './server-ocsp.ts';
-import { StartGate } from './start-gate.ts';
 
 export interface ProgramServerParts {
   readonly options: Options;
@@ -248,7 +248,7 @@ export class ProgramServer {
 
   /** Loaded with the first HTTPS listener: a plain server does without. */
   private async httpsSettings(tls: TlsOptions): Promise<HttpsServerSettings> {
-    const { buildHttpsServer } = await import('../transport/tls-context.ts');
+    const { buildHttpsServer } = await import('../transport/tls/tls-context.ts');
     return buildHttpsServer(tls, (path) => this.parts.platform.disk.readFileSync(path));
   }
 

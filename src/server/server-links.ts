@@ -10,7 +10,7 @@ import type { GatewayLinks } from '../events/events-host.ts';
 import type { RouteFacts } from '../monitor/routez.ts';
 import type { ListenerName, Options } from '../options/types.ts';
 import { createGateways, createLeafNodes, createRouteReload, createRoutes } from './late-links.ts';
-import { listenError } from './listen-error.ts';
+import { listenError } from './listeners/listen-error.ts';
 
 export class ServerLinks {
   private readonly host: ClusterHost;

@@ -41,7 +41,7 @@ import { ServiceImports } from '../deliver/service-imports.ts';
 import { ServiceLatencies } from '../deliver/service-latency.ts';
 import type { SystemEvents } from '../events/system-events.ts';
 import { clusterOf } from '../jetstream/meta/cluster-of.ts';
-import { joinHostPort } from '../options/go-url.ts';
+import { joinHostPort } from '../options/read/go-url.ts';
 import type { Options, TlsOptions } from '../options/types.ts';
 import type { Clock, Random, Scheduler, Timers } from '../platform/clock.ts';
 import type { Logger } from '../platform/logger.ts';
@@ -49,27 +49,27 @@ import type { Listener } from '../platform/network.ts';
 import type { Platform } from '../platform/platform.ts';
 import type { ReadBuffer } from '../wire/client-parser.ts';
 import { encodeInfo, type ServerInfo } from '../wire/info.ts';
+import { createIdentity, type ServerIdentity } from './identity.ts';
+import type { LateJetStream } from './jetstream/late-jetstream.ts';
+import { LameDuck } from './lame-duck.ts';
+import { LeavingConnections } from './leaving-connections.ts';
+import { ClientListener, type ClientListenerHost } from './listeners/client-listener.ts';
+import { createMqttListener, createWebSocketListener } from './listeners/late-listeners.ts';
+import { listenError } from './listeners/listen-error.ts';
+import type { MqttListener } from './listeners/mqtt-listener.ts';
+import { SecuredListeners } from './listeners/secured-listeners.ts';
+import type { WebSocketListener, WebSocketListenerHost } from './listeners/websocket-listener.ts';
 import {
   hasSystemAccount,
   isOneOfMany,
   systemAccountOf,
   usesRemoteJetStream,
-} from './account-rules.ts';
-import { Authentication } from './authentication.ts';
-import { ClientListener, type ClientListenerHost } from './client-listener.ts';
-import { createIdentity, type ServerIdentity } from './identity.ts';
-import { LameDuck } from './lame-duck.ts';
-import type { LateJetStream } from './late-jetstream.ts';
-import { createMqttListener, createWebSocketListener } from './late-listeners.ts';
-import { LeavingConnections } from './leaving-connections.ts';
-import { listenError } from './listen-error.ts';
-import type { MqttListener } from './mqtt-listener.ts';
-import { isOperatorMode, OperatorMode } from './operator-mode.ts';
+} from './logins/account-rules.ts';
+import { Authentication } from './logins/authentication.ts';
+import { isOperatorMode, OperatorMode } from './logins/operator-mode.ts';
 import { SaidLines } from './said-lines.ts';
-import { SecuredListeners } from './secured-listeners.ts';
 import { buildServerInfo } from './server-info.ts';
 import { ServerLinks } from './server-links.ts';
-import type { WebSocketListener, WebSocketListenerHost } from './websocket-listener.ts';
 
 export interface ServerParts {
   readonly platform: Platform;

@@ -4,15 +4,15 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { times } from '../base/seeds.ts';
-import { eachOrder, Orders } from '../platform/sim-orders.ts';
+import { times } from '../base/test-support/seeds.ts';
+import { eachOrder, Orders } from '../platform/sim/sim-orders.ts';
 import {
   administration,
   checkAdministration,
   contentOf,
   StoreWorld,
   write,
-} from './store-world.ts';
+} from './test-support/store-world.ts';
 
 test('administration side by side, in every order of the disk', async () => {
   const played = await eachOrder(times > 1 ? 2 : 1, async (orders) => {

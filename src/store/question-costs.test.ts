@@ -4,17 +4,17 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { simPlatform } from '../platform/sim.ts';
-import type { SimTime } from '../platform/sim-time.ts';
+import { simPlatform } from '../platform/sim/sim.ts';
+import type { SimTime } from '../platform/sim/sim-time.ts';
 import { WorkTurns } from '../platform/work-turns.ts';
 import { BlockCache } from './file/block-cache.ts';
-import { benchOn, msg, openBench } from './file/store-testing.ts';
 import { SubjectFilter } from './format/subject-filter.ts';
-import { MemoryCommitter } from './memory/memory-committer.ts';
 import { openMemoryStore } from './memory/memory-store.ts';
-import { plainConfig } from './plain-config.ts';
 import { StoredMsg } from './stored-msg.ts';
 import type { StoreListener, StreamStore } from './stream-store.ts';
+import { MemoryCommitter } from './test-support/memory-committer.ts';
+import { plainConfig } from './test-support/plain-config.ts';
+import { benchOn, msg, openBench } from './test-support/store-testing.ts';
 
 interface Rig {
   readonly store: StreamStore;

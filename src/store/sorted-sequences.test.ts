@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { SimRandom } from '../platform/sim-random.ts';
-import { SimTime } from '../platform/sim-time.ts';
-import { SimTrace } from '../platform/sim-trace.ts';
+import { SimRandom } from '../platform/sim/sim-random.ts';
+import { SimTime } from '../platform/sim/sim-time.ts';
+import { SimTrace } from '../platform/sim/sim-trace.ts';
 import { WorkTurns } from '../platform/work-turns.ts';
 import { SequenceList } from './sorted-sequences.ts';
 import { TooManySubjectsError } from './stream-store.ts';

@@ -1,14 +1,14 @@
-/** The store on systems that treat files in other ways than Linux does: platform/disk-differences.ts. */
+/** The store on systems that treat files in other ways than Linux does: platform/files/disk-differences.ts. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Orders } from '../platform/sim-orders.ts';
+import { Orders } from '../platform/sim/sim-orders.ts';
 import {
   administration,
   checkAdministration,
   contentOf,
   StoreWorld,
   write,
-} from './store-world.ts';
+} from './test-support/store-world.ts';
 
 test('macOS: what is acknowledged outlives a power cut, though O_DSYNC leaves it in the drive', async () => {
   for (let round = 0; round < 10; round++) {

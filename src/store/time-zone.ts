@@ -1,7 +1,7 @@
 /** Civil times in the time zones of schedules, as Go computes them. */
-import type { TimeZone as Zone } from '../platform/time-zones.ts';
+import type { TimeZone as Zone } from '../platform/zones/time-zones.ts';
 
-export { findTimeZone as findZone, type TimeZone as Zone } from '../platform/time-zones.ts';
+export { findTimeZone as findZone, type TimeZone as Zone } from '../platform/zones/time-zones.ts';
 
 export interface CivilTime {
   readonly year: number;

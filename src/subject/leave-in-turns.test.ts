@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { simPlatform } from '../platform/sim.ts';
+import { simPlatform } from '../platform/sim/sim.ts';
 import { leaveInTurns } from './leave-in-turns.ts';
 import { Subscription } from './subscription.ts';
 

@@ -8,7 +8,7 @@
 import { closeSync, openSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import type { Timer } from '../platform/clock.ts';
-import { afterIfAlive } from '../platform/node-timers.ts';
+import { afterIfAlive } from '../platform/node/node-timers.ts';
 
 /** How often it is told while it lasts. */
 const everyMs = 60_000;

@@ -2,11 +2,11 @@
 import * as net from 'node:net';
 import { joinHostPort } from '../base/go-url.ts';
 import type { TlsOptions } from '../options/types.ts';
-import { connectByName } from '../platform/connect-by-name.ts';
-import { lookUp } from '../platform/look-up.ts';
 import type { Stream } from '../platform/network.ts';
-import type { ProxyTarget } from './http-tunnel.ts';
+import { connectByName } from '../platform/sockets/connect-by-name.ts';
+import { lookUp } from '../platform/sockets/look-up.ts';
 import type { SecureState } from './node-network.ts';
+import type { ProxyTarget } from './proxy/http-tunnel.ts';
 import { readArea } from './read-area.ts';
 import { LateStream, PlainStream, type SocketStream } from './tcp.ts';
 
@@ -29,7 +29,7 @@ export async function resolveHost(host: string): Promise<readonly string[]> {
 export async function dial(options: DialOptions): Promise<DialledSocket> {
   const { host, port, proxy, timeoutMs } = options;
   if (proxy === undefined) return dialTcp(options);
-  const { dialTunnel } = await import('./http-tunnel.ts');
+  const { dialTunnel } = await import('./proxy/http-tunnel.ts');
   const socket = await dialTunnel(proxy, joinHostPort(host, port), timeoutMs);
   return new DialledSocket(socket, new LateStream(socket));
 }
@@ -86,7 +86,7 @@ export class DialledSocket {
     serverName: string,
     timeoutMs: number,
   ): Promise<{ stream: Stream; state: SecureState }> {
-    const { secureDialled } = await import('./tls-upgrade.ts');
+    const { secureDialled } = await import('./tls/tls-upgrade.ts');
     // What told of the plain socket must not tell of what becomes of it.
     this.stream.handler = { onBytes() {}, onDrain() {}, onClose() {} };
     return secureDialled(this.socket, options, { serverName, timeoutMs });

@@ -1,8 +1,8 @@
 /** The network of a start that only looks whether it would succeed: certificates are loaded, and no port is taken. */
 import type { TlsOptions } from '../options/types.ts';
 import type { HttpClient } from '../platform/http-client.ts';
-import { checkPort, listenProblem } from './bound-port.ts';
-import type { HttpListener, HttpListenOptions } from './http-listener.ts';
+import { checkPort, listenProblem } from './addresses/bound-port.ts';
+import type { HttpListener, HttpListenOptions } from './http/http-listener.ts';
 import { NodeNetwork, type SecuredListener } from './node-network.ts';
 
 export class DryNetwork extends NodeNetwork {

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { afterIfAlive } from '../platform/node-timers.ts';
+import { afterIfAlive } from '../platform/node/node-timers.ts';
 
 /** How long a peer may take to close a connection that is ended, as in Go's HTTP server. */
 const lingerMs = 500;

@@ -51,7 +51,7 @@ test('bytes behind the header reach the stream before the end does', async (t) =
 });
 
 test('a header that does not come in time is missed twice as long as each wait', async (t) => {
-  const { readProxyHeader } = await import('./read-proxy-header.ts');
+  const { readProxyHeader } = await import('./proxy/read-proxy-header.ts');
   const server = net.createServer({ pauseOnConnect: true });
   await new Promise<void>((done) => server.listen(0, '127.0.0.1', done));
   t.after(() => server.close());

@@ -4,16 +4,16 @@ import type * as net from 'node:net';
 import type { TlsOptions } from '../options/types.ts';
 import type { HttpClient } from '../platform/http-client.ts';
 import type { Listener, Stream } from '../platform/network.ts';
-import { nodeTimers } from '../platform/node-timers.ts';
-import { type BoundPort, bindPort } from './bound-port.ts';
-import type { CertificateIdentities } from './certificate-identities.ts';
+import { nodeTimers } from '../platform/node/node-timers.ts';
+import { type BoundPort, bindPort } from './addresses/bound-port.ts';
+import { ownAddresses } from './addresses/own-addresses.ts';
 import { type DialledSocket, type DialOptions, dial, resolveHost } from './dial.ts';
 import type { BlockOcsp } from './ocsp/ocsp.ts';
-import { ownAddresses } from './own-addresses.ts';
+import { readProxyHeader } from './proxy/read-proxy-header.ts';
 import { readArea } from './read-area.ts';
-import { readProxyHeader } from './read-proxy-header.ts';
 import { acceptStream, LateStream, listenTcp, type SocketStream } from './tcp.ts';
-import { TlsLoadError } from './tls-load-error.ts';
+import type { CertificateIdentities } from './tls/certificate-identities.ts';
+import { TlsLoadError } from './tls/tls-load-error.ts';
 
 /** Settings of the security layer, loaded lazily so that a plain server does not pay for it. */
 export interface SecureLayer {
@@ -152,7 +152,7 @@ export class NodeNetwork {
 
   /** Rejects in nats-server's words when a certificate or key cannot be used. */
   async openHttp(tls: TlsOptions | undefined): Promise<HttpClient> {
-    const { NodeHttpClient } = await import('./http-client.ts');
+    const { NodeHttpClient } = await import('./http/http-client.ts');
     return new NodeHttpClient(tls);
   }
 
@@ -203,7 +203,7 @@ async function loadSecureLayer(
   ocspOf: OcspOf | undefined,
 ): Promise<SecureLayer | undefined> {
   if (tls === undefined) return undefined;
-  const { createSecureLayer } = await import('./tls-upgrade.ts');
+  const { createSecureLayer } = await import('./tls/tls-upgrade.ts');
   try {
     return createSecureLayer(tls, ocspOf?.(tls));
   } catch (error) {

@@ -4,7 +4,7 @@ import { resolveNamesTo } from '../../test/host-names.ts';
 import { pause } from '../../test/patience.ts';
 import { slowWebServer } from '../../test/slow-address.ts';
 import { dial } from './dial.ts';
-import { NodeHttpClient } from './http-client.ts';
+import { NodeHttpClient } from './http/http-client.ts';
 import { ResponderClient } from './ocsp/responder-client.ts';
 
 /*

@@ -6,10 +6,10 @@
 import { writeSync } from 'node:fs';
 import * as net from 'node:net';
 import type { Listener, Stream, StreamHandler } from '../platform/network.ts';
-import { type BoundPort, bindPort } from './bound-port.ts';
+import { type BoundPort, bindPort } from './addresses/bound-port.ts';
+import { listenAddress } from './addresses/listen-address.ts';
 import { DescriptorWatch } from './descriptor-watch.ts';
 import { endSocket } from './linger.ts';
-import { listenAddress } from './listen-address.ts';
 import { readArea } from './read-area.ts';
 import { noteRead } from './read-turn.ts';
 
@@ -253,7 +253,7 @@ export async function listenTcp(
 ): Promise<Listener> {
   const all = options.host === '' || options.host === '0.0.0.0';
   const { backlog = 1024, onTrouble = () => {} } = options;
-  // Also for any free port, because that starts sooner: see platform/bound-handle.ts.
+  // Also for any free port, because that starts sooner: see platform/sockets/bound-handle.ts.
   const bound = options.bound ?? (options.port === 0 ? await bindPort(options.host, 0) : undefined);
   const known = all || bound !== undefined;
   const host = known ? '::' : (await listenAddress(options.host)).address;

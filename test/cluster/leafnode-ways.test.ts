@@ -7,7 +7,7 @@ import { type TestContext, test } from 'node:test';
 import { encodeUser, fmtCreds } from '@nats-io/jwt';
 import { createAccount, createUser } from '@nats-io/nkeys';
 import { decodeS2Stream } from '../../src/codec/s2-stream.ts';
-import { decodeFrames, encodeFrame } from '../../src/transport/websocket/test-frames.ts';
+import { decodeFrames, encodeFrame } from '../../src/transport/test-support/test-frames.ts';
 import { certsDir } from '../conformance/target.ts';
 import { eventually, RawClient, withCore } from '../fault/raw-client.ts';
 import { freePort } from '../free-port.ts';

@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { makeTempDirectory, removeTempDirectory } from '../../src/platform/temp-directory.ts';
+import { makeTempDirectory, removeTempDirectory } from '../../src/platform/files/temp-directory.ts';
 import { startTestServer, type TestServer } from '../../src/testing.ts';
 import { freePort } from '../free-port.ts';
 import { until } from './leaf-servers.ts';

@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { natsVersion, tnatsdVersion } from '../../src/base/version.ts';
 import { machineProcesses } from '../../src/cli/signal-command.ts';
 import { createServer } from '../../src/index.ts';
-import { openLocalSyslog } from '../../src/platform/log-syslog.ts';
+import { openLocalSyslog } from '../../src/platform/log/log-syslog.ts';
 import { natsTest } from '../../src/testing.ts';
 import { eventually, RawClient, SpawnedServer, temporaryFolder } from './spawned-server.ts';
 

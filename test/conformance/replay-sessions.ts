@@ -11,7 +11,7 @@ import assert from 'node:assert/strict';
 import { appendFileSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { firstSeed } from '../../src/base/seeds.ts';
+import { firstSeed } from '../../src/base/test-support/seeds.ts';
 import { byteByByte, type Cut, randomCut, seededBelow, whole } from './chunking.ts';
 import { deliberate } from './deliberate.ts';
 import { pending } from './pending.ts';

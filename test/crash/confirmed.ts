@@ -4,7 +4,7 @@
  * there; what was under way when the power went may be done or not, but not half.
  */
 import assert from 'node:assert/strict';
-import type { SimRandom } from '../../src/platform/sim-random.ts';
+import type { SimRandom } from '../../src/platform/sim/sim-random.ts';
 import { beyondCheckpointMs, type Peer, SimWorld } from './sim-world.ts';
 
 /** Bodies of the messages by sequence. `last` below 0: there is no such stream. */

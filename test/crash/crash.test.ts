@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { firstSeed, times } from '../../src/base/seeds.ts';
+import { firstSeed, times } from '../../src/base/test-support/seeds.ts';
 import { CrashRun } from './crash-run.ts';
 
 const rounds = 16 * times;

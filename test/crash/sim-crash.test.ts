@@ -1,7 +1,7 @@
 /** Bounded for CI; `node scripts/sim.mjs --only disk` plays fresh seeds. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { eachSeed } from '../../src/base/seeds.ts';
+import { eachSeed } from '../../src/base/test-support/seeds.ts';
 import { BatchWorld, liveBatches } from './batches.ts';
 import { liveConfirmed } from './confirmed.ts';
 import { liveWithDamage } from './damage.ts';

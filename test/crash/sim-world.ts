@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import type { Disk } from '../../src/platform/disk.ts';
 import type { Stream, StreamHandler } from '../../src/platform/network.ts';
-import { diskOfProcess } from '../../src/platform/sim-disk-of-process.ts';
-import type { SimStream } from '../../src/platform/sim-stream.ts';
+import { diskOfProcess } from '../../src/platform/sim/sim-disk-of-process.ts';
+import type { SimStream } from '../../src/platform/sim/sim-stream.ts';
 import {
   type SimServer,
   type SimServerParts,

@@ -6,8 +6,8 @@ import { History } from '../../src/monitor/dashboard/history.ts';
 import { entriesPerStep, listPage } from '../../src/monitor/dashboard/list-page.ts';
 import { pageAnswer } from '../../src/monitor/dashboard/page-answer.ts';
 import { RateMeter, readingsMax } from '../../src/monitor/dashboard/rate-meter.ts';
-import { FakeContext } from '../../src/monitor/fake-context.ts';
 import { Query } from '../../src/monitor/query.ts';
+import { FakeContext } from '../../src/monitor/test-support/fake-context.ts';
 import { crowdOf } from './crowd.ts';
 
 /** `pass` moves the clock, and fires every timer. */

@@ -1,4 +1,4 @@
-import { FakeContext } from '../../src/monitor/fake-context.ts';
+import { FakeContext } from '../../src/monitor/test-support/fake-context.ts';
 
 /** Connections `device-1` to `device-<count>` without sockets, each with a subscription of its own. */
 export function crowdOf(count: number): FakeContext {

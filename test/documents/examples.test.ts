@@ -6,10 +6,10 @@ import { after, test } from 'node:test';
 import { transform } from 'esbuild';
 import { setBaselineOptions } from '../../src/options/baseline-options.ts';
 import { defaultOptions } from '../../src/options/default-options.ts';
-import { optionWarnings } from '../../src/options/option-warnings.ts';
 import { processConfigString } from '../../src/options/process-config.ts';
-import { validateOptions } from '../../src/options/validate-options.ts';
-import { nodeConfigFiles } from '../../src/platform/node-config-files.ts';
+import { optionWarnings } from '../../src/options/validate/option-warnings.ts';
+import { validateOptions } from '../../src/options/validate/validate-options.ts';
+import { nodeConfigFiles } from '../../src/platform/node/node-config-files.ts';
 import { patienceMs } from '../patience.ts';
 import {
   type Block,

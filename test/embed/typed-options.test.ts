@@ -4,8 +4,8 @@ import * as fc from 'fast-check';
 import { defaultOptions } from '../../src/options/default-options.ts';
 import { processConfigString } from '../../src/options/process-config.ts';
 import type { Options } from '../../src/options/types.ts';
-import { ConfigText } from '../../src/server/config-text.ts';
-import type { ServerConfig } from '../../src/server/server-config.ts';
+import { ConfigText } from '../../src/server/embed/config-text.ts';
+import type { ServerConfig } from '../../src/server/embed/server-config.ts';
 
 /* Typed options become a text of the configuration language, and nothing is lost on the way. */
 

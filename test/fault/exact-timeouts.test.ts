@@ -9,7 +9,7 @@ import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { nodeTimers } from '../../src/platform/node-timers.ts';
+import { nodeTimers } from '../../src/platform/node/node-timers.ts';
 import { freePort } from '../free-port.ts';
 import { simMachineOf } from '../sim/sim-server.ts';
 import { eventually, pause, RawClient, startCore } from './raw-client.ts';

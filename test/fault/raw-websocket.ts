@@ -5,7 +5,7 @@ import {
   encodeFrame,
   type ReadFrame,
   type TestFrame,
-} from '../../src/transport/websocket/test-frames.ts';
+} from '../../src/transport/test-support/test-frames.ts';
 import { eventually, patienceMs } from './raw-client.ts';
 
 export const upgradeRequest = (headers = '', path = '/'): string =>

@@ -8,8 +8,8 @@ import { configure } from '../../src/cli/configure.ts';
 import { defaultOptions } from '../../src/options/default-options.ts';
 import { processConfigString } from '../../src/options/process-config.ts';
 import type { Options } from '../../src/options/types.ts';
-import { nodeConfigFiles } from '../../src/platform/node-config-files.ts';
-import { selectCiphers, selectCurves } from '../../src/transport/cipher-suites.ts';
+import { nodeConfigFiles } from '../../src/platform/node/node-config-files.ts';
+import { selectCiphers, selectCurves } from '../../src/transport/tls/cipher-suites.ts';
 import { eventually, hello, pause, RawClient, withCore } from './raw-client.ts';
 import { credentials, folder, TlsClient, tlsBlock } from './tls-peer.ts';
 

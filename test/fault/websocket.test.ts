@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { connect } from 'node:net';
 import { test } from 'node:test';
 import { constants, deflateRawSync } from 'node:zlib';
-import { encodeFrame } from '../../src/transport/websocket/test-frames.ts';
+import { encodeFrame } from '../../src/transport/test-support/test-frames.ts';
 import { until } from '../patience.ts';
 import { type CoreServer, eventually, hello, pause, RawClient, withCore } from './raw-client.ts';
 import { offerDeflate, RawWebSocket, upgradeRequest } from './raw-websocket.ts';

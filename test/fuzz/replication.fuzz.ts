@@ -10,7 +10,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { throttle } from '../../bench/throttle.mjs';
-import { SimRandom } from '../../src/platform/sim-random.ts';
+import { SimRandom } from '../../src/platform/sim/sim-random.ts';
 import type { Cleanup } from '../conformance/spawned-server.ts';
 import { pause } from '../patience.ts';
 import { ProcessJsCluster } from '../replication/harness/process-js-cluster.ts';

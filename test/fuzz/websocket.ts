@@ -4,7 +4,7 @@ import {
   decodeFrames,
   encodeFrame,
   type ReadFrame,
-} from '../../src/transport/websocket/test-frames.ts';
+} from '../../src/transport/test-support/test-frames.ts';
 import type { Below } from '../conformance/chunking.ts';
 import { upgradeCases } from '../conformance/websocket/requests.ts';
 import { illegalHttp, illegalOutput } from './legality.ts';

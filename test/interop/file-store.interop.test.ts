@@ -11,7 +11,7 @@ import { test } from 'node:test';
 import { jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { connect, type NatsConnection } from '@nats-io/transport-node';
 import { mapConcurrently } from '../../src/base/concurrently.ts';
-import { nodePlatform } from '../../src/platform/node.ts';
+import { nodePlatform } from '../../src/platform/node/node.ts';
 import { openCommitter } from '../../src/store/commit/open-committer.ts';
 import {
   BlockCache,
@@ -21,9 +21,9 @@ import {
   type StoreEncryption,
   writeStreamMeta,
 } from '../../src/store/file/file-store.ts';
-import { into, msg, RecordingListener } from '../../src/store/file/store-testing.ts';
-import { plainConfig } from '../../src/store/plain-config.ts';
 import type { StoreConfig } from '../../src/store/stream-store.ts';
+import { plainConfig } from '../../src/store/test-support/plain-config.ts';
+import { into, msg, RecordingListener } from '../../src/store/test-support/store-testing.ts';
 import { findReference } from '../conformance/target.ts';
 import { freePort } from '../free-port.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { eachSeed } from '../../src/base/seeds.ts';
-import { SimRandom } from '../../src/platform/sim-random.ts';
+import { eachSeed } from '../../src/base/test-support/seeds.ts';
+import { SimRandom } from '../../src/platform/sim/sim-random.ts';
 import { AccountsWorld, type Told } from './accounts-world.ts';
 
 /*

@@ -4,14 +4,14 @@
  */
 import { Buffer } from 'node:buffer';
 import { InternalClient } from '../../src/deliver/internal-client.ts';
-import { unlimitedAccountJetStream } from '../../src/options/account-jetstream-block.ts';
 import { defaultOptions } from '../../src/options/default-options.ts';
-import { memoryIo } from '../../src/options/memory-io.ts';
 import { processConfigString } from '../../src/options/process-config.ts';
+import { unlimitedAccountJetStream } from '../../src/options/rows/account-jetstream-block.ts';
+import { memoryIo } from '../../src/options/test-support/memory-io.ts';
 import type { Options } from '../../src/options/types.ts';
 import type { Disk } from '../../src/platform/disk.ts';
-import type { SimPlatform } from '../../src/platform/sim.ts';
-import { diskOfProcess } from '../../src/platform/sim-disk-of-process.ts';
+import type { SimPlatform } from '../../src/platform/sim/sim.ts';
+import { diskOfProcess } from '../../src/platform/sim/sim-disk-of-process.ts';
 import {
   type SimServer,
   type SimServerParts,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ApiWorld } from '../../src/jetstream/test-support/api-world.ts';
-import type { DiskOperation } from '../../src/platform/sim-disk.ts';
+import type { DiskOperation } from '../../src/platform/sim/sim-disk.ts';
 
 /* The disk fails while a stream or consumer is made or changed: the answer is an error, and nothing has changed, now or after a restart. */
 

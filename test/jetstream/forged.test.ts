@@ -4,11 +4,11 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { eachSeed } from '../../src/base/seeds.ts';
+import { eachSeed } from '../../src/base/test-support/seeds.ts';
 import { decodeS2Stream, encodeS2Stream } from '../../src/codec/s2-stream.ts';
 import { ApiWorld } from '../../src/jetstream/test-support/api-world.ts';
 import { backUp, fill, restore } from '../../src/jetstream/test-support/backup-testing.ts';
-import { replaceFile } from '../../src/platform/replace-file.ts';
+import { replaceFile } from '../../src/platform/files/replace-file.ts';
 import { type Below, seededBelow } from '../conformance/chunking.ts';
 import { spoil } from '../fuzz/mutate.ts';
 import { forge, type StreamFiles, tarOf } from './forge.ts';

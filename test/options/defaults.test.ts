@@ -2,8 +2,7 @@
  * Every default that the documentation gives is what the server uses. One that can be written into a file must
  * change nothing there; one that is told in words has a check of its own here.
  */
-import { batchLimits } from '../../src/jetstream/stream/batches/open-batches.ts';
-import { configuredKeys } from '../../src/jetstream/local/configured-keys.ts';
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { jetstreamManager } from '@nats-io/jetstream';
@@ -13,17 +12,23 @@ import { Remote } from '../../src/cluster/leafnode/remote.ts';
 import { Connection } from '../../src/connection/connection.ts';
 import { connectionKinds } from '../../src/connection/kinds.ts';
 import { timingOf } from '../../src/connection/timing.ts';
+import { configuredKeys } from '../../src/jetstream/local/configured-keys.ts';
 import { BackPressure } from '../../src/jetstream/stream/back-pressure.ts';
+import { batchLimits } from '../../src/jetstream/stream/batches/open-batches.ts';
 import { MqttClient } from '../../src/mqtt/mqtt-client.ts';
 import { ackWaitNs, apiTimeoutMs, maxAckPending } from '../../src/mqtt/mqtt-host.ts';
 import { replicasOf } from '../../src/mqtt/stored/streams.ts';
-import { localOcspCache } from '../../src/options/ocsp-rows.ts';
+import { localOcspCache } from '../../src/options/rows/ocsp-rows.ts';
 import type { PlacedRow } from '../../src/options/table.ts';
 import type { Options } from '../../src/options/types.ts';
-import { unsupportedAt } from '../../src/options/unsupported-options.ts';
-import { systemAccountOf } from '../../src/server/account-rules.ts';
-import { jetStreamLimits, storeDirectory, syncsAlways } from '../../src/server/jetstream-start.ts';
-import { handshakeTimeoutDefaultMs } from '../../src/server/websocket-listener.ts';
+import { unsupportedAt } from '../../src/options/validate/unsupported-options.ts';
+import {
+  jetStreamLimits,
+  storeDirectory,
+  syncsAlways,
+} from '../../src/server/jetstream/jetstream-start.ts';
+import { handshakeTimeoutDefaultMs } from '../../src/server/listeners/websocket-listener.ts';
+import { systemAccountOf } from '../../src/server/logins/account-rules.ts';
 import { startTestServer } from '../../src/testing.ts';
 import { freePort } from '../free-port.ts';
 import { eventually } from '../patience.ts';

@@ -3,11 +3,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createAccount, createUser } from '@nats-io/nkeys';
 import { createServer } from '../../src/index.ts';
-import { referencePaths } from '../../src/options/name-references.ts';
-import { optionWarnings } from '../../src/options/option-warnings.ts';
-import { unsupportedAt } from '../../src/options/unsupported-options.ts';
-import { validateOptions } from '../../src/options/validate-options.ts';
-import { fitsShape, wantsUnit } from '../../src/options/value-words.ts';
+import { fitsShape, wantsUnit } from '../../src/options/read/value-words.ts';
+import { referencePaths } from '../../src/options/validate/name-references.ts';
+import { optionWarnings } from '../../src/options/validate/option-warnings.ts';
+import { unsupportedAt } from '../../src/options/validate/unsupported-options.ts';
+import { validateOptions } from '../../src/options/validate/validate-options.ts';
 import { configWith, differences, optionsOf, places } from './sample-configs.ts';
 
 /** Errors, or else warnings. */

@@ -2,11 +2,11 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { firstSeed, times } from '../../src/base/seeds.ts';
+import { firstSeed, times } from '../../src/base/test-support/seeds.ts';
 import { consumerConfigOf } from '../../src/jetstream/config/decode-config.ts';
 import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
 import { isReplicated, labelOf } from '../../src/jetstream/meta/group/assignment.ts';
-import { namesIn } from '../../src/platform/read-if-there.ts';
+import { namesIn } from '../../src/platform/files/read-if-there.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
 import type { SimJsNode } from './harness/sim-js-node.ts';
 

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
 import { decodeMetaOp, encodeMetaOp } from '../../src/jetstream/meta/group/meta-codec.ts';
-import { namesIn, removeTree } from '../../src/platform/read-if-there.ts';
+import { namesIn, removeTree } from '../../src/platform/files/read-if-there.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
 import type { SimJsNode } from './harness/sim-js-node.ts';
 import { addConsumer, addStream, backUp, codeOf, restore } from './meta-steps.ts';

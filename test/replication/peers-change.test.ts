@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { firstSeed as seed, times } from '../../src/base/seeds.ts';
+import { firstSeed as seed, times } from '../../src/base/test-support/seeds.ts';
 import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
 import {

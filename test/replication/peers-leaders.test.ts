@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { nameHash } from '../../src/base/name-hash.ts';
-import { firstSeed as seed } from '../../src/base/seeds.ts';
+import { firstSeed as seed } from '../../src/base/test-support/seeds.ts';
 import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
 import { peersMax } from '../../src/jetstream/meta/place/peer-table.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { firstSeed, times } from '../../src/base/seeds.ts';
+import { firstSeed, times } from '../../src/base/test-support/seeds.ts';
 import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
 import { addConsumer, assertWhole, filled, settled, underLoad } from './peers-world.ts';

@@ -2,8 +2,8 @@
 
 import { StoreFolder } from '../../src/cli/store-folder.ts';
 import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
+import { namesIn, removeTree } from '../../src/platform/files/read-if-there.ts';
 import type { Platform } from '../../src/platform/platform.ts';
-import { namesIn, removeTree } from '../../src/platform/read-if-there.ts';
 import type { JsClient } from './harness/js-client.ts';
 import { SimJsCluster, type SimJsClusterOptions } from './harness/sim-js-cluster.ts';
 import type { SimJsNode } from './harness/sim-js-node.ts';

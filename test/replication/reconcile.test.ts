@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encodeOwner, ownerFileName } from '../../src/jetstream/context/owner-file.ts';
-import { replaceFile } from '../../src/platform/replace-file.ts';
+import { replaceFile } from '../../src/platform/files/replace-file.ts';
 import type { SimJsCluster } from './harness/sim-js-cluster.ts';
 import type { SimJsNode } from './harness/sim-js-node.ts';
 import { addConsumer, addStream, backUp, codeOf, restore } from './meta-steps.ts';

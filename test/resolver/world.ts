@@ -22,8 +22,8 @@ import { defaultOptions } from '../../src/options/default-options.ts';
 import type { Options } from '../../src/options/types.ts';
 import type { HttpClient } from '../../src/platform/http-client.ts';
 import type { Logger } from '../../src/platform/logger.ts';
-import { type SimPlatform, simPlatform } from '../../src/platform/sim.ts';
-import { Resolvers } from '../../src/server/resolvers.ts';
+import { type SimPlatform, simPlatform } from '../../src/platform/sim/sim.ts';
+import { Resolvers } from '../../src/server/logins/resolvers.ts';
 
 export type Keys = ReturnType<typeof createOperator>;
 

@@ -185,7 +185,7 @@ const rows: Readonly<Record<string, Row>> = {
   'CVE-2026-33248': {
     what: 'names in certificates are compared wrongly',
     tests: {
-      'src/transport/certificate-identities.test.ts': [
+      'src/transport/tls/certificate-identities.test.ts': [
         'CVE-2026-33248: a certificate is mapped to the user that nats-server maps it to',
         'a name is equal to itself written in any way, and to no other order',
       ],

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { StreamHandler } from '../../src/platform/network.ts';
-import type { SimStream } from '../../src/platform/sim-stream.ts';
+import type { SimStream } from '../../src/platform/sim/sim-stream.ts';
 import { type SimServer, serverAddress, startSimServer } from './sim-server.ts';
 
 /*

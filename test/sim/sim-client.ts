@@ -3,8 +3,8 @@
  * did and got, and can be a bad reader. Its own parser is as plain as can be.
  */
 import type { StreamHandler } from '../../src/platform/network.ts';
-import type { SimPlatform } from '../../src/platform/sim.ts';
-import type { SimStream } from '../../src/platform/sim-stream.ts';
+import type { SimPlatform } from '../../src/platform/sim/sim.ts';
+import type { SimStream } from '../../src/platform/sim/sim-stream.ts';
 import { type History, type MessageRecord, never, type SubscriptionRecord } from './history.ts';
 import { serverAddress } from './sim-server.ts';
 

@@ -11,7 +11,7 @@ import type { Options } from '../../src/options/types.ts';
 import type { Disk } from '../../src/platform/disk.ts';
 import type { Logger } from '../../src/platform/logger.ts';
 import type { Stream } from '../../src/platform/network.ts';
-import { type SimPlatform, simPlatform } from '../../src/platform/sim.ts';
+import { type SimPlatform, simPlatform } from '../../src/platform/sim/sim.ts';
 import { ProgramServer } from '../../src/server/program-server.ts';
 
 export const serverAddress = { address: '10.0.0.1', port: 4222 };

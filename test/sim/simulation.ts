@@ -3,7 +3,7 @@
  * chosen by the seed, judged by the rules of history.ts. Afterwards everybody leaves, and the server
  * must have forgotten all of it.
  */
-import { SimRandom } from '../../src/platform/sim-random.ts';
+import { SimRandom } from '../../src/platform/sim/sim-random.ts';
 import { History } from './history.ts';
 import { SimClient } from './sim-client.ts';
 import { type SimServer, startSimServer } from './sim-server.ts';

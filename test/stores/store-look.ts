@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { nodePlatform } from '../../src/platform/node.ts';
+import { nodePlatform } from '../../src/platform/node/node.ts';
 import { keyContexts } from '../../src/store/format/cipher.ts';
 import { decodeConsumerState } from '../../src/store/format/consumer-state.ts';
 import { openDefinitionKey } from '../../src/store/keys/definition-key.ts';

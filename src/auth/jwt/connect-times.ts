@@ -3,7 +3,7 @@
  * lies before its start goes past midnight, its ends do not belong to it, of several open windows
  * the one that ends last counts, and a local time that a clock change skips is taken as Go takes it.
  */
-import { findTimeZone, type TimeZone } from '../../platform/time-zones.ts';
+import { findTimeZone, type TimeZone } from '../../platform/zones/time-zones.ts';
 import type { UserLimits } from './user-claims.ts';
 
 const dayMs = 86_400_000;

@@ -4,7 +4,7 @@
  */
 import { goQuote } from '../../base/go-quote.ts';
 import type { Dialled } from '../../connection/server-network.ts';
-import { joinHostPort } from '../../options/go-url.ts';
+import { joinHostPort } from '../../options/read/go-url.ts';
 import type { OptionUrl } from '../../options/types.ts';
 import type { ClusterHost } from '../cluster-host.ts';
 import { type Attempt, Retries } from '../retries.ts';

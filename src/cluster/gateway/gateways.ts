@@ -10,7 +10,7 @@ import { peerProtocol } from '../../base/version.ts';
 import { closeReasons } from '../../connection/close-reason.ts';
 import { Connection, connectionKinds } from '../../connection/connection.ts';
 import type { Accepted, Dialled, ServerListener } from '../../connection/server-network.ts';
-import { joinHostPort, splitHostPort } from '../../options/go-url.ts';
+import { joinHostPort, splitHostPort } from '../../options/read/go-url.ts';
 import type { OptionUrl } from '../../options/types.ts';
 import { encodePeerInfo, type PeerInfo } from '../../wire/peer-info.ts';
 import type { ClusterHost } from '../cluster-host.ts';

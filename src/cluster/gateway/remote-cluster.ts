@@ -1,10 +1,10 @@
 /** Another cluster: its name, and where its servers are, as configured and as they tell. */
 import { nameHash } from '../../base/name-hash.ts';
 import { wayHashLength } from '../../deliver/reply-way.ts';
-import { parseGoUrl, UrlError } from '../../options/go-url.ts';
+import { parseGoUrl, UrlError } from '../../options/read/go-url.ts';
 import type { OptionUrl, TlsOptions } from '../../options/types.ts';
 import type { Random } from '../../platform/clock.ts';
-import { isAddress } from '../../transport/is-address.ts';
+import { isAddress } from '../../transport/addresses/is-address.ts';
 
 /** Servers of one cluster that are remembered. */
 const urlsMax = 1024;

@@ -8,7 +8,7 @@ import { peerProtocol } from '../../base/version.ts';
 import { closeReasons } from '../../connection/close-reason.ts';
 import { Connection, connectionKinds } from '../../connection/connection.ts';
 import type { Accepted, ServerListener } from '../../connection/server-network.ts';
-import { joinHostPort, splitHostPort } from '../../options/go-url.ts';
+import { joinHostPort, splitHostPort } from '../../options/read/go-url.ts';
 import type { LeafNodeOptions, OptionUrl, RemoteLeafOptions } from '../../options/types.ts';
 import type { Subscription } from '../../subject/subscription.ts';
 import { encodePeerInfo, type PeerInfo } from '../../wire/peer-info.ts';

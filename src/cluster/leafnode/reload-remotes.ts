@@ -1,10 +1,10 @@
 /**
  * What a reload does to remotes: those that are gone are closed, new ones connected to, others enabled, disabled or
- * given another compression. Whatever else may not change was refused before (options/reload-rules.ts).
+ * given another compression. Whatever else may not change was refused before (options/reload/reload-rules.ts).
  */
 import { isDeepStrictEqual } from 'node:util';
 import { closeReasons } from '../../connection/close-reason.ts';
-import { remoteName } from '../../options/leaf-remote-name.ts';
+import { remoteName } from '../../options/rows/leaf-remote-name.ts';
 import type {
   CompressionOptions,
   LeafNodeOptions,

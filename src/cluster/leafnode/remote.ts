@@ -8,11 +8,11 @@
 import { goQuote } from '../../base/go-quote.ts';
 import { textFileBytes } from '../../base/text-file.ts';
 import { emptyTls } from '../../options/default-options.ts';
-import { joinHostPort, parseGoUrl, UrlError } from '../../options/go-url.ts';
+import { joinHostPort, parseGoUrl, UrlError } from '../../options/read/go-url.ts';
 import type { OptionUrl, RemoteLeafOptions } from '../../options/types.ts';
 import type { Timer } from '../../platform/clock.ts';
-import type { ProxyTarget } from '../../transport/http-tunnel.ts';
-import { isAddress } from '../../transport/is-address.ts';
+import { isAddress } from '../../transport/addresses/is-address.ts';
+import type { ProxyTarget } from '../../transport/proxy/http-tunnel.ts';
 import type { PeerInfo } from '../../wire/peer-info.ts';
 import type { ClusterHost } from '../cluster-host.ts';
 import { type Credentials, credentialsOfFile, credentialsOfSeed } from './leaf-credentials.ts';

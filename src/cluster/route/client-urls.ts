@@ -3,7 +3,7 @@
  * every change, so that they know where to go when their server stops.
  */
 import { goQuote } from '../../base/go-quote.ts';
-import { joinHostPort, splitHostPort } from '../../options/go-url.ts';
+import { joinHostPort, splitHostPort } from '../../options/read/go-url.ts';
 import type { PeerInfo } from '../../wire/peer-info.ts';
 import type { ClientAddresses, ClusterHost } from '../cluster-host.ts';
 

@@ -1,6 +1,6 @@
 /** Servers that others tell of (see gossip.ts): those that are not known yet are dialled. */
 import { goQuote } from '../../base/go-quote.ts';
-import { joinHostPort } from '../../options/go-url.ts';
+import { joinHostPort } from '../../options/read/go-url.ts';
 import type { PeerInfo } from '../../wire/peer-info.ts';
 import type { ClusterHost } from '../cluster-host.ts';
 import type { Route } from './route.ts';

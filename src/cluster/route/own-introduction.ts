@@ -1,7 +1,7 @@
 /** How this server introduces itself to others of its cluster: INFO and CONNECT. */
 import { goJson } from '../../base/go-json.ts';
 import { peerProtocol } from '../../base/version.ts';
-import { joinHostPort, splitHostPort } from '../../options/go-url.ts';
+import { joinHostPort, splitHostPort } from '../../options/read/go-url.ts';
 import type { PeerInfo } from '../../wire/peer-info.ts';
 import type { ClusterHost } from '../cluster-host.ts';
 import type { ClientUrls } from './client-urls.ts';

@@ -5,9 +5,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import { goQuote } from '../../base/go-quote.ts';
 import type { Dialled } from '../../connection/server-network.ts';
-import { joinHostPort, redactUrl } from '../../options/go-url.ts';
+import { joinHostPort, redactUrl } from '../../options/read/go-url.ts';
 import type { OptionUrl } from '../../options/types.ts';
-import { isAddress } from '../../transport/is-address.ts';
+import { isAddress } from '../../transport/addresses/is-address.ts';
 import type { ClusterHost } from '../cluster-host.ts';
 import { type Attempt, Retries } from '../retries.ts';
 

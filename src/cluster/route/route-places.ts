@@ -7,8 +7,8 @@
  */
 import { goQuote } from '../../base/go-quote.ts';
 import { closeReasons } from '../../connection/close-reason.ts';
-import { joinHostPort, redactUrl } from '../../options/go-url.ts';
-import { isAddress } from '../../transport/is-address.ts';
+import { joinHostPort, redactUrl } from '../../options/read/go-url.ts';
+import { isAddress } from '../../transport/addresses/is-address.ts';
 import type { PeerInfo } from '../../wire/peer-info.ts';
 import type { ClusterHost } from '../cluster-host.ts';
 import type { ClientUrls } from './client-urls.ts';

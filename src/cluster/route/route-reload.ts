@@ -1,7 +1,7 @@
 /** Applies changed options to routes that run, as nats-server's reload.go does and in its order. */
 import { isDeepStrictEqual } from 'node:util';
 import { closeReasons } from '../../connection/close-reason.ts';
-import { redactUrl } from '../../options/go-url.ts';
+import { redactUrl } from '../../options/read/go-url.ts';
 import type { ClusterOptions, OptionUrl } from '../../options/types.ts';
 import { encodePeerInfo } from '../../wire/peer-info.ts';
 import type { ClusterHost } from '../cluster-host.ts';

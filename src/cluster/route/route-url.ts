@@ -1,4 +1,4 @@
-import { parseGoUrl, UrlError } from '../../options/go-url.ts';
+import { parseGoUrl, UrlError } from '../../options/read/go-url.ts';
 import type { OptionUrl } from '../../options/types.ts';
 
 /** Undefined for what leads nowhere. */

@@ -3,7 +3,7 @@
  * accounts. Directives for the leader of a cluster stay unanswered on a single server, as in nats-server.
  */
 import { utf8FromLatin1 } from '../../base/go-json.ts';
-import { removeTree } from '../../platform/read-if-there.ts';
+import { removeTree } from '../../platform/files/read-if-there.ts';
 import { apiError } from '../errors/error-table.ts';
 import { type ApiRequest, apiPrefix } from '../local/api-listener.ts';
 import { deleteStream } from '../local/delete-stream.ts';

@@ -5,8 +5,8 @@
 import type { Buffer } from 'node:buffer';
 import { dirname } from 'node:path';
 import type { Disk } from '../../platform/disk.ts';
-import { readIfThere, removeTree } from '../../platform/read-if-there.ts';
-import { makeDirectory, replaceFile } from '../../platform/replace-file.ts';
+import { readIfThere, removeTree } from '../../platform/files/read-if-there.ts';
+import { makeDirectory, replaceFile } from '../../platform/files/replace-file.ts';
 import { directoryPermissions, filePermissions } from '../../store/file/store-parts.ts';
 import { storeNames } from '../../store/format/meta-files.ts';
 import { type ArchiveFile, RestoreError } from './restore-target.ts';

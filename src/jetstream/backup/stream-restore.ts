@@ -13,7 +13,7 @@
 import { Buffer } from 'node:buffer';
 import { decodeLeniently, type GoShape, goTime } from '../../base/go-struct-decode.ts';
 import { parseRfc3339 } from '../../base/rfc3339.ts';
-import { makeDirectory, replaceFile } from '../../platform/replace-file.ts';
+import { makeDirectory, replaceFile } from '../../platform/files/replace-file.ts';
 import { writeStreamMeta } from '../../store/file/file-store.ts';
 import { directoryPermissions, filePermissions } from '../../store/file/store-parts.ts';
 import { storeNames } from '../../store/format/meta-files.ts';

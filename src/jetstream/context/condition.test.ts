@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { SimRandom } from '../../platform/sim-random.ts';
-import { SimTime } from '../../platform/sim-time.ts';
-import { SimTrace } from '../../platform/sim-trace.ts';
+import { SimRandom } from '../../platform/sim/sim-random.ts';
+import { SimTime } from '../../platform/sim/sim-time.ts';
+import { SimTrace } from '../../platform/sim/sim-trace.ts';
 import { Condition } from './condition.ts';
 
 function setUp() {

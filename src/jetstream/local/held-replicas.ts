@@ -3,7 +3,7 @@
  * let expire in them would be missing from their Raft logs, and so from all other replicas. nats-server refuses too.
  * Streams with one replica are served: their server is the only one that knows them.
  */
-import { namesIn } from '../../platform/read-if-there.ts';
+import { namesIn } from '../../platform/files/read-if-there.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
 import { commitFile } from '../context/commit-file.ts';
 import { decodeOwner, encodeOwner, ownerFileName } from '../context/owner-file.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { unlimitedAccountJetStream } from '../../options/account-jetstream-block.ts';
+import { unlimitedAccountJetStream } from '../../options/rows/account-jetstream-block.ts';
 import type { AccountJetStreamOptions } from '../../options/types.ts';
 import { streamConfigOf } from '../config/decode-config.ts';
 import type { StreamConfig } from '../config/stream-config.ts';

@@ -1,8 +1,8 @@
 /** Folders that go into quarantine or come out of it, which may be on another file system. */
 import { basename, dirname } from 'node:path';
 import type { Disk } from '../../platform/disk.ts';
-import { removeTree } from '../../platform/read-if-there.ts';
-import { makeDirectory, replaceFile } from '../../platform/replace-file.ts';
+import { removeTree } from '../../platform/files/read-if-there.ts';
+import { makeDirectory, replaceFile } from '../../platform/files/replace-file.ts';
 import { directoryPermissions, filePermissions } from '../../store/file/store-parts.ts';
 import { storeNames } from '../../store/format/meta-files.ts';
 

@@ -1,6 +1,6 @@
 /** All of the dashboard that runs while nobody looks: the history. The rest is loaded by the first request. */
 import type { Timer } from '../../platform/clock.ts';
-import type { HttpAnswer, HttpRequest } from '../../transport/http-listener.ts';
+import type { HttpAnswer, HttpRequest } from '../../transport/http/http-listener.ts';
 import type { MonitorContext } from '../context.ts';
 import { joinPath } from '../paths.ts';
 import { decodePath, notFound, splitTarget } from '../router.ts';

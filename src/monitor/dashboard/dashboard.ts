@@ -3,7 +3,7 @@
  * Unlike those they are not for pages of other origins.
  */
 import { JsonLater, jsonBody } from '../../base/json-pieces.ts';
-import type { HttpAnswer, HttpRequest } from '../../transport/http-listener.ts';
+import type { HttpAnswer, HttpRequest } from '../../transport/http/http-listener.ts';
 import type { MonitorContext } from '../context.ts';
 import { textAnswer } from '../endpoints.ts';
 import { BadArgumentError, Query } from '../query.ts';

@@ -2,7 +2,7 @@
 import { gunzipSync } from 'node:zlib';
 import page from 'page:dashboard';
 import type { WebsocketOptions } from '../../options/types.ts';
-import type { HttpAnswer, HttpRequest } from '../../transport/http-listener.ts';
+import type { HttpAnswer, HttpRequest } from '../../transport/http/http-listener.ts';
 
 export const privateHeaders = [
   ['Cache-Control', 'no-store'],

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { firstSeed, times } from '../../base/seeds.ts';
+import { firstSeed, times } from '../../base/test-support/seeds.ts';
 import { matchesSubject } from '../../subject/match.ts';
 import { SubjectTree } from './subject-tree.ts';
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { generate } from 'mqtt-packet';
-import { firstSeed, times } from '../../base/seeds.ts';
+import { firstSeed, times } from '../../base/test-support/seeds.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import { isInsertableSubject } from '../../subject/validate.ts';
 import { linesOfProperties, propertiesOfLines } from '../message/property-lines.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { CommitWorld, type TestWriter } from './commit-world.ts';
+import { CommitWorld, type TestWriter } from '../test-support/commit-world.ts';
 import { journalDirectoryName } from './open-committer.ts';
 
 test('what was committed is readable at once, and in the files later', async () => {

@@ -5,9 +5,9 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { eachSeed } from '../../base/seeds.ts';
+import { eachSeed } from '../../base/test-support/seeds.ts';
 import type { Disk, FileHandle } from '../../platform/disk.ts';
-import type { SimRandom } from '../../platform/sim-random.ts';
+import type { SimRandom } from '../../platform/sim/sim-random.ts';
 import type { Committer } from '../committer.ts';
 import {
   Appender,
@@ -18,8 +18,8 @@ import {
   Overwriter,
   Replacer,
   Tree,
-} from './commit-models.ts';
-import { CommitWorld, type OpenWith } from './commit-world.ts';
+} from '../test-support/commit-models.ts';
+import { CommitWorld, type OpenWith } from '../test-support/commit-world.ts';
 
 const allRules = {
   segmentBytes: 16_384,

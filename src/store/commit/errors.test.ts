@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { CommitWorld, storeDirectory } from './commit-world.ts';
+import { CommitWorld, storeDirectory } from '../test-support/commit-world.ts';
 import {
   batchAlignment,
   batchHeadBytes,

@@ -1,6 +1,6 @@
 import { dirname } from 'node:path';
 import type { Disk } from '../../platform/disk.ts';
-import { unfinishedSuffix } from '../../platform/replace-file.ts';
+import { unfinishedSuffix } from '../../platform/files/replace-file.ts';
 import type { JournalEntry } from './journal-format.ts';
 import type { JournaledFile } from './journaled-file.ts';
 import {

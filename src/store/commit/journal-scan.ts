@@ -9,7 +9,7 @@
  * A journal that cannot be understood is an error, or is kept and reported. It is never treated as empty.
  */
 import type { Disk } from '../../platform/disk.ts';
-import { readIfThere } from '../../platform/read-if-there.ts';
+import { readIfThere } from '../../platform/files/read-if-there.ts';
 import {
   alignBatch,
   batchAlignment,

@@ -1,7 +1,7 @@
 /** What crash.test.ts shows by lot, once by hand: where large appends go, and what becomes of those that failed. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { CommitWorld, storeDirectory } from './commit-world.ts';
+import { CommitWorld, storeDirectory } from '../test-support/commit-world.ts';
 import { journalDirectoryName } from './open-committer.ts';
 
 const rules = { largeAppendBytes: 1000 };

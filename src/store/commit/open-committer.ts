@@ -11,9 +11,9 @@
  */
 import type { Clock, Random, Scheduler, Timers } from '../../platform/clock.ts';
 import type { Disk } from '../../platform/disk.ts';
+import { removeIfThere } from '../../platform/files/read-if-there.ts';
+import { makeDirectory } from '../../platform/files/replace-file.ts';
 import { type Logger, silentLogger } from '../../platform/logger.ts';
-import { removeIfThere } from '../../platform/read-if-there.ts';
-import { makeDirectory } from '../../platform/replace-file.ts';
 import type { Committer } from '../committer.ts';
 import { BatchCommitter } from './batch-committer.ts';
 import type { CheckpointRules } from './checkpoint.ts';

@@ -7,7 +7,7 @@
  * says so. The same holds for a file whose directory is missing.
  */
 import { dirname } from 'node:path';
-import { removeIfThere } from '../../platform/read-if-there.ts';
+import { removeIfThere } from '../../platform/files/read-if-there.ts';
 import type { FileAccess } from './file-access.ts';
 import { entryKinds, type JournalBatch, type JournalEntry } from './journal-format.ts';
 import { isOutOfSpace, writeAll } from './write-all.ts';

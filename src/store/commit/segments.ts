@@ -8,7 +8,7 @@
  */
 import type { Timer, Timers } from '../../platform/clock.ts';
 import type { FileHandle } from '../../platform/disk.ts';
-import { removeIfThere } from '../../platform/read-if-there.ts';
+import { removeIfThere } from '../../platform/files/read-if-there.ts';
 import type { FileAccess } from './file-access.ts';
 import { type FoundSegment, segmentFileName } from './journal-scan.ts';
 import { openDurableWithCapacity, openWithCapacity } from './open-files.ts';

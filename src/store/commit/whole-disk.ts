@@ -4,7 +4,7 @@
  */
 import { basename } from 'node:path';
 import type { Disk } from '../../platform/disk.ts';
-import { unfinishedSuffix } from '../../platform/replace-file.ts';
+import { unfinishedSuffix } from '../../platform/files/replace-file.ts';
 import type { FileTable } from './file-table.ts';
 import type { JournaledFile } from './journaled-file.ts';
 

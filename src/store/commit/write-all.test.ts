@@ -1,7 +1,7 @@
 /** Buffers that go out together, on a disk that takes only a part of most writes. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { simPlatform } from '../../platform/sim.ts';
+import { simPlatform } from '../../platform/sim/sim.ts';
 import { writeParts } from './write-all.ts';
 
 const target = { buffer: Buffer.alloc(128), headroom: 0, capacity: 64 };

@@ -10,7 +10,7 @@ import {
 } from '../format/consumer-state.ts';
 import { convertFolder } from '../keys/folder-conversion.ts';
 import { streamFolder } from '../keys/keyed-folder.ts';
-import { ConsumerFilesWorld, streamDirectory } from './consumer-world.ts';
+import { ConsumerFilesWorld, streamDirectory } from '../test-support/consumer-world.ts';
 import type { FileConsumerStore } from './file-consumer-store.ts';
 import { findConsumers } from './find-stores.ts';
 

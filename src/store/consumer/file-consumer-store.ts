@@ -17,8 +17,8 @@
 import { dirname } from 'node:path';
 import type { Clock, Random, Timer, Timers } from '../../platform/clock.ts';
 import type { Disk } from '../../platform/disk.ts';
-import { namesIn, removeIfThere, removeTree } from '../../platform/read-if-there.ts';
-import { makeDirectory, moveFile, unfinishedSuffix } from '../../platform/replace-file.ts';
+import { namesIn, removeIfThere, removeTree } from '../../platform/files/read-if-there.ts';
+import { makeDirectory, moveFile, unfinishedSuffix } from '../../platform/files/replace-file.ts';
 import type { CommitBatch, CommitParticipant, Committer } from '../committer.ts';
 import { type ConsumerDelta, type ConsumerStore, consumerFlushMs } from '../consumer-store.ts';
 import {

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import type { Disk } from '../../platform/disk.ts';
 import type { StoreEncryption } from '../file/store-parts.ts';
-import { ConsumerFilesWorld, streamDirectory } from './consumer-world.ts';
+import { ConsumerFilesWorld, streamDirectory } from '../test-support/consumer-world.ts';
 import { openConsumerStore } from './file-consumer-store.ts';
 import { findAccounts, findConsumers, findStreams } from './find-stores.ts';
 

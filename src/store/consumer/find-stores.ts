@@ -9,7 +9,7 @@
 import { mapConcurrently } from '../../base/concurrently.ts';
 import type { Random } from '../../platform/clock.ts';
 import type { Disk } from '../../platform/disk.ts';
-import { namesIn, readIfThere, removeTree } from '../../platform/read-if-there.ts';
+import { namesIn, readIfThere, removeTree } from '../../platform/files/read-if-there.ts';
 import type { StoreEncryption } from '../file/store-parts.ts';
 import { keyContexts } from '../format/cipher.ts';
 import { decodeMeta, metaHashNames, storeNames, temporarySuffix } from '../format/meta-files.ts';

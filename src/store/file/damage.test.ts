@@ -2,12 +2,20 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { HighwayKey } from '../../codec/highway-hash.ts';
-import { SimRandom } from '../../platform/sim-random.ts';
+import { SimRandom } from '../../platform/sim/sim-random.ts';
 import { closeIndexDb, IndexDbEncoder } from '../format/index-db.ts';
 import type { StoreConfig } from '../stream-store.ts';
+import {
+  type Bench,
+  bench,
+  benchOn,
+  into,
+  msg,
+  openBench,
+  runUntil,
+} from '../test-support/store-testing.ts';
 import type { FileStoreParts } from './file-store.ts';
 import { encodeMark, recordKinds } from './record.ts';
-import { type Bench, bench, benchOn, into, msg, openBench, runUntil } from './store-testing.ts';
 
 const directory = '/js/$G/streams/S/msgs';
 const count = 60;

@@ -1,10 +1,10 @@
-import { simPlatform } from '../../platform/sim.ts';
+import { simPlatform } from '../../platform/sim/sim.ts';
 import { workTurns } from '../../platform/work-turns.ts';
 import type { StoreConfig } from '../stream-store.ts';
-import { type StoreRig, testStreamStore } from '../stream-store-contract.ts';
+import { benchOn } from '../test-support/store-testing.ts';
+import { type StoreRig, testStreamStore } from '../test-support/stream-store-contract.ts';
 import { type FileStreamStore, openFileStore } from './file-store.ts';
 import { recordSize } from './record.ts';
-import { benchOn } from './store-testing.ts';
 
 /** Background work is done when the test says so: what it writes anew has to be loaded again. */
 const noTimers = { after: () => ({ clear: () => {} }), every: () => ({ clear: () => {} }) };

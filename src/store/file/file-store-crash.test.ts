@@ -4,16 +4,16 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { eachSeed } from '../../base/seeds.ts';
-import { simPlatform } from '../../platform/sim.ts';
-import { diskOfProcess, type ProcessDisk } from '../../platform/sim-disk-of-process.ts';
-import { SimRandom } from '../../platform/sim-random.ts';
+import { eachSeed } from '../../base/test-support/seeds.ts';
+import { simPlatform } from '../../platform/sim/sim.ts';
+import { diskOfProcess, type ProcessDisk } from '../../platform/sim/sim-disk-of-process.ts';
+import { SimRandom } from '../../platform/sim/sim-random.ts';
 import { openCommitter } from '../commit/open-committer.ts';
 import type { Committer } from '../committer.ts';
-import { plainConfig } from '../plain-config.ts';
 import type { StoreConfig } from '../stream-store.ts';
+import { plainConfig } from '../test-support/plain-config.ts';
+import { into, msg, RecordingListener } from '../test-support/store-testing.ts';
 import { BlockCache, type FileStreamStore, openFileStore } from './file-store.ts';
-import { into, msg, RecordingListener } from './store-testing.ts';
 
 const directory = '/js';
 

@@ -1,9 +1,17 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { plainConfig } from '../plain-config.ts';
 import type { StoreConfig } from '../stream-store.ts';
+import { plainConfig } from '../test-support/plain-config.ts';
+import {
+  type Bench,
+  bench,
+  benchOn,
+  into,
+  msg,
+  openBench,
+  runUntil,
+} from '../test-support/store-testing.ts';
 import type { FileStoreParts, FileStreamStore } from './file-store.ts';
-import { type Bench, bench, benchOn, into, msg, openBench, runUntil } from './store-testing.ts';
 
 /** Runs `body` with an open store on a simulated disk. */
 async function withStore(

@@ -8,7 +8,7 @@
  * - Files of blocks without live messages are removed in the background (remover.ts).
  */
 import { runAll } from '../../base/run-all.ts';
-import { removeTree } from '../../platform/read-if-there.ts';
+import { removeTree } from '../../platform/files/read-if-there.ts';
 import type { CommitBatch, CommitParticipant } from '../committer.ts';
 import { storeNames } from '../format/meta-files.ts';
 import type { StoredMsg } from '../stored-msg.ts';

@@ -3,7 +3,7 @@
  * and our companion. Always optional: what does not agree with the blocks is passed over and the state rebuilt.
  */
 import { HighwayKey } from '../../codec/highway-hash.ts';
-import { replaceFile } from '../../platform/replace-file.ts';
+import { replaceFile } from '../../platform/files/replace-file.ts';
 import type { CommitFile } from '../committer.ts';
 import { StoreFormatError } from '../format/format-error.ts';
 import { decodeHashWheel, encodeHashWheel } from '../format/hash-wheel.ts';

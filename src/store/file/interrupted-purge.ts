@@ -1,5 +1,5 @@
 import type { Disk } from '../../platform/disk.ts';
-import { removeTree } from '../../platform/read-if-there.ts';
+import { removeTree } from '../../platform/files/read-if-there.ts';
 import { storeNames } from '../format/meta-files.ts';
 
 /** A full purge of nats-server that was interrupted. `directory`: of the stream. */

@@ -1,5 +1,5 @@
 /** Where damaged parts of stores go: copies, or whole files, below one directory. Nothing in it is ever read again. */
-import { makeDirectory, replaceFile } from '../../platform/replace-file.ts';
+import { makeDirectory, replaceFile } from '../../platform/files/replace-file.ts';
 import { directoryPermissions, type FileStoreParts, filePermissions } from './store-parts.ts';
 
 /** Keeps a copy of bytes; resolves with where it is, undefined when the disk refuses. */

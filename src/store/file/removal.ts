@@ -1,7 +1,7 @@
 /** How the directory of a stream goes: at once for everybody who looks, and its files a moment later. */
 import { basename, dirname } from 'node:path';
 import type { Disk } from '../../platform/disk.ts';
-import { removeTree } from '../../platform/read-if-there.ts';
+import { removeTree } from '../../platform/files/read-if-there.ts';
 import { storeNames } from '../format/meta-files.ts';
 import { type FileStoreParts, filePermissions } from './store-parts.ts';
 

@@ -2,7 +2,7 @@
  * Deletes the files of blocks that left the stream, in the background and several at a time. After an error it tries
  * again with the next deletion.
  */
-import { removeIfThere } from '../../platform/read-if-there.ts';
+import { removeIfThere } from '../../platform/files/read-if-there.ts';
 import type { Block } from './block.ts';
 import type { StoreCore } from './store-core.ts';
 

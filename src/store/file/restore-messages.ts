@@ -3,8 +3,8 @@
  * written, each all or nothing. The index goes first, so that the store is found anew from its blocks.
  */
 import { checkRecord, HighwayKey } from '../../codec/highway-hash.ts';
-import { readIfThere, removeIfThere } from '../../platform/read-if-there.ts';
-import { replaceFile } from '../../platform/replace-file.ts';
+import { readIfThere, removeIfThere } from '../../platform/files/read-if-there.ts';
+import { replaceFile } from '../../platform/files/replace-file.ts';
 import { isCompressedBlock } from '../format/block-compression.ts';
 import { blockFileName, blockKeyFileName, storeNames } from '../format/meta-files.ts';
 import { decodeBlockFile } from './block-file.ts';

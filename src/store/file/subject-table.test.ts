@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import fc from 'fast-check';
-import { plainConfig } from '../plain-config.ts';
+import { plainConfig } from '../test-support/plain-config.ts';
 import { SubjectTable } from './subject-table.ts';
 
 interface Message {

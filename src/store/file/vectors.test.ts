@@ -3,11 +3,11 @@ import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { test } from 'node:test';
 import { nanosToBigInt } from '../../base/nanos.ts';
 import { parseRfc3339 } from '../../base/rfc3339.ts';
-import { simPlatform } from '../../platform/sim.ts';
-import { plainConfig } from '../plain-config.ts';
+import { simPlatform } from '../../platform/sim/sim.ts';
 import type { StoreConfig } from '../stream-store.ts';
+import { plainConfig } from '../test-support/plain-config.ts';
+import { type Bench, benchOn, into, msg } from '../test-support/store-testing.ts';
 import { type FileStreamStore, openFileStore, readStreamMeta } from './file-store.ts';
-import { type Bench, benchOn, into, msg } from './store-testing.ts';
 
 /** Stream directories that nats-server wrote, with what it says of them. */
 const root = 'test/fixtures/store';

@@ -5,7 +5,7 @@ import test from 'node:test';
 import { xchacha20, xchacha20poly1305 } from '@noble/ciphers/chacha.js';
 import fc from 'fast-check';
 import { checkRecord, HighwayKey, hash64 } from '../../codec/highway-hash.ts';
-import { SimRandom } from '../../platform/sim-random.ts';
+import { SimRandom } from '../../platform/sim/sim-random.ts';
 import { BlockStream } from './block-stream.ts';
 import {
   cipherOfKeyFile,

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
-import { SimRandom } from '../../platform/sim-random.ts';
+import { SimRandom } from '../../platform/sim/sim-random.ts';
 import { createKeyFile, keyEncryptingKey } from './cipher.ts';
 import { StoreFormatError } from './format-error.ts';
 import {

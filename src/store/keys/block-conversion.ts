@@ -10,8 +10,8 @@
  * 3. The block takes its name, and after that the key.
  */
 import type { Disk, FileHandle } from '../../platform/disk.ts';
-import { readIfThere, removeIfThere } from '../../platform/read-if-there.ts';
-import { replaceFile } from '../../platform/replace-file.ts';
+import { readIfThere, removeIfThere } from '../../platform/files/read-if-there.ts';
+import { replaceFile } from '../../platform/files/replace-file.ts';
 import { writeAll } from '../commit/write-all.ts';
 import { filePermissions } from '../file/store-parts.ts';
 import { keyContexts, type StoreKey } from '../format/cipher.ts';

@@ -3,12 +3,7 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { findStreams } from '../consumer/find-stores.ts';
-import { benchOn, msg, openBench } from '../file/store-testing.ts';
 import { encodeMsgIds } from '../format/msg-ids-db.ts';
-import { isStoreLocked } from './check-keys.ts';
-import { convertFolder } from './folder-conversion.ts';
-import { findKeyedFolders, type KeyedFolder } from './keyed-folder.ts';
-import type { ConfiguredKeys } from './keyring.ts';
 import {
   assertSameFiles,
   converted,
@@ -16,7 +11,12 @@ import {
   type Files,
   KeysWorld,
   root,
-} from './keys-world.ts';
+} from '../test-support/keys-world.ts';
+import { benchOn, msg, openBench } from '../test-support/store-testing.ts';
+import { isStoreLocked } from './check-keys.ts';
+import { convertFolder } from './folder-conversion.ts';
+import { findKeyedFolders, type KeyedFolder } from './keyed-folder.ts';
+import type { ConfiguredKeys } from './keyring.ts';
 
 declare const __PROJECT_ROOT__: string;
 

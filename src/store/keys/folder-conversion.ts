@@ -6,8 +6,8 @@
  * - Every file in it is plain, or has the configured key of one of the two key files. So a start that opens both can
  *   finish the work, and one that does not must leave the folder alone.
  */
-import { readIfThere } from '../../platform/read-if-there.ts';
-import { replaceFile } from '../../platform/replace-file.ts';
+import { readIfThere } from '../../platform/files/read-if-there.ts';
+import { replaceFile } from '../../platform/files/replace-file.ts';
 import { finishPurge } from '../file/interrupted-purge.ts';
 import { filePermissions } from '../file/store-parts.ts';
 import { StoreFormatError } from '../format/format-error.ts';

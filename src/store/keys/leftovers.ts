@@ -2,7 +2,7 @@
 
 import { dirname } from 'node:path';
 import type { Disk } from '../../platform/disk.ts';
-import { removeIfThere, removeTree } from '../../platform/read-if-there.ts';
+import { removeIfThere, removeTree } from '../../platform/files/read-if-there.ts';
 import { encodeMsgIds, msgIdsName } from '../format/msg-ids-db.ts';
 
 /** Unfinished replacements and compactions, and the indexes of blocks that nats-server had before 2.10. */

@@ -5,8 +5,8 @@
 import { HighwayKey } from '../../codec/highway-hash.ts';
 import type { Random } from '../../platform/clock.ts';
 import type { Disk } from '../../platform/disk.ts';
-import { readIfThere } from '../../platform/read-if-there.ts';
-import { replaceFile } from '../../platform/replace-file.ts';
+import { readIfThere } from '../../platform/files/read-if-there.ts';
+import { replaceFile } from '../../platform/files/replace-file.ts';
 import { filePermissions } from '../file/store-parts.ts';
 import type { StoreKey } from '../format/cipher.ts';
 import { closeIndexDb, openIndexDb } from '../format/index-db.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { eachSeed } from '../../base/seeds.ts';
-import type { SimDisk } from '../../platform/sim-disk.ts';
-import { LockWorld, type Place, storeDirectory } from './lock-world.ts';
+import { eachSeed } from '../../base/test-support/seeds.ts';
+import type { SimDisk } from '../../platform/sim/sim-disk.ts';
+import { LockWorld, type Place, storeDirectory } from '../test-support/lock-world.ts';
 
 const taken = { code: 'STORE_TAKEN' };
 

@@ -20,7 +20,7 @@
  */
 import type { Timer } from '../../platform/clock.ts';
 import type { Disk, HeldFile } from '../../platform/disk.ts';
-import { removeIfThere } from '../../platform/read-if-there.ts';
+import { removeIfThere } from '../../platform/files/read-if-there.ts';
 import { ownerText, readClaim } from './claim.ts';
 import { type Guard, guardDisk } from './guarded-disk.ts';
 import { claimsIn, type LockParts, lockPath, StoreTakenError, takeStore } from './take-store.ts';

@@ -1,8 +1,13 @@
 /** How a claim gets into its place: see store-lock.ts. */
 import type { Clock, Random, Timers } from '../../platform/clock.ts';
 import type { Disk, HeldFile } from '../../platform/disk.ts';
+import {
+  namesIn,
+  readIfThere,
+  removeIfThere,
+  removeTree,
+} from '../../platform/files/read-if-there.ts';
 import type { Logger } from '../../platform/logger.ts';
-import { namesIn, readIfThere, removeIfThere, removeTree } from '../../platform/read-if-there.ts';
 import { beatingName, type Claim, claimName, ownerText, readClaim } from './claim.ts';
 
 const lockDirectoryName = '.tnatsd.lock';

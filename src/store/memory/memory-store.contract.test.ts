@@ -1,9 +1,9 @@
-import { SimRandom } from '../../platform/sim-random.ts';
-import { SimTime } from '../../platform/sim-time.ts';
-import { SimTrace } from '../../platform/sim-trace.ts';
+import { SimRandom } from '../../platform/sim/sim-random.ts';
+import { SimTime } from '../../platform/sim/sim-time.ts';
+import { SimTrace } from '../../platform/sim/sim-trace.ts';
 import { workTurns } from '../../platform/work-turns.ts';
-import { testStreamStore } from '../stream-store-contract.ts';
-import { MemoryCommitter } from './memory-committer.ts';
+import { MemoryCommitter } from '../test-support/memory-committer.ts';
+import { testStreamStore } from '../test-support/stream-store-contract.ts';
 import { openMemoryStore } from './memory-store.ts';
 
 testStreamStore({

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setNanos } from '../../base/nanos.ts';
-import { SimRandom } from '../../platform/sim-random.ts';
-import { SimTime } from '../../platform/sim-time.ts';
-import { SimTrace } from '../../platform/sim-trace.ts';
-import { plainConfig } from '../plain-config.ts';
+import { SimRandom } from '../../platform/sim/sim-random.ts';
+import { SimTime } from '../../platform/sim/sim-time.ts';
+import { SimTrace } from '../../platform/sim/sim-trace.ts';
 import { StoredMsg } from '../stored-msg.ts';
 import type { NewMsg, StoreConfig, StoreListener } from '../stream-store.ts';
-import { MemoryCommitter } from './memory-committer.ts';
+import { MemoryCommitter } from '../test-support/memory-committer.ts';
+import { plainConfig } from '../test-support/plain-config.ts';
 import { type MemoryStreamStore, openMemoryStore } from './memory-store.ts';
 
 const config: StoreConfig = { ...plainConfig, allowMsgTtl: true, allowMsgSchedules: true };

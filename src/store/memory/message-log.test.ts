@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { SimRandom } from '../../platform/sim-random.ts';
+import { SimRandom } from '../../platform/sim/sim-random.ts';
 import { StoredMsg } from '../stored-msg.ts';
 import { MessageLog } from './message-log.ts';
 

@@ -5,13 +5,13 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { eachSeed } from '../../base/seeds.ts';
-import type { SimRandom } from '../../platform/sim-random.ts';
+import { eachSeed } from '../../base/test-support/seeds.ts';
+import type { SimRandom } from '../../platform/sim/sim-random.ts';
 import { encodeAppendEntry } from '../../raft/append-entry.ts';
 import { EntryList } from '../../raft/entry-list.ts';
 import { encodePeerState } from '../../raft/peer-state.ts';
-import { CommitWorld, storeDirectory } from '../commit/commit-world.ts';
 import type { Committer } from '../committer.ts';
+import { CommitWorld, storeDirectory } from '../test-support/commit-world.ts';
 import { type FoundGroup, GroupFiles } from './group-files.ts';
 import type { RaftGroupParts } from './raft-group-parts.ts';
 import { StagedWrites } from './staged-writes.ts';

@@ -14,7 +14,7 @@
  */
 
 import { HighwayKey, hashedContent, withHash } from '../../codec/highway-hash.ts';
-import { readIfThere, removeIfThere, removeTree } from '../../platform/read-if-there.ts';
+import { readIfThere, removeIfThere, removeTree } from '../../platform/files/read-if-there.ts';
 import { type AppendEntry, decodeAppendEntry } from '../../raft/append-entry.ts';
 import { decodePeerState, encodePeerState, type PeerState } from '../../raft/peer-state.ts';
 import { decodeSnapshot, encodeSnapshot, type Snapshot } from '../../raft/snapshot-file.ts';

@@ -8,7 +8,7 @@
 import { invariant } from '../../base/invariant.ts';
 import { giveBackMemory, type Lease } from '../../base/reused-memory.ts';
 import { checkRecord, HighwayKey } from '../../codec/highway-hash.ts';
-import { removeIfThere } from '../../platform/read-if-there.ts';
+import { removeIfThere } from '../../platform/files/read-if-there.ts';
 import type { CommitFile } from '../committer.ts';
 import { keepDamaged } from '../file/quarantine.ts';
 import {

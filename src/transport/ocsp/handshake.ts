@@ -1,8 +1,8 @@
 /** OCSP's part in the handshakes of one tls block. */
 
 import * as tls from 'node:tls';
-import { nodeTimers } from '../../platform/node-timers.ts';
-import { sentCertificates } from '../peer-chain.ts';
+import { nodeTimers } from '../../platform/node/node-timers.ts';
+import { sentCertificates } from '../tls/peer-chain.ts';
 import type { OcspPeerVerifier } from './peer-verifier.ts';
 import type { OcspStapler } from './stapler.ts';
 

@@ -1,6 +1,6 @@
 /** OCSP for an HTTPS server of Node, which makes its TLS connections itself. */
 import type * as tls from 'node:tls';
-import { peerProblem } from '../tls-context.ts';
+import { peerProblem } from '../tls/tls-context.ts';
 import type { Trust } from '../trust/trust.ts';
 import { peerRejection } from './handshake.ts';
 import type { BlockOcsp } from './ocsp.ts';

@@ -8,7 +8,7 @@
  */
 
 import { readFileSync } from 'node:fs';
-import { localOcspCache } from '../../options/ocsp-rows.ts';
+import { localOcspCache } from '../../options/rows/ocsp-rows.ts';
 import type { Options, TlsOptions } from '../../options/types.ts';
 import type { Clock, Timers } from '../../platform/clock.ts';
 import type { Disk } from '../../platform/disk.ts';

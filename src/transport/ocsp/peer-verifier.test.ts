@@ -15,9 +15,9 @@ import {
   reply,
   TestResponder,
 } from '../../../test/ocsp/responder.ts';
-import { defaultOcspPeer, type OcspPeerOptions } from '../../options/ocsp-peer-block.ts';
-import { localOcspCache } from '../../options/ocsp-rows.ts';
-import { nodeDisk } from '../../platform/node-disk.ts';
+import { defaultOcspPeer, type OcspPeerOptions } from '../../options/rows/ocsp-peer-block.ts';
+import { localOcspCache } from '../../options/rows/ocsp-rows.ts';
+import { nodeDisk } from '../../platform/node/node-disk.ts';
 import { OcspPeerVerifier } from './peer-verifier.ts';
 import { ResponderClient } from './responder-client.ts';
 import { ResponseCache } from './response-cache.ts';

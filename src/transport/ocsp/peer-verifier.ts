@@ -4,7 +4,7 @@
  * responder has a current good answer, from the cache or from that responder. Chains without such
  * links are good. The log lines and reasons are nats-server's.
  */
-import type { OcspPeerOptions } from '../../options/ocsp-peer-block.ts';
+import type { OcspPeerOptions } from '../../options/rows/ocsp-peer-block.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Logger } from '../../platform/logger.ts';
 import type { Authorities } from '../trust/authorities.ts';

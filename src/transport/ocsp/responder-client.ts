@@ -6,12 +6,12 @@
 import * as http from 'node:http';
 import * as https from 'node:https';
 import { emptyTls } from '../../options/default-options.ts';
-import { nodeTimers } from '../../platform/node-timers.ts';
-import { type ConnectLimit, reachingAll } from '../http-agents.ts';
-import { askProxy } from '../http-proxy.ts';
-import { proxyFor } from '../proxy-environment.ts';
-import { buildTlsClient } from '../tls-context.ts';
-import type { TlsClientSettings } from '../tls-dial.ts';
+import { nodeTimers } from '../../platform/node/node-timers.ts';
+import { type ConnectLimit, reachingAll } from '../http/http-agents.ts';
+import { askProxy } from '../proxy/http-proxy.ts';
+import { proxyFor } from '../proxy/proxy-environment.ts';
+import { buildTlsClient } from '../tls/tls-context.ts';
+import type { TlsClientSettings } from '../tls/tls-dial.ts';
 
 export interface ResponderReply {
   readonly status: number;

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
 import { makeAnswer, makeCertificate } from '../../../test/ocsp/authority.ts';
 import { HeldTimers, LogLines, MovedClock, until } from '../../../test/ocsp/responder.ts';
-import type { OcspCache } from '../../options/ocsp-rows.ts';
-import { nodeDisk } from '../../platform/node-disk.ts';
+import type { OcspCache } from '../../options/rows/ocsp-rows.ts';
+import { nodeDisk } from '../../platform/node/node-disk.ts';
 import { type OcspStatus, readOcspResponse } from './response.ts';
 import { ResponseCache } from './response-cache.ts';
 

@@ -18,7 +18,7 @@ import {
   TestResponder,
   until,
 } from '../../../test/ocsp/responder.ts';
-import { nodeDisk } from '../../platform/node-disk.ts';
+import { nodeDisk } from '../../platform/node/node-disk.ts';
 import type { Certificate } from '../trust/certificate.ts';
 import { ResponderClient } from './responder-client.ts';
 import { findIssuer, staplePolicy } from './staple-certificate.ts';

@@ -2,7 +2,7 @@
  * Certificates that are trusted as they stand: those of a `ca_file`, or of the system. A file may hold hundreds of which a
  * connection needs one, so they are only sorted by their names at first, and read when somebody asks.
  */
-import { pemBlocks } from '../../options/pem.ts';
+import { pemBlocks } from '../../options/read/pem.ts';
 import { type Certificate, readCertificate } from './certificate.ts';
 import { atSubject } from './certificate-body.ts';
 import { derTags } from './der.ts';

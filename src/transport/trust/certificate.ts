@@ -1,6 +1,6 @@
 /** What chains and OCSP need to know of a certificate; Node tells only a part of it. */
 import { createHash, X509Certificate } from 'node:crypto';
-import { describeName } from '../peer-certificate.ts';
+import { describeName } from '../tls/peer-certificate.ts';
 import { type Extension, readExtensions } from './certificate-body.ts';
 import { type CertificateRules, readRules } from './certificate-rules.ts';
 import { bitStringBytes, contextTag, DerReader, derTags, oidText, readDer } from './der.ts';

@@ -1,5 +1,5 @@
 /** The subject alternative names of a certificate: who it stands for. */
-import { sanUriText } from '../san-uri.ts';
+import { sanUriText } from '../tls/san-uri.ts';
 import { DerReader } from './der.ts';
 
 export interface SubjectNames {

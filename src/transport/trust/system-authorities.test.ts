@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
 import { makeCertificate } from '../../../test/ocsp/authority.ts';
-import { damagedAuthorities } from '../../options/tls-files.ts';
+import { damagedAuthorities } from '../../options/read/tls-files.ts';
 import { Authorities } from './authorities.ts';
 import { readSystemAuthorities } from './system-authorities.ts';
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as fc from 'fast-check';
+import { encodeFrame, type TestFrame } from '../test-support/test-frames.ts';
 import { FrameReader, found } from './frame-reader.ts';
-import { encodeFrame, type TestFrame } from './test-frames.ts';
 import { unmaskInto } from './unmask.ts';
 
 interface Outcome {

@@ -2,11 +2,16 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { constants, deflateRawSync, inflateRawSync } from 'node:zlib';
 import * as fc from 'fast-check';
-import { SimRandom } from '../../platform/sim-random.ts';
-import { SimTime } from '../../platform/sim-time.ts';
-import { SimTrace } from '../../platform/sim-trace.ts';
+import { SimRandom } from '../../platform/sim/sim-random.ts';
+import { SimTime } from '../../platform/sim/sim-time.ts';
+import { SimTrace } from '../../platform/sim/sim-trace.ts';
+import {
+  decodeFrames,
+  encodeFrame,
+  type TestFrame,
+  TestStream,
+} from '../test-support/test-frames.ts';
 import type { WebSocketSettings } from './frame-sender.ts';
-import { decodeFrames, encodeFrame, type TestFrame, TestStream } from './test-frames.ts';
 import { type WebSocketOwner, WebSocketStream } from './websocket-stream.ts';
 
 const headroom = 32;

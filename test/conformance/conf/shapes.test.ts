@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type ConfMap, type ConfNode, isConfArray, isConfMap } from '../../../src/conf/node.ts';
 import { parseConfigFile } from '../../../src/conf/parse.ts';
-import { asChildren, type OptionRow } from '../../../src/options/option-row.ts';
+import { fitsShape } from '../../../src/options/read/value-words.ts';
+import { asChildren, type OptionRow } from '../../../src/options/rows/option-row.ts';
 import { optionRows } from '../../../src/options/table.ts';
-import { fitsShape } from '../../../src/options/value-words.ts';
 import { readRecorded, worldOf } from './recorded.ts';
 
 /* Messages, schema and documentation say of each option what its row says that it takes: that has to be true. */

@@ -1,7 +1,7 @@
 /** Sends what a case says to a WebSocket port and tells what came back. */
 import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { decodeFrames } from '../../../src/transport/websocket/test-frames.ts';
+import { decodeFrames } from '../../../src/transport/test-support/test-frames.ts';
 import type { UpgradeCase } from './requests.ts';
 
 export interface UpgradeOutcome {

@@ -1,7 +1,7 @@
 /** Whatever a server reads from a subject may come from a client. It checks the shape before it uses any of it. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { eachSeed } from '../../../src/base/seeds.ts';
+import { eachSeed } from '../../../src/base/test-support/seeds.ts';
 import type { SimJsCluster } from '../../replication/harness/sim-js-cluster.ts';
 import { Forger } from './forger.ts';
 import { type Tour, tours } from './tours.ts';

@@ -1,5 +1,5 @@
 import type { Timer } from '../../../src/platform/clock.ts';
-import type { SimTime } from '../../../src/platform/sim-time.ts';
+import type { SimTime } from '../../../src/platform/sim/sim-time.ts';
 import type { ClusterTime } from './js-client.ts';
 
 const waitMsMax = 3_600_000;

@@ -5,8 +5,8 @@
  * `SIM_LOG=file` appends all events, logs and messages to that file.
  */
 import { appendFileSync } from 'node:fs';
-import type { SimPlatform } from '../../../src/platform/sim.ts';
-import { missingInCluster } from '../../../src/server/cluster-readiness.ts';
+import type { SimPlatform } from '../../../src/platform/sim/sim.ts';
+import { missingInCluster } from '../../../src/server/jetstream/cluster-readiness.ts';
 import { type SimServerParts, simMachineOf } from '../../sim/sim-server.ts';
 import { DrivenTime } from './driven-time.ts';
 import { JsCluster, type JsClusterOptions, nodeConfig } from './js-cluster.ts';

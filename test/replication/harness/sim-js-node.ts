@@ -2,8 +2,8 @@
 import type { Timer } from '../../../src/platform/clock.ts';
 import type { Logger } from '../../../src/platform/logger.ts';
 import type { Platform } from '../../../src/platform/platform.ts';
-import { SimDisk } from '../../../src/platform/sim-disk.ts';
-import { diskOfProcess } from '../../../src/platform/sim-disk-of-process.ts';
+import { SimDisk } from '../../../src/platform/sim/sim-disk.ts';
+import { diskOfProcess } from '../../../src/platform/sim/sim-disk-of-process.ts';
 import { ProgramServer } from '../../../src/server/program-server.ts';
 import type { Wire, WireHandler } from '../../sim/admin/ground.ts';
 import { simWire } from '../../sim/admin/wires.ts';

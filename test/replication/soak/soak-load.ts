@@ -2,7 +2,7 @@
 import { JetStreamApiError, type JetStreamClient, jetstream } from '@nats-io/jetstream';
 import { Kvm } from '@nats-io/kv';
 import { connect, type NatsConnection } from '@nats-io/transport-node';
-import type { SimRandom } from '../../../src/platform/sim-random.ts';
+import type { SimRandom } from '../../../src/platform/sim/sim-random.ts';
 import { pause } from '../../patience.ts';
 import { ConsumerHistory } from '../../sim/replication/consumer-history.ts';
 import { Findings } from '../../sim/replication/findings.ts';

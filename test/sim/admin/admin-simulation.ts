@@ -1,5 +1,5 @@
 /** An administration (administration.ts) on a simulated machine. The same seed gives the same course. */
-import { SimRandom } from '../../../src/platform/sim-random.ts';
+import { SimRandom } from '../../../src/platform/sim/sim-random.ts';
 import type { Life, Step } from './act.ts';
 import { Administration, type AdminResult } from './administration.ts';
 import { type PlanRules, planOf } from './plan.ts';

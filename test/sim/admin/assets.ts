@@ -1,5 +1,5 @@
 /** The accounts, clients, streams and consumers of a plan, and configurations for them, by lot. */
-import type { SimRandom } from '../../../src/platform/sim-random.ts';
+import type { SimRandom } from '../../../src/platform/sim/sim-random.ts';
 import type { Config } from './act.ts';
 
 export const accounts = ['A', 'B'] as const;

@@ -2,7 +2,7 @@
  * A random plan: what operators and clients do in some lives of a server. Much comes in bursts, because what goes wrong does
  * so when things meet. A step does not know what became of the ones before it, so that any of them may be left out.
  */
-import { SimRandom } from '../../../src/platform/sim-random.ts';
+import { SimRandom } from '../../../src/platform/sim/sim-random.ts';
 import type { Act, Life, Step, Treatment } from './act.ts';
 import {
   accountOf,

@@ -1,9 +1,9 @@
 /** The simulated machine as the ground of a plan: a server whose disk has moods, that is killed, stopped and started again. */
 import { defaultOptions } from '../../../src/options/default-options.ts';
-import { memoryIo } from '../../../src/options/memory-io.ts';
 import { processConfigString } from '../../../src/options/process-config.ts';
+import { memoryIo } from '../../../src/options/test-support/memory-io.ts';
 import type { Options } from '../../../src/options/types.ts';
-import { diskOfProcess } from '../../../src/platform/sim-disk-of-process.ts';
+import { diskOfProcess } from '../../../src/platform/sim/sim-disk-of-process.ts';
 import {
   mortal,
   type SimServer,

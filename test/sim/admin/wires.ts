@@ -1,7 +1,7 @@
 /** A client's connection, on the simulated network or to a port of the loopback address. */
 import { connect } from 'node:net';
-import type { SimNetwork } from '../../../src/platform/sim-network.ts';
-import type { Endpoint } from '../../../src/platform/sim-stream.ts';
+import type { SimNetwork } from '../../../src/platform/sim/sim-network.ts';
+import type { Endpoint } from '../../../src/platform/sim/sim-stream.ts';
 import type { Wire, WireHandler } from './ground.ts';
 
 export function simWire(

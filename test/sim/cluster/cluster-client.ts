@@ -6,7 +6,7 @@
  * waits behind a partition finds whoever is there when it arrives. So it may reach a client again that has
  * moved meanwhile, and the clients of a leaf node that has moved to another hub: each connection gets it once.
  */
-import type { SimStream } from '../../../src/platform/sim-stream.ts';
+import type { SimStream } from '../../../src/platform/sim/sim-stream.ts';
 import { clusterOf, type SimCluster, type SimNode, wayUp } from './sim-cluster.ts';
 
 export interface ClientSub {

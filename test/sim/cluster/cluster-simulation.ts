@@ -9,7 +9,7 @@
  * - at no time did a subscription, or a queue group, get a message twice;
  * - no server ever took another one for part of a loop, or could not understand it.
  */
-import { SimRandom } from '../../../src/platform/sim-random.ts';
+import { SimRandom } from '../../../src/platform/sim/sim-random.ts';
 import { matchesSubject } from '../../../src/subject/match.ts';
 import { type ClientSub, ClusterClient } from './cluster-client.ts';
 import { beliefsOf, ExpectedInterest } from './expected-interest.ts';

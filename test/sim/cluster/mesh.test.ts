@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { SimRandom } from '../../../src/platform/sim-random.ts';
+import { SimRandom } from '../../../src/platform/sim/sim-random.ts';
 import { ClusterClient } from './cluster-client.ts';
 import { SimCluster } from './sim-cluster.ts';
 import { addMesh } from './topology.ts';

@@ -3,10 +3,10 @@
  * that is killed does nothing any more, though its timers are still in the common queue.
  */
 import { defaultOptions } from '../../../src/options/default-options.ts';
-import { memoryIo } from '../../../src/options/memory-io.ts';
 import { processConfigString } from '../../../src/options/process-config.ts';
+import { memoryIo } from '../../../src/options/test-support/memory-io.ts';
 import type { Options } from '../../../src/options/types.ts';
-import type { SimPlatform } from '../../../src/platform/sim.ts';
+import type { SimPlatform } from '../../../src/platform/sim/sim.ts';
 import { ProgramServer } from '../../../src/server/program-server.ts';
 import { mortal, recordingLogger, simMachineOf, simServerNetwork } from '../sim-server.ts';
 

@@ -1,5 +1,5 @@
 /** Which servers there are and how they are connected. What clients may expect is the same for all. */
-import type { SimRandom } from '../../../src/platform/sim-random.ts';
+import type { SimRandom } from '../../../src/platform/sim/sim-random.ts';
 import type { SimCluster, SimNode } from './sim-cluster.ts';
 
 const users = (name: string): string => `users: [{user: ${name}, password: p}]`;

@@ -1,5 +1,5 @@
 /** One run for `node scripts/sim.mjs --only raft`. */
-import { SimTrace } from '../../../src/platform/sim-trace.ts';
+import { SimTrace } from '../../../src/platform/sim/sim-trace.ts';
 import { type RaftRun, simulateRaft } from './raft-simulation.ts';
 
 /** Simulated time with faults; a few elections, or some thousand entries. */

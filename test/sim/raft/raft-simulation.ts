@@ -4,8 +4,8 @@
  * come right by itself.
  */
 
-import { SimRandom } from '../../../src/platform/sim-random.ts';
-import type { SimTrace } from '../../../src/platform/sim-trace.ts';
+import { SimRandom } from '../../../src/platform/sim/sim-random.ts';
+import type { SimTrace } from '../../../src/platform/sim/sim-trace.ts';
 import { decodeAppendEntry, encodeAppendEntry } from '../../../src/raft/append-entry.ts';
 import { type Outgoing, type RaftMessage, targets } from '../../../src/raft/effects.ts';
 import { EntryList, entryTypes } from '../../../src/raft/entry-list.ts';

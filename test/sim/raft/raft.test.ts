@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { eachSeed } from '../../../src/base/seeds.ts';
+import { eachSeed } from '../../../src/base/test-support/seeds.ts';
 import { raftMs } from './play-raft.ts';
 import { simulateRaft } from './raft-simulation.ts';
 

@@ -1,5 +1,5 @@
 /** What goes wrong in a random trial, and what its administrators do. Each tells what it did. */
-import type { SimRandom } from '../../../src/platform/sim-random.ts';
+import type { SimRandom } from '../../../src/platform/sim/sim-random.ts';
 import type { SimJsNode } from '../../replication/harness/sim-js-node.ts';
 import { damageable, flipBit } from './damage.ts';
 import { copiesOf } from './replicas.ts';

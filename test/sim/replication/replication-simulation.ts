@@ -3,7 +3,7 @@
  * families of faults, so that those meet often, and a failure has a short story. Faults strike within milliseconds of a
  * burst, while its messages are on their way.
  */
-import { SimRandom } from '../../../src/platform/sim-random.ts';
+import { SimRandom } from '../../../src/platform/sim/sim-random.ts';
 import { type Absence, playAbsence } from './absence.ts';
 import { type FaultFamily, faults, type Scene } from './faults.ts';
 import { featureWorkloads } from './feature-workloads.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { eachSeed, firstSeed } from '../../../src/base/seeds.ts';
+import { eachSeed, firstSeed } from '../../../src/base/test-support/seeds.ts';
 import { Patches } from './patches.ts';
 import { simulateReplication } from './replication-simulation.ts';
 import { sabotages } from './sabotages.ts';

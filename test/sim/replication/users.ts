@@ -1,5 +1,5 @@
 /** What the clients of a simulated cluster do, each time through any server, and write into the histories. */
-import type { SimRandom } from '../../../src/platform/sim-random.ts';
+import type { SimRandom } from '../../../src/platform/sim/sim-random.ts';
 import type { JsClient, Json } from '../../replication/harness/js-client.ts';
 import type { SimJsCluster } from '../../replication/harness/sim-js-cluster.ts';
 import type { SimJsNode } from '../../replication/harness/sim-js-node.ts';

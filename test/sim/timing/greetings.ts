@@ -1,5 +1,5 @@
 /** What peers of each kind say first. */
-import { encodeFrame } from '../../../src/transport/websocket/test-frames.ts';
+import { encodeFrame } from '../../../src/transport/test-support/test-frames.ts';
 import { upgradeRequest } from '../../fuzz/websocket.ts';
 import { encodeHello } from '../../mqtt/harness/packets.ts';
 import type { Door, LoneServer } from './lone-server.ts';

@@ -1,7 +1,7 @@
 /** Who does not get through a handshake is closed in the millisecond of its limit, whatever it has sent until then. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { firstSeed, times } from '../../../src/base/seeds.ts';
+import { firstSeed, times } from '../../../src/base/test-support/seeds.ts';
 import { type Below, seededBelow } from '../../conformance/chunking.ts';
 import { spoil } from '../../fuzz/mutate.ts';
 import { connect, frame, greetings, guarded, info, upgraded } from './greetings.ts';

@@ -1,5 +1,5 @@
 /** One server on a simulated network in which bytes take no time: whatever takes time is a timer of the server. */
-import { firstSeed } from '../../../src/base/seeds.ts';
+import { firstSeed } from '../../../src/base/test-support/seeds.ts';
 import { SimCluster, type SimNode } from '../cluster/sim-cluster.ts';
 import { type PeerStream, TimedPeer } from './timed-peer.ts';
 

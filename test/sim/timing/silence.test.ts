@@ -1,7 +1,7 @@
 /** When a peer that has logged in is closed because it says nothing any more, or reads nothing. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { firstSeed, times } from '../../../src/base/seeds.ts';
+import { firstSeed, times } from '../../../src/base/test-support/seeds.ts';
 import { seededBelow } from '../../conformance/chunking.ts';
 import { spoil } from '../../fuzz/mutate.ts';
 import { raw } from '../../mqtt/harness/packets.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import type { MemoryCommitter } from '../../../store/memory/memory-committer.ts';
+import type { MemoryCommitter } from '../../../store/test-support/memory-committer.ts';
 import { ConsumerWorld, FakeConsumerStore } from '../../test-support/consumer-world.ts';
 
 const durable = {

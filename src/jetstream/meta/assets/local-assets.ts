@@ -4,7 +4,7 @@
  * an account that comes late and a second try after a failure all take the same way.
  */
 
-import { namesIn } from '../../../platform/read-if-there.ts';
+import { namesIn } from '../../../platform/files/read-if-there.ts';
 import { storeNames } from '../../../store/format/meta-files.ts';
 import type { Consumer } from '../../consumer/consumer.ts';
 import type { ConsumerCluster } from '../../consumer/consumer-cluster.ts';

@@ -6,7 +6,7 @@
 import { Buffer } from 'node:buffer';
 import type { InternalClient } from '../../../deliver/internal-client.ts';
 import type { Disk } from '../../../platform/disk.ts';
-import { readIfThere } from '../../../platform/read-if-there.ts';
+import { readIfThere } from '../../../platform/files/read-if-there.ts';
 import type { Committer } from '../../../store/committer.ts';
 import { isValidLiteralSubject } from '../../../subject/validate.ts';
 import { commitFile } from '../../context/commit-file.ts';

@@ -4,8 +4,8 @@
  */
 import { errorText } from '../../../base/error-text.ts';
 import type { Disk } from '../../../platform/disk.ts';
+import { namesIn, removeTree } from '../../../platform/files/read-if-there.ts';
 import type { Logger } from '../../../platform/logger.ts';
-import { namesIn, removeTree } from '../../../platform/read-if-there.ts';
 import { metaGroupName } from '../../replication/driver/raft-groups.ts';
 import type { Quarantine } from '../../replication/quarantine.ts';
 import type { ClusterKnowledge } from './run.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { firstSeed } from '../../../base/seeds.ts';
+import { firstSeed } from '../../../base/test-support/seeds.ts';
 import type { AssetId } from '../../context/owner-file.ts';
 import { isSameId } from '../group/asset-id.ts';
 import type { Assigned, Facts, Stored, Tenure } from './facts.ts';

@@ -3,7 +3,7 @@
  * those of an account that was purged must leave the disk. All others stay, for an account that comes back.
  */
 import { dirname } from 'node:path';
-import { readIfThere } from '../../../platform/read-if-there.ts';
+import { readIfThere } from '../../../platform/files/read-if-there.ts';
 import { storeNames } from '../../../store/format/meta-files.ts';
 import { isAssetName } from '../../config/asset-names.ts';
 import { decodeOwner, ownerFileName } from '../../context/owner-file.ts';

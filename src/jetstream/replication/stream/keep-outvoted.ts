@@ -1,7 +1,7 @@
 /** Takes the messages of a replica that differed from its peers into quarantine, as a stream that `tnatsd store` can restore. */
 import { dirname } from 'node:path';
-import { readIfThere } from '../../../platform/read-if-there.ts';
-import { replaceFile } from '../../../platform/replace-file.ts';
+import { readIfThere } from '../../../platform/files/read-if-there.ts';
+import { replaceFile } from '../../../platform/files/replace-file.ts';
 import { type FileStoreParts, filePermissions } from '../../../store/file/store-parts.ts';
 import { storeNames } from '../../../store/format/meta-files.ts';
 import { detach, Quarantine, type QuarantineParts } from '../quarantine.ts';

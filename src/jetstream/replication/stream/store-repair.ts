@@ -7,7 +7,7 @@
  * that does not do, or the replica differs, it begins empty; what a replica had that differed stays in the quarantine.
  */
 import { errorText } from '../../../base/error-text.ts';
-import { removeIfThere, removeTree } from '../../../platform/read-if-there.ts';
+import { removeIfThere, removeTree } from '../../../platform/files/read-if-there.ts';
 import { FileStreamStore } from '../../../store/file/file-store.ts';
 import { QuietListener } from '../../../store/file/open-store.ts';
 import { restoreMessages } from '../../../store/file/restore-messages.ts';

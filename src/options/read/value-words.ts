@@ -1,0 +1,203 @@
+import { type ConfNode, type ConfValue, isConfArray, isConfMap } from '../../conf/node.ts';
+import type { ValueShape } from '../rows/option-row.ts';
+
+/*
+ * What the shapes of the table mean, in words and as a test: messages about a value of the wrong kind are made of
+ * it, for who wrote a file and for who wrote a program.
+ */
+
+/** How a reader calls values: one set for files, one for JavaScript. */
+export interface ValueWords {
+  readonly shapes: Readonly<Record<PlainShape, string>>;
+  readonly kinds: Readonly<Record<ValueKind, string>>;
+  readonly quote: (text: string) => string;
+}
+
+type PlainShape = Extract<ValueShape, string>;
+type ValueKind = 'text' | 'whole' | 'fraction' | 'boolean' | 'date' | 'list' | 'block';
+
+export const fileWords: ValueWords = {
+  shapes: {
+    string: 'a text',
+    boolean: 'true or false',
+    integer: 'a whole number',
+    number: 'a number',
+    size: 'a number of bytes such as 64KB',
+    'storage size': 'a number of bytes such as 10GB',
+    duration: 'a duration such as "30s"',
+    'duration text': 'a duration such as "30s"',
+    seconds: 'seconds or a duration such as "2s"',
+    listen: 'a port or "host:port"',
+    strings: 'a text or a list of texts',
+    'string array': 'a list of texts',
+    'string map': 'a block of names and texts',
+    'boolean map': 'a block of names with true or false',
+    map: 'a block { … }',
+    block: 'a block { … }',
+    'block array': 'a list of blocks [ { … } ]',
+    'named blocks': 'a block of names and blocks',
+    any: 'another value',
+  },
+  kinds: {
+    text: 'a text',
+    whole: 'a number',
+    fraction: 'a number with a fraction',
+    boolean: 'true or false',
+    date: 'a date',
+    list: 'a list',
+    block: 'a block',
+  },
+  quote: (text) => `"${text}"`,
+};
+
+export const programWords: ValueWords = {
+  shapes: {
+    string: 'a string',
+    boolean: 'true or false',
+    integer: 'an integer',
+    number: 'a number',
+    size: "a number of bytes or a string such as '64kb'",
+    'storage size': "a number of bytes or a string such as '10gb'",
+    duration: "a string such as '30s'",
+    'duration text': "a string such as '30s'",
+    seconds: "a number of seconds or a string such as '2s'",
+    listen: "a port number or a string such as '127.0.0.1:8222'",
+    strings: 'a string or an array of strings',
+    'string array': 'an array of strings',
+    'string map': 'an object of strings',
+    'boolean map': 'an object of booleans',
+    map: 'an object',
+    block: 'an object',
+    'block array': 'an array of objects',
+    'named blocks': 'an object of objects',
+    any: 'another value',
+  },
+  kinds: {
+    text: 'a string',
+    whole: 'a number',
+    fraction: 'a number with a fraction',
+    boolean: 'a boolean',
+    date: 'a date',
+    list: 'an array',
+    block: 'an object',
+  },
+  quote: (text) => `'${text}'`,
+};
+
+/** What an option takes: `a text or a list of texts`. */
+export function shapeWords(shape: ValueShape, words: ValueWords): string {
+  if (typeof shape === 'string') return words.shapes[shape];
+  if ('values' in shape) return either(shape.values.map(words.quote));
+  return either(shape.oneOf.map((one) => shapeWords(one, words)));
+}
+
+/** `a, b or c`. */
+function either(choices: readonly string[]): string {
+  const [last = '', ...others] = [...new Set(choices)].reverse();
+  return others.length === 0 ? last : `${others.reverse().join(', ')} or ${last}`;
+}
+
+function kindOf(value: ConfValue): ValueKind {
+  switch (typeof value) {
+    case 'string':
+      return 'text';
+    case 'bigint':
+      return 'whole';
+    case 'number':
+      return 'fraction';
+    case 'boolean':
+      return 'boolean';
+    default:
+      if (value instanceof Date) return 'date';
+      return isConfArray(value) ? 'list' : 'block';
+  }
+}
+
+const takes: Readonly<Record<PlainShape, (value: ConfValue) => boolean>> = {
+  string: (value) => typeof value === 'string',
+  boolean: (value) => typeof value === 'boolean',
+  integer: (value) => typeof value === 'bigint' || Number.isSafeInteger(value),
+  number: (value) => typeof value === 'bigint' || typeof value === 'number',
+  size: (value) => typeof value === 'bigint' || Number.isSafeInteger(value),
+  'storage size': (value) => typeof value === 'string' || typeof value === 'bigint',
+  duration: (value) => typeof value === 'string' || typeof value === 'bigint',
+  'duration text': (value) => typeof value === 'string',
+  seconds: (value) => ['string', 'bigint', 'number'].includes(typeof value),
+  listen: (value) => typeof value === 'string' || typeof value === 'bigint',
+  strings: (value) => typeof value === 'string' || areItems(value, 'string'),
+  'string array': (value) => areItems(value, 'string'),
+  'string map': (value) => areEntries(value, 'string'),
+  'boolean map': (value) => areEntries(value, 'boolean'),
+  map: isConfMap,
+  block: isConfMap,
+  'block array': (value) => areItems(value, 'block'),
+  'named blocks': (value) => areEntries(value, 'block'),
+  any: () => true,
+};
+
+function areItems(value: ConfValue, shape: PlainShape): boolean {
+  return isConfArray(value) && value.items.every((item) => takes[shape](item.value));
+}
+
+function areEntries(value: ConfValue, shape: PlainShape): boolean {
+  return isConfMap(value) && [...value.entries.values()].every((item) => takes[shape](item.value));
+}
+
+/** Is the value of a kind that such an option takes? Its rules may refuse it all the same. */
+export function fitsShape(shape: ValueShape, value: ConfValue): boolean {
+  if (typeof shape === 'string') return takes[shape](value);
+  if ('values' in shape) return typeof value === 'string';
+  return shape.oneOf.some((one) => fitsShape(one, value));
+}
+
+/** Programs that keep numbers as floats write `4222.0`: where only whole numbers fit, it becomes one. */
+export function makeWhole(shape: ValueShape, node: ConfNode): void {
+  if (typeof node.value !== 'number' || !Number.isSafeInteger(node.value)) return;
+  if (fitsShape(shape, 1n) && !fitsShape(shape, 0.5)) node.value = BigInt(node.value);
+}
+
+/** What stands where something else was wanted: `a number`, `a list with a number`. */
+export function valueWords(value: ConfValue, words: ValueWords): string {
+  const outer = words.kinds[kindOf(value)];
+  const members = isConfArray(value)
+    ? value.items
+    : isConfMap(value)
+      ? [...value.entries.values()]
+      : [];
+  const odd = members.find((member) => typeof member.value !== 'string') ?? members[0];
+  return odd === undefined ? outer : `${outer} with ${words.kinds[kindOf(odd.value)]}`;
+}
+
+const formed = new Set<unknown>([
+  ...['duration', 'duration text', 'seconds', 'listen', 'size', 'storage size'],
+]);
+
+/** Does it take texts of a certain form? */
+export function hasForm(shape: ValueShape): boolean {
+  const choices = typeof shape === 'object' && 'oneOf' in shape ? shape.oneOf : [shape];
+  return choices.some((one) => formed.has(one));
+}
+
+/** Is a number without a unit only tolerated there? */
+export function wantsUnit(shape: ValueShape): boolean {
+  const choices = typeof shape === 'object' && 'oneOf' in shape ? shape.oneOf : [shape];
+  return choices.includes('duration');
+}
+
+const number = /^[+-]?\d+(\.\d+)?([kmgtpe]i?b?)?$/i;
+const truth = /^(true|false|yes|no|on|off)$/i;
+
+/** What to do about the value in a file; empty where it is not a matter of quotes. */
+export function quotesAdvice(shape: ValueShape, { value, variable }: ConfNode): string {
+  const scalar = typeof value !== 'object';
+  if (scalar && typeof value !== 'string' && fitsShape(shape, 'text') && !hasForm(shape)) {
+    if (variable === undefined) return 'write it in quotes';
+    return `the value of ${variable} needs quotes of its own, such as '"123"'`;
+  }
+  if (typeof value !== 'string') return '';
+  if (value === 'null') return 'leave it out for the default';
+  const bare = number.test(value)
+    ? fitsShape(shape, 1n)
+    : truth.test(value) && fitsShape(shape, true);
+  return bare ? 'write it without quotes' : '';
+}

@@ -1,0 +1,138 @@
+import { flagGroups } from '../flags.ts';
+import {
+  asChildren,
+  type OptionRow,
+  type ReloadRule,
+  type ValueShape,
+} from '../rows/option-row.ts';
+import { optionGroups, type PlacedRow, placedRows } from '../table.ts';
+import { fateWords, unsupportedAt } from '../validate/unsupported-options.ts';
+
+type Rows = readonly OptionRow<never>[];
+
+/** docs/OPTIONS.md as Markdown: every key of the configuration and every flag, from the tables. */
+export function optionsMarkdown(): string {
+  const parts = [
+    '# Options',
+    '',
+    '`node scripts/docs-options.mjs` writes this page from the table of options; do not edit it.',
+    '',
+    'Upper and lower case of keys make no difference. Durations are texts such as `"30s"`; sizes may have a suffix (`64KB`).',
+    'The column *Reload* says what `--signal reload` does with a change: *hot* applies it, *partly* applies some changes, *restart* refuses it.',
+    'An option marked **No effect** gets a warning at the start and from `tnatsd -t`. With one marked **Refused** the server does not start.',
+    '',
+  ];
+  const blocks = new Blocks();
+  for (const { title, rows } of optionGroups) {
+    parts.push(`## ${title}`, '', ...blocks.table(asChildren(rows), ['']));
+    for (const one of placedRows(asChildren(rows))) parts.push(...blocks.section(one));
+  }
+  parts.push('## Command line', '', ...flagTables());
+  return `${parts.join('\n').trimEnd()}\n`;
+}
+
+export const reloadWords: Record<ReloadRule, string> = {
+  hot: 'hot',
+  refused: 'restart',
+  partly: 'partly',
+  inert: 'at start',
+};
+
+/** A block that may stand in several places is explained at the first, and the others link to it. */
+class Blocks {
+  /** The paths of each block, without those inside of an option that is not supported. */
+  private readonly places = new Map<Rows, string[]>();
+
+  constructor() {
+    for (const { path, row } of placedRows()) {
+      if (row.children === undefined || isInUnsupported(path)) continue;
+      this.places.set(row.children, [...this.placesOf(row), path]);
+    }
+  }
+
+  private placesOf({ children }: OptionRow<never>): string[] {
+    return (children && this.places.get(children)) ?? [];
+  }
+
+  section({ path, row }: PlacedRow): string[] {
+    const places = this.placesOf(row);
+    if (places[0] !== path) return [];
+    const prefixes = places.map((place) => `${place}.`);
+    return [`### ${heading(path)}`, '', ...this.table(row.children ?? [], prefixes)];
+  }
+
+  /** `prefixes` are the places of the block, each with a dot; the top level is the empty one. */
+  table(rows: Rows, prefixes: readonly string[]): string[] {
+    const top = prefixes[0] === '';
+    const head = ['Key', 'Value', 'Default', ...(top ? ['Reload'] : []), 'What it does'];
+    const lines = rows.map((one) => {
+      const keys = one.keys.map((key) => `\`${key}\``).join(' ');
+      const reload = top ? [reloadWords[one.reload]] : [];
+      const paths = prefixes.map((prefix) => prefix + one.keys[0]);
+      const doc = one.doc + flagsText(one.flags) + unsupportedText(paths);
+      return row([keys, this.valueText(one), one.byDefault, ...reload, doc]);
+    });
+    return [row(head), row(head.map(() => '---')), ...lines, ''];
+  }
+
+  private valueText(one: OptionRow<never>): string {
+    const [first] = this.placesOf(one);
+    const text = shapeText(one.shape);
+    return first === undefined ? text : `[${text}](#block-${first.replaceAll('.', '')})`;
+  }
+}
+
+const heading = (path: string): string => `Block \`${path}\``;
+
+function isInUnsupported(path: string): boolean {
+  const keys = path.split('.');
+  return keys.some((_, index) => unsupportedAt(keys.slice(0, index + 1).join('.')) !== undefined);
+}
+
+/** Where among its places a key does not work, and why. */
+function unsupportedText(paths: readonly string[]): string {
+  const entries = new Set(paths.map(unsupportedAt).filter((entry) => entry !== undefined));
+  const sentences = [...entries].map((entry) => {
+    const hit = paths.filter((path) => entry.paths.includes(path));
+    const blocks = hit.map((path) => `\`${path.slice(0, path.lastIndexOf('.'))}\``);
+    const where = hit.length === paths.length ? '' : ` in ${blocks.join(', ')}`;
+    return ` **${fateWords[entry.fate]}**${where}: ${entry.why}.`;
+  });
+  return sentences.join('');
+}
+
+function row(cells: readonly string[]): string {
+  return `| ${cells.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |`;
+}
+
+function flagsText(flags: readonly string[] | undefined): string {
+  if (flags === undefined || flags.length === 0) return '';
+  return ` Flags: ${flags.map((flag) => `\`${dashed(flag)}\``).join(' ')}.`;
+}
+
+function dashed(flag: string): string {
+  return flag.length <= 2 || flag === flag.toUpperCase() ? `-${flag}` : `--${flag}`;
+}
+
+export function shapeText(shape: ValueShape): string {
+  // What is told apart for messages only has one name here.
+  if (shape === 'duration text') return 'duration';
+  if (shape === 'storage size') return 'size';
+  if (typeof shape === 'string') return shape;
+  if ('values' in shape) return shape.values.map((value) => `\`${value}\``).join(' ');
+  return shape.oneOf.map(shapeText).join(' or ');
+}
+
+function flagTables(): string[] {
+  return flagGroups.flatMap(({ title, rows }) => [
+    `### ${title}`,
+    '',
+    row(['Flag', 'What it does']),
+    row(['---', '---']),
+    ...rows.map(({ names, argument, doc }) => {
+      const spellings = names.map((name) => `\`${dashed(name)}\``).join(' ');
+      return row([`${spellings}${argument === '' ? '' : ` &lt;${argument}&gt;`}`, doc]);
+    }),
+    '',
+  ]);
+}

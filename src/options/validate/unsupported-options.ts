@@ -1,0 +1,143 @@
+import { goQuote } from '../../base/go-quote.ts';
+import type { Options } from '../types.ts';
+
+/*
+ * Keys of the table of options that do nothing, or are refused, everywhere or in some of the blocks that share them.
+ * The warnings of a start, docs/OPTIONS.md, the man page and the JSON Schema all say what stands here, and
+ * test/options/effects.test.ts compares it with what the readers do. To enable an option, delete its entry.
+ */
+
+export interface Unsupported {
+  /** First keys from the top level down, joined by dots. Lists and names of accounts are no steps. */
+  readonly paths: readonly string[];
+  /** `ignored`: the server warns and starts. `refused`: it does not start. */
+  readonly fate: 'ignored' | 'refused';
+  /** Completes "has no effect: …" or "is refused: …". */
+  readonly why: string;
+  /** Its reader warns already, in nats-server's words. */
+  readonly isToldByReader?: true;
+}
+
+const within = (blocks: readonly string[], ...keys: string[]): string[] =>
+  blocks.flatMap((block) => keys.map((key) => `${block}.${key}`));
+const ignored = (paths: string[], why: string): Unsupported => ({ paths, why, fate: 'ignored' });
+const refused = (paths: string[], why: string): Unsupported => ({ paths, why, fate: 'refused' });
+
+const clientTls = ['tls', 'websocket.tls', 'mqtt.tls'];
+const peerTls = ['cluster.tls', 'gateway.tls'];
+const hubTls = 'leafnodes.tls';
+const remoteTls = 'leafnodes.remotes.tls';
+const proxyTls = 'leafnodes.remotes.proxy.tls';
+const diallingTls = ['gateway.gateways.tls', remoteTls, 'resolver_tls'];
+const serverTls = [...peerTls, hubTls, ...diallingTls];
+const everyTls = [...clientTls, ...serverTls, proxyTls];
+const peerLogins = ['cluster.authorization', 'gateway.authorization'];
+const tlsBut = (...blocks: string[]): string[] =>
+  everyTls.filter((block) => block !== proxyTls && !blocks.includes(block));
+
+export const unsupportedOptions: readonly Unsupported[] = [
+  refused(['jetstream.tpm'], 'tnatsd cannot use a TPM'),
+  refused(within(everyTls, 'cert_store'), 'tnatsd reads certificates from files only'),
+  refused(
+    within(peerLogins, 'token', 'users', 'auth_callout'),
+    'servers log in with one user and password',
+  ),
+  refused(['cluster.permissions.allow_responses'], 'routes only import and export'),
+  refused(
+    within([...clientTls, hubTls, remoteTls, 'resolver_tls'], 'verify_cert_and_check_known_urls'),
+    'only routes and gateways know the URLs of their peers',
+  ),
+  refused(
+    within(
+      [proxyTls],
+      ...['verify', 'verify_and_map', 'verify_cert_and_check_known_urls', 'handshake_first'],
+      ...['connection_rate_limit', 'pinned_certs', 'ocsp_peer'],
+    ),
+    'it means nothing for a connection to a proxy',
+  ),
+  ignored(['prof_port', 'prof_block_rate'], 'tnatsd has no profiler of Go'),
+  ignored(['jetstream.meta_compact_sync'], 'there is one way to take a snapshot'),
+  ignored(['jetstream.max_concurrent_io'], 'Node limits disk operations itself'),
+  ignored(['accounts.nkey'], 'accounts of a file are known by their names'),
+  ignored(
+    ['leafnodes.remotes.jetstream_cluster_migrate'],
+    'leaders stay where they are when a remote is lost',
+  ),
+  {
+    ...ignored(['mqtt.consumer_replicas'], 'consumers have the replicas of their stream'),
+    isToldByReader: true,
+  },
+  ignored(within(peerLogins, 'proxy_required'), 'proxies vouch for clients and leaf nodes only'),
+  ignored(
+    ['cluster.authorization.default_permissions.allow_responses'],
+    'routes only import and export',
+  ),
+  ignored(['gateway.authorization.default_permissions'], 'gateways have no permissions'),
+  ignored(
+    within(everyTls, 'cert_match_by', 'cert_match', 'ca_certs_match', 'cert_match_skip_invalid'),
+    'tnatsd reads certificates from files only',
+  ),
+  ignored(
+    within([...clientTls, hubTls], 'insecure'),
+    'it is for connections that the server dials',
+  ),
+  ignored(
+    [
+      ...within(diallingTls, 'verify', 'verify_and_map', 'pinned_certs'),
+      'gateway.gateways.tls.verify_cert_and_check_known_urls',
+    ],
+    'it belongs into the block of the listener',
+  ),
+  ignored(
+    within(tlsBut('tls', hubTls, remoteTls), 'handshake_first'),
+    'it is for the client port and for leaf nodes',
+  ),
+  ignored(within(tlsBut('tls'), 'connection_rate_limit'), 'it is for the client port'),
+  ignored(
+    within(['websocket.tls', 'resolver_tls', proxyTls], 'timeout'),
+    'the time for the whole connection counts',
+  ),
+  ignored(within(serverTls, 'ocsp_peer'), 'certificates of other servers are not checked by OCSP'),
+];
+
+export function unsupportedAt(path: string): Unsupported | undefined {
+  return unsupportedOptions.find(({ paths }) => paths.includes(path));
+}
+
+/** A sentence for who looks the option up; empty for one that works. */
+export function unsupportedNote(path: string): string {
+  const found = unsupportedAt(path);
+  return found === undefined ? '' : `${fateWords[found.fate]}: ${found.why}.`;
+}
+
+export const fateWords = { ignored: 'No effect', refused: 'Refused' } as const;
+
+const protects = 'it protects or restricts, so the server does not start without honouring it';
+
+/** An option that this version cannot honour and must not ignore. */
+export class UnsupportedOptionError extends Error {
+  readonly code = 'OPTION_UNSUPPORTED';
+  readonly option: string;
+
+  constructor(option: string, place: string, configFile: string, reason = protects) {
+    const file = configFile === '' ? '' : ` in ${configFile}`;
+    super(`option ${goQuote(option)} (${place})${file} is not supported yet: ${reason}`);
+    this.name = 'UnsupportedOptionError';
+    this.option = option;
+  }
+}
+
+/**
+ * Throws UnsupportedOptionError for the one refused option that its reader accepts, as `nats-server -t` must.
+ * Returns a line for the log for each option that has no effect.
+ */
+export function refuseUnsupported(options: Options): string[] {
+  if (options.jetstream.tpm !== undefined) {
+    throw new UnsupportedOptionError('tpm', 'jetstream', options.configFile);
+  }
+  return options.written.flatMap(({ path, option, place }) => {
+    const found = unsupportedAt(path);
+    if (found?.fate !== 'ignored' || found.isToldByReader) return [];
+    return [`Option ${goQuote(option)}${place && ` (${place})`} has no effect: ${found.why}`];
+  });
+}

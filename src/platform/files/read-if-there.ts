@@ -1,0 +1,50 @@
+import type { Disk } from '../disk.ts';
+
+/** Undefined: there is no such file. */
+export async function readIfThere(disk: Disk, path: string): Promise<Buffer | undefined> {
+  try {
+    return await disk.readFile(path);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
+    throw error;
+  }
+}
+
+export async function removeIfThere(disk: Disk, path: string): Promise<void> {
+  try {
+    await disk.unlink(path);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
+  }
+}
+
+/** Names in a directory, in order; none when it is not there. */
+export async function namesIn(disk: Disk, path: string): Promise<string[]> {
+  if ((await disk.stat(path))?.isDirectory !== true) return [];
+  return (await disk.readdir(path)).sort();
+}
+
+/** As many as there are threads for it. */
+const removedTogether = 4;
+
+/** Removes a directory with everything in it; its entry in the one above is not synced. */
+export async function removeTree(disk: Disk, path: string): Promise<void> {
+  const names = await disk.readdir(path);
+  const next = async (): Promise<void> => {
+    for (let name = names.pop(); name !== undefined; name = names.pop()) {
+      await removeAny(disk, `${path}/${name}`);
+    }
+  };
+  await Promise.all(Array.from({ length: removedTogether }, next));
+  await disk.rmdir(path, true);
+}
+
+async function removeAny(disk: Disk, path: string): Promise<void> {
+  try {
+    await disk.unlink(path);
+  } catch (error) {
+    // Systems differ in what they say of a directory.
+    if ((await disk.stat(path))?.isDirectory !== true) throw error;
+    await removeTree(disk, path);
+  }
+}

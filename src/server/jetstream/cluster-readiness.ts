@@ -1,0 +1,32 @@
+/** What the servers of a cluster in one process still wait for. Imports only types: `tnatsd/testing` has a copy of it. */
+import { clusterOf } from '../../jetstream/meta/cluster-of.ts';
+import type { JetStreamCluster } from '../../jetstream/meta/jetstream-cluster.ts';
+import type { Server } from '../server.ts';
+
+/** Undefined: nothing. */
+export function missingInCluster(servers: readonly Server[]): string | undefined {
+  const lonely = servers.find(({ links, options: { cluster } }) => {
+    const toEach = Math.max(1, cluster.poolSize) + cluster.pinnedAccounts.length;
+    return [...links.routeConnections()].length < toEach * (servers.length - 1);
+  });
+  if (lonely !== undefined) return `${lonely.serverName} lacks routes`;
+  const members = servers.flatMap(({ jetstream }) => clusterOf(jetstream?.current) ?? []);
+  return members.length === 0 ? undefined : missingInJetStream(members);
+}
+
+function missingInJetStream(members: readonly JetStreamCluster[]): string | undefined {
+  const leader = members.find(({ meta }) => meta.leads);
+  if (leader === undefined) return 'JetStream has no meta leader';
+  for (const { self, js, groups } of members) {
+    const { serverName } = js.host;
+    const { table } = leader.peers;
+    const isKnown = table.isOnline(self) && table.get(self)?.free !== undefined;
+    if (!isKnown || !leader.meta.group.core.members.peers.includes(self))
+      return `${serverName} has not joined`;
+    for (const { name, isCurrent } of groups.all.values()) {
+      const isLed = members.some((member) => member.groups.all.get(name)?.leads);
+      if (!isLed || !isCurrent) return `${serverName} waits for a leader of ${name}`;
+    }
+  }
+  return undefined;
+}

@@ -1,0 +1,198 @@
+/** What comes before JetStream runs: where its files are, what it may hold, what the log says of it. */
+
+import { friendlyBytes } from '../../base/friendly-bytes.ts';
+import { apiLevel } from '../../base/version.ts';
+import { configuredKeys } from '../../jetstream/local/configured-keys.ts';
+import type { Options } from '../../options/types.ts';
+import { goFileError } from '../../platform/files/go-file-error.ts';
+import { makeDirectory } from '../../platform/files/replace-file.ts';
+import type { Logger } from '../../platform/logger.ts';
+import type { Platform } from '../../platform/platform.ts';
+import type { Committer } from '../../store/committer.ts';
+import { convertStore } from '../../store/keys/convert-store.ts';
+import { lockStore, type StoreLock } from '../../store/lock/store-lock.ts';
+import { StoreTakenError } from '../../store/lock/take-store.ts';
+import { isOneOfMany, systemAccountOf } from '../logins/account-rules.ts';
+import { JetStreamStartError } from './jetstream-start-error.ts';
+
+const maxMemoryWhenUnknown = 256 * 1024 * 1024;
+const maxStoreWhenUnknown = 1024 ** 4;
+
+export interface JetStreamLimits {
+  readonly maxMemory: number;
+  readonly maxStore: number;
+  /** Not configured, but what the file system has free: what is stored already comes to it. */
+  readonly dynamicStore: boolean;
+}
+
+/** `<store_dir>/jetstream`; without a configured folder nats-server's, which depends on the limits. */
+export function storeDirectory({ storeDir, jetstream }: Options, tempDir: string): string {
+  if (storeDir !== '') return `${storeDir.replace(/\/+$/, '')}/jetstream`;
+  const bounded = jetstream.maxMemory > 0n && jetstream.maxStore > 0n;
+  return bounded ? `${tempDir}/jetstream` : `${tempDir}/nats/jetstream`;
+}
+
+/** The configured limits, or three quarters of what there is. */
+export function jetStreamLimits(
+  options: Options,
+  { machine, processStats }: Platform,
+  storeDir: string,
+): JetStreamLimits {
+  const { maxMemory, maxMemorySet, maxStore, maxStoreSet } = options.jetstream;
+  const allowed = processStats.memoryLimit ?? Number.NaN;
+  const memory = Math.min(machine.memoryBytes(), allowed >= 0 ? allowed : Number.POSITIVE_INFINITY);
+  const above = storeDir.slice(0, storeDir.lastIndexOf('/')) || '/';
+  const free = machine.availableBytes(storeDir) ?? machine.availableBytes(above);
+  const isKnown = memory > 0 || allowed === 0;
+  const dynamicMemory = isKnown ? Math.floor(memory / 4) * 3 : maxMemoryWhenUnknown;
+  const dynamicStore = free === undefined ? maxStoreWhenUnknown : Math.floor(free / 4) * 3;
+  return {
+    maxMemory: isChosen(maxMemory, maxMemorySet) ? Number(maxMemory) : dynamicMemory,
+    maxStore: isChosen(maxStore, maxStoreSet) ? Number(maxStore) : dynamicStore,
+    dynamicStore: !isChosen(maxStore, maxStoreSet),
+  };
+}
+
+function isChosen(value: bigint, isSet: boolean): boolean {
+  return value > 0n || (isSet && value === 0n);
+}
+
+/** Tells of the environment variable where it decides how much memory JetStream takes. */
+export function logMemoryLimit(
+  logger: Logger,
+  { jetstream }: Options,
+  { memoryLimit }: Platform['processStats'],
+): void {
+  if (memoryLimit === undefined || isChosen(jetstream.maxMemory, jetstream.maxMemorySet)) return;
+  if (Number.isNaN(memoryLimit)) {
+    logger.warn(
+      'GOMEMLIMIT is ignored: it must be a number of bytes, or one with KiB, MiB, GiB or TiB',
+    );
+  } else logger.debug(`JetStream detected GOMEMLIMIT of ${friendlyBytes(memoryLimit)}`);
+}
+
+/** Makes the folder. Rejects with JetStreamStartError. */
+export async function prepareStore({ disk }: Platform, storeDir: string): Promise<void> {
+  const found = await disk.stat(storeDir).catch(() => undefined);
+  if (found === undefined) {
+    try {
+      await makeDirectory(disk, storeDir, 0o700);
+    } catch (error) {
+      throw new JetStreamStartError(notMade(error as NodeJS.ErrnoException));
+    }
+  } else if (!found.isDirectory) {
+    throw new JetStreamStartError('storage directory is not a directory');
+  }
+}
+
+/** Rejects with StoreTakenError, or with JetStreamStartError where nothing can be written. */
+export async function lockStoreOf(
+  { clock, disk, machine, processStats, random, timers }: Platform,
+  directory: string,
+  logger: Logger,
+): Promise<StoreLock> {
+  const { pid } = processStats;
+  const who = { pid, host: machine.hostName() };
+  try {
+    return await lockStore({ clock, disk, random, timers, logger, directory, ...who });
+  } catch (error) {
+    if (error instanceof StoreTakenError) throw error;
+    throw new JetStreamStartError('storage directory is not writable');
+  }
+}
+
+/** Brings the store to the configured key. When that rejects, the committer is closed. */
+export async function convertKeys(
+  { options, logger }: { readonly options: Options; readonly logger: Logger },
+  store: Pick<Platform, 'disk' | 'random'> & { committer: Committer; storeDir: string },
+): Promise<void> {
+  const keys = configuredKeys(options.jetstream);
+  if (keys === undefined) return;
+  const { committer, disk, random, storeDir: directory } = store;
+  const isJournalResumed = committer.isResumed === true;
+  try {
+    await convertStore({ disk, random, keys, directory, logger, isJournalResumed });
+  } catch (error) {
+    await committer.close().catch(() => {});
+    throw error;
+  }
+}
+
+function notMade(error: NodeJS.ErrnoException): string {
+  if (error.code === 'EEXIST' || error.code === 'ENOTDIR') {
+    return 'storage directory is not a directory';
+  }
+  const text = goFileError('mkdir', error.path ?? '', error);
+  return `could not create storage directory - ${text}`;
+}
+
+export function logJetStreamBanner(
+  logger: Logger,
+  options: Options,
+  storeDir: string,
+  { maxMemory, maxStore }: JetStreamLimits,
+): void {
+  const { jetstream } = options;
+  if (!options.disableJetStreamBanner) for (const line of banner) logger.notice(line);
+  logger.notice('---------------- JETSTREAM ----------------');
+  if (jetstream.strict) logger.notice('  Strict:          true');
+  logger.notice(`  Max Memory:      ${friendlyBytes(maxMemory)}`);
+  logger.notice(`  Max Storage:     ${friendlyBytes(maxStore)}`);
+  logger.notice(`  Store Directory: "${storeDir}"`);
+  logger.notice(`  Durability:      ${durabilityText(options)}`);
+  if (jetstream.domain !== '') logger.notice(`  Domain:          ${jetstream.domain}`);
+  if (jetstream.key !== '') {
+    const cipher = jetstream.cipher === 'aes' ? 'AES-GCM' : 'ChaCha20-Poly1305';
+    logger.notice(`  Encryption:      ${cipher}`);
+  }
+  logger.notice(`  API Level:       ${apiLevel}`);
+  logger.notice('-------------------------------------------');
+}
+
+/** Is everything on disk before it is acknowledged? */
+export function syncsAlways(options: Options): boolean {
+  const { syncAlways, syncSet } = options.jetstream;
+  return syncAlways || !syncSet || isOneOfMany(options);
+}
+
+/** Which promise an acknowledgement makes. */
+function durabilityText(options: Options): string {
+  if (syncsAlways(options)) return 'acknowledged after sync (group commit)';
+  const seconds = Number(options.jetstream.syncIntervalNs) / 1e9;
+  return `acknowledged before sync, synced every ${seconds} s`;
+}
+
+const banner = [
+  '    _ ___ _____ ___ _____ ___ ___   _   __  __',
+  ' _ | | __|_   _/ __|_   _| _ \\ __| /_\\ |  \\/  |',
+  '| || | _|  | | \\__ \\ | | |   / _| / _ \\| |\\/| |',
+  ' \\__/|___| |_| |___/ |_| |_|_\\___/_/ \\_\\_|  |_|',
+  '',
+  '         https://docs.nats.io/jetstream',
+  '',
+];
+
+/** Throws JetStreamStartError where no cluster can come of the options; warns of those that it does not follow. */
+export function checkClustering(options: Options, logger: Logger): void {
+  const { cluster, gateway, routes, jetstream, leafNode } = options;
+  const sharesSystem = leafNode.remotes.some(
+    ({ localAccount }) => localAccount === systemAccountOf(options),
+  );
+  const hint = jetstream.extensionHint.toLowerCase();
+  if (sharesSystem && (isOneOfMany(options) ? hint !== 'no_extend' : hint === 'will_extend')) {
+    logger.warn(
+      "JetStream does not extend that of a hub over leaf node connections: it runs by itself. Give it a domain of its own, and set 'extension_hint: no_extend'",
+    );
+  }
+  if (!isOneOfMany(options)) return;
+  if (cluster.name === '' && gateway.name === '')
+    throw new JetStreamStartError('JetStream cluster requires cluster name');
+  if (routes.length === 0) {
+    const instead = sharesSystem ? '' : ' or solicited leafnode for the system account';
+    throw new JetStreamStartError(`JetStream cluster requires configured routes${instead}`);
+  }
+  if (jetstream.syncSet && !jetstream.syncAlways)
+    logger.warn(
+      'Option "sync_interval" has no effect in a cluster: everything is synced before it is acknowledged',
+    );
+}

@@ -1,0 +1,359 @@
+/**
+ * JetStream as a part of a server: opens the store that the options name, has accounts get it (jetstream-accounts.ts), and
+ * ends it with the server or by a reload. Log lines are nats-server's, with one more: which durability is on.
+ *
+ * Opening, closing and changes of accounts run one after the other (`changing`).
+ *
+ * The store is locked (store/lock) before anything of it is read, until everything is closed. Whoever loses it, because its machine slept for too long, for
+ * example, serves no stream any more.
+ */
+
+import type { Account } from '../../account/account.ts';
+import { friendlyBytes } from '../../base/friendly-bytes.ts';
+import { timeText } from '../../base/go-time.ts';
+import { clientInfoOf } from '../../connection/client-info.ts';
+import type { Connection } from '../../connection/connection.ts';
+import { ApiDispatch } from '../../jetstream/api/dispatch.ts';
+import { SystemApi } from '../../jetstream/api/system-api.ts';
+import type { JetStreamHost } from '../../jetstream/context/jetstream-host.ts';
+import { JetStream } from '../../jetstream/local/jetstream.ts';
+import type { JetStreamClusterHost } from '../../jetstream/meta/cluster-host.ts';
+import { clusterOf } from '../../jetstream/meta/cluster-of.ts';
+import { formatDuration } from '../../options/duration.ts';
+import { joinHostPort } from '../../options/read/go-url.ts';
+import type { Disk } from '../../platform/disk.ts';
+import { makeDirectory } from '../../platform/files/replace-file.ts';
+import { makeTempDirectory, removeTempDirectory } from '../../platform/files/temp-directory.ts';
+import type { Platform } from '../../platform/platform.ts';
+import { openCommitter } from '../../store/commit/open-committer.ts';
+import type { StoreLock } from '../../store/lock/store-lock.ts';
+import { wireSubject } from '../../subject/tokens.ts';
+import { isOneOfMany } from '../logins/account-rules.ts';
+import { isOperatorMode } from '../logins/operator-mode.ts';
+import type { Server } from '../server.ts';
+import { JetStreamAccounts } from './jetstream-accounts.ts';
+import { hasJetStream } from './jetstream-domains.ts';
+import {
+  checkClustering,
+  convertKeys,
+  jetStreamLimits,
+  lockStoreOf,
+  logJetStreamBanner,
+  logMemoryLimit,
+  prepareStore,
+  storeDirectory,
+  syncsAlways,
+} from './jetstream-start.ts';
+import { JetStreamStartError } from './jetstream-start-error.ts';
+import { JetStreamStorageWatch } from './jetstream-storage-watch.ts';
+
+/** Accounts on disk that nobody knows yet are looked up, so many at most. */
+const lookupsMax = 10_000;
+
+export class ServerJetStream {
+  private readonly server: Server;
+  private readonly platform: Platform;
+  private readonly accounts: JetStreamAccounts;
+  /** Without a `store_dir` the store is in a new folder, which goes with the server. */
+  private readonly storeIsOurs: boolean;
+  private ownStoreDir: string | undefined;
+  private jetstream: JetStream | undefined;
+  private lock: StoreLock | undefined;
+  private stopping: Promise<void> | undefined;
+  private watch: JetStreamStorageWatch | undefined;
+  /** One change after the other. */
+  private changing: Promise<void> = Promise.resolve();
+
+  constructor(server: Server, platform: Platform, storeIsOurs: boolean) {
+    this.server = server;
+    this.platform = platform;
+    this.storeIsOurs = storeIsOurs;
+    this.accounts = new JetStreamAccounts(server, platform.disk, () => this.jetstream);
+  }
+
+  /** Undefined while JetStream is off. */
+  get current(): JetStream | undefined {
+    return this.jetstream;
+  }
+
+  /** Rejects with JetStreamStartError. */
+  async start(): Promise<void> {
+    const { server } = this;
+    if (!server.options.jetstream.enabled) return;
+    if (hasJetStream(server.systemAccount)) {
+      throw new JetStreamStartError('Not allowed to enable JetStream on the system account');
+    }
+    await this.open().catch((error: Error) => {
+      throw new JetStreamStartError(`Can't start JetStream: ${error.message}`, { cause: error });
+    });
+    await this.fetchStoredAccounts();
+  }
+
+  private async open(): Promise<void> {
+    const { clock, logger } = this.server;
+    logger.notice('Starting JetStream');
+    const beganMs = clock.monotonicMs();
+    try {
+      await this.openNow();
+    } catch (error) {
+      await this.unlock();
+      throw error;
+    } finally {
+      const tookNs = BigInt(Math.round((clock.monotonicMs() - beganMs) * 1e6));
+      logger.notice(`Took ${formatDuration(tookNs)} to start JetStream`);
+    }
+  }
+
+  private async openNow(): Promise<void> {
+    const { server, platform } = this;
+    const { logger, options } = server;
+    checkClustering(options, logger);
+    const storeDir = this.storeDirectory();
+    if (options.storeDir === '') {
+      logger.warn('Temporary storage directory used, data could be lost on system reboot');
+    }
+    // What is free is asked of the folder; that it cannot be made is told below.
+    await makeDirectory(platform.disk, storeDir, 0o700).catch(() => {});
+    logMemoryLimit(logger, options, platform.processStats);
+    const limits = jetStreamLimits(options, platform, storeDir);
+    const { maxMemory, maxStore, dynamicStore } = limits;
+    if (options.jetstream.maxMemory <= 0n || options.jetstream.maxStore <= 0n) {
+      const sizes = `${friendlyBytes(maxMemory)} memory, ${friendlyBytes(maxStore)} disk`;
+      logger.debug(`JetStream creating dynamic configuration - ${sizes}`);
+    }
+    await prepareStore(platform, storeDir);
+    const lock = await lockStoreOf(platform, storeDir, logger);
+    this.lock = lock;
+    lock.onLost = (error) => void this.loseStore(error);
+    logJetStreamBanner(logger, options, storeDir, limits);
+    logger.debug('  Exports:');
+    logger.debug('     $JS.API.>');
+    const { clock, timers, scheduler, random } = platform;
+    const { disk } = lock;
+    const committer = await openCommitter({
+      ...{ disk, clock, timers, scheduler, random, logger, directory: storeDir },
+      availableBytes: platform.machine.availableBytes(storeDir),
+      mode: syncsAlways(options) ? 'always' : 'interval',
+      syncIntervalMs: Number(options.jetstream.syncIntervalNs) / 1e6,
+    });
+    await convertKeys(server, { committer, disk: committer.disk ?? disk, random, storeDir });
+    const jetstream = new JetStream(this.host(committer.disk ?? disk), {
+      ...{ committer, storeDir, maxMemory, maxStore, syncsAlways: syncsAlways(options) },
+    });
+    if (isOneOfMany(options)) await this.openCluster(jetstream);
+    else serveAlone(jetstream);
+    this.watch = new JetStreamStorageWatch(jetstream);
+    jetstream.dynamicStore = dynamicStore;
+    this.jetstream = jetstream;
+    server.setJetStreamEnabled(true);
+    server.accounts.mapAgain();
+    const failure = await this.change(() => this.accounts.applyAll());
+    if (failure !== undefined) {
+      this.jetstream = undefined;
+      this.watch.close();
+      await jetstream.close();
+      throw new Error(accountsError(failure));
+    }
+    jetstream.dynamicStore = false;
+    clusterOf(jetstream)?.start();
+    if (!dynamicStore) return;
+    const ofUsed = () => Math.floor(jetstream.usedStore / 4) * 3;
+    jetstream.maxStore += ofUsed();
+    jetstream.measureMaxStore = () =>
+      jetStreamLimits(options, platform, storeDir).maxStore + ofUsed();
+  }
+
+  private async openCluster(jetstream: JetStream): Promise<void> {
+    try {
+      const { JetStreamCluster } = await import('../../jetstream/meta/jetstream-cluster.ts');
+      await JetStreamCluster.open(jetstream, this.clusterHost());
+    } catch (error) {
+      await jetstream.close();
+      throw error;
+    }
+  }
+
+  private storeDirectory(): string {
+    const { options } = this.server;
+    if (options.storeDir !== '' || !this.storeIsOurs) {
+      return storeDirectory(options, this.platform.machine.tempDir());
+    }
+    if (this.ownStoreDir === undefined) {
+      const directory = makeTempDirectory('tnatsd-');
+      this.ownStoreDir = directory;
+      this.server.onShutdown(() => removeTempDirectory(directory));
+    }
+    return `${this.ownStoreDir}/jetstream`;
+  }
+
+  /** In operator mode: accounts that have streams here, whether or not somebody comes for them. */
+  private async fetchStoredAccounts(): Promise<void> {
+    const { server, jetstream } = this;
+    if (jetstream === undefined || !isOperatorMode(server.options)) return;
+    const names = await this.platform.disk.readdir(jetstream.storeDir);
+    for (const name of names.slice(0, lookupsMax)) {
+      if (!name.startsWith('.') && server.accounts.get(name) === undefined) {
+        await server.accounts.lookup(name);
+      }
+    }
+    await this.change(() => this.accounts.findUnserved());
+  }
+
+  // ---- changes ----
+
+  /** The options, or the accounts, have changed. */
+  async reload(): Promise<void> {
+    const { server } = this;
+    const { enabled } = server.options.jetstream;
+    if (!enabled && this.jetstream !== undefined) {
+      await this.disable();
+    } else if (enabled && this.jetstream === undefined) {
+      server.logger.notice('Restarting JetStream');
+      await this.open().catch((error: Error) => {
+        server.logger.warn(`Can't start JetStream: ${error.message}`);
+      });
+    } else if (enabled) await this.applyAccounts();
+    server.accounts.mapAgain();
+  }
+
+  /** All accounts, as their specifications have them now. */
+  async applyAccounts(): Promise<void> {
+    const error = await this.accounts.applyAll();
+    if (error !== undefined) this.server.logger.error(accountsError(error));
+  }
+
+  /** One account whose JWT came, changed or went. */
+  async applyAccount(account: Account): Promise<void> {
+    const error = await this.accounts.use(account);
+    const { jetstream } = this;
+    if (jetstream !== undefined) {
+      jetstream.listenInAccount(account);
+      if (jetstream.account(account.name) !== undefined) {
+        jetstream.unserved = jetstream.unserved.filter((one) => one.account !== account.name);
+      }
+    }
+    if (error === undefined) return;
+    const { name } = account;
+    this.server.logger.error(`Error configuring jetstream for account [${name}]: ${error}`);
+    account.incomplete = true;
+  }
+
+  stop(): Promise<void> {
+    this.stopping ??= this.stopNow().finally(() => {
+      this.stopping = undefined;
+    });
+    return this.stopping;
+  }
+
+  private async stopNow(): Promise<void> {
+    await this.changing;
+    const { jetstream } = this;
+    if (jetstream === undefined) return;
+    const { logger } = this.server;
+    logger.notice('Initiating JetStream Shutdown...');
+    this.watch?.close();
+    try {
+      await jetstream.close();
+    } finally {
+      await this.unlock();
+    }
+    this.jetstream = undefined;
+    logger.notice('JetStream Shutdown');
+  }
+
+  private async unlock(): Promise<void> {
+    const { lock } = this;
+    this.lock = undefined;
+    await lock?.release();
+  }
+
+  /** Others write to it: nothing of ours may. */
+  private async loseStore({ message }: Error): Promise<void> {
+    this.server.logger.error(`JetStream is off: ${message}`);
+    await this.disable();
+    this.server.accounts.mapAgain();
+  }
+
+  private async disable(): Promise<void> {
+    this.server.setJetStreamEnabled(false);
+    await this.stop();
+  }
+
+  private change<T>(action: () => Promise<T>): Promise<T> {
+    const done = this.changing.then(action);
+    this.changing = done.then(
+      () => {},
+      () => {},
+    );
+    return done;
+  }
+
+  private clusterHost(): JetStreamClusterHost {
+    const { server } = this;
+    const { links, accounts } = server;
+    return {
+      get clusterName() {
+        return server.clusterName;
+      },
+      routedServers: () =>
+        [...(links.routes?.table.firsts() ?? [])].map(({ link, info }) => ({
+          name: link.remoteName,
+          hasJetStream: info.jetstream === true,
+        })),
+      silentRoutes: () => {
+        const { routes, cluster } = server.options;
+        const reached = [...(links.routes?.all() ?? [])].map(({ url }) => url?.host);
+        const own = joinHostPort(cluster.host, cluster.port);
+        const isSilent = (host: string): boolean =>
+          host !== own && !reached.includes(host) && !links.routes?.dialer.isOwn(host);
+        return routes.map(({ host }) => host).filter(isSilent);
+      },
+      otherClusters: () => server.otherClusters ?? [],
+      routesOf: (account) =>
+        [...(links.routes?.table.carriers(account) ?? [])].map(({ connection }) => connection),
+      lookUpAccount: async (name) => accounts.lookup(name),
+      disable: () => void this.loseStore(new Error('this server was removed from its cluster')),
+    };
+  }
+
+  /** `disk` knows what is committed. */
+  private host(disk: Disk): JetStreamHost {
+    const { server, platform } = this;
+    const { clock, timers, scheduler, random } = platform;
+    const { logger, deliverer, serverName } = server;
+    // Of requests that streams make for their sources.
+    const start = timeText(server.startMs);
+    return {
+      ...{ clock, timers, scheduler, random, disk, logger, deliverer, serverName },
+      serverId: server.identity.serverId,
+      releaseMemory: () => platform.machine.releaseMemory(),
+      get options() {
+        return server.options;
+      },
+      get systemAccount() {
+        return server.systemAccount;
+      },
+      account: (name: string) => server.accounts.get(name),
+      accounts: () => server.accounts.all(),
+      publishSystem: (subject, build) =>
+        server.events?.publisher.publishEvent(wireSubject(subject), build),
+      clientInfo: (connection: Connection | undefined, account) =>
+        connection === undefined
+          ? { start, acc: account.name, server: serverName, kind: 'JetStream' }
+          : { ...clientInfoOf(connection, true), jwt: undefined },
+    };
+  }
+}
+
+function serveAlone(jetstream: JetStream): void {
+  const dispatch = new ApiDispatch(jetstream);
+  const system = new SystemApi(jetstream, dispatch);
+  jetstream.processRequest = (request) =>
+    request.account === jetstream.host.systemAccount
+      ? system.process(request)
+      : dispatch.process(request);
+}
+
+function accountsError(error: string): string {
+  return `Error enabling jetstream on configured accounts: ${error}`;
+}

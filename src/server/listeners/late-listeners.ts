@@ -1,0 +1,25 @@
+/** What stands behind other ports than that of clients is loaded by the servers that open them. */
+import type { MonitorServer, startMonitoring } from '../../monitor/start-monitoring.ts';
+import type { MqttListener } from './mqtt-listener.ts';
+import type { WebSocketListener } from './websocket-listener.ts';
+
+export async function startMonitoringLate(
+  ...parts: Parameters<typeof startMonitoring>
+): Promise<MonitorServer> {
+  const module = await import('../../monitor/start-monitoring.ts');
+  return module.startMonitoring(...parts);
+}
+
+export async function createWebSocketListener(
+  ...parts: ConstructorParameters<typeof WebSocketListener>
+): Promise<WebSocketListener> {
+  const module = await import('./websocket-listener.ts');
+  return new module.WebSocketListener(...parts);
+}
+
+export async function createMqttListener(
+  ...parts: ConstructorParameters<typeof MqttListener>
+): Promise<MqttListener> {
+  const module = await import('./mqtt-listener.ts');
+  return new module.MqttListener(...parts);
+}

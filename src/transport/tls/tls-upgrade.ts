@@ -1,0 +1,133 @@
+/** Makes the server side of a TLS connection out of an accepted socket. Loaded only with TLS. */
+import { X509Certificate } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import type * as net from 'node:net';
+import type { TLSSocket } from 'node:tls';
+import type { TlsOptions } from '../../options/types.ts';
+import type { SecureLayer, SecureState } from '../node-network.ts';
+import { peerRejection, stapleReady } from '../ocsp/handshake.ts';
+import type { BlockOcsp } from '../ocsp/ocsp.ts';
+import type { OcspPeerVerifier } from '../ocsp/peer-verifier.ts';
+import type { OcspStapler } from '../ocsp/stapler.ts';
+import { LateStream } from '../tcp.ts';
+import type { Trust } from '../trust/trust.ts';
+import { type CertificateIdentities, certificateIdentities } from './certificate-identities.ts';
+import { HandshakeError, handshakeError } from './handshake-error.ts';
+import { chainMax, sentCertificates } from './peer-chain.ts';
+import { certificateAlerts, forgetAlert, turnAway } from './tls-alert.ts';
+import { buildTlsClient, buildTlsServer, describeTls, secureAccepted } from './tls-context.ts';
+import { connectSecure } from './tls-dial.ts';
+
+/** Reads the certificates. Throws an Error whose text can be shown. */
+export function createSecureLayer(tls: TlsOptions, ocsp?: BlockOcsp): SecureLayer {
+  const settings = buildTlsServer(tls, readFileSync, ocsp);
+  return {
+    missing: settings.missing,
+    async upgrade(socket: net.Socket, timeoutMs: number, first: boolean) {
+      if (ocsp?.stapler !== undefined) await checkStaple(socket, ocsp.stapler, timeoutMs);
+      const secured = await secureAccepted(socket, settings, timeoutMs);
+      try {
+        if (ocsp?.verifier !== undefined) await checkPeer(secured, ocsp.verifier);
+        const state = new SecuredState(secured, first, settings.trust);
+        forgetAlert(secured);
+        return { stream: new LateStream(secured), state };
+      } catch (error) {
+        await turnAway(secured, certificateAlerts.bad);
+        throw error;
+      }
+    },
+  };
+}
+
+/** The client side of a handshake. Rejects with the reason, the socket destroyed. */
+export async function secureDialled(
+  socket: net.Socket,
+  tls: TlsOptions,
+  { serverName, timeoutMs }: { serverName: string; timeoutMs: number },
+): Promise<{ stream: LateStream; state: SecureState }> {
+  const options = { ...buildTlsClient(tls), socket, serverName };
+  const secured = await connectSecure(options, timeoutMs);
+  try {
+    if (secured.destroyed) throw new HandshakeError('EOF', 'ECONNRESET', false);
+    secured.pause();
+    return { stream: new LateStream(secured), state: new SecuredState(secured, false, undefined) };
+  } catch (error) {
+    secured.destroy();
+    throw handshakeError(error as Error);
+  }
+}
+
+/** Without a valid status of our certificate there is no handshake. */
+async function checkStaple(
+  socket: net.Socket,
+  stapler: OcspStapler,
+  timeoutMs: number,
+): Promise<void> {
+  try {
+    await stapleReady(stapler, timeoutMs);
+  } catch (error) {
+    socket.destroy();
+    const { message } = error as Error;
+    throw new HandshakeError(message, 'ERR_OCSP_STAPLE', false, error as Error);
+  }
+  if (socket.destroyed) throw new HandshakeError('EOF', 'ERR_OCSP_STAPLE', true);
+}
+
+async function checkPeer(secured: TLSSocket, verifier: OcspPeerVerifier): Promise<void> {
+  const reason = await peerRejection(secured, verifier);
+  if (reason !== undefined) throw new HandshakeError(reason, 'ERR_OCSP_PEER', false);
+}
+
+/** What was negotiated; the certificate stays with the socket until somebody asks who it is. */
+class SecuredState implements SecureState {
+  readonly version: string;
+  readonly cipherSuite: string;
+  readonly first: boolean;
+  readonly peerCertificates: SecureState['peerCertificates'];
+  private readonly socket: TLSSocket;
+  private readonly trust: Trust | undefined;
+
+  constructor(socket: TLSSocket, first: boolean, trust: Trust | undefined) {
+    checkCertificate(socket);
+    const { version, cipherSuite, peerCertificates } = describeTls(socket);
+    this.first = first;
+    this.version = version;
+    this.cipherSuite = cipherSuite;
+    this.peerCertificates = peerCertificates;
+    this.socket = socket;
+    this.trust = trust;
+  }
+
+  get peerIdentities(): CertificateIdentities | undefined {
+    const [certificate] = sentCertificates(this.socket);
+    return certificate && certificateIdentities(certificate.raw);
+  }
+
+  get peerChain(): string[] {
+    const found = this.trust?.chains(sentCertificates(this.socket)) ?? [];
+    const [chain] = typeof found === 'string' ? [] : found;
+    if (chain !== undefined) return chain.map(({ x509 }) => x509.toString());
+    return trustedChain(this.socket).map((der) => new X509Certificate(der).toString());
+  }
+}
+
+/** The peer's certificates up to the authority, which it need not have sent: DER. */
+function trustedChain(socket: TLSSocket): Buffer[] {
+  const chain: Buffer[] = [];
+  let certificate = socket.getPeerCertificate(true);
+  // Nothing is an empty object here, and an authority its own issuer.
+  while (certificate?.raw !== undefined && chain.length < chainMax) {
+    chain.push(certificate.raw);
+    if (certificate.issuerCertificate === certificate) break;
+    certificate = certificate.issuerCertificate;
+  }
+  return chain;
+}
+
+/** Go is stricter than OpenSSL about what a certificate is; nobody gets in with less. */
+function checkCertificate(socket: TLSSocket): void {
+  const [certificate] = sentCertificates(socket);
+  if (certificate === undefined || certificateIdentities(certificate.raw) !== undefined) return;
+  const text = 'tls: failed to parse client certificate: x509: malformed certificate';
+  throw new HandshakeError(text, 'ERR_CERTIFICATE_MALFORMED', false);
+}

@@ -88,7 +88,11 @@ async function librariesInside(): Promise<Set<string>> {
       'src/dashboard/main.tsx',
       ...workers,
     ],
-    ...{ bundle: true, write: false, metafile: true, outdir: 'build', platform: 'node' },
+    bundle: true,
+    write: false,
+    metafile: true,
+    outdir: 'build',
+    platform: 'node',
     loader: { '.html': 'text' },
     external: ['worker:*', 'page:*'],
   });

@@ -48,7 +48,11 @@ export async function foldStore(parts: FoldParts): Promise<Folded> {
   }
   const options = optionsFor(parts, accounts);
   const program = new ProgramServer({
-    ...{ options, logger, platform, network: new NodeNetwork(), pid: process.pid },
+    options,
+    logger,
+    platform,
+    network: new NodeNetwork(),
+    pid: process.pid,
     reread: () => options,
     configureLog() {},
   });

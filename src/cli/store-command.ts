@@ -153,7 +153,10 @@ async function fold(storeDir: string, configFile: string): Promise<number> {
   const { key, oldKey, cipher } = configured.jetstream;
   const encryption = { key, oldKey, cipher };
   const folded = await foldStore({
-    ...{ platform: nodePlatform(), logger: lines, storeDir, encryption },
+    platform: nodePlatform(),
+    logger: lines,
+    storeDir,
+    encryption,
   });
   if (folded === 'left') {
     print(2, 'Changes of consumers that cannot be read stay in the journal.\n');

@@ -7,8 +7,14 @@ import { isNewline } from './runes.ts';
  */
 
 const ESCAPES: Record<string, string> = {
-  ...{ t: '\t', n: '\n', r: '\r', '"': '"', '\\': '\\' },
-  ...{ '/': '/', b: '\b', f: '\f' },
+  t: '\t',
+  n: '\n',
+  r: '\r',
+  '"': '"',
+  '\\': '\\',
+  '/': '/',
+  b: '\b',
+  f: '\f',
 };
 
 export function lexEscape(lx: Lexer): State | null {

@@ -24,7 +24,13 @@ export function authRequest(connection: Connection): AuthRequest {
   const { user, pass, auth_token: token, nkey, jwt, sig, proxy_sig: proxySig } = options;
   const { peerIdentities } = tls ?? {};
   return {
-    ...{ user, pass, token, nkey, jwt, sig, proxySig },
+    user,
+    pass,
+    token,
+    nkey,
+    jwt,
+    sig,
+    proxySig,
     connectionType: connectionType(connection),
     nonce: connection.nonce,
     host: connection.remoteHost,
@@ -39,7 +45,12 @@ function describe(connection: Connection): ClientDescription {
   const { name, lang, version, protocol } = options;
   const type = clientTypeOf(connection) ?? '';
   return {
-    ...{ id: connection.id, name, lang, version, protocol, type },
+    id: connection.id,
+    name,
+    lang,
+    version,
+    protocol,
+    type,
     mqttId: connection.dialect?.clientId,
     tls: tls && {
       version: tls.version,

@@ -13,7 +13,11 @@ function silentClient() {
   const time = new SimTime(random, new SimTrace());
   const sent: number[] = [];
   const connection = {
-    ...{ closed: false, kind: connectionKinds.client, kindName: 'Client', link: null, rttMs: 1 },
+    closed: false,
+    kind: connectionKinds.client,
+    kindName: 'Client',
+    link: null,
+    rttMs: 1,
     host: { clock: time, timers: time, random },
     timing: { pingIntervalMs: 1000, firstPingMs: 100, maxPingsOut: 2 },
     lastInMs: time.nowMs(),

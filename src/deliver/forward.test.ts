@@ -29,7 +29,9 @@ function world(interest: readonly (readonly [Connection, string])[]) {
   const forwarder = new Forwarder(new SimRandom(1), courier);
   const route = sublist.matchString('x');
   const passage = (from: Connection | null): Passage => ({
-    ...{ from, matched: route, origin: '' },
+    from,
+    matched: route,
+    origin: '',
     account: {} as Account,
     msg: buildMsg('x', '', Buffer.from('1'), undefined),
   });

@@ -55,7 +55,9 @@ export function halfOf(
   const tookNs = (nowMs - sinceMs) * 1e6;
   const service = Math.max(0, Math.round(tookNs - responder.rttMs * 1e6));
   const m2 = {
-    ...{ type: '', id: '', timestamp: noTime },
+    type: '',
+    id: '',
+    timestamp: noTime,
     status: 200,
     responder: info,
     start: timeText(sinceMs),

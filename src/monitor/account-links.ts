@@ -135,15 +135,27 @@ const api = '$JS.API.>';
 
 export function apiExport(): ExportDocument {
   return {
-    ...{ subject: api, type: 'service', token_req: undefined, response_type: 'Singleton' },
-    ...{ service_latency: undefined, approved_accounts: undefined, revoked_activations: undefined },
+    subject: api,
+    type: 'service',
+    token_req: undefined,
+    response_type: 'Singleton',
+    service_latency: undefined,
+    approved_accounts: undefined,
+    revoked_activations: undefined,
   };
 }
 
 export function apiImport(systemAccount: string): ImportDocument {
   return {
-    ...{ subject: api, account: systemAccount, to: api, local_subject: api, type: 'service' },
-    ...{ invalid: false, share: true, tracking: false, latency: undefined },
+    subject: api,
+    account: systemAccount,
+    to: api,
+    local_subject: api,
+    type: 'service',
+    invalid: false,
+    share: true,
+    tracking: false,
+    latency: undefined,
   };
 }
 

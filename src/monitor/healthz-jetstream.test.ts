@@ -7,8 +7,14 @@ test('a disk that takes no writes makes JetStream unhealthy until it does', () =
   const committer = { problem: 'ENOSPC: no space left on device' as string | undefined };
   const js = { committer, accounts: new Map(), account: () => undefined, unserved: [] };
   const options = {
-    ...{ jsEnabled: false, jsEnabledOnly: false, jsServerOnly: false, jsMetaOnly: false },
-    ...{ account: '', stream: '', consumer: '', details: false },
+    jsEnabled: false,
+    jsEnabledOnly: false,
+    jsServerOnly: false,
+    jsMetaOnly: false,
+    account: '',
+    stream: '',
+    consumer: '',
+    details: false,
   };
   const [finding] = jetStreamFindings(js as unknown as JetStream, options);
   assert.equal(finding?.code, 503);

@@ -29,14 +29,12 @@ export function* addJetStream(text: MetricsText, context: MonitorContext): Gener
   const cluster = clusterOf(js);
   const info = context.info();
   const labels: Labels = [
-    ...([['server_id', info.server_id]] as const),
-    ...([['server_name', info.server_name]] as const),
-    ...([['cluster', cluster?.name ?? '']] as const),
-    ...([['domain', info.domain ?? '']] as const),
-    ...([
-      ['meta_leader', cluster?.peers.table.nameOf(cluster.meta.group.core.leader) ?? ''],
-    ] as const),
-    ...([['is_meta_leader', String(cluster?.meta.leads ?? true)]] as const),
+    ['server_id', info.server_id],
+    ['server_name', info.server_name],
+    ['cluster', cluster?.name ?? ''],
+    ['domain', info.domain ?? ''],
+    ['meta_leader', cluster?.peers.table.nameOf(cluster.meta.group.core.leader) ?? ''],
+    ['is_meta_leader', String(cluster?.meta.leads ?? true)],
   ];
   const add: Add = (name, help, value, own = labels) =>
     text.add(`jetstream_${name}`, 'gauge', help, value, own);

@@ -75,8 +75,17 @@ export function jszOptions(query: Query): JszOptions {
   const raft = query.bool('raft');
   const streamLeaderOnly = query.bool('stream-leader-only');
   return {
-    ...{ account: query.text('acc'), accounts, streams, consumers, directConsumers, config },
-    ...{ offset: Number(offset), limit: Number(limit), leaderOnly, raft, streamLeaderOnly },
+    account: query.text('acc'),
+    accounts,
+    streams,
+    consumers,
+    directConsumers,
+    config,
+    offset: Number(offset),
+    limit: Number(limit),
+    leaderOnly,
+    raft,
+    streamLeaderOnly,
   };
 }
 
@@ -96,13 +105,22 @@ export function buildJsz(context: MonitorContext, options: JszOptions): object {
 
 function disabledDocument(context: MonitorContext): object {
   return {
-    ...{ memory: 0, storage: 0, reserved_memory: 0, reserved_storage: 0 },
-    ...{ accounts: 0, ha_assets: 0, api: { level: 0, total: 0, errors: 0 } },
+    memory: 0,
+    storage: 0,
+    reserved_memory: 0,
+    reserved_storage: 0,
+    accounts: 0,
+    ha_assets: 0,
+    api: { level: 0, total: 0, errors: 0 },
     server_id: context.info().server_id,
     now: timeText(context.clock.nowMs()),
     disabled: true,
     config: { max_memory: 0, max_storage: 0 },
-    ...{ streams: 0, consumers: 0, messages: 0, bytes: 0, total: 0 },
+    streams: 0,
+    consumers: 0,
+    messages: 0,
+    bytes: 0,
+    total: 0,
   };
 }
 

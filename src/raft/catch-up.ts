@@ -156,8 +156,11 @@ export function askForCatchUp(state: RaftState, entry: AppendEntry, reply: strin
   const inbox = state.catchUp?.inbox ?? ++state.inboxes;
   state.levelIndex = Number.POSITIVE_INFINITY;
   state.catchUp = {
-    ...{ inbox, term: entry.previousTerm, index: entry.previousIndex },
-    ...{ seenIndex: log.lastIndex, seenMs: nowMs },
+    inbox,
+    term: entry.previousTerm,
+    index: entry.previousIndex,
+    seenIndex: log.lastIndex,
+    seenMs: nowMs,
   };
   const { lastTerm: term, lastIndex: index } = log;
   state.send(

@@ -69,10 +69,18 @@ for (const name of recordings) {
 test('fields have the meaning that they have in nats-server', () => {
   const [request, vote] = readRecording('01-cluster-birth.txt');
   assert.deepEqual(decodeVoteRequest(request!.bytes), {
-    ...{ kind: 'voteRequest', term: 1, lastTerm: 0, lastIndex: 0, candidate: 'fjFyEjc1' },
+    kind: 'voteRequest',
+    term: 1,
+    lastTerm: 0,
+    lastIndex: 0,
+    candidate: 'fjFyEjc1',
   });
   assert.deepEqual(decodeVoteResponse(vote!.bytes), {
-    ...{ kind: 'voteResponse', term: 1, voter: '44jzkV9D', granted: true, empty: true },
+    kind: 'voteResponse',
+    term: 1,
+    voter: '44jzkV9D',
+    granted: true,
+    empty: true,
   });
   const entries = readRecording('07-catchup-from-log.txt').filter((m) =>
     m.subject.startsWith('$NRG.CR'),
@@ -106,7 +114,9 @@ test('large numbers and entries survive', () => {
   const large = Number.MAX_SAFE_INTEGER;
   const entry = {
     ...({ kind: 'appendEntry', leader: 'ABCDEFGH', term: large, commit: 2 ** 32 } as const),
-    ...{ previousTerm: 2 ** 32 - 1, previousIndex: large - 1, leaderTerm: large },
+    previousTerm: 2 ** 32 - 1,
+    previousIndex: large - 1,
+    leaderTerm: large,
     entries: EntryList.of([
       { type: entryTypes.addPeer, data: Buffer.from('12345678') },
       { type: entryTypes.normal, data: Buffer.alloc(0) },

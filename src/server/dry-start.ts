@@ -49,8 +49,11 @@ async function startOn(platform: Platform, options: Options, logger: Logger): Pr
     if (!line.endsWith('has MustStaple but OCSP is disabled')) logger.warn(line);
   };
   const program = new ProgramServer({
-    ...{ options, logger: { ...logger, warn }, platform },
-    ...{ network: new DryNetwork(), pid: process.pid },
+    options,
+    logger: { ...logger, warn },
+    platform,
+    network: new DryNetwork(),
+    pid: process.pid,
     reread: () => options,
     configureLog() {},
   });

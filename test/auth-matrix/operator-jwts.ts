@@ -24,7 +24,13 @@ import {
 
 const nanoseconds = 1_000_000_000;
 const unlimited = {
-  ...{ conn: -1, leaf: -1, imports: -1, exports: -1, subs: -1, payload: -1, data: -1 },
+  conn: -1,
+  leaf: -1,
+  imports: -1,
+  exports: -1,
+  subs: -1,
+  payload: -1,
+  data: -1,
   wildcards: true,
 };
 

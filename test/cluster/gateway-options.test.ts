@@ -68,16 +68,19 @@ test('INFO of a gateway, with what is advertised', () =>
       const { server_id, ...info } = infoOf(line);
       assert.match(String(server_id), /^N[A-Z2-7]{55}$/);
       assert.deepEqual(info, {
-        ...{
-          server_name: 's',
-          version: '2.15.2',
-          proto: 3,
-          go: '',
-          host: 'gw.example',
-          port: 7777,
-        },
-        ...{ headers: true, max_payload: 1048576, gateway: 'A', gateway_urls: ['gw.example:7777'] },
-        ...{ gateway_url: 'gw.example:7777', gateway_nrp: true, gateway_iom: true },
+        server_name: 's',
+        version: '2.15.2',
+        proto: 3,
+        go: '',
+        host: 'gw.example',
+        port: 7777,
+        headers: true,
+        max_payload: 1048576,
+        gateway: 'A',
+        gateway_urls: ['gw.example:7777'],
+        gateway_url: 'gw.example:7777',
+        gateway_nrp: true,
+        gateway_iom: true,
       });
       peer.end();
       assert.match(server.log(), /Advertise address for gateway "A" is set to gw.example:7777/);
@@ -347,14 +350,20 @@ test('/gatewayz and /varz show connections and interest', async () => {
         assert.deepEqual(
           { ...account, subscriptions_list: (account.subscriptions_list as string[]).sort() },
           {
-            ...{ name: '$G', interest_mode: 'Interest-Only', interest_only_threshold: 1000 },
-            ...{ num_subs: 2, num_queue_subs: 1, subscriptions_list: ['bar', 'foo'] },
+            name: '$G',
+            interest_mode: 'Interest-Only',
+            interest_only_threshold: 1000,
+            num_subs: 2,
+            num_queue_subs: 1,
+            subscriptions_list: ['bar', 'foo'],
           },
         );
         assert.deepEqual(
           into.F![0]!.accounts.find(({ name }) => name === '$G'),
           {
-            ...{ name: '$G', interest_mode: 'Interest-Only', interest_only_threshold: 1000 },
+            name: '$G',
+            interest_mode: 'Interest-Only',
+            interest_only_threshold: 1000,
           },
         );
         assert.equal((await page('/gatewayz?gw_name=X')).outbound_gateways, null);

@@ -8,7 +8,10 @@ import type { Session } from './session.ts';
 import type { Target } from './target.ts';
 
 const session: Session = {
-  ...{ name: 'greeted', config: '', whole: true, fresh: true },
+  name: 'greeted',
+  config: '',
+  whole: true,
+  fresh: true,
   steps: [{ do: ['!open', 'a'], out: { a: '+OK\r\n' } }],
 };
 

@@ -43,7 +43,8 @@ class Reader {
     assert.equal(node, 'node');
     const args = [join(__PROJECT_ROOT__, script), ...words, '-a', '127.0.0.1', '-p', this.port];
     const child = spawn(process.execPath, args, {
-      ...{ cwd: folder, stdio: ['ignore', 'ignore', 'pipe'] },
+      cwd: folder,
+      stdio: ['ignore', 'ignore', 'pipe'],
     });
     const ended = new Promise((resolve) => child.on('close', resolve));
     this.stopServer = async () => {
@@ -86,7 +87,9 @@ class Reader {
 function runProgram(words: readonly string[]): void {
   const program = join(__PROJECT_ROOT__, 'bin/tnatsd.cjs');
   const { status, stdout, stderr } = spawnSync(process.execPath, [program, ...words], {
-    ...{ cwd: folder, encoding: 'utf8', timeout: patienceMs },
+    cwd: folder,
+    encoding: 'utf8',
+    timeout: patienceMs,
   });
   assert.equal(status, 0, `${words.join(' ')}\n${stdout}\n${stderr}`);
 }

@@ -49,7 +49,10 @@ function runNode(args: readonly string[], place: string): void {
   // A test runner inside a test runner would report to the outer one.
   const { NODE_TEST_CONTEXT: _, ...env } = process.env;
   const { status, stdout, stderr } = spawnSync(process.execPath, args, {
-    ...{ cwd: folder, env, encoding: 'utf8', timeout: 3 * patienceMs },
+    cwd: folder,
+    env,
+    encoding: 'utf8',
+    timeout: 3 * patienceMs,
   });
   assert.equal(status, 0, `${place}\n${stdout}\n${stderr}`);
 }

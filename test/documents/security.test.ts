@@ -35,7 +35,8 @@ test('TLS admits only certificates of the authority', async (t) => {
   const server = await start(t, example('tls'));
   const caFile = join(certificates, 'ca.pem');
   const tlsOf = (name: string) => ({
-    ...{ caFile, certFile: join(certificates, `${name}.pem`) },
+    caFile,
+    certFile: join(certificates, `${name}.pem`),
     keyFile: join(certificates, `${name}-key.pem`),
   });
   await enter(t, server, { tls: tlsOf('client') });

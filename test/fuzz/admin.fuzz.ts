@@ -42,7 +42,9 @@ async function play(seed: number): Promise<boolean> {
   const mounted = seed % 2 === 1 && mountSmall(directory, smallMegabytes);
   if (seed % 2 === 1 && !mounted) console.log('admin: SKIPPED full disks: nothing can be mounted');
   const lives = planOf(seed, {
-    ...{ lives: [2, 4], pauseMs: 100, stepBytesMax: 2_000_000 },
+    lives: [2, 4],
+    pauseMs: 100,
+    stepBytesMax: 2_000_000,
     lifeMs: [20_000, 60_000],
     moods: mounted ? ['full'] : [],
   });
@@ -54,7 +56,10 @@ async function play(seed: number): Promise<boolean> {
   })
     .run()
     .catch((error: Error) => ({
-      ...{ problems: [error.stack ?? error.message], steps: [], counts: {}, slowest: '' },
+      problems: [error.stack ?? error.message],
+      steps: [],
+      counts: {},
+      slowest: '',
     }));
   await ground.kill();
   console.log(`admin: seed ${seed}, ${lives.length} lives: ${JSON.stringify(counts)}`);

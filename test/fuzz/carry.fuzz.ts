@@ -54,7 +54,10 @@ async function main(): Promise<void> {
     console.log(`carry: seed ${seed}, ${cipher ?? 'plain'}`);
     await carry({
       commands: { tnatsd, 'nats-server': [reference] },
-      ...{ directory, seed, cipher, bytes: Number(values.megabytes) * 1e6 },
+      directory,
+      seed,
+      cipher,
+      bytes: Number(values.megabytes) * 1e6,
       ...(onlyOne ? {} : { endMs }),
       turns: turns.slice(0, Number(values.turns ?? turns.length)),
       log: (text) => console.log(`carry: ${text}`),

@@ -444,22 +444,30 @@ async function main(): Promise<void> {
   console.log(`fuzz: ${kind}, seed ${seed}, ${seconds} s`);
   const links = await linkPorts();
   grounds.push({
-    ...{ name: 'links', text: `${http}${linksConfig(links)}`, links },
-    ...{ login: { user: 'healthy', pass: 'h' }, secured: false, lanes: ['clear'] },
+    name: 'links',
+    text: `${http}${linksConfig(links)}`,
+    links,
+    login: { user: 'healthy', pass: 'h' },
+    secured: false,
+    lanes: ['clear'],
   });
   grounds.push({
-    ...{ name: 'jetstream', text: `${http}${jetStreamConfig}`, jetStream: jetStreamCorpus() },
-    ...{ login: { user: 'healthy', pass: 'h' }, secured: false, lanes: ['clear'] },
+    name: 'jetstream',
+    text: `${http}${jetStreamConfig}`,
+    jetStream: jetStreamCorpus(),
+    login: { user: 'healthy', pass: 'h' },
+    secured: false,
+    lanes: ['clear'],
   });
   const mqtt = await freePort();
   grounds.push({
-    ...{
-      name: 'mqtt',
-      text: `${http}${jetStreamConfig}mqtt { listen: "127.0.0.1:${mqtt}" }`,
-      mqtt,
-      quietMs: 30,
-    },
-    ...{ login: { user: 'healthy', pass: 'h' }, secured: false, lanes: ['clear'] },
+    name: 'mqtt',
+    text: `${http}${jetStreamConfig}mqtt { listen: "127.0.0.1:${mqtt}" }`,
+    mqtt,
+    quietMs: 30,
+    login: { user: 'healthy', pass: 'h' },
+    secured: false,
+    lanes: ['clear'],
   });
   const failed = new Set<string>();
   let first = Number(values.from);

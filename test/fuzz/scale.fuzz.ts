@@ -64,8 +64,12 @@ const kinds: Kind[] = [
   {
     stream: 'KV_KEYS',
     config: {
-      ...{ subjects: ['$KV.KEYS.>'], max_msgs_per_subject: 1, discard: 'new' },
-      ...{ allow_rollup_hdrs: true, deny_delete: true, allow_direct: true },
+      subjects: ['$KV.KEYS.>'],
+      max_msgs_per_subject: 1,
+      discard: 'new',
+      allow_rollup_hdrs: true,
+      deny_delete: true,
+      allow_direct: true,
     },
     count: Number(values.subjects),
     memoryMax: 400,
@@ -99,7 +103,10 @@ class ScaleRun {
       ? [values.node, '-r', this.probe.file, values.server]
       : [values.server];
     this.server = await StoreServer.start({
-      ...{ command, store: this.store, jetstream: values.jetstream, startMsMax: 600_000 },
+      command,
+      store: this.store,
+      jetstream: values.jetstream,
+      startMsMax: 600_000,
     });
     return this.server;
   }

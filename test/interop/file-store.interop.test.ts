@@ -63,15 +63,31 @@ async function ours<T>(
   const { disk, clock, timers, scheduler, random } = nodePlatform();
   const root = join(directory, 'jetstream');
   const committer = await openCommitter({
-    ...{ disk, clock, timers, scheduler, random, directory: root },
-    ...{ mode: 'always', syncIntervalMs: 0 },
+    disk,
+    clock,
+    timers,
+    scheduler,
+    random,
+    directory: root,
+    mode: 'always',
+    syncIntervalMs: 0,
   });
   const encryption: StoreEncryption | undefined =
     kind.cipher === undefined ? undefined : { key: 'k', cipher: kind.cipher, account: '$G' };
   const parts: FileStoreParts = {
-    ...{ disk, clock, timers, scheduler, random, committer, encryption },
-    ...{ name: 'S', directory: `${root}/$G/streams/S`, path: '$G/streams/S' },
-    ...{ cache: new BlockCache(), quarantine: `${directory}/quarantine`, blockBytesMax: 100_000 },
+    disk,
+    clock,
+    timers,
+    scheduler,
+    random,
+    committer,
+    encryption,
+    name: 'S',
+    directory: `${root}/$G/streams/S`,
+    path: '$G/streams/S',
+    cache: new BlockCache(),
+    quarantine: `${directory}/quarantine`,
+    blockBytesMax: 100_000,
   };
   const listener = new RecordingListener();
   const store = await openFileStore(parts, config, listener);
@@ -98,15 +114,20 @@ async function contentsOf(store: FileStreamStore): Promise<Contents> {
 function definition({ config, kind }: Scene): Buffer {
   return Buffer.from(
     JSON.stringify({
-      ...{ Created: '2026-01-01T00:00:00Z', name: 'S', subjects: ['s.>'], retention: 'limits' },
-      ...{ max_consumers: -1, max_msgs: config.maxMsgs, max_bytes: -1, max_age: 0 },
-      ...{
-        max_msgs_per_subject: config.maxMsgsPerSubject,
-        discard: 'old',
-        storage: 'file',
-        num_replicas: 1,
-      },
-      ...{ compression: kind.compression, allow_direct: true },
+      Created: '2026-01-01T00:00:00Z',
+      name: 'S',
+      subjects: ['s.>'],
+      retention: 'limits',
+      max_consumers: -1,
+      max_msgs: config.maxMsgs,
+      max_bytes: -1,
+      max_age: 0,
+      max_msgs_per_subject: config.maxMsgsPerSubject,
+      discard: 'old',
+      storage: 'file',
+      num_replicas: 1,
+      compression: kind.compression,
+      allow_direct: true,
     }),
   );
 }

@@ -12,8 +12,11 @@ import { FollowingWorld } from './following.ts';
  */
 
 const durable = {
-  ...{ name: 'C', durable_name: 'C', deliver_subject: 'deliveries' },
-  ...{ ack_policy: 'flow_control', max_ack_pending: 5 },
+  name: 'C',
+  durable_name: 'C',
+  deliver_subject: 'deliveries',
+  ack_policy: 'flow_control',
+  max_ack_pending: 5,
 };
 
 const bucket = { discard: 'new', max_msgs_per_subject: 1 };

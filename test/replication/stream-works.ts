@@ -53,7 +53,10 @@ export async function sameEverywhere(cluster: JsCluster, stream: string): Promis
 }
 
 export const everyOption = {
-  ...{ allow_rollup_hdrs: true, allow_atomic: true, allow_msg_ttl: true, max_msgs_per_subject: 3 },
+  allow_rollup_hdrs: true,
+  allow_atomic: true,
+  allow_msg_ttl: true,
+  max_msgs_per_subject: 3,
   subject_transform: { src: '*.>', dest: 'to.>' },
 };
 

@@ -121,8 +121,13 @@ export function resolverOptions(
   options.operatorJwts = [trust.operatorJwt];
   options.systemAccount = trust.system.getPublicKey();
   const usual = {
-    ...{ dir: '/jwt', allowDelete: true, hardDelete: false, limit: 0n },
-    ...{ ttlNs: 0n, intervalNs: 0n, timeoutNs: 0n },
+    dir: '/jwt',
+    allowDelete: true,
+    hardDelete: false,
+    limit: 0n,
+    ttlNs: 0n,
+    intervalNs: 0n,
+    timeoutNs: 0n,
   };
   options.resolver = { type, definition: { ...usual, ...definition } };
   return options;
@@ -141,8 +146,13 @@ export async function openWorld(
   const deliverer = new Deliverer(platform.random, emptyCounters(), { onAutoUnsubscribe() {} });
   const info = { server_name: 'lab', host: '0.0.0.0', server_id: 'N1', version: '2.15.2' };
   const host = {
-    ...{ options, clock: platform.clock, timers: platform.timers, random: platform.random },
-    ...{ logger, systemAccount: system, clusterName: '' },
+    options,
+    clock: platform.clock,
+    timers: platform.timers,
+    random: platform.random,
+    logger,
+    systemAccount: system,
+    clusterName: '',
     info: () => info,
     featureFlags: () => new Map<string, boolean>(),
   } as unknown as EventsHost;

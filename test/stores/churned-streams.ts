@@ -138,8 +138,12 @@ export const churnedStreams: readonly ChurnedStream[] = [
   {
     name: 'FULL',
     config: {
-      ...{ subjects: ['f.>'], discard: 'new', discard_new_per_subject: true },
-      ...{ max_msgs_per_subject: 40, max_msgs: 100_000, first_seq: 1_000_000 },
+      subjects: ['f.>'],
+      discard: 'new',
+      discard_new_per_subject: true,
+      max_msgs_per_subject: 40,
+      max_msgs: 100_000,
+      first_seq: 1_000_000,
     },
     consumers: [],
     weight: 1,
@@ -148,7 +152,9 @@ export const churnedStreams: readonly ChurnedStream[] = [
   {
     name: 'TTL',
     config: {
-      ...{ subjects: ['t.>'], allow_msg_ttl: true, allow_rollup_hdrs: true },
+      subjects: ['t.>'],
+      allow_msg_ttl: true,
+      allow_rollup_hdrs: true,
       subject_delete_marker_ttl: hourNs,
     },
     consumers: [{ name: 'explicit', ...pull }],

@@ -14,8 +14,13 @@ export const keyOf = (bucket: string, number: number): string =>
   `$KV.${bucket}.${number % 1000}.${number}.name`;
 
 export const bucketConfig = (bucket: string, storage: string): object => ({
-  ...{ name: `KV_${bucket}`, subjects: [`$KV.${bucket}.>`], storage },
-  ...{ max_msgs_per_subject: 5, discard: 'new', allow_rollup_hdrs: true, allow_direct: true },
+  name: `KV_${bucket}`,
+  subjects: [`$KV.${bucket}.>`],
+  storage,
+  max_msgs_per_subject: 5,
+  discard: 'new',
+  allow_rollup_hdrs: true,
+  allow_direct: true,
 });
 
 const pageLimit = 100_000;

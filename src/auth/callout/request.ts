@@ -28,8 +28,14 @@ export function requestClaims(asked: CalloutRequest): AuthorizationRequestClaims
   const { request, sentinel } = asked;
   const client = request.describe();
   return {
-    ...{ aud: audience, sub: asked.issuer, exp: asked.expiresSeconds },
-    ...{ iss: '', jti: '', name: '', iat: 0, nbf: 0 },
+    aud: audience,
+    sub: asked.issuer,
+    exp: asked.expiresSeconds,
+    iss: '',
+    jti: '',
+    name: '',
+    iat: 0,
+    nbf: 0,
     nats: {
       server_id: asked.server,
       user_nkey: asked.userNkey,

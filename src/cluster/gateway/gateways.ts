@@ -241,7 +241,14 @@ export class Gateways implements GatewayRegistry {
     const [host, port] = this.advertised;
     const secured = gateway.tls === undefined ? undefined : (true as const);
     const info: Partial<PeerInfo> = {
-      ...{ server_id, server_name, version, proto, host, port, headers, max_payload },
+      server_id,
+      server_name,
+      version,
+      proto,
+      host,
+      port,
+      headers,
+      max_payload,
       auth_required: gateway.username === '' ? undefined : true,
       tls_required: secured,
       tls_verify: secured,

@@ -78,7 +78,9 @@ export class AcceptedLeaf extends LeafNode {
     if (!first) this.sendGreeting(compression);
     if (tls === undefined) return true;
     const secured = await secureLink(connection, {
-      ...{ type: 'leafnode', side: 'server', pinnedCerts: tls.pinnedCerts },
+      type: 'leafnode',
+      side: 'server',
+      pinnedCerts: tls.pinnedCerts,
       run: () => accepted.upgrade(tls.timeoutSeconds * 1000, first),
     });
     if (secured && first) this.sendGreeting(compression);

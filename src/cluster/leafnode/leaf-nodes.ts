@@ -188,7 +188,9 @@ export class LeafNodes implements LeafRegistry {
     const shown = Remote.shownAddress(url, address);
     host.logger.debug(`Trying to connect as leafnode to remote server on ${shown}`);
     const dialled = await network.dial({
-      ...{ host: address, port: Number(url.port), timeoutMs: remote.dialTimeoutMs },
+      host: address,
+      port: Number(url.port),
+      timeoutMs: remote.dialTimeoutMs,
       mayUpgrade: remote.needsTls,
       proxy: remote.proxy,
     });
@@ -267,14 +269,20 @@ export class LeafNodes implements LeafRegistry {
     const own = this.address();
     const at = splitHostPort(own);
     return {
-      ...{ server_id, server_name, version, proto: peerProtocol, git_commit, go },
+      server_id,
+      server_name,
+      version,
+      proto: peerProtocol,
+      git_commit,
+      go,
       host: at?.host ?? leafNode.host,
       port: Number(at?.port ?? leafNode.port),
       headers,
       auth_required: true,
       tls_required: leafNode.tls === undefined ? undefined : true,
       tls_verify: leafNode.tls?.verify || undefined,
-      ...{ max_payload, api_lvl },
+      max_payload,
+      api_lvl,
       jetstream: jetstream.enabled || undefined,
       ip: own,
       cluster: this.clusterName,

@@ -78,7 +78,8 @@ export class Remote {
       host: url.hostname,
       port: Number(url.port) || (secure ? 443 : 80),
       tls: secure ? (tls ?? emptyTls()) : undefined,
-      ...{ user, password },
+      user,
+      password,
     };
   }
 

@@ -79,7 +79,9 @@ export class SolicitedLeaf extends LeafNode {
     const timeoutMs = (tls.timeoutSeconds || tlsTimeoutDefaultSeconds) * 1000;
     const { pinnedCerts } = host.options.leafNode.tls ?? {};
     return secureLink(connection, {
-      ...{ type: 'leafnode', side: 'client', pinnedCerts },
+      type: 'leafnode',
+      side: 'client',
+      pinnedCerts,
       run: () => this.dialled.upgrade(tls, remote.serverName(url), timeoutMs),
     });
   }

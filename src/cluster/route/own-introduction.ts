@@ -29,7 +29,14 @@ export class OwnIntroduction {
     const urls = cluster.noAdvertise ? undefined : this.urls.own;
     const leafNodes = this.neighbours.leafNodes?.url ?? '';
     return {
-      ...{ server_id, server_name, version, go, headers, max_payload, domain, proto: peerProtocol },
+      server_id,
+      server_name,
+      version,
+      go,
+      headers,
+      max_payload,
+      domain,
+      proto: peerProtocol,
       jetstream: own.jetstream,
       ...this.address(),
       auth_required: cluster.username === '' ? undefined : true,

@@ -12,7 +12,11 @@ const pinned = { ...modern, accountName: 'A' };
 
 const interest = (more: Partial<Interest> = {}): Interest => ({
   account: { name: 'A', wireName: 'A' } as Account,
-  ...{ subject: 'foo.*', queue: '', leaf: false, origin: '', count: 1 },
+  subject: 'foo.*',
+  queue: '',
+  leaf: false,
+  origin: '',
+  count: 1,
   ...more,
 });
 

@@ -47,7 +47,11 @@ test('what is left out gets its default, and the given configuration stays as it
   assert.deepEqual(
     { subjects, max_msgs, max_bytes, max_age, num_replicas, duplicate_window },
     {
-      ...{ subjects: ['S'], max_msgs: -1n, max_bytes: -1n, max_age: 0n, num_replicas: 1 },
+      subjects: ['S'],
+      max_msgs: -1n,
+      max_bytes: -1n,
+      max_age: 0n,
+      num_replicas: 1,
       duplicate_window: 120_000_000_000n,
     },
   );

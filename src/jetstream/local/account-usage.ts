@@ -141,7 +141,11 @@ export class AccountUsage {
 
 export function emptyUsage(): Usage {
   return {
-    ...{ memory: 0, store: 0, reservedMemory: 0n, reservedStore: 0n },
-    ...{ streams: 0, consumers: 0 },
+    memory: 0,
+    store: 0,
+    reservedMemory: 0n,
+    reservedStore: 0n,
+    streams: 0,
+    consumers: 0,
   };
 }

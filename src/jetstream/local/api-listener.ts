@@ -80,7 +80,10 @@ export class ApiListener {
       }
       const header = msg.header();
       const request = {
-        ...{ account, subject, reply: msg.reply(), from: from ?? undefined },
+        account,
+        subject,
+        reply: msg.reply(),
+        from: from ?? undefined,
         header: header && Buffer.from(header),
         payload: Buffer.from(msg.payload()),
       };

@@ -208,7 +208,11 @@ export class JetStream implements JetStreamContext {
     const { disk, clock, timers, scheduler, random } = this.host;
     const path = `${account.directory}/streams/${stream}`;
     return {
-      ...{ disk, clock, timers, scheduler, random },
+      disk,
+      clock,
+      timers,
+      scheduler,
+      random,
       committer: this.committer,
       cache: this.cache,
       name: stream,

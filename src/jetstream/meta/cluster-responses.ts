@@ -36,8 +36,13 @@ export class ClusterResponses {
     if (reply === '') return;
     const account = js.host.account(accountOf(requester)) ?? js.host.systemAccount;
     const request = {
-      ...{ account, client, subject: wireSubject(subject), reply: wireSubject(reply) },
-      ...{ header: undefined, payload: noPayload, from: undefined },
+      account,
+      client,
+      subject: wireSubject(subject),
+      reply: wireSubject(reply),
+      header: undefined,
+      payload: noPayload,
+      from: undefined,
     };
     api.dispatch.count(js.of(account), 'error' in members);
     api.dispatch.reply(request, type, members, header);

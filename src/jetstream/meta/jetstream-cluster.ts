@@ -72,8 +72,19 @@ export class JetStreamCluster implements ClusterContext {
     this.system = new InternalClient(js.host.deliverer, systemAccount);
     const transport = new SubjectTransport(this.system, random);
     this.groups = new RaftGroups({
-      ...{ clock, timers, scheduler, random, logger, disk, committer, storeDir, encryption },
-      ...{ transport, system: this.system, self: this.self, accountName: systemAccount.name },
+      clock,
+      timers,
+      scheduler,
+      random,
+      logger,
+      disk,
+      committer,
+      storeDir,
+      encryption,
+      transport,
+      system: this.system,
+      self: this.self,
+      accountName: systemAccount.name,
     });
     this.transports = new AccountTransports(js.host, transport);
     this.delays = this.add(new Delays(timers));

@@ -58,7 +58,9 @@ test('many messages that expire at once go in pieces', async () => {
 
 test('a subject whose last message expired gets a marker', async () => {
   const f = await IngestFixture.open({
-    ...{ max_age: 1_000_000_000n, allow_msg_ttl: true, allow_rollup_hdrs: true },
+    max_age: 1_000_000_000n,
+    allow_msg_ttl: true,
+    allow_rollup_hdrs: true,
     subject_delete_marker_ttl: 60_000_000_000n,
   });
   await f.ask('s.a', 'one');
@@ -75,7 +77,8 @@ test('a subject whose last message expired gets a marker', async () => {
 
 test('a TTL below that of markers is raised', async () => {
   const f = await IngestFixture.open({
-    ...{ allow_msg_ttl: true, allow_rollup_hdrs: true },
+    allow_msg_ttl: true,
+    allow_rollup_hdrs: true,
     subject_delete_marker_ttl: 10_000_000_000n,
   });
   await f.ask('s.a', '', ['Nats-TTL: 2', 'A: b']);
@@ -169,7 +172,9 @@ test('counters', async () => {
     subject: 's.c',
     header: headerOf(['Nats-Incr: 1', `Nats-Stream-Source: O ${sequence} > > o.c`]),
     payload: Buffer.from(`{"val":"${value}"}`),
-    ...{ sequence: 0, timeHi: 0, timeLo: 0 },
+    sequence: 0,
+    timeHi: 0,
+    timeLo: 0,
   });
   f.stream.publishInternal(origin(1, '100'));
   f.stream.publishInternal(origin(2, '90'));

@@ -67,13 +67,21 @@ export class SimNode {
     const parts = { clock, timers, scheduler, random, disk: this.process.disk };
     const logger: Logger = { ...silentLogger, error: (text) => void world.log.push(text) };
     this.committer = await openCommitter({
-      ...{ ...parts, logger, directory: this.directory },
-      ...{ mode: 'always', syncIntervalMs: 120_000 },
+      ...parts,
+      logger,
+      directory: this.directory,
+      mode: 'always',
+      syncIntervalMs: 120_000,
     });
     this.machine = new TextMachine();
     this.groups = new RaftGroups({
-      ...{ ...parts, logger, committer: this.committer, self: this.id },
-      ...{ transport: this.transport(), storeDir: this.directory, accountName: '$SYS' },
+      ...parts,
+      logger,
+      committer: this.committer,
+      self: this.id,
+      transport: this.transport(),
+      storeDir: this.directory,
+      accountName: '$SYS',
       disk: this.committer.disk ?? parts.disk,
       encryption: world.encryption,
     });

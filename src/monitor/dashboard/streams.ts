@@ -78,7 +78,12 @@ function streamRow(from: Dashboard, stream: Stream): StreamRow {
   const { msgs, bytes, firstSequence, lastSequence, lastTimeHi, lastTimeLo } = stream.store.state();
   const upstreams = mirror ? [mirror.info()] : stream.sources.infos().slice(0, listedMax);
   return {
-    ...{ account: account.name, name, msgs, bytes, firstSequence, lastSequence },
+    account: account.name,
+    name,
+    msgs,
+    bytes,
+    firstSequence,
+    lastSequence,
     subjects: config.subjects?.slice(0, listedMax) ?? [],
     storage: config.storage,
     retention: config.retention,

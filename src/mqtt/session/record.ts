@@ -87,7 +87,9 @@ export function encodeRecord(record: SessionRecord): Buffer {
     will: will && encodeWill(will),
   };
   const json = {
-    ...{ origin, id, clean: expirySeconds === 0 || undefined },
+    origin,
+    id,
+    clean: expirySeconds === 0 || undefined,
     subs: membersOf(
       filters.filter(({ group }) => group === '').map(({ subject, qos }) => [subject, qos]),
     ),

@@ -76,13 +76,13 @@ export class RetainedIndex {
     this.deliveries = 0;
     this.isBehind = true;
     const config = {
-      ...{
-        name,
-        deliver_subject: sub.subject,
-        filter_subject: `${prefixes.retained}>`,
-        ack_policy: 'none',
-      },
-      ...{ headers_only: true, idle_heartbeat: heartbeatMs * 1e6, inactive_threshold: 300e9 },
+      name,
+      deliver_subject: sub.subject,
+      filter_subject: `${prefixes.retained}>`,
+      ack_policy: 'none',
+      headers_only: true,
+      idle_heartbeat: heartbeatMs * 1e6,
+      inactive_threshold: 300e9,
     };
     const info = await js.api('CONSUMER.CREATE', streams.retained, {
       stream_name: streams.retained,

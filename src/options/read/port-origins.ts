@@ -10,9 +10,13 @@ import { goValueText } from './go-values.ts';
  */
 
 const topKeys: Partial<Record<string, ListenerName>> = {
-  ...{ listen: 'client', port: 'client' },
-  ...{ http: 'http', http_port: 'http', monitor_port: 'http' },
-  ...{ https: 'https', https_port: 'https' },
+  listen: 'client',
+  port: 'client',
+  http: 'http',
+  http_port: 'http',
+  monitor_port: 'http',
+  https: 'https',
+  https_port: 'https',
 };
 
 const blocks: readonly (readonly [firstKey: string, name: ListenerName])[] = [

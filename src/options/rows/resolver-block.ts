@@ -76,8 +76,12 @@ function readDirectory(context: ParseContext, node: ConfNode): Options['resolver
   const duration = (entry: ConfNode): bigint => plainDuration(node, asString(entry));
   const definition: DirectoryResolver = {
     dir: get('dir', asString, ''),
-    ...{ allowDelete: false, hardDelete: false, limit: 0n },
-    ...{ ttlNs: 0n, intervalNs: 0n, timeoutNs: 0n },
+    allowDelete: false,
+    hardDelete: false,
+    limit: 0n,
+    ttlNs: 0n,
+    intervalNs: 0n,
+    timeoutNs: 0n,
   };
   const type = get('type', asString, '').toUpperCase();
   definition.allowDelete = get('allow_delete', asBool, false);

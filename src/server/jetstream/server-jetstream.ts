@@ -131,14 +131,24 @@ export class ServerJetStream {
     const { clock, timers, scheduler, random } = platform;
     const { disk } = lock;
     const committer = await openCommitter({
-      ...{ disk, clock, timers, scheduler, random, logger, directory: storeDir },
+      disk,
+      clock,
+      timers,
+      scheduler,
+      random,
+      logger,
+      directory: storeDir,
       availableBytes: platform.machine.availableBytes(storeDir),
       mode: syncsAlways(options) ? 'always' : 'interval',
       syncIntervalMs: Number(options.jetstream.syncIntervalNs) / 1e6,
     });
     await convertKeys(server, { committer, disk: committer.disk ?? disk, random, storeDir });
     const jetstream = new JetStream(this.host(committer.disk ?? disk), {
-      ...{ committer, storeDir, maxMemory, maxStore, syncsAlways: syncsAlways(options) },
+      committer,
+      storeDir,
+      maxMemory,
+      maxStore,
+      syncsAlways: syncsAlways(options),
     });
     if (isOneOfMany(options)) await this.openCluster(jetstream);
     else serveAlone(jetstream);
@@ -324,7 +334,14 @@ export class ServerJetStream {
     // Of requests that streams make for their sources.
     const start = timeText(server.startMs);
     return {
-      ...{ clock, timers, scheduler, random, disk, logger, deliverer, serverName },
+      clock,
+      timers,
+      scheduler,
+      random,
+      disk,
+      logger,
+      deliverer,
+      serverName,
       serverId: server.identity.serverId,
       releaseMemory: () => platform.machine.releaseMemory(),
       get options() {

@@ -14,7 +14,9 @@ test('only so many questions are open', async () => {
     release = resolve;
   });
   const host = {
-    ...{ clock, timers, random },
+    clock,
+    timers,
+    random,
     identity: createIdentity(random),
     accounts: {
       lookup: () => {

@@ -118,19 +118,30 @@ export class BatchCommitter implements Committer, CheckpointHost {
     );
     this.access.entriesOf = (path) => this.journal.entriesOf(path, this.applied);
     this.large = new LargeAppends({
-      ...{ files: this.files, journal: this.journal },
-      ...{ bytesMin: parts.largeAppendBytes, synced: this.mode === 'always' },
+      files: this.files,
+      journal: this.journal,
+      bytesMin: parts.largeAppendBytes,
+      synced: this.mode === 'always',
     });
     this.access.onExpected = (file, bytes) => void this.large.expect(file, bytes);
     this.notes = new Notes(parts.notes);
     this.pace = new BatchPace(() => parts.clock.monotonicMs());
     this.writer = new BatchWriter({
-      ...{ mode: this.mode, files: this.files, journal: this.journal, large: this.large },
-      ...{ logger: parts.logger, onWritten: () => this.onWritten() },
+      mode: this.mode,
+      files: this.files,
+      journal: this.journal,
+      large: this.large,
+      logger: parts.logger,
+      onWritten: () => this.onWritten(),
     });
     this.checkpoints = new Checkpoints({
-      ...{ host: this, access: this.access, files: this.files, journal: this.journal },
-      ...{ timers: parts.timers, logger: parts.logger, rules: parts.checkpoint },
+      host: this,
+      access: this.access,
+      files: this.files,
+      journal: this.journal,
+      timers: parts.timers,
+      logger: parts.logger,
+      rules: parts.checkpoint,
     });
     if (parts.refused.size > 0) this.writer.addRefused(parts.refused);
   }

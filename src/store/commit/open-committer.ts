@@ -67,7 +67,10 @@ export async function openCommitter(parts: CommitterParts): Promise<Committer> {
   await access.open.closeAll();
   report(logger, scan, replayed);
   const { journal, isResumed } = await openJournal(parts, scan, replayed, {
-    ...{ access, timers: parts.timers, directory: journalDirectory, segmentBytes },
+    access,
+    timers: parts.timers,
+    directory: journalDirectory,
+    segmentBytes,
     nextSequence: scan.nextSequence,
     base: scan.batches[0]?.sequence ?? scan.nextSequence,
     nextSegment: scan.nextSegment,

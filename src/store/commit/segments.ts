@@ -257,8 +257,15 @@ function newSegment(
   bytes: number,
 ): Segment {
   return {
-    ...{ path, handle, durable, bytes, number: 0, end: 0 },
-    ...{ lastSequence: 0, unsynced: false, failed: false },
+    path,
+    handle,
+    durable,
+    bytes,
+    number: 0,
+    end: 0,
+    lastSequence: 0,
+    unsynced: false,
+    failed: false,
   };
 }
 

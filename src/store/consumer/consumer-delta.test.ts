@@ -126,8 +126,12 @@ test('an acknowledgement of what was not delivered changes nothing', () => {
   const state = untouchedConsumer(5);
   const before = copyOf(state);
   applyConsumerDelta(state, {
-    ...{ kind: 'ack', streamSequence: 9, consumerSequence: 0 },
-    ...{ deliveries: 1, timeHi: 0, timeLo: 0 },
+    kind: 'ack',
+    streamSequence: 9,
+    consumerSequence: 0,
+    deliveries: 1,
+    timeHi: 0,
+    timeLo: 0,
   });
   assert.deepEqual(state, before);
 });

@@ -93,8 +93,14 @@ export class Compaction {
 
   private async copy(block: Block): Promise<Rewritten | undefined> {
     const made: Rewritten = {
-      ...{ chunks: [], starts: [], floors: [], size: 0 },
-      ...{ lastSequence: 0, lastHi: 0, lastLo: 0, tombstones: 0 },
+      chunks: [],
+      starts: [],
+      floors: [],
+      size: 0,
+      lastSequence: 0,
+      lastHi: 0,
+      lastLo: 0,
+      tombstones: 0,
     };
     for (let i = 0; i < block.starts.length; i++) {
       const segment = block.segments[i] ?? (await this.loader.segmentAt(block, i));

@@ -277,9 +277,17 @@ test('an index that knows of more blocks than there ever were is listened to for
   const one = await make(variant);
   const blockMsgs = 8_000_000;
   const blocks = Array.from({ length: 100 }, (_, i) => ({
-    ...{ number: 100 + i, bytes: blockMsgs * 30, deleted: undefined, ttls: 0, schedules: 0 },
-    ...{ firstSequence: 1000 + i * blockMsgs, lastSequence: 999 + (i + 1) * blockMsgs },
-    ...{ firstTimeHi: 0, firstTimeLo: 0, lastTimeHi: 0, lastTimeLo: 0 },
+    number: 100 + i,
+    bytes: blockMsgs * 30,
+    deleted: undefined,
+    ttls: 0,
+    schedules: 0,
+    firstSequence: 1000 + i * blockMsgs,
+    lastSequence: 999 + (i + 1) * blockMsgs,
+    firstTimeHi: 0,
+    firstTimeLo: 0,
+    lastTimeHi: 0,
+    lastTimeLo: 0,
   }));
   const last = blocks.at(-1)!;
   const sums = { messages: 100 * blockMsgs, bytes: 100 * last.bytes };

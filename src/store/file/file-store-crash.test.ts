@@ -75,8 +75,12 @@ class CrashRun {
     const machine = { disk: this.process.disk, clock, timers, scheduler, random };
     this.committer = await this.until(
       openCommitter({
-        ...{ ...machine, directory, mode: 'always', syncIntervalMs: 0 },
-        ...{ checkpoint: { journalBytesMax: 20_000, delayMs: 50 }, segmentBytes: 8192 },
+        ...machine,
+        directory,
+        mode: 'always',
+        syncIntervalMs: 0,
+        checkpoint: { journalBytesMax: 20_000, delayMs: 50 },
+        segmentBytes: 8192,
         largeAppendBytes: this.largeAppendBytes,
       }),
     );
@@ -85,9 +89,14 @@ class CrashRun {
     this.store = await this.until(
       openFileStore(
         {
-          ...{ ...machine, committer: this.committer, cache: new BlockCache(100_000), name: 'S' },
-          ...{ directory: `${directory}/$G/streams/S`, path: '$G/streams/S' },
-          ...{ quarantine: '/quarantine', blockBytesMax: 3000 },
+          ...machine,
+          committer: this.committer,
+          cache: new BlockCache(100_000),
+          name: 'S',
+          directory: `${directory}/$G/streams/S`,
+          path: '$G/streams/S',
+          quarantine: '/quarantine',
+          blockBytesMax: 3000,
           encryption: this.encrypted ? encryption : undefined,
         },
         this.config,

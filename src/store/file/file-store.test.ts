@@ -266,7 +266,11 @@ test('many messages are committed in several groups, in order', async () => {
     );
     await wait(store.settled());
     assert.deepEqual(summary(store), {
-      ...{ msgs: 20_000, first: 1, last: 20_000, subjects: 1, deleted: 0 },
+      msgs: 20_000,
+      first: 1,
+      last: 20_000,
+      subjects: 1,
+      deleted: 0,
     });
   });
 });

@@ -137,7 +137,11 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
       onLoadFailed,
     });
     this.life = new BlockLife({
-      ...{ core, keys, tail: this.tail, staging: this.staging, remover: this.remover },
+      core,
+      keys,
+      tail: this.tail,
+      staging: this.staging,
+      remover: this.remover,
       later: (work) => this.later(work),
     });
     this.purger = new Purger(core, this.reader, this.loader, this.staging, {

@@ -77,7 +77,10 @@ async function load(one: VectorCase, stream: VectorStream): Promise<Bench> {
   const encryption =
     one.encryption === null ? undefined : { ...one.encryption, account: one.account };
   const bench = benchOn(platform, {
-    ...{ name: stream.name, directory, path: directory.slice(4), encryption },
+    name: stream.name,
+    directory,
+    path: directory.slice(4),
+    encryption,
     clock: { nowNs: () => last, nowMs: () => Number(last) / 1e6, monotonicMs: () => 0 },
   });
   const copy = async (from: string, to: string): Promise<void> => {

@@ -93,8 +93,10 @@ test('o.dat: what is written is read, times to the second', () => {
       fc.nat(2 ** 31),
       (consumer, stream, floor, streamFloor, pending, redelivered, now) => {
         const state: ConsumerState = {
-          ...{ deliveredConsumer: consumer, deliveredStream: stream },
-          ...{ ackFloorConsumer: floor, ackFloorStream: streamFloor },
+          deliveredConsumer: consumer,
+          deliveredStream: stream,
+          ackFloorConsumer: floor,
+          ackFloorStream: streamFloor,
           pending: new Map(
             pending.map(([s, c, t]) => [
               streamFloor + 1 + s,
@@ -138,7 +140,10 @@ test('o.dat: version 1, whose deliveries are relative', () => {
   // Floor 5/6, delivered 3/4 further, base 1000 s: 8 pending since 1002 s; 9 redelivered twice.
   const bytes = Buffer.from([22, 1, 5, 6, 3, 4, 1, 0xd0, 0x0f, 2, 4, 1, 3, 2]);
   assert.deepEqual(decodeConsumerState(bytes), {
-    ...{ deliveredConsumer: 7, deliveredStream: 9, ackFloorConsumer: 5, ackFloorStream: 6 },
+    deliveredConsumer: 7,
+    deliveredStream: 9,
+    ackFloorConsumer: 5,
+    ackFloorStream: 6,
     pending: new Map([[8, { consumerSequence: 0, timeMs: 1_002_000 }]]),
     redelivered: new Map([[9, 2]]),
   });

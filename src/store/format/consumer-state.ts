@@ -31,8 +31,12 @@ const version = 2;
 export function untouchedConsumer(firstSequence = 1): ConsumerState {
   const before = Math.max(0, firstSequence - 1);
   return {
-    ...{ deliveredConsumer: 0, deliveredStream: before, ackFloorConsumer: 0 },
-    ...{ ackFloorStream: before, pending: new Map(), redelivered: new Map() },
+    deliveredConsumer: 0,
+    deliveredStream: before,
+    ackFloorConsumer: 0,
+    ackFloorStream: before,
+    pending: new Map(),
+    redelivered: new Map(),
   };
 }
 

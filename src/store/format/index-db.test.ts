@@ -96,7 +96,9 @@ function view(db: IndexDb, rows: readonly Row[]): VectorIndex {
     last_time_ns: String(nanosToBigInt(db.lastTimeHi, db.lastTimeLo)),
     subjects: rows.map(([subject, total, first_block, last_block]) => ({
       subject: Buffer.from(subject, 'latin1').toString(),
-      ...{ total, first_block, last_block },
+      total,
+      first_block,
+      last_block,
     })),
     blocks: db.blocks.map((b) => ({
       index: b.number,
@@ -105,7 +107,9 @@ function view(db: IndexDb, rows: readonly Row[]): VectorIndex {
       first_time_delta: delta(b.firstTimeHi, b.firstTimeLo),
       last_seq: String(b.lastSequence),
       last_time_delta: delta(b.lastTimeHi, b.lastTimeLo),
-      ...{ ttls: b.ttls, schedules: b.schedules, deleted: members(b.deleted) },
+      ttls: b.ttls,
+      schedules: b.schedules,
+      deleted: members(b.deleted),
     })),
     last_block: db.lastBlock,
     last_checksum_hex: db.lastChecksum.toString('hex'),
@@ -154,17 +158,27 @@ const time = fc.record({ hi: fc.nat(0x7fffffff), lo: fc.nat(0xffffffff) });
 const sequence = fc.oneof(fc.nat(100), fc.integer({ min: 0, max: 2 ** 53 - 1 }));
 const block: fc.Arbitrary<IndexBlock> = fc
   .record({
-    ...{ number: fc.nat(2 ** 31), bytes: fc.nat(2 ** 31), first: sequence, last: sequence },
-    ...{ at: time, until: time, deleted: fc.array(fc.nat(20_000), { maxLength: 20 }) },
-    ...{ ttls: fc.nat(300), schedules: fc.nat(300) },
+    number: fc.nat(2 ** 31),
+    bytes: fc.nat(2 ** 31),
+    first: sequence,
+    last: sequence,
+    at: time,
+    until: time,
+    deleted: fc.array(fc.nat(20_000), { maxLength: 20 }),
+    ttls: fc.nat(300),
+    schedules: fc.nat(300),
   })
   .map(({ first, last, at, until, deleted, ...rest }) => {
     const set = new SequenceSet();
     for (const one of deleted) set.add(one);
     return {
       ...rest,
-      ...{ firstSequence: first, firstTimeHi: at.hi, firstTimeLo: at.lo },
-      ...{ lastSequence: last, lastTimeHi: until.hi, lastTimeLo: until.lo },
+      firstSequence: first,
+      firstTimeHi: at.hi,
+      firstTimeLo: at.lo,
+      lastSequence: last,
+      lastTimeHi: until.hi,
+      lastTimeLo: until.lo,
       deleted: deleted.length > 0 ? set : undefined,
     };
   });
@@ -181,10 +195,19 @@ test('index.db: what is written is read', () => {
       ...[sequence, sequence, time, time],
       (rows, blocks, first, last, at, until) => {
         const db: IndexDb = {
-          ...{ version: 4, messages: first, bytes: last, firstSequence: first },
-          ...{ firstTimeHi: at.hi, firstTimeLo: at.lo, lastSequence: last },
-          ...{ lastTimeHi: until.hi, lastTimeLo: until.lo, numSubjects: rows.length },
-          ...{ blocks, lastBlock: 7, lastChecksum: Buffer.from('12345678') },
+          version: 4,
+          messages: first,
+          bytes: last,
+          firstSequence: first,
+          firstTimeHi: at.hi,
+          firstTimeLo: at.lo,
+          lastSequence: last,
+          lastTimeHi: until.hi,
+          lastTimeLo: until.lo,
+          numSubjects: rows.length,
+          blocks,
+          lastBlock: 7,
+          lastChecksum: Buffer.from('12345678'),
         };
         const found = decode(Buffer.concat(encode(db, rows)));
         assert.deepEqual(found.rows, rows);

@@ -236,8 +236,14 @@ function decodeState(from: ByteReader): IndexState {
   readTime(from);
   const { hi: lastTimeHi, lo: lastTimeLo } = time;
   return {
-    ...{ messages, bytes, firstSequence, firstTimeHi, firstTimeLo },
-    ...{ lastSequence, lastTimeHi, lastTimeLo },
+    messages,
+    bytes,
+    firstSequence,
+    firstTimeHi,
+    firstTimeLo,
+    lastSequence,
+    lastTimeHi,
+    lastTimeLo,
   };
 }
 
@@ -274,8 +280,17 @@ function decodeBlock(from: ByteReader, read: number, state: IndexState): IndexBl
   const deleted = deletes > 0 ? SequenceSet.decode(from) : undefined;
   if (deleted !== undefined && deleted.size !== deletes) from.fail('a wrong number of deletes');
   return {
-    ...{ number, bytes, firstSequence, firstTimeHi, firstTimeLo },
-    ...{ lastSequence, lastTimeHi, lastTimeLo, deleted, ttls, schedules },
+    number,
+    bytes,
+    firstSequence,
+    firstTimeHi,
+    firstTimeLo,
+    lastSequence,
+    lastTimeHi,
+    lastTimeLo,
+    deleted,
+    ttls,
+    schedules,
   };
 }
 

@@ -162,7 +162,10 @@ export class SnapshotReader {
     }
     const body = queue.take(size);
     this.target.onEntry({
-      ...{ name: body.latin1Slice(0, nameSize), timeHi: time.hi, timeLo: time.lo, sequence },
+      name: body.latin1Slice(0, nameSize),
+      timeHi: time.hi,
+      timeLo: time.lo,
+      sequence,
       header: body.subarray(nameSize, nameSize + headerSize),
       payload: body.subarray(nameSize + headerSize),
     });

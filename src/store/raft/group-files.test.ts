@@ -31,7 +31,8 @@ interface State {
 function stateOf(found: FoundGroup): State {
   const { term, vote, snapshot, log } = found;
   return {
-    ...{ term, vote },
+    term,
+    vote,
     snapshot: snapshot === undefined ? '' : `${snapshot.index}:${snapshot.data}`,
     log: log.map((entry) => `${entry.previousIndex + 1}/${entry.term}`),
   };
@@ -75,7 +76,9 @@ class Model {
   private note(): void {
     const { term, vote, snapshot, log, base } = this;
     this.states.push({
-      ...{ term, vote, snapshot: snapshot ? `${snapshot.index}:${snapshot.text}` : '' },
+      term,
+      vote,
+      snapshot: snapshot ? `${snapshot.index}:${snapshot.text}` : '',
       log: log.map((one, i) => `${base + 1 + i}/${one}`),
     });
   }
@@ -107,8 +110,13 @@ class Model {
       this.snapshot = { term: this.term, index, text };
     } else {
       const entry = {
-        ...{ kind: 'appendEntry' as const, leader: 'server_0', term: this.term, commit: 0 },
-        ...{ previousTerm: this.termAt(last), previousIndex: last, leaderTerm: 0 },
+        kind: 'appendEntry' as const,
+        leader: 'server_0',
+        term: this.term,
+        commit: 0,
+        previousTerm: this.termAt(last),
+        previousIndex: last,
+        leaderTerm: 0,
         entries: EntryList.of([
           { type: 0, data: Buffer.alloc(random.pick([1, 30, 3000, 5000]), 'x') },
         ]),
@@ -136,7 +144,11 @@ function partsOf(world: CommitWorld, committer: Committer, aes: boolean): RaftGr
   const { clock, timers, random, disk } = world.platform;
   const path = `$SYS/_js_/${name}`;
   return {
-    ...{ clock, random, disk: committer.disk ?? disk, name, path },
+    clock,
+    random,
+    disk: committer.disk ?? disk,
+    name,
+    path,
     writes: new StagedWrites(committer, timers),
     directory: `${storeDirectory}/${path}`,
     quarantine: '/quarantine',

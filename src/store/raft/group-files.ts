@@ -73,8 +73,14 @@ export interface FoundGroup extends MemberMarks {
 }
 
 const nothingFound: FoundGroup = {
-  ...{ ...noMarks, term: 0, vote: '', snapshot: undefined, peers: undefined },
-  ...{ log: [], commit: 0, isDamaged: false },
+  ...noMarks,
+  term: 0,
+  vote: '',
+  snapshot: undefined,
+  peers: undefined,
+  log: [],
+  commit: 0,
+  isDamaged: false,
 };
 
 export class GroupFiles {
@@ -331,10 +337,25 @@ function decodeMarks(file: Buffer | undefined): MemberMarks {
 
 function definition(name: string, created: Date): object {
   return {
-    ...{ Created: created.toISOString(), name, retention: 'limits', max_consumers: 0 },
-    ...{ max_msgs: 0, max_bytes: 0, max_age: 0, max_msgs_per_subject: 0, discard: 'old' },
-    ...{ storage: 'file', num_replicas: 0, compression: 'none', allow_direct: false },
-    ...{ mirror_direct: false, sealed: false, deny_delete: false, deny_purge: false },
-    ...{ allow_rollup_hdrs: false, consumer_limits: {}, allow_msg_ttl: false },
+    Created: created.toISOString(),
+    name,
+    retention: 'limits',
+    max_consumers: 0,
+    max_msgs: 0,
+    max_bytes: 0,
+    max_age: 0,
+    max_msgs_per_subject: 0,
+    discard: 'old',
+    storage: 'file',
+    num_replicas: 0,
+    compression: 'none',
+    allow_direct: false,
+    mirror_direct: false,
+    sealed: false,
+    deny_delete: false,
+    deny_purge: false,
+    allow_rollup_hdrs: false,
+    consumer_limits: {},
+    allow_msg_ttl: false,
   };
 }

@@ -295,9 +295,16 @@ function walk(block: LogBlock, bytes: Buffer, judge: (entry: FoundEntry) => Judg
 }
 
 const offsets = {
-  ...{ buffer: Buffer.alloc(0), sequence: 0, timeHi: 0, timeLo: 0 },
-  ...{ subjectStart: 0, subjectEnd: 0, headerStart: 0, headerEnd: 0 },
-  ...{ payloadStart: 0, payloadEnd: 0 },
+  buffer: Buffer.alloc(0),
+  sequence: 0,
+  timeHi: 0,
+  timeLo: 0,
+  subjectStart: 0,
+  subjectEnd: 0,
+  headerStart: 0,
+  headerEnd: 0,
+  payloadStart: 0,
+  payloadEnd: 0,
 };
 
 function payloadAt(buffer: Buffer, view: DataView, at: number): Buffer {

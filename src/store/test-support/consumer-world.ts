@@ -45,8 +45,14 @@ export class ConsumerFilesWorld {
     const { clock, timers, scheduler, random } = this.platform;
     this.process = diskOfProcess(this.platform.disk);
     this.committer = await openCommitter({
-      ...{ disk: this.process.disk, clock, timers, scheduler, random },
-      ...{ directory: '/store', mode: 'always', syncIntervalMs: 120_000 },
+      disk: this.process.disk,
+      clock,
+      timers,
+      scheduler,
+      random,
+      directory: '/store',
+      mode: 'always',
+      syncIntervalMs: 120_000,
     });
   }
 
@@ -54,9 +60,16 @@ export class ConsumerFilesWorld {
     const { clock, timers, random } = this.platform;
     const { disk } = this.process as ProcessDisk;
     return {
-      ...{ disk, clock, timers, random, committer: this.committer as Committer },
-      ...{ name: 'S', directory: streamDirectory, path: 'A/streams/S' },
-      ...{ quarantine: '/store.quarantine/A/streams/S', encryption: this.encryption },
+      disk,
+      clock,
+      timers,
+      random,
+      committer: this.committer as Committer,
+      name: 'S',
+      directory: streamDirectory,
+      path: 'A/streams/S',
+      quarantine: '/store.quarantine/A/streams/S',
+      encryption: this.encryption,
     };
   }
 

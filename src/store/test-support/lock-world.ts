@@ -60,8 +60,14 @@ export class LockProcess {
   async take(): Promise<void> {
     const { clock, random } = this.world.platform;
     this.lock = await lockStore({
-      ...{ clock, random, disk: this.disk, timers: this.timers(), logger: silentLogger },
-      ...{ directory: storeDirectory, pid: this.pid, host: 'sim' },
+      clock,
+      random,
+      disk: this.disk,
+      timers: this.timers(),
+      logger: silentLogger,
+      directory: storeDirectory,
+      pid: this.pid,
+      host: 'sim',
     });
     this.world.owner = this;
   }

@@ -39,8 +39,15 @@ export class StoreWorld {
     const { clock, timers, scheduler, random } = this.platform;
     this.process = diskOfProcess(this.platform.disk);
     this.committer = await openCommitter({
-      ...{ disk: this.process.disk, clock, timers, scheduler, random },
-      ...{ directory: root, mode: 'always', syncIntervalMs: 0, segmentBytes: 8192 },
+      disk: this.process.disk,
+      clock,
+      timers,
+      scheduler,
+      random,
+      directory: root,
+      mode: 'always',
+      syncIntervalMs: 0,
+      segmentBytes: 8192,
       logger: {
         ...silentLogger,
         error: (text) => void this.errors.push(text),
@@ -54,13 +61,19 @@ export class StoreWorld {
     const { clock, timers, scheduler, random } = this.platform;
     const path = `A/streams/${stream}`;
     return {
-      ...{ disk: this.process.disk, clock, timers, scheduler, random, committer: this.committer },
-      ...{ cache: new BlockCache(100_000), name: stream, directory: `${root}/${path}`, path },
-      ...{
-        quarantine: `/quarantine/${path}`,
-        blockBytesMax: this.blockBytesMax,
-        encryption: undefined,
-      },
+      disk: this.process.disk,
+      clock,
+      timers,
+      scheduler,
+      random,
+      committer: this.committer,
+      cache: new BlockCache(100_000),
+      name: stream,
+      directory: `${root}/${path}`,
+      path,
+      quarantine: `/quarantine/${path}`,
+      blockBytesMax: this.blockBytesMax,
+      encryption: undefined,
     };
   }
 

@@ -144,10 +144,15 @@ class ContractRun {
     const expiresSeconds = one.ttl > 0 ? Number(this.ns / second) + one.ttl : one.ttl;
     const before = store.stagedLastSequence;
     const sequence = store.stage({
-      ...{ subject, payload: Buffer.from(payload), timeHi: hi, timeLo: lo },
+      subject,
+      payload: Buffer.from(payload),
+      timeHi: hi,
+      timeLo: lo,
       header: header === '' ? undefined : Buffer.from(header),
       sequence: one.gap === 0 ? 0 : before + 1 + one.gap,
-      ...{ expiresSeconds, scheduleHi: 0, scheduleLo: 0 },
+      expiresSeconds,
+      scheduleHi: 0,
+      scheduleLo: 0,
     });
     assert.equal(sequence, before + 1 + one.gap);
     assert.equal(store.stagedLastSequence, sequence);
@@ -345,17 +350,26 @@ class ContractRun {
     const state = this.store.state();
     assert.deepEqual(
       {
-        ...{ msgs: state.msgs, bytes: state.bytes },
-        ...{ first: state.firstSequence, last: state.lastSequence },
+        msgs: state.msgs,
+        bytes: state.bytes,
+        first: state.firstSequence,
+        last: state.lastSequence,
         firstNs: nanosToBigInt(state.firstTimeHi, state.firstTimeLo),
         lastNs: nanosToBigInt(state.lastTimeHi, state.lastTimeLo),
-        ...{ subjects: state.numSubjects, deleted: state.numDeleted, lost: state.lost },
+        subjects: state.numSubjects,
+        deleted: state.numDeleted,
+        lost: state.lost,
       },
       {
-        ...{ msgs: model.msgs.length, bytes: model.bytes, first: model.first, last: model.last },
-        ...{ firstNs: model.msgs[0]?.ns ?? 0n, lastNs: model.lastNs },
+        msgs: model.msgs.length,
+        bytes: model.bytes,
+        first: model.first,
+        last: model.last,
+        firstNs: model.msgs[0]?.ns ?? 0n,
+        lastNs: model.lastNs,
         subjects: new Set(model.msgs.map((msg) => msg.subject)).size,
-        ...{ deleted: model.deleted().length, lost: undefined },
+        deleted: model.deleted().length,
+        lost: undefined,
       },
     );
     const deleted: number[] = [];

@@ -125,7 +125,10 @@ function judgeAnswer(head: string, key: string, wish: UpgradeWish): WebSocketSet
   if (compression && !alone) throw new Error('compression negotiation error');
   const plain = wish.noMasking && is(noMasking, 'true');
   return {
-    ...{ masked: false, compression, browser: false, wholeCompressed: false },
+    masked: false,
+    compression,
+    browser: false,
+    wholeCompressed: false,
     maskKey: plain ? undefined : () => randomInt(2 ** 32),
   };
 }

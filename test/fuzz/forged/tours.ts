@@ -322,14 +322,19 @@ function jwtOf(subject: string, signer: string, nats: object, more: object = {})
 }
 
 const userClaims = {
-  ...{ type: 'user', subs: -1, data: -1, payload: -1, tags: ['a'], src: ['0.0.0.0/0'] },
-  ...{
-    pub: { allow: ['a.>'], deny: ['a.b'] },
-    sub: { allow: ['a q'] },
-    resp: { max: 1, ttl: 1e9 },
-  },
-  ...{ times: [{ start: '00:00:00', end: '23:59:59' }], times_location: 'UTC' },
-  ...{ allowed_connection_types: ['STANDARD'], bearer_token: true },
+  type: 'user',
+  subs: -1,
+  data: -1,
+  payload: -1,
+  tags: ['a'],
+  src: ['0.0.0.0/0'],
+  pub: { allow: ['a.>'], deny: ['a.b'] },
+  sub: { allow: ['a q'] },
+  resp: { max: 1, ttl: 1e9 },
+  times: [{ start: '00:00:00', end: '23:59:59' }],
+  times_location: 'UTC',
+  allowed_connection_types: ['STANDARD'],
+  bearer_token: true,
 };
 
 async function knock(

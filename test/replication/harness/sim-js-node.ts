@@ -229,8 +229,14 @@ export class SimJsNode implements JsNode {
       };
     const isRead = time.trace.onLine !== undefined;
     return {
-      ...{ notice: kept('INF'), warn: kept('WRN'), error: kept('ERR'), fatal: kept('FTL') },
-      ...{ debug: shown('DBG'), trace: shown('TRC'), debugEnabled: isRead, traceEnabled: isRead },
+      notice: kept('INF'),
+      warn: kept('WRN'),
+      error: kept('ERR'),
+      fatal: kept('FTL'),
+      debug: shown('DBG'),
+      trace: shown('TRC'),
+      debugEnabled: isRead,
+      traceEnabled: isRead,
     };
   }
 }

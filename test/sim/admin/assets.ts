@@ -74,7 +74,10 @@ export function streamConfig(stream: string, random: SimRandom): Config {
   const retention = random.pick(['limits', 'limits', 'limits', 'workqueue', 'interest']);
   const subjects = [`${stream}.>`];
   return {
-    ...{ ...base, ...compression, subjects, retention },
+    ...base,
+    ...compression,
+    subjects,
+    retention,
     ...limitsOf(random),
   };
 }
@@ -90,8 +93,9 @@ export function consumerConfig(consumer: string, random: SimRandom): Config {
   const durable = random.chance(0.8);
   return {
     ...(durable ? { durable_name: consumer } : { name: consumer, inactive_threshold: 2 * seconds }),
-    ...{ ack_policy: 'explicit', ack_wait: random.pick([1, 5, 30]) * seconds },
-    ...{ max_ack_pending: random.pick([10, 1000, 50_000]) },
+    ack_policy: 'explicit',
+    ack_wait: random.pick([1, 5, 30]) * seconds,
+    max_ack_pending: random.pick([10, 1000, 50_000]),
     ...(consumer.startsWith('P') ? { deliver_subject: pushSubject } : {}),
     ...(random.chance(0.1) ? { mem_storage: true } : {}),
   };

@@ -11,7 +11,11 @@ type Pull = Extract<Act, { readonly do: 'pull' }>;
 const expiresMs = 500;
 const answerMsMax = 10_000;
 const acknowledgements: Readonly<Record<Treatment, string>> = {
-  ...{ confirm: '+ACK', ack: '+ACK', nak: '-NAK', term: '+TERM', keep: '' },
+  confirm: '+ACK',
+  ack: '+ACK',
+  nak: '-NAK',
+  term: '+TERM',
+  keep: '',
 };
 
 export class Pulling {

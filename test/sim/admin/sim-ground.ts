@@ -137,7 +137,10 @@ export class SimGround implements LivingGround {
       this.server = undefined;
     };
     this.server = await startSimServerOn({
-      ...{ platform: mortal(platform, life), area, disk, log: this.log },
+      platform: mortal(platform, life),
+      area,
+      disk,
+      log: this.log,
       change: (options) => this.configure(options),
       reread: () => {
         const options = defaultOptions();

@@ -101,7 +101,11 @@ class ClusterSimulation {
     const { trace } = cluster.platform;
     const { probes, faults, problems, topology } = this;
     return {
-      ...{ problems, topology, probes, faults, servers: cluster.nodes.length },
+      problems,
+      topology,
+      probes,
+      faults,
+      servers: cluster.nodes.length,
       hash: trace.hash,
       tail: trace.tail,
     };

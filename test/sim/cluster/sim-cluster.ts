@@ -47,7 +47,10 @@ export class SimCluster {
   add(name: string, config: string): SimNode {
     const address = this.nextAddress;
     const node: SimNode = {
-      ...{ name, address, config, whole: config },
+      name,
+      address,
+      config,
+      whole: config,
       program: undefined,
       life: { over: true },
     };

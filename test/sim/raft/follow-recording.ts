@@ -80,8 +80,15 @@ export function followRecording(part: Part): { answers: string[]; expected: stri
   const { recording, group, peer, peers, log, vote } = part;
   const messages = readRecording(recording);
   const restored = {
-    ...{ term: log.term, vote, snapshot: log, peers, log: [], commit: 0, isNew: false },
-    ...{ isJoining: false, isInDoubt: false },
+    term: log.term,
+    vote,
+    snapshot: log,
+    peers,
+    log: [],
+    commit: 0,
+    isNew: false,
+    isJoining: false,
+    isInDoubt: false,
   };
   const isManaged = group !== '_meta_';
   // Elections are not its own: it waits for ever.

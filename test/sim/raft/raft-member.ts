@@ -74,13 +74,14 @@ export class RaftMember {
     this.isApplying = false;
     const { snapshot } = files;
     const restored = {
-      ...{ term: files.term, vote: files.vote, log: files.log, commit: 0 },
-      ...{
-        peers: files.peers,
-        isNew: files.isNew,
-        isJoining: files.isJoining,
-        isInDoubt: files.isInDoubt,
-      },
+      term: files.term,
+      vote: files.vote,
+      log: files.log,
+      commit: 0,
+      peers: files.peers,
+      isNew: files.isNew,
+      isJoining: files.isJoining,
+      isInDoubt: files.isInDoubt,
       snapshot: { term: snapshot?.term ?? 0, index: snapshot?.index ?? 0 },
       ...(snapshot && { peers: decodePeerState(snapshot.peerState) }),
     };

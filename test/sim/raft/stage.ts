@@ -117,7 +117,8 @@ export class Stage {
     /** `propose a 3`: one append entry with so many. */
     propose: (letter, count) => {
       const entries = Array.from({ length: Number(count) }, () => ({
-        ...{ type: entryTypes.normal, data: Buffer.from('x') },
+        type: entryTypes.normal,
+        data: Buffer.from('x'),
       }));
       const index = this.act(letter, (core) => core.propose(EntryList.of(entries), this.nowMs));
       this.say(index === 0 ? `${letter} refuses` : `index ${index}`);
@@ -200,29 +201,31 @@ export class Stage {
     const known = this.isManaged ? [...members] : [letter];
     const peers = { size: members.length, peers: known.map(nameOf), extension: 0 };
     const files: Files = {
-      ...{
-        term: 0,
-        vote: '',
-        snapshot: undefined,
-        peers,
-        log: [],
-        isNew,
-        isJoining: false,
-        isInDoubt: false,
-      },
+      term: 0,
+      vote: '',
+      snapshot: undefined,
+      peers,
+      log: [],
+      isNew,
+      isJoining: false,
+      isInDoubt: false,
     };
     this.start(letter, files);
   }
 
   private start(letter: string, files: Files): void {
     const restored = {
-      ...{ ...files, commit: 0, peers: files.peers },
+      ...files,
+      commit: 0,
+      peers: files.peers,
       snapshot: { term: 0, index: 0 },
     };
     const given = { rules: { isManaged: this.isManaged }, random, nowMs: this.nowMs };
     const core = new RaftCore(nameOf(letter), restored, given);
     const actor = {
-      ...{ letter, core, files },
+      letter,
+      core,
+      files,
       hasSlowDisk: false,
       isLazy: false,
       applyThrough: 0,
@@ -236,8 +239,14 @@ export class Stage {
     terms.forEach((entryTerm, previousIndex) => {
       const entries = [{ type: entryTypes.normal, data: Buffer.from('x') }];
       files.log.push({
-        ...{ kind: 'appendEntry', leader: nameOf('z'), term: entryTerm, commit: 0 },
-        ...{ previousTerm, previousIndex, entries: EntryList.of(entries), leaderTerm: 0 },
+        kind: 'appendEntry',
+        leader: nameOf('z'),
+        term: entryTerm,
+        commit: 0,
+        previousTerm,
+        previousIndex,
+        entries: EntryList.of(entries),
+        leaderTerm: 0,
       });
       previousTerm = entryTerm;
     });
@@ -264,8 +273,14 @@ export class Stage {
     const [previous, commit, to] = rest.split(',');
     const [previousTerm, previousIndex] = previous!.split('/').map(Number) as [number, number];
     const message: AppendEntry = {
-      ...{ kind: 'appendEntry', leader: nameOf(from), term: Number(term), commit: Number(commit) },
-      ...{ previousTerm, previousIndex, entries: EntryList.of(entries), leaderTerm: 0 },
+      kind: 'appendEntry',
+      leader: nameOf(from),
+      term: Number(term),
+      commit: Number(commit),
+      previousTerm,
+      previousIndex,
+      entries: EntryList.of(entries),
+      leaderTerm: 0,
     };
     this.act(to!, (core) =>
       core.receive({ message, reply: `$NRG.R.${from}.0`, inbox: 0 }, this.nowMs),

@@ -97,9 +97,13 @@ export class Trial {
     process.off('unhandledRejection', crash);
     patches.undo();
     return {
-      ...{ problems: findings.problems, story, tail: describeGroups(cluster) },
-      ...{ acknowledged: users.acknowledged, elections: watch.elections },
-      ...{ simulatedMs: Math.round(cluster.time.nowMs()), hash: cluster.platform.trace.hash },
+      problems: findings.problems,
+      story,
+      tail: describeGroups(cluster),
+      acknowledged: users.acknowledged,
+      elections: watch.elections,
+      simulatedMs: Math.round(cluster.time.nowMs()),
+      hash: cluster.platform.trace.hash,
     };
   }
 

@@ -80,9 +80,17 @@ export class AssetInfos {
     }
     const none = { consumer_seq: 0, stream_seq: 0 };
     return {
-      ...{ stream_name: assignment.stream, name: assignment.name, created, config },
-      ...{ delivered: none, ack_floor: none, num_ack_pending: 0, num_redelivered: 0 },
-      ...{ num_waiting: 0, num_pending: 0, ...end },
+      stream_name: assignment.stream,
+      name: assignment.name,
+      created,
+      config,
+      delivered: none,
+      ack_floor: none,
+      num_ack_pending: 0,
+      num_redelivered: 0,
+      num_waiting: 0,
+      num_pending: 0,
+      ...end,
     };
   }
 

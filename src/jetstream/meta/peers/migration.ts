@@ -97,7 +97,11 @@ export class Migration {
     );
     const caughtUp = live.filter((peer) => core.isCaughtUp(peer, nowMs));
     const shared = {
-      ...{ self, group, members, live, caughtUp },
+      self,
+      group,
+      members,
+      live,
+      caughtUp,
       term: core.term,
       canChangeMembers: core.canChangeMembers,
       needsSnapshot: !this.hasSnapshot,

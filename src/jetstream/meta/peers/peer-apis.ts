@@ -35,7 +35,10 @@ export function peerApis(parts: PeerParts): ApiHandler[] {
     responder: 'meta' | 'stream' | 'consumer',
     handle: ApiHandler['handle'],
   ): ApiHandler => ({
-    ...{ subjects: [subject], type: `${type}_response`, responder, handle },
+    subjects: [subject],
+    type: `${type}_response`,
+    responder,
+    handle,
   });
   return [
     api('STREAM.LEADER.STEPDOWN.*', 'stream_leader_stepdown', 'stream', (call) => {

@@ -132,12 +132,18 @@ export class ClusterStatus {
       pindex: core.lastIndex,
       ...this.infos.trafficOf(account),
       // Proposals and messages are taken in the turn in which they come.
-      ...{ ipq_proposal_len: 0, ipq_entry_len: 0, ipq_resp_len: 0 },
+      ipq_proposal_len: 0,
+      ipq_entry_len: 0,
+      ipq_resp_len: 0,
       ipq_apply_len: Math.max(0, core.commitIndex - applied),
       wal: {
-        ...{ messages: core.lastIndex - core.baseIndex, bytes: core.logBytes },
-        ...{ first_seq: core.lastIndex === 0 ? 0 : core.baseIndex + 1, first_ts: never },
-        ...{ last_seq: core.lastIndex, last_ts: never, consumer_count: 0 },
+        messages: core.lastIndex - core.baseIndex,
+        bytes: core.logBytes,
+        first_seq: core.lastIndex === 0 ? 0 : core.baseIndex + 1,
+        first_ts: never,
+        last_seq: core.lastIndex,
+        last_ts: never,
+        consumer_count: 0,
       },
       peers: this.raftzPeers(raft),
     };

@@ -87,7 +87,10 @@ export class RaftGroups {
     const host = name === metaGroupName ? this.metaHost : this.host;
     const path = `${accountName}/${storeNames.groups}/${name}`;
     const { files, found } = await GroupFiles.open({
-      ...{ ...this.parts, name, path, writes: host.writes },
+      ...this.parts,
+      name,
+      path,
+      writes: host.writes,
       inMemory: rules.inMemory === true,
       directory: `${storeDir}/${path}`,
       quarantine: `${storeDir}.quarantine/${path}`,

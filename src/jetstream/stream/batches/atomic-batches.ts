@@ -108,7 +108,11 @@ export class AtomicBatches {
   private begin(id: string): Batch {
     const { js } = this.ingest.stream.account;
     const batch: Batch = {
-      ...{ id, msgs: [], last: 0, bytes: 0, committing: false },
+      id,
+      msgs: [],
+      last: 0,
+      bytes: 0,
+      committing: false,
       idle: new IdleTimer(js, () => {
         this.drop(batch);
         this.sayAbandoned(id, 'timeout');

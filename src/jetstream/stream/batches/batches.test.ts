@@ -130,7 +130,9 @@ test('the reply subject of a fast batch', () => {
   assert.deepEqual(replies.parse('_I.x.id.5.ok.7.1.$FI'), { ...base, ...operation });
   assert.deepEqual(replies.parse('_I.x.id.5.ok.7.3.$FI'), {
     ...base,
-    ...{ ping: false, commit: true, commitEob: true },
+    ping: false,
+    commit: true,
+    commitEob: true,
   });
   assert.equal(replies.parse('_I.x.ie.5.ok.7.1.$FI')?.id, 'ie');
   assert.equal(replies.parse('_I.x.id.0.fail.1.0.$FI')?.flow, 10);

@@ -132,7 +132,10 @@ export class FastBatches {
       gapOk,
       flowMax: flow,
       idle: new IdleTimer(this.ingest.stream.account.js, () => this.drop(batch)),
-      ...{ last: 0, streamSequence: 0, reported: 0, reply: '' },
+      last: 0,
+      streamSequence: 0,
+      reported: 0,
+      reply: '',
       // Alone it may have what it asks for; others are to be found out slowly.
       flow: this.batches.size > 0 ? 1 : Math.min(flowShared, flow),
       durable: nowhere,

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { describe, type TestContext, test } from 'node:test';
 import { freePort } from '../free-port.ts';
-import { pause, RawClient, startCore } from './raw-client.ts';
+import { eventually, pause, RawClient, startCore } from './raw-client.ts';
 
 const request = 'GET /healthz HTTP/1.1\r\nHost: h\r\n\r\n';
 /** Node's second, and a little. */
@@ -36,6 +36,19 @@ async function closedAfter(t: TestContext, ms: number, text: string, eachSecond 
 describe('a connection to the monitoring port', { concurrency: true }, () => {
   test('that says nothing is closed after 5 s without a word', async (t) => {
     assert.equal(await closedAfter(t, 5000, ''), '');
+  });
+
+  test('with HTTPS has 5 s for its handshake', async (t) => {
+    const folder = `${__PROJECT_ROOT__}/test/fixtures/tls`;
+    const tls = `tls { cert_file: "${folder}/server.pem", key_file: "${folder}/server-key.pem" }`;
+    const port = await freePort();
+    const core = await startCore(`https: "127.0.0.1:${port}"\n${tls}`);
+    t.after(() => core.close());
+    const beganMs = performance.now();
+    const peer = await RawClient.open(port, '');
+    await eventually('it is closed', () => peer.socket.readableEnded || peer.socket.destroyed);
+    const tookMs = performance.now() - beganMs;
+    assert.ok(tookMs >= 4999, `closed after ${tookMs} ms`);
   });
 
   test('has 5 s for the head of a request, also when it trickles', async (t) => {

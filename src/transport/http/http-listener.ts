@@ -127,6 +127,7 @@ async function createServer(options: HttpListenOptions, current: ServerTls): Pro
     ...options.tls,
     secureOptions: (options.tls.secureOptions ?? 0) | noTickets,
     sessionIdContext: 'tnatsd',
+    handshakeTimeout: headerTimeoutMs,
     requestCert,
     // `useOcsp` has the verdict.
     rejectUnauthorized: false,
@@ -342,6 +343,11 @@ function formAnswer(
 
 /** What Node's parser refuses is refused with the text of Go's. */
 function refuseClient(error: NodeJS.ErrnoException, socket: Socket): void {
+  // Without a handshake nothing can be written, and an end would wait for that.
+  if (error.code === 'ERR_TLS_HANDSHAKE_TIMEOUT') {
+    socket.destroy();
+    return;
+  }
   if (!socket.writable || error.code === 'ECONNRESET') {
     socket.destroy();
     return;

@@ -4,7 +4,7 @@ import type { JetStream } from '../jetstream/local/jetstream.ts';
 import { jetStreamFindings } from './healthz-jetstream.ts';
 
 test('a disk that takes no writes makes JetStream unhealthy until it does', () => {
-  const committer = { problem: 'ENOSPC: no space left on device' as string | undefined };
+  const committer = { error: 'ENOSPC: no space left on device' as string | undefined };
   const js = { committer, accounts: new Map(), account: () => undefined, unserved: [] };
   const options = {
     jsEnabled: false,
@@ -20,6 +20,6 @@ test('a disk that takes no writes makes JetStream unhealthy until it does', () =
   assert.equal(finding?.code, 503);
   assert.equal(finding.error.type, 'JETSTREAM');
   assert.match(finding.error.error ?? '', /^JetStream write error: ENOSPC/);
-  committer.problem = undefined;
+  committer.error = undefined;
   assert.deepEqual(jetStreamFindings(js as unknown as JetStream, options), []);
 });

@@ -237,8 +237,8 @@ function runChild(dir: string, script: string, shell: string) {
   const from = join(__PROJECT_ROOT__, 'src/platform');
   fs.writeFileSync(
     entry,
-    `import { openLog } from '${from}/open-log.ts';
-     import { NodeClock } from '${from}/node-clock.ts';
+    `import { openLog } from '${from}/log/open-log.ts';
+     import { NodeClock } from '${from}/node/node-clock.ts';
      const plain = { debug: true, trace: true, logtime: true, logtimeUtc: false, logFormat: 'text',
        logFile: '', logSizeLimit: 0n, logMaxFiles: 0n, syslog: false, remoteSyslog: '' };
      const log = openLog(plain, { clock: new NodeClock(), tag: 'x', onFatal: () => process.exit(1) });

@@ -1,5 +1,5 @@
 /**
- * JetStream of a server that is one of many. The meta group (meta/) agrees on which streams and consumers there are and
+ * JetStream of a server that is one of many. The meta group (group/) agrees on which streams and consumers there are and
  * where. Its leader checks and proposes changes (assign/, place/, peers/), and every server runs what is assigned to it
  * (assets/, reconcile/). API requests reach all servers; one of them answers (cluster-api.ts).
  *

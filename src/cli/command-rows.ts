@@ -9,8 +9,8 @@ export const commandRows = [
   {
     name: 'store',
     synopsis: '<command> -sd <dir>',
-    words: ['fold', 'list', 'restore', 'delete', 'detach'],
-    doc: 'Fold the journal of a store, or manage its quarantine',
+    words: ['fold', 'list', 'restore', 'delete', 'detach', 'adopt'],
+    doc: 'Fold a journal, manage the quarantine, bring streams into a cluster',
   },
   {
     name: 'completion',

@@ -18,6 +18,7 @@ const usage = `Usage: tnatsd store fold -sd <dir>
        tnatsd store restore -sd <dir> [--replace] <entry>
        tnatsd store delete -sd <dir> <entry>...
        tnatsd store detach -sd <dir> <account> <stream>
+       tnatsd store adopt -sd <dir> [--leave-cluster]
 
 fold     Writes what a crash left in the journal into the files, and removes the journal, so that nats-server finds
          everything that was acknowledged. A server that was stopped in order has left no journal.
@@ -27,12 +28,15 @@ restore  Moves a stream or consumer from quarantine back into the store. A strea
 delete   Removes entries from quarantine for good.
 detach   Takes a stream out of its cluster. A single server then serves it. In a cluster it becomes the stream of
          its name if this server has the only replica of that; otherwise it goes to quarantine.
+adopt    Has the cluster in which the server starts next adopt all its streams and
+         consumers, with one replica. A name that the cluster has is refused.
 
-fold, restore and detach are refused while a server has the directory.
+All but list and delete are refused while a server has the directory.
 
     -sd, --store_dir <dir>    The store directory, as configured (its streams are below <dir>/jetstream)
     -c, --config <file>       fold: configuration with the key of an encrypted store
     --replace                 restore: what has the name in the store goes to quarantine
+    --leave-cluster           adopt: the server forgets the cluster that it was in
     -h, --help                Show this text
 `;
 
@@ -43,8 +47,8 @@ const commands = {
   restore: { least: 1, most: 1, words: 'one entry' },
   delete: { least: 1, most: Number.POSITIVE_INFINITY, words: 'entries' },
   detach: { least: 2, most: 2, words: 'an account and a stream' },
+  adopt: { least: 0, most: 0, words: 'no arguments' },
 } as const;
-
 type Command = keyof typeof commands;
 
 interface StoreArgs {
@@ -52,6 +56,7 @@ interface StoreArgs {
   configFile: string;
   words?: string[];
   replaces?: true;
+  leavesCluster?: true;
 }
 
 type StoreRequest = StoreArgs | { readonly help: true } | { readonly problem: string };
@@ -78,6 +83,7 @@ export function parseStoreArgs(args: readonly string[]): StoreRequest {
     if (isHelp(word)) return { help: true };
     if (!word.startsWith('-')) (given.words ??= []).push(word);
     else if (command === 'restore' && /^--?replace$/.test(word)) given.replaces = true;
+    else if (command === 'adopt' && /^--?leave-cluster$/.test(word)) given.leavesCluster = true;
     else if (field === undefined) return { problem: `flag provided but not defined: ${flag}` };
     else given[field] = joined ?? rest[++i] ?? '';
   }
@@ -119,7 +125,7 @@ export async function storeCommand(args: readonly string[]): Promise<number> {
 }
 
 async function manage(command: Exclude<Command, 'fold'>, args: StoreArgs): Promise<void> {
-  const { directory, words = [], replaces = false } = args;
+  const { directory, words = [], replaces = false, leavesCluster = false } = args;
   const [first = '', second = ''] = words;
   const store = new StoreFolder(nodePlatform(), resolve(directory));
   switch (command) {
@@ -133,6 +139,12 @@ async function manage(command: Exclude<Command, 'fold'>, args: StoreArgs): Promi
         print(1, `Deleted ${id}\n`);
       }
       return;
+    case 'adopt': {
+      const offered = (await store.adopt(leavesCluster)).map(
+        (label) => `Stream '${label}' is offered.\n`,
+      );
+      return print(1, `${offered.join('')}Start the server in its cluster now.\n`);
+    }
     case 'detach':
       await store.detach(first, second);
       return print(1, `Stream '${first} > ${second}' is detached from its cluster.\n`);

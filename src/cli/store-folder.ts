@@ -1,6 +1,8 @@
 /** What `tnatsd store` does with the quarantine of a store, and with streams that leave their cluster. */
+
 import { basename, dirname } from 'node:path';
 import { isAssetName } from '../jetstream/config/asset-names.ts';
+import { foldersIn, storedStreams } from '../jetstream/context/stored-streams.ts';
 import { moveTree } from '../jetstream/replication/move-tree.ts';
 import { detach, orphanPlace, orphansFolder } from '../jetstream/replication/quarantine.ts';
 import type { Disk } from '../platform/disk.ts';
@@ -118,6 +120,48 @@ export class StoreFolder {
     if (!isListed || !isAssetName(stream) || (await this.disk.stat(path)) === undefined)
       throw new Error(`no such stream: ${path}`);
     await this.whileStopped((disk) => detach(disk, path));
+  }
+
+  /**
+   * Offers all streams to the cluster in which the server starts next, and resolves with their labels. `leavesCluster`:
+   * its Raft groups go to quarantine.
+   */
+  async adopt(leavesCluster: boolean): Promise<string[]> {
+    if ((await this.disk.stat(this.directory)) === undefined)
+      throw new Error(`no such directory: ${this.directory}`);
+    const labels: string[] = [];
+    await this.whileStopped(async (disk) => {
+      const groups = await this.raftGroups(leavesCluster);
+      for (const { account, stream, path } of await storedStreams(disk, this.directory)) {
+        await detach(disk, path, 'offered');
+        labels.push(`${account} > ${stream}`);
+      }
+      const nowNs = this.platform.clock.nowNs();
+      for (const home of groups)
+        await moveTree(disk, `${this.directory}/${home}`, orphanPlace(this.directory, home, nowNs));
+    });
+    return labels;
+  }
+
+  /** Their paths in the store. Throws unless the server may give them up. */
+  private async raftGroups(leavesCluster: boolean): Promise<string[]> {
+    const { disk, directory } = this;
+    const homes: string[] = [];
+    for (const account of await foldersIn(disk, directory)) {
+      const folder = `${account}/${storeNames.groups}`;
+      for (const name of await foldersIn(disk, `${directory}/${folder}`))
+        homes.push(`${folder}/${name}`);
+    }
+    if (homes.length > 0 && !leavesCluster)
+      throw new Error(
+        'the server is a member of a cluster: --leave-cluster makes it forget that one',
+      );
+    const replicated = homes.find((home) => basename(home) !== storeNames.metaGroup);
+    if (replicated !== undefined)
+      throw new Error(
+        `it has replicas, such as ${basename(replicated)}, which may lack messages: start the cluster and scale its streams to one replica first`,
+      );
+    return homes;
   }
 
   private async whileStopped(work: (disk: Disk) => Promise<void>): Promise<void> {

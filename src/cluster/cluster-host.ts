@@ -38,6 +38,10 @@ export interface ClusterHost extends ConnectionHost {
   readFile(path: string): Promise<Buffer>;
   /** The account may use JetStream here. */
   hasJetStream(account: Account): boolean;
+  /** Whether its JetStream is one with that of a server which has its system account and domain. */
+  jetStreamSharing(isDialled: boolean): 'shared' | 'apart' | 'undecided';
+  /** Of a remote with `jetstream_cluster_migrate`. */
+  onHubReach(account: string, isCutOff: boolean): void;
   /** A leaf node, or a hub, is connected and knows our interest. */
   onLeafNode(connection: Connection): void;
   /** The last route to a server has closed. `isGone` finds out whether the server has ended. */

@@ -38,7 +38,8 @@ export function clusterFindings(cluster: JetStreamCluster, options: HealthzOptio
       },
     ];
   }
-  return [...serverFindings(js), ...assetFindings(cluster, here)];
+  const unadopted = account === '' ? [cluster.assets.adoptionError ?? []].flat() : [];
+  return [...serverFindings(js), ...unadopted.map(serverFinding), ...assetFindings(cluster, here)];
 }
 
 function isAskedFor(one: Assignment, { stream, consumer }: HealthzOptions): boolean {

@@ -176,8 +176,13 @@ function successors(state: RaftState): PeerId[] {
 }
 
 /** To `preferred` if it is there. Without anybody to hand over to, the group elects after a while. */
-export function transferLeadership(state: RaftState, preferred: PeerId): void {
-  const able = successors(state);
+export function transferLeadership(
+  state: RaftState,
+  preferred: PeerId,
+  mayLead = (_peer: PeerId): boolean => true,
+): void {
+  const there = successors(state);
+  const able = there.some(mayLead) ? there.filter(mayLead) : there;
   const successor = able.includes(preferred) ? preferred : able[0];
   if (successor !== undefined) {
     appendOwn(

@@ -264,9 +264,9 @@ export class RaftCore {
   }
 
   /** Stops leading. `preferred` takes over if it was heard lately, else another one. */
-  stepDown(preferred: PeerId, nowMs: number): void {
+  stepDown(preferred: PeerId, nowMs: number, mayLead?: (peer: PeerId) => boolean): void {
     if (this.advance(nowMs) && this.state.role === 'leader')
-      transferLeadership(this.state, preferred);
+      transferLeadership(this.state, preferred, mayLead);
   }
 
   /** The creator of a new group wishes this member to lead it first. */

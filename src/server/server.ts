@@ -61,7 +61,7 @@ import { SecuredListeners } from './listeners/secured-listeners.ts';
 import type { WebSocketListener, WebSocketListenerHost } from './listeners/websocket-listener.ts';
 import {
   hasSystemAccount,
-  isOneOfMany,
+  sharesJetStream,
   systemAccountOf,
   usesRemoteJetStream,
 } from './logins/account-rules.ts';
@@ -173,7 +173,7 @@ export class Server implements ClusterHost, ClientListenerHost {
       sublistCache: !options.noSublistCache,
     });
     this.accounts.usesRemoteJetStream = (account) => usesRemoteJetStream(account, this.options);
-    this.accounts.exportsJetStream = options.jetstream.enabled || isOneOfMany(options);
+    this.accounts.exportsJetStream = options.jetstream.enabled || sharesJetStream(options);
     this.globalAccount = this.accounts.ensure(globalAccountName);
     this.systemAccount = this.accounts.ensure(systemAccountOf(options));
     this.closedConnections = new ClosedConnections(options.maxClosedClients);
@@ -550,7 +550,21 @@ export class Server implements ClusterHost, ClientListenerHost {
     void clusterOf(this.jetstream?.current)?.crashes.onRoutesLost(serverName, isGone);
   }
 
+  jetStreamSharing(isDialled: boolean): 'shared' | 'apart' | 'undecided' {
+    if (!this.options.jetstream.enabled) return 'shared';
+    const cluster = clusterOf(this.jetstream?.current);
+    if (!isDialled) return cluster === undefined ? 'apart' : 'shared';
+    const state = cluster?.extension?.state ?? 'own';
+    return ({ own: 'apart', extends: 'shared', undecided: 'undecided' } as const)[state];
+  }
+
+  onHubReach(account: string, isCutOff: boolean): void {
+    clusterOf(this.jetstream?.current)?.notify((part) => part.onHubReach?.(account, isCutOff));
+  }
+
   onLeafNode(connection: Connection): void {
+    if (connection.account === this.systemAccount)
+      clusterOf(this.jetstream?.current)?.notify((part) => part.onHubConnected?.());
     // Where streams copy from may be behind it.
     const streams = this.jetstream?.current?.account(connection.account.name)?.streams;
     for (const { mirror, sources } of streams?.values() ?? []) {

@@ -244,17 +244,10 @@ test('meta_compact and meta_compact_size say when the meta log is compacted', as
   }
 });
 
-test('a cluster needs routes, and a leaf node says that it does not extend its hub', async () => {
-  const [first, second] = new SimJsCluster().nodes as [SimJsNode, SimJsNode];
+test('a cluster needs routes', async () => {
+  const [first] = new SimJsCluster().nodes as [SimJsNode];
   first.config = first.config.replace(/^routes: .*/m, '');
   await assert.rejects(first.start(), /JetStream cluster requires configured routes/);
-  second.config += 'leafnodes { remotes: [{ url: "nats://10.0.0.3:7422", account: SYS }] }';
-  const warnings = () => second.log.filter((line) => line.includes('does not extend')).length;
-  await second.start();
-  await second.stop();
-  second.config = second.config.replace(/^jetstream \{/m, '$& extension_hint: no_extend');
-  await second.start();
-  assert.equal(warnings(), 1);
 });
 
 test('clusters that gateways join are one JetStream', async () => {

@@ -1,48 +1,67 @@
 /**
- * Keeps the JetStream systems of a hub and its leaf node apart. Both answer the same subjects, so requests to
- * `$JS.API.` do not cross the connection. To reach the other side, a client uses its domain (`$JS.<domain>.API.`),
- * which the server there maps. Messages published into buckets stay on their side in the same way. nats-server's
- * addLeafNodeConnection.
+ * What of JetStream crosses a leaf node connection; nats-server's addLeafNodeConnection. Both ends answer the same
+ * subjects, so in an ordinary account requests to `$JS.API.` and messages for buckets never do. To reach the other side,
+ * a client uses its domain (`$JS.<domain>.API.`), which the server there maps.
  *
- * One difference: a leaf node that shares our system account and domain does not become part of our JetStream. Its
- * start says so.
+ * Where both ends share the system account and the domain they are one JetStream: requests and Raft cross in that account.
  */
+
 import { goQuote } from '../../base/go-quote.ts';
 import type { ClusterHost } from '../cluster-host.ts';
 import type { LeafNode } from './leaf-node.ts';
+import type { LeafPermissions } from './leaf-permissions.ts';
 
 const ofAccounts = ['$JS.API.>', '$KV.>', '$OBJ.>'];
 const ofServers = ['$JSC.>', '$NRG.>', ...ofAccounts];
 
-export function separateJetStream(leaf: LeafNode, host: ClusterHost): void {
-  const { account, connection, link, remoteDomain } = leaf;
+/** `isDialled`: this server is the one that would extend the JetStream of the other. */
+export function drawJetStreamBorder(leaf: LeafNode, host: ClusterHost, isDialled: boolean): void {
+  const { account, connection, remoteDomain } = leaf;
   const { jetstream, jsAccDefaultDomain } = host.options;
-  const { domain, enabled } = jetstream;
-  const system = account === host.systemAccount;
-  if (!system && jsAccDefaultDomain[account.name] === '') {
+  if (account === host.systemAccount) {
+    drawSystemBorder(leaf, host, isDialled);
+  } else if (jsAccDefaultDomain[account.name] === '') {
     // Set up before there were domains: both ends are one JetStream.
     connection.logDebug(
       `Skipping deny "$JS.API.>" for account ${goQuote(account.name)} due to default domain`,
     );
-    return;
+  } else {
+    const shown = `local ${goQuote(jetstream.domain)}, remote ${goQuote(remoteDomain)}`;
+    connection.logNotice(`JetStream using domains: ${shown}`);
+    leaf.usePermissions(denying(leaf, host, ofAccounts));
   }
-  if (system) {
-    const { remoteCluster, remoteName } = link;
-    const from = remoteCluster === '' ? remoteName : `${remoteName}/${remoteCluster}`;
+}
+
+function drawSystemBorder(leaf: LeafNode, host: ClusterHost, isDialled: boolean): void {
+  const { connection, link, remoteDomain } = leaf;
+  const { remoteCluster, remoteName } = link;
+  const from = remoteCluster === '' ? remoteName : `${remoteName}/${remoteCluster}`;
+  const closed = denying(leaf, host, ofServers);
+  const noteExtension = (): void =>
+    host.logger.notice(
+      `Extending JetStream domain ${goQuote(remoteDomain)} as System Account connected from server ${from}`,
+    );
+  const sharing = sharesDomain(leaf, host) ? host.jetStreamSharing(isDialled) : 'apart';
+  if (sharing === 'shared') noteExtension();
+  else if (sharing === 'undecided') leaf.holdBack(closed, noteExtension);
+  else {
     connection.logNotice(`System account connected from ${from}`);
     connection.logNotice('JetStream not extended, domains differ');
-    const { cluster, gateway } = host.options;
-    if (enabled && domain === remoteDomain && !link.spoke && (cluster.port || gateway.port)) {
-      host.logger.warn(
-        `Leaf node ${from} cannot extend this JetStream: to run its own it needs another domain`,
-      );
-    }
-  } else {
-    const shown = `local ${goQuote(domain)}, remote ${goQuote(remoteDomain)}`;
-    connection.logNotice(`JetStream using domains: ${shown}`);
+    leaf.usePermissions(closed);
   }
-  const denied = system ? ofServers : ofAccounts;
-  const other = domain !== remoteDomain || !enabled;
-  const own = enabled && domain !== '' && other ? [`$JS.${domain}.API.>`] : [];
-  leaf.usePermissions(leaf.permissions.without([...denied, ...own], denied));
+}
+
+function sharesDomain({ remoteDomain }: LeafNode, { options }: ClusterHost): boolean {
+  const { enabled, domain, extensionHint } = options.jetstream;
+  const hasDomain = enabled || domain !== '' || extensionHint === 'will_extend';
+  return (
+    hasDomain && domain === remoteDomain && !Object.values(options.jsAccDefaultDomain).includes('')
+  );
+}
+
+/** What is for the own domain does not leave it either. */
+function denying(leaf: LeafNode, host: ClusterHost, denied: readonly string[]): LeafPermissions {
+  const { domain, enabled } = host.options.jetstream;
+  const isForeign = enabled && domain !== '' && domain !== leaf.remoteDomain;
+  return leaf.permissions.without(isForeign ? [...denied, `$JS.${domain}.API.>`] : denied, denied);
 }

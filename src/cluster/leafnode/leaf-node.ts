@@ -65,6 +65,8 @@ export abstract class LeafNode extends Peer implements InterestedLeaf {
   /** The account at the other end. */
   remoteAccount = '';
   protected interest: LeafInterest | undefined;
+  /** Gives it the permissions that are held back. */
+  release: (() => void) | undefined;
 
   constructor(host: ClusterHost, connection: Connection, registry: LeafRegistry) {
     super(host, connection);
@@ -210,7 +212,7 @@ export abstract class LeafNode extends Peer implements InterestedLeaf {
   /** The other end should know what it may have; a hub does not put up with it. */
   private admits(subject: string): boolean {
     if (hasWildcard(subject) || exempt.some((prefix) => subject.startsWith(prefix))) return true;
-    if (this.permissions.outgoing.admits(subject)) return true;
+    if (this.release !== undefined || this.permissions.outgoing.admits(subject)) return true;
     if (!this.link.spoke) this.refuseSubject('Subscription', subject);
     return false;
   }
@@ -236,6 +238,19 @@ export abstract class LeafNode extends Peer implements InterestedLeaf {
     for (const sub of this.connection.subs.values()) {
       sub.useFilter(this.filterFor(sub.subject, sub.queue));
     }
+  }
+
+  /** It has `narrow` until `release`. Interest of the other end is kept meanwhile, as it will not be told again. */
+  holdBack(narrow: LeafPermissions, onReleased: () => void): void {
+    const { permissions } = this;
+    this.usePermissions(narrow);
+    this.release = () => {
+      this.release = undefined;
+      this.usePermissions(permissions);
+      this.interest?.stop();
+      this.begin();
+      onReleased();
+    };
   }
 
   /** The connection is gone: so is all interest that came by it. */

@@ -16,7 +16,7 @@ import { protocolErrors } from '../../wire/protocol-errors.ts';
 import type { ClusterHost } from '../cluster-host.ts';
 import type { InterestBeyond } from '../gateway/interest-beyond.ts';
 import { AcceptedLeaf } from './accepted-leaf.ts';
-import { separateJetStream } from './jetstream-border.ts';
+import { drawJetStreamBorder } from './jetstream-border.ts';
 import { loopPrefix } from './leaf-interest.ts';
 import type { LeafNode } from './leaf-node.ts';
 import type { LeafRegistry } from './leaf-registry.ts';
@@ -129,6 +129,14 @@ export class LeafNodes implements LeafRegistry {
 
   all(): Iterable<LeafNode> {
     return this.leafs;
+  }
+
+  /** Connections that this server has dialled in the system account. */
+  systemHubs(): LeafNode[] {
+    const { systemAccount } = this.host;
+    return [...this.leafs].filter(
+      (leaf) => leaf instanceof SolicitedLeaf && leaf.account === systemAccount,
+    );
   }
 
   get count(): number {
@@ -330,7 +338,7 @@ export class LeafNodes implements LeafRegistry {
     leaf.link.remoteAccounts = this.remoteAccounts;
     this.strangers.delete(leaf as AcceptedLeaf);
     this.leafs.add(leaf);
-    separateJetStream(leaf, host);
+    drawJetStreamBorder(leaf, host, leaf instanceof SolicitedLeaf);
     return true;
   }
 
@@ -363,6 +371,7 @@ export class LeafNodes implements LeafRegistry {
   }
 
   onOpen(leaf: LeafNode): void {
+    if (leaf instanceof SolicitedLeaf) leaf.remote.onConnected();
     this.host.onLeafNode(leaf.connection);
   }
 }

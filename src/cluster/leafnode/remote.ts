@@ -44,6 +44,8 @@ export class Remote {
   private stopped = false;
   private connecting = false;
   private timer: Timer | undefined;
+  /** From the first attempt that fails until it is connected: for `jetstream_cluster_migrate`. */
+  private cutOff: Timer | undefined;
 
   constructor(host: ClusterHost, options: RemoteLeafOptions, openConnection: OpenRemote) {
     this.host = host;
@@ -108,14 +110,34 @@ export class Remote {
     this.pause();
   }
 
-  /** No further attempt until `start`. */
+  onConnected(): void {
+    if (this.cutOff === undefined) return;
+    this.cutOff.clear();
+    this.cutOff = undefined;
+    this.host.onHubReach(this.accountName, false);
+  }
+
+  private onUnreachable(): void {
+    const { host, options, accountName } = this;
+    if (!options.jetstreamClusterMigrate || !this.wanted) return;
+    this.cutOff ??= host.timers.after(ms(options.jetstreamClusterMigrateDelayNs), () =>
+      host.onHubReach(accountName, true),
+    );
+  }
+
+  /** No further attempt until `start`. It is not missed meanwhile. */
   pause(): void {
+    this.clearTimer();
+    this.onConnected();
+  }
+
+  private clearTimer(): void {
     this.timer?.clear();
     this.timer = undefined;
   }
 
   private after(delayMs: number, action: () => void): void {
-    this.pause();
+    this.clearTimer();
     if (!this.wanted) return;
     this.timer = this.host.timers.after(delayMs, () => {
       this.timer = undefined;
@@ -139,6 +161,7 @@ export class Remote {
       await this.openConnection(this, url);
     } catch (error) {
       this.report(url, first, count, (error as Error).message);
+      this.onUnreachable();
       const interval = ms(this.host.options.leafNode.reconnectIntervalNs);
       const delay = interval + this.host.random.below(Math.max(1, Math.floor(interval)));
       this.after(delay, () => void this.connect(first, count + 1));

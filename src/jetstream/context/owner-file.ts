@@ -18,11 +18,15 @@ export interface AssetId {
   readonly sync: string;
 }
 
-/** `detached`: they were taken out of their cluster, and may have changed without it. */
-export type RecordedOwner = (AssetId & { readonly isReplicated: boolean }) | 'detached';
+/**
+ * `detached`: they were taken out of their cluster, and may have changed without it. `offered`: the same, or they never
+ * had one; and the operator wants the cluster of their server to adopt them.
+ */
+export type RecordedOwner = (AssetId & { readonly isReplicated: boolean }) | 'detached' | 'offered';
 
 export function encodeOwner(owner: RecordedOwner): Buffer {
   if (owner === 'detached') return Buffer.from('{"detached":true}\n');
+  if (owner === 'offered') return Buffer.from('{"detached":true,"offered":true}\n');
   const { createdNs, group, sync, isReplicated: replicated } = owner;
   const json = JSON.stringify({ created: rfc3339(createdNs), group, sync, replicated });
   return Buffer.from(`${json}\n`);
@@ -30,8 +34,9 @@ export function encodeOwner(owner: RecordedOwner): Buffer {
 
 /** Undefined: there is no file, or it cannot be understood. */
 export function decodeOwner(file: Buffer | undefined): RecordedOwner | undefined {
-  const { detached, created, group, sync, replicated } = parseObject(file?.toString() ?? '') ?? {};
-  if (detached === true) return 'detached';
+  const { detached, offered, created, group, sync, replicated } =
+    parseObject(file?.toString() ?? '') ?? {};
+  if (detached === true) return offered === true ? 'offered' : 'detached';
   const createdNs = parseRfc3339(textOf(created));
   if (createdNs === undefined) return undefined;
   return { createdNs, group: textOf(group), sync: textOf(sync), isReplicated: replicated === true };

@@ -34,7 +34,7 @@ export class HeldReplicas {
     const { js } = account;
     const owner = decodeOwner(await account.readSideFile(name, ownerFileName));
     // One that is being scaled down says 1 while its group still runs.
-    if (owner === 'detached' || (num_replicas <= 1 && owner?.isReplicated !== true)) return;
+    if (typeof owner === 'string' || (num_replicas <= 1 && owner?.isReplicated !== true)) return;
     this.isMember ??= hasRaftGroups(js);
     if (await this.isMember) {
       throw new Error(

@@ -70,7 +70,7 @@ export class Stream implements StreamContext, StoreListener {
     this.config = config;
     this.createdNs = createdNs;
     const { committer, host } = account.js;
-    const isAlone = host.options.cluster.port === 0 && host.options.gateway.port === 0;
+    const isAlone = account.js.cluster === undefined;
     this.committer = isAlone ? committer : new DeferredCommitter(committer, host);
     this.beginsGiven = (config.first_seq ?? 0n) > 0n;
   }

@@ -10,6 +10,12 @@ export interface JetStreamClusterHost {
   silentRoutes(): string[];
   /** Those that gateways lead to. */
   otherClusters(): readonly string[];
+  /** It may be a part of the JetStream of a hub. */
+  readonly mayExtend: boolean;
+  /** Of the hubs that it is connected to in the system account. */
+  hubDomains(): readonly string[];
+  /** It is a part of their JetStream: Raft and the API cross the connections to hubs of its domain. */
+  extendOverHubs(): void;
   /** The routes over which other servers learn of the subscriptions of an account. */
   routesOf(account: string): Iterable<Connection>;
   /** Also one that has to be fetched first. */

@@ -24,6 +24,12 @@ export interface ClusterPart {
   onMetaChange?(): void;
   /** A change of the meta group's members is applied. `isNews`: not by a start or a catch-up. */
   onMetaPeer?(change: 'add' | 'remove', peer: string, isNews: boolean): void;
+  /** A server with JetStream is there that was unknown, offline, or another process. */
+  onPeerArrived?(): void;
+  /** A connection to a hub works, in the system account. */
+  onHubConnected?(): void;
+  /** Of a remote with `jetstream_cluster_migrate`. */
+  onHubReach?(account: string, isCutOff: boolean): void;
   /** On the meta leader. `before`: what had the name in `meta.proposed`. */
   onProposed?(op: MetaOp, before: Assignment | undefined): void;
   /** It follows a new assignment, or its group has another leader or other members. */

@@ -19,6 +19,7 @@ import { RaftGroups } from '../replication/driver/raft-groups.ts';
 import { SubjectTransport } from '../replication/driver/raft-transport.ts';
 import { AssetInfos } from './assets/asset-infos.ts';
 import { LocalAssets } from './assets/local-assets.ts';
+import { Adoptions } from './assign/adoption.ts';
 import { MemberRequests } from './assign/member-requests.ts';
 import { ClusterApi } from './cluster-api.ts';
 import type { ClusterContext } from './cluster-context.ts';
@@ -30,6 +31,7 @@ import { CrashWatch } from './crash-watch.ts';
 import { Delays } from './delays.ts';
 import { expectedServers, listedServers } from './group/census.ts';
 import { FirstElection } from './group/first-election.ts';
+import { HubExtension } from './group/hub-extension.ts';
 import { LeaderWait } from './group/leader-wait.ts';
 import { MetaGroup } from './group/meta-group.ts';
 import { LeaderLog } from './leader-log.ts';
@@ -55,6 +57,8 @@ export class JetStreamCluster implements ClusterContext {
   readonly checks: CheckExchange;
   readonly usage: SharedUsage;
   readonly crashes: CrashWatch;
+  /** Undefined: it is no leaf node that may be a part of its hub's JetStream. */
+  readonly extension: HubExtension | undefined;
   /** These two are set by `open`. */
   peers!: ClusterPeers;
   api!: ClusterApi;
@@ -105,7 +109,9 @@ export class JetStreamCluster implements ClusterContext {
       groups: () => this.groups.all.values(),
       isRouted: (name) => host.routedServers().some((one) => one.name === name),
     });
+    this.extension = host.mayExtend ? this.add(new HubExtension(this)) : undefined;
     this.add(new MemberRequests(this));
+    this.add(new Adoptions(this));
     this.add(new LeaderLog(this));
   }
 
@@ -115,6 +121,7 @@ export class JetStreamCluster implements ClusterContext {
     try {
       await cluster.assets.groupFolders.find();
       await cluster.meta.open(expectedServers(listedServers(js.host.options, host.clusterName)));
+      await cluster.extension?.open();
     } catch (error) {
       await cluster.stop();
       await cluster.close();
@@ -157,9 +164,14 @@ export class JetStreamCluster implements ClusterContext {
       `JetStream cluster ${group.core.lastIndex === 0 ? 'bootstrapping' : 'recovering state'}`,
     );
     this.add(new FirstElection(this));
-    const { questions, host } = this;
-    this.leaderWait = this.add(new LeaderWait({ group, questions, host, server: this.js.host }));
+    const { questions, host, extension } = this;
+    this.leaderWait = this.add(
+      new LeaderWait({ group, questions, host, extension, server: this.js.host }),
+    );
+    if (extension !== undefined)
+      logger.notice('Turning JetStream metadata controller Observer Mode on');
     group.start();
+    extension?.update();
     void this.leaderWait.run();
   }
 

@@ -35,9 +35,13 @@ export function orphanPlace(storeDir: string, path: string, nowNs: bigint): stri
 }
 
 /** From now on the stream in this folder belongs to no assignment, and a single server serves it. */
-export function detach(disk: Disk, directory: string): Promise<void> {
+export function detach(
+  disk: Disk,
+  directory: string,
+  as: 'detached' | 'offered' = 'detached',
+): Promise<void> {
   const file = `${directory}/${ownerFileName}`;
-  return replaceFile(disk, file, encodeOwner('detached'), filePermissions);
+  return replaceFile(disk, file, encodeOwner(as), filePermissions);
 }
 
 export class Quarantine {

@@ -380,8 +380,8 @@ export const jetstreamRows: Row[] = [
   cipherRow(({ jetstream }) => jetstream),
   text(
     ['extension_hint'],
-    'A leaf node never extends the JetStream of its hub; `no_extend` ends the warning that says so.',
-    'test/replication/meta-life.test.ts: a leaf node says that it does not extend its hub',
+    'For a leaf node that shares the system account with its hub. `will_extend`: one without a cluster joins the JetStream of the hub. `no_extend`: a cluster never does.',
+    'test/replication/hub-extension.test.ts: a leaf node joins the meta group of its hub',
     (jetstream, value) => {
       jetstream.extensionHint = value;
     },

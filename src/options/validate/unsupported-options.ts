@@ -59,10 +59,7 @@ export const unsupportedOptions: readonly Unsupported[] = [
   ignored(['jetstream.meta_compact_sync'], 'there is one way to take a snapshot'),
   ignored(['jetstream.max_concurrent_io'], 'Node limits disk operations itself'),
   ignored(['accounts.nkey'], 'accounts of a file are known by their names'),
-  ignored(
-    ['leafnodes.remotes.jetstream_cluster_migrate'],
-    'leaders stay where they are when a remote is lost',
-  ),
+
   {
     ...ignored(['mqtt.consumer_replicas'], 'consumers have the replicas of their stream'),
     isToldByReader: true,

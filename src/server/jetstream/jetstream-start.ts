@@ -12,7 +12,7 @@ import type { Committer } from '../../store/committer.ts';
 import { convertStore } from '../../store/keys/convert-store.ts';
 import { lockStore, type StoreLock } from '../../store/lock/store-lock.ts';
 import { StoreTakenError } from '../../store/lock/take-store.ts';
-import { isOneOfMany, systemAccountOf } from '../logins/account-rules.ts';
+import { mayExtendHub, sharesJetStream } from '../logins/account-rules.ts';
 import { JetStreamStartError } from './jetstream-start-error.ts';
 
 const maxMemoryWhenUnknown = 256 * 1024 * 1024;
@@ -152,7 +152,7 @@ export function logJetStreamBanner(
 /** Is everything on disk before it is acknowledged? */
 export function syncsAlways(options: Options): boolean {
   const { syncAlways, syncSet } = options.jetstream;
-  return syncAlways || !syncSet || isOneOfMany(options);
+  return syncAlways || !syncSet || sharesJetStream(options);
 }
 
 /** Which promise an acknowledgement makes. */
@@ -174,22 +174,15 @@ const banner = [
 
 /** Throws JetStreamStartError where no cluster can come of the options; warns of those that it does not follow. */
 export function checkClustering(options: Options, logger: Logger): void {
-  const { cluster, gateway, routes, jetstream, leafNode } = options;
-  const sharesSystem = leafNode.remotes.some(
-    ({ localAccount }) => localAccount === systemAccountOf(options),
-  );
-  const hint = jetstream.extensionHint.toLowerCase();
-  if (sharesSystem && (isOneOfMany(options) ? hint !== 'no_extend' : hint === 'will_extend')) {
-    logger.warn(
-      "JetStream does not extend that of a hub over leaf node connections: it runs by itself. Give it a domain of its own, and set 'extension_hint: no_extend'",
-    );
-  }
-  if (!isOneOfMany(options)) return;
-  if (cluster.name === '' && gateway.name === '')
-    throw new JetStreamStartError('JetStream cluster requires cluster name');
-  if (routes.length === 0) {
-    const instead = sharesSystem ? '' : ' or solicited leafnode for the system account';
-    throw new JetStreamStartError(`JetStream cluster requires configured routes${instead}`);
+  const { cluster, gateway, routes, jetstream } = options;
+  if (!sharesJetStream(options)) return;
+  if (!mayExtendHub(options)) {
+    if (cluster.name === '' && gateway.name === '')
+      throw new JetStreamStartError('JetStream cluster requires cluster name');
+    if (routes.length === 0)
+      throw new JetStreamStartError(
+        'JetStream cluster requires configured routes or solicited leafnode for the system account',
+      );
   }
   if (jetstream.syncSet && !jetstream.syncAlways)
     logger.warn(

@@ -13,6 +13,7 @@ import { friendlyBytes } from '../../base/friendly-bytes.ts';
 import { timeText } from '../../base/go-time.ts';
 import { clientInfoOf } from '../../connection/client-info.ts';
 import type { Connection } from '../../connection/connection.ts';
+import { requesterIn } from '../../deliver/service-imports.ts';
 import { ApiDispatch } from '../../jetstream/api/dispatch.ts';
 import { SystemApi } from '../../jetstream/api/system-api.ts';
 import type { JetStreamHost } from '../../jetstream/context/jetstream-host.ts';
@@ -28,7 +29,7 @@ import type { Platform } from '../../platform/platform.ts';
 import { openCommitter } from '../../store/commit/open-committer.ts';
 import type { StoreLock } from '../../store/lock/store-lock.ts';
 import { wireSubject } from '../../subject/tokens.ts';
-import { isOneOfMany } from '../logins/account-rules.ts';
+import { isOneOfMany, mayExtendHub, sharesJetStream } from '../logins/account-rules.ts';
 import { isOperatorMode } from '../logins/operator-mode.ts';
 import type { Server } from '../server.ts';
 import { JetStreamAccounts } from './jetstream-accounts.ts';
@@ -46,6 +47,7 @@ import {
 } from './jetstream-start.ts';
 import { JetStreamStartError } from './jetstream-start-error.ts';
 import { JetStreamStorageWatch } from './jetstream-storage-watch.ts';
+import { whyLeafNodeRunsAlone } from './lone-leaf-node.ts';
 
 /** Accounts on disk that nobody knows yet are looked up, so many at most. */
 const lookupsMax = 10_000;
@@ -130,6 +132,7 @@ export class ServerJetStream {
     logger.debug('     $JS.API.>');
     const { clock, timers, scheduler, random } = platform;
     const { disk } = lock;
+    const isClustered = await this.isClustered(disk, storeDir);
     const committer = await openCommitter({
       disk,
       clock,
@@ -150,7 +153,7 @@ export class ServerJetStream {
       maxStore,
       syncsAlways: syncsAlways(options),
     });
-    if (isOneOfMany(options)) await this.openCluster(jetstream);
+    if (isClustered) await this.openCluster(jetstream);
     else serveAlone(jetstream);
     this.watch = new JetStreamStorageWatch(jetstream);
     jetstream.dynamicStore = dynamicStore;
@@ -171,6 +174,14 @@ export class ServerJetStream {
     jetstream.maxStore += ofUsed();
     jetstream.measureMaxStore = () =>
       jetStreamLimits(options, platform, storeDir).maxStore + ofUsed();
+  }
+
+  private async isClustered(disk: Disk, storeDir: string): Promise<boolean> {
+    const { options, logger } = this.server;
+    if (isOneOfMany(options) || !sharesJetStream(options)) return isOneOfMany(options);
+    const why = await whyLeafNodeRunsAlone(options, disk, storeDir);
+    if (why !== undefined) logger.warn(`JetStream does not extend that of the hub: ${why}`);
+    return why === undefined;
   }
 
   private async openCluster(jetstream: JetStream): Promise<void> {
@@ -301,6 +312,7 @@ export class ServerJetStream {
   private clusterHost(): JetStreamClusterHost {
     const { server } = this;
     const { links, accounts } = server;
+    const hubs = () => links.leafNodes?.systemHubs() ?? [];
     return {
       get clusterName() {
         return server.clusterName;
@@ -319,6 +331,11 @@ export class ServerJetStream {
         return routes.map(({ host }) => host).filter(isSilent);
       },
       otherClusters: () => server.otherClusters ?? [],
+      mayExtend: mayExtendHub(server.options),
+      hubDomains: () => hubs().map(({ remoteDomain }) => remoteDomain),
+      extendOverHubs: () => {
+        for (const hub of hubs()) hub.release?.();
+      },
       routesOf: (account) =>
         [...(links.routes?.table.carriers(account) ?? [])].map(({ connection }) => connection),
       lookUpAccount: async (name) => accounts.lookup(name),
@@ -365,10 +382,16 @@ export class ServerJetStream {
 function serveAlone(jetstream: JetStream): void {
   const dispatch = new ApiDispatch(jetstream);
   const system = new SystemApi(jetstream, dispatch);
-  jetstream.processRequest = (request) =>
-    request.account === jetstream.host.systemAccount
-      ? system.process(request)
-      : dispatch.process(request);
+  const { host } = jetstream;
+  jetstream.processRequest = (request) => {
+    if (request.account !== host.systemAccount) return dispatch.process(request);
+    // Accounts of a leaf node that was to extend its hub ask through the system account.
+    const client = sharesJetStream(host.options) ? requesterIn(request.header) : undefined;
+    const account = client && host.account(client.svc || client.acc || '');
+    return client && account
+      ? dispatch.process({ ...request, account, client })
+      : system.process(request);
+  };
 }
 
 function accountsError(error: string): string {

@@ -26,6 +26,8 @@ export class AssetRecord<A extends Assignment = Assignment> {
   error: string | undefined;
   /** The name of a group that was assigned a moment ago, and has not been opened here. */
   newGroup: string | undefined;
+  /** Its files wait for the cluster to adopt them. */
+  isOffered = false;
   private readonly parts: RecordParts<A>;
   private infoSub: Subscription | undefined;
 
@@ -51,7 +53,11 @@ export class AssetRecord<A extends Assignment = Assignment> {
   }
 
   get isEmpty(): boolean {
-    return (this.running ?? this.wanted ?? this.infoSub) === undefined && !this.history.hasEnded;
+    return (
+      (this.running ?? this.wanted ?? this.infoSub) === undefined &&
+      !this.history.hasEnded &&
+      !this.isOffered
+    );
   }
 
   note(op: MetaOp, before: Assignment | undefined, origin: OpOrigin): void {

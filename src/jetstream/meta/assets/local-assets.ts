@@ -75,6 +75,19 @@ export class LocalAssets implements AssetDirectory, ConsumerCluster, AssignmentF
     return this.recordOf(assignment)?.error;
   }
 
+  /** Of a stream that the cluster is to adopt, and has not. */
+  get adoptionError(): string | undefined {
+    for (const reconciler of this.reconcilers.values()) {
+      const {
+        isOffered,
+        label,
+        error = 'the meta leader is being asked',
+      } = reconciler.streamRecord;
+      if (isOffered) return `JetStream stream '${label}' is not adopted: ${error}`;
+    }
+    return undefined;
+  }
+
   offlineReasonOf(assignment: Assignment): string | undefined {
     const ofStream = this.cluster.js.account(accountOf(assignment))?.offline.get(assignment.stream);
     return assignment.unsupported ?? ofStream ?? this.errorOf(assignment);

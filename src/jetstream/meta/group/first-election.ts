@@ -30,7 +30,8 @@ export class FirstElection implements ClusterPart {
       this.stop();
       return;
     }
-    const { lastIndex, members } = group.core;
+    const { lastIndex, members, isObserver } = group.core;
+    if (isObserver) return;
     const isNew = lastIndex === 0;
     if (!this.reaches(isNew ? members.size : Math.floor(members.size / 2) + 1)) return;
     const nowMs = this.cluster.js.host.clock.monotonicMs();

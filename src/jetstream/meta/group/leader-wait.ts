@@ -2,6 +2,7 @@
  * Until the meta group has its first leader since the start: finds out which servers there are, gives a new group its
  * size (census.ts), and says for whom it waits.
  */
+
 import { Buffer } from 'node:buffer';
 import { objectOf, parseObject, textOf } from '../../../base/foreign-json.ts';
 import { nameHash } from '../../../base/name-hash.ts';
@@ -10,6 +11,7 @@ import type { RaftGroup } from '../../replication/driver/raft-group.ts';
 import type { JetStreamClusterHost } from '../cluster-host.ts';
 import type { Questions } from '../questions.ts';
 import { describeFirstWait, firstSize, listedServers, type SeenServer } from './census.ts';
+import type { HubExtension } from './hub-extension.ts';
 
 const roundMs = 1000;
 /** An election that nothing hinders is over by then. */
@@ -23,6 +25,7 @@ export interface LeaderWaitParts {
   readonly questions: Questions;
   readonly server: Pick<JetStreamHost, 'serverName' | 'options' | 'logger'>;
   readonly host: JetStreamClusterHost;
+  readonly extension: Pick<HubExtension, 'waitsFor'> | undefined;
 }
 
 export class LeaderWait {
@@ -49,7 +52,7 @@ export class LeaderWait {
     for (let round = 1; ; round++) {
       const seen = await this.census();
       if (this.isOver) return;
-      const { server, host, group } = this.parts;
+      const { server, host, group, extension } = this.parts;
       const listed = listedServers(server.options, host.clusterName);
       const size = firstSize(listed, seen);
       // Twice in a row: servers that learn of each other by gossip have had the time.
@@ -59,7 +62,7 @@ export class LeaderWait {
       const whom = isNew
         ? describeFirstWait(listed, seen, host.silentRoutes())
         : this.describeMembers(seen);
-      this.text = `JetStream cluster is waiting for a meta leader: ${whom}`;
+      this.text = `JetStream cluster is waiting for a meta leader: ${extension?.waitsFor ?? whom}`;
       this.log(this.text, round);
     }
   }

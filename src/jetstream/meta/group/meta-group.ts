@@ -39,6 +39,7 @@ export interface MetaGroupParts {
   readonly groups: RaftGroups;
   readonly groupsPath: string;
   readonly assets: AssignmentFollower;
+  readonly peers: { readonly table: { isInside(peer: PeerId): boolean } };
   readonly changes: Condition;
   readonly isStopped: boolean;
   notify(event: (part: ClusterPart) => void): void;
@@ -86,7 +87,13 @@ export class MetaGroup implements StateMachine {
     const { groups, self } = this.cluster;
     const peers = { size, peers: [self], extension: 0 };
     this.group = await groups.open(
-      { name: metaGroupName, isManaged: false, isNew: false, peers },
+      {
+        name: metaGroupName,
+        isManaged: false,
+        isNew: false,
+        peers,
+        mayLead: (peer) => this.cluster.peers.table.isInside(peer),
+      },
       this,
     );
     this.replayedThrough = this.group.core.lastIndex;

@@ -18,6 +18,7 @@ import { ClusterAdvisories } from '../status/cluster-advisories.ts';
 import { type ClusterInfo, ClusterInfos } from '../status/cluster-info.ts';
 import { ClusterStatus } from '../status/cluster-status.ts';
 import { LeaderBalance } from './leader-balance.ts';
+import { LeaderMigration } from './leader-migration.ts';
 import { LeaderlessWatch } from './leaderless-watch.ts';
 import { MetaPlanner } from './meta-planner.ts';
 import { Migrations } from './migrations.ts';
@@ -55,7 +56,9 @@ export class ClusterPeers implements PeerDirectory {
     table.onArrived = (peer, isRestart) => {
       reassignments.healSoon();
       if (isRestart) balance.onRestarted(peer);
+      cluster.notify((part) => part.onPeerArrived?.());
     };
+    cluster.add(new LeaderMigration(cluster));
     cluster.add(new OperatorRequests(cluster, operatorApis(parts, reassignments, removal)));
     cluster.add(
       new LeaderlessWatch(cluster, cluster.add(new ClusterAdvisories(cluster, this.infos))),

@@ -12,6 +12,7 @@ import { scopes } from '../../../subject/subscription.ts';
 import { tokenAt } from '../../../subject/tokens.ts';
 import { reservedOfServer } from '../../local/account-limits.ts';
 import type { JetStream } from '../../local/jetstream.ts';
+import type { JetStreamClusterHost } from '../cluster-host.ts';
 import type { MetaGroup } from '../group/meta-group.ts';
 import { decodeStatsz, freeBytes, type Peer, type ReportedPeer } from './peer.ts';
 
@@ -33,6 +34,7 @@ interface PeerTableParts {
   /** Of the cluster. */
   readonly name: string;
   readonly meta: Pick<MetaGroup, 'group'>;
+  readonly host: Pick<JetStreamClusterHost, 'otherClusters'>;
 }
 
 export class PeerTable {
@@ -85,6 +87,13 @@ export class PeerTable {
 
   hasFeature(id: PeerId, feature: Feature): boolean {
     return id === this.self || this.heard.get(id)?.features.includes(feature) === true;
+  }
+
+  /** Known to be of this cluster, or of one that a gateway leads to: not behind a leaf node connection. */
+  isInside(id: PeerId): boolean {
+    const { name, host } = this.cluster;
+    const cluster = this.get(id)?.cluster;
+    return cluster !== undefined && (cluster === name || host.otherClusters().includes(cluster));
   }
 
   isOnline(id: PeerId): boolean {

@@ -45,7 +45,7 @@ export interface Planner extends Topology {
 }
 
 export function newGroupName(
-  planner: Planner,
+  planner: Pick<Planner, 'newId'>,
   kind: Assignment['kind'],
   { peers, store }: { peers: Peers; store: StorageType },
 ): string {

@@ -4,7 +4,7 @@ import type { Departure } from '../group/tombstones.ts';
 
 export interface Stored {
   /** The assignment under which it runs, or what its owner file says. Undefined: there is neither. */
-  readonly recorded: AssetId | 'detached' | undefined;
+  readonly recorded: AssetId | 'detached' | 'offered' | undefined;
   readonly isRunning: boolean;
   /** Of its definition; 0 if that cannot be read. */
   readonly createdNs: bigint;
@@ -12,6 +12,8 @@ export interface Stored {
   readonly unreadable?: string | undefined;
   /** Its definition cannot be that of what is assigned: somebody made it while the server ran alone. */
   readonly isOtherKind?: boolean;
+  /** Of a stream that is offered: some of its consumers have no assignment. */
+  readonly hasUnassignedConsumers?: boolean;
   /** A consumer that is not durable. */
   readonly isEphemeral?: boolean;
   /** A consumer that came with the backup which this server is restoring. */

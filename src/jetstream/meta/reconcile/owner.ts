@@ -20,7 +20,7 @@ export function ownerOf(stored: Stored, wanted: Assigned | undefined, facts: Fac
   const { tenures } = facts;
   // Nobody else has data for it, so files under its name can only be meant for it.
   const heir = wanted !== undefined && !wanted.isShared && !isNew(tenures) ? wanted : undefined;
-  if (recorded === 'detached') {
+  if (typeof recorded === 'string') {
     const isTaken = heir !== undefined && !stored.isOtherKind;
     return isTaken ? { id: heir.id, certainty: 'presumed' } : { id: nobody, certainty: 'unknown' };
   }

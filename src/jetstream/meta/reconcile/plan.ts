@@ -21,6 +21,8 @@ export type Step =
   | { readonly action: 'create' }
   | { readonly action: 'delete'; readonly because: Deletion }
   | { readonly action: 'quarantine' }
+  /** Asks the meta leader to assign it, as it is, to this server. */
+  | { readonly action: 'offer' }
   | { readonly action: 'offline'; readonly because: 'unreadable' | 'doubt' }
   /** Until this server has caught up with a meta leader. */
   | { readonly action: 'wait' }
@@ -31,6 +33,7 @@ export function plan(facts: Facts): Step {
   const wanted = assigned?.isHere ? assigned : undefined;
   if (stored === undefined) return { action: wanted === undefined ? 'none' : 'create' };
   if (stored.isFromBackup) return planFromBackup(stored, assigned);
+  if (stored.recorded === 'offered') return planOffered(stored, wanted, facts);
   const owner = ownerOf(stored, wanted, facts);
   const departure = departureOf(owner, facts);
   // What runs has seen its own end, even if the name has come back to it since.
@@ -47,6 +50,14 @@ function planFromBackup({ createdNs }: Stored, assigned: Assigned | undefined): 
   if (assigned === undefined) return { action: 'none' };
   const isOwn = assigned.isHere && assigned.id.createdNs === createdNs;
   return isOwn ? { action: 'keep' } : { action: 'delete', because: 'moved' };
+}
+
+/** Nothing but its own assignment ends that: the files stay, whatever else has or had the name. */
+function planOffered(stored: Stored, wanted: Assigned | undefined, facts: Facts): Step {
+  if (stored.unreadable !== undefined) return { action: 'offline', because: 'unreadable' };
+  const isAdopted = wanted?.id.createdNs === stored.createdNs && !wanted.isShared;
+  if (isAdopted && !stored.hasUnassignedConsumers) return { action: 'keep' };
+  return { action: facts.isCaughtUp ? 'offer' : 'wait' };
 }
 
 function planOwn({ unreadable }: Stored, wanted: Assigned, { kind }: Facts): Step {

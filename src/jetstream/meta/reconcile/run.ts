@@ -24,6 +24,8 @@ export interface Steps<A extends Assignment> {
   run(wanted: A): Promise<void>;
   delete(because: Deletion): Promise<void>;
   quarantine(): Promise<void>;
+  /** Of streams. Resolves when this server has applied what the leader has assigned; rejects with its refusal. */
+  offer?(): Promise<void>;
   runsElsewhere(wanted: A): Promise<boolean>;
   /** What an operator can do when its files are in doubt. */
   readonly advice: string;
@@ -74,6 +76,9 @@ export async function reconcile<A extends Assignment>(
         break;
       case 'quarantine':
         await steps.quarantine();
+        break;
+      case 'offer':
+        await steps.offer?.();
         break;
       case 'ask':
         if (step.about === 'tombstones') await view.askForTombstones();

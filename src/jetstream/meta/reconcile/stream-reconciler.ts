@@ -12,6 +12,7 @@ import type { Quarantine } from '../../replication/quarantine.ts';
 import type { StreamContext } from '../../stream/stream-context.ts';
 import { AssetRecord } from '../assets/asset-record.ts';
 import { AssignedRestore } from '../assets/assigned-restore.ts';
+import { offerStream } from '../assign/adoption.ts';
 import type { ClusterContext } from '../cluster-context.ts';
 import { idOf, isSameId } from '../group/asset-id.ts';
 import type { Assignment, ConsumerAssignment, StreamAssignment } from '../group/assignment.ts';
@@ -41,8 +42,8 @@ export class StreamReconciler {
   /** Under way, or failed. */
   restore: AssignedRestore | undefined;
   isWorking = false;
+  readonly streamRecord: AssetRecord<StreamAssignment>;
   private readonly parts: ReconcilerParts;
-  private readonly streamRecord: AssetRecord<StreamAssignment>;
   private readonly consumers = new Map<string, AssetRecord<ConsumerAssignment>>();
   private readonly marked = new Set<string>();
   private isStreamMarked = false;
@@ -172,6 +173,7 @@ export class StreamReconciler {
       consumers: () =>
         this.assignedConsumers().filter(({ group }) => group.peers.includes(cluster.self)),
       runsElsewhere: (wanted) => cluster.infos.runsElsewhere(wanted),
+      offer: (stream) => offerStream(cluster, stream),
       beginsRestore: (wanted) => this.beginsRestore(account, wanted),
       onStopped: (stream, isDeleted) => this.onStopped(stream, isDeleted),
     });

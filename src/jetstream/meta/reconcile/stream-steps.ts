@@ -13,6 +13,7 @@ import type { Quarantine } from '../../replication/quarantine.ts';
 import type { AssetRecord } from '../assets/asset-record.ts';
 import { runningConfig } from '../assets/assigned-config.ts';
 import { RunningAsset } from '../assets/running-asset.ts';
+import { unassignedConsumers } from '../assign/adoption.ts';
 import { createdNsOf, idOf } from '../group/asset-id.ts';
 import {
   type ConsumerAssignment,
@@ -35,6 +36,7 @@ export interface StreamStepsParts {
   /** Those that are assigned to this server. */
   consumers(): readonly ConsumerAssignment[];
   runsElsewhere(wanted: StreamAssignment): Promise<boolean>;
+  offer(stream: Stream): Promise<void>;
   /** True: this server takes a backup from which the stream is made. */
   beginsRestore(wanted: StreamAssignment): boolean;
   /** Also when its account loses JetStream. */
@@ -89,8 +91,13 @@ export class StreamSteps implements Steps<StreamAssignment> {
     if (stream === undefined && !(await this.isOfflineWithFiles())) return undefined;
     const file = await account.readSideFile(name, ownerFileName);
     if (stream !== undefined && file !== undefined) ownerFiles.set(stream, file);
+    const recorded = decodeOwner(file);
     return {
-      recorded: decodeOwner(file),
+      recorded,
+      hasUnassignedConsumers:
+        recorded === 'offered' &&
+        stream !== undefined &&
+        unassignedConsumers(record.cluster.meta.applied, stream).length > 0,
       isRunning: false,
       createdNs: stream?.createdNs ?? 0n,
       unreadable: stream === undefined ? account.offline.get(name) : undefined,
@@ -124,6 +131,12 @@ export class StreamSteps implements Steps<StreamAssignment> {
     return this.parts.runsElsewhere(wanted);
   }
 
+  async offer(): Promise<void> {
+    const { stream, parts } = this;
+    parts.record.isOffered = true;
+    if (stream !== undefined) await parts.offer(stream);
+  }
+
   // ---- keep and create ----
 
   async run(wanted: StreamAssignment): Promise<void> {
@@ -154,6 +167,7 @@ export class StreamSteps implements Steps<StreamAssignment> {
     const { parts } = this;
     const running = new RunningAsset(parts.record, wanted, { stream, wasThere });
     parts.record.running = running;
+    parts.record.isOffered = false;
     stream.add({ stop: (isDeleted) => parts.onStopped(stream, isDeleted) });
     return running;
   }

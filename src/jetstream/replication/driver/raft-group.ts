@@ -343,7 +343,7 @@ export class RaftGroup implements Sleeper {
   async stepDown(preferred: PeerId = ''): Promise<void> {
     if (this.leads && this.drain !== undefined) await this.drain();
     this.flush();
-    this.act((core, nowMs) => core.stepDown(preferred, nowMs));
+    this.act((core, nowMs) => core.stepDown(preferred, nowMs, this.rules.mayLead));
   }
 
   /** While there is any reason it neither leads nor campaigns. It stores and votes. */

@@ -1,0 +1,149 @@
+/**
+ * The meta group of a leaf node that shares the system account with its hub. It stores and votes, and does not campaign,
+ * unless it turns out to be a group of its own (extension-verdict.ts). What was found is kept in a file, so that a start
+ * needs neither the hub nor all members. nats-server ignores the file.
+ */
+
+import { Buffer } from 'node:buffer';
+import { isText, listOf, parseObject } from '../../../base/foreign-json.ts';
+import { readIfThere } from '../../../platform/files/read-if-there.ts';
+import { raftTimes } from '../../../raft/rules.ts';
+import type { PeerId } from '../../../raft/words.ts';
+import { commitFile } from '../../context/commit-file.ts';
+import { metaGroupName } from '../../replication/driver/raft-groups.ts';
+import type { ClusterContext } from '../cluster-context.ts';
+import type { ClusterPart } from '../cluster-part.ts';
+import { type Extension, extensionOf, type Side } from './extension-verdict.ts';
+
+type ClusterView = Pick<
+  ClusterContext,
+  'js' | 'host' | 'meta' | 'peers' | 'delays' | 'groupsPath' | 'isStopped'
+>;
+
+const fileName = 'extension.tnatsd';
+const reason = 'extending';
+
+export const howToJoinHub =
+  'To stay apart, give it a domain of its own. To join the hub with its streams, stop it and run "tnatsd store adopt --leave-cluster"';
+
+export class HubExtension implements ClusterPart {
+  state: Extension = 'undecided';
+  private readonly cluster: ClusterView;
+  private readonly path: string;
+  /** What the file says. */
+  private kept = { hasExtended: false, ownMembers: [] as readonly PeerId[] };
+  private listening: 'not yet' | 'begun' | 'done' = 'not yet';
+  private hasWarned = false;
+
+  constructor(cluster: ClusterView) {
+    this.cluster = cluster;
+    this.path = `${cluster.groupsPath}/${metaGroupName}/${fileName}`;
+  }
+
+  /** Before the group starts. Rejects with the error of the disk. */
+  async open(): Promise<void> {
+    const { js, meta } = this.cluster;
+    const file = await readIfThere(js.host.disk, `${js.storeDir}/${this.path}`);
+    const { extended, own } = parseObject(file?.toString() ?? '') ?? {};
+    this.kept = { hasExtended: extended === true, ownMembers: listOf(own).filter(isText) };
+    await meta.group.abstain(reason);
+  }
+
+  /** Undefined: it waits for nothing. */
+  get waitsFor(): string | undefined {
+    const { hubDomain } = this;
+    if (this.state === 'own') return undefined;
+    const alone = "To run a JetStream of its own, set 'extension_hint: no_extend'";
+    if (hubDomain === undefined) return `no hub is connected in the system account. ${alone}`;
+    if (this.state === 'extends') return 'it extends the JetStream of its hub, which has none';
+    if (hubDomain === 'other') {
+      return 'it is a member of the JetStream of its hub, which has another domain now. Make them the same again, or stop it and run "tnatsd store adopt --leave-cluster"';
+    }
+    return `it extends its hub unless its own cluster has a meta group, and some servers have not answered. ${alone}`;
+  }
+
+  onHubConnected(): void {
+    this.cluster.peers.table.ask();
+    this.update();
+  }
+
+  onPeerArrived(): void {
+    this.update();
+  }
+
+  onMetaChange(): void {
+    this.update();
+  }
+
+  update(): void {
+    if (this.cluster.isStopped) return;
+    if (this.state === 'undecided') this.decide();
+    if (this.state !== 'undecided') this.keep();
+    if (this.state === 'own' && this.hubDomain === 'same') this.warn();
+  }
+
+  private get hubDomain(): 'same' | 'other' | undefined {
+    const { host, js } = this.cluster;
+    const domains = host.hubDomains();
+    if (domains.length === 0) return undefined;
+    return domains.includes(js.domain) ? 'same' : 'other';
+  }
+
+  private decide(): void {
+    const { meta, host, js } = this.cluster;
+    const { core } = meta.group;
+    this.listen();
+    this.state = extensionOf({
+      hubDomain: this.hubDomain,
+      members: core.lastIndex === 0 ? [] : core.members.peers.map((peer) => this.sideOf(peer)),
+      leader: this.sideOf(core.leader),
+      hasExtended: this.kept.hasExtended,
+      hasListened: this.listening === 'done',
+    });
+    if (this.state === 'extends') host.extendOverHubs();
+    if (this.state !== 'own') return;
+    js.host.logger.notice('Turning JetStream metadata controller Observer Mode off');
+    void meta.group.abstain(reason, false);
+  }
+
+  private sideOf(peer: PeerId): Side {
+    const { table } = this.cluster.peers;
+    if (this.kept.ownMembers.includes(peer) || table.isInside(peer)) return 'inside';
+    return table.get(peer) === undefined ? 'unknown' : 'outside';
+  }
+
+  /** For two heartbeats, from when a majority of its cluster is there. */
+  private listen(): void {
+    const { js, host, delays } = this.cluster;
+    const listed = js.host.options.routes.length;
+    if (listed === 0) this.listening = 'done';
+    if (this.listening !== 'not yet') return;
+    this.listening = 'begun';
+    const hasMajority = (host.routedServers().length + 1) * 2 > listed;
+    void delays.wait(raftTimes.heartbeat * (hasMajority ? 2 : 0.25)).then(() => {
+      this.listening = hasMajority ? 'done' : 'not yet';
+      this.update();
+    });
+  }
+
+  private keep(): void {
+    const { js, meta } = this.cluster;
+    const { lastIndex, members } = meta.group.core;
+    const hasExtended = this.state === 'extends';
+    const ownMembers = hasExtended ? [] : members.peers;
+    const { kept } = this;
+    const isKept = hasExtended === kept.hasExtended && ownMembers.join() === kept.ownMembers.join();
+    if (isKept || lastIndex === 0) return;
+    this.kept = { hasExtended, ownMembers };
+    const json = JSON.stringify({ extended: hasExtended, own: ownMembers });
+    void commitFile(js.committer, this.path, Buffer.from(`${json}\n`));
+  }
+
+  private warn(): void {
+    if (this.hasWarned) return;
+    this.hasWarned = true;
+    this.cluster.js.host.logger.warn(
+      `JetStream does not extend that of the hub: this cluster has a meta group of its own. ${howToJoinHub}`,
+    );
+  }
+}

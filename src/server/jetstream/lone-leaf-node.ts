@@ -1,0 +1,26 @@
+/** A leaf node without a cluster that is told to extend its hub. It does not if that would cost it or the hub anything. */
+
+import { decodeOwner, ownerFileName } from '../../jetstream/context/owner-file.ts';
+import { storedStreams } from '../../jetstream/context/stored-streams.ts';
+import type { Options } from '../../options/types.ts';
+import type { Disk } from '../../platform/disk.ts';
+import { readIfThere } from '../../platform/files/read-if-there.ts';
+import { storeNames } from '../../store/format/meta-files.ts';
+import { systemAccountOf } from '../logins/account-rules.ts';
+
+/** Why it runs a JetStream of its own, and how to go on. Undefined: it extends. Rejects with the error of the disk. */
+export async function whyLeafNodeRunsAlone(
+  options: Options,
+  disk: Disk,
+  storeDir: string,
+): Promise<string | undefined> {
+  if (options.serverName === '')
+    return "each start would add a member to the hub's meta group. Give it a 'server_name'";
+  const meta = `${storeDir}/${systemAccountOf(options)}/${storeNames.groups}/${storeNames.metaGroup}`;
+  if ((await disk.stat(meta)) !== undefined) return undefined;
+  for (const { account, stream, path } of await storedStreams(disk, storeDir)) {
+    if (decodeOwner(await readIfThere(disk, `${path}/${ownerFileName}`)) === 'offered') continue;
+    return `it has streams of its own, such as '${account} > ${stream}'. To stay apart, give it a domain of its own. To join the hub with them, stop it and run "tnatsd store adopt"`;
+  }
+  return undefined;
+}

@@ -5,7 +5,9 @@ import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-export const referenceVersion = 'v2.15.2';
+export const referenceVersion = 'v2.15.4';
+/** The reference needs it. An older `go` fetches it like a module. */
+export const goToolchain = 'go1.27.3';
 const referenceModule = 'github.com/nats-io/nats-server/v2';
 const exe = process.platform === 'win32' ? '.exe' : '';
 
@@ -46,7 +48,7 @@ export function ensureReference(root) {
   console.error(`bench: installing nats-server ${referenceVersion} with Go…`);
   mkdirSync(bin, { recursive: true });
   go(['install', `${referenceModule}@${referenceVersion}`], {
-    env: { ...process.env, GOBIN: bin, GOFLAGS: '' },
+    env: { ...process.env, GOBIN: bin, GOFLAGS: '', GOTOOLCHAIN: goToolchain },
   });
   return ours;
 }

@@ -1,5 +1,5 @@
 // node scripts/record-auth-matrix.mjs: records what the real nats-server answers in the cells of
-// test/auth-matrix. Needs nats-server 2.15.2 (NATS_SERVER, .cache/go-bin or ~/go/bin).
+// test/auth-matrix. Needs nats-server 2.15.4 (NATS_SERVER, .cache/go-bin or ~/go/bin).
 import { join } from 'node:path';
 import { ensureInstalled, root, run } from './setup.mjs';
 

@@ -74,7 +74,7 @@ async function record(one, dir, index) {
   return same ? result : { ...result, unstable: true };
 }
 
-const version = /v(\S+)/.exec(spawnSync(program, ['--version']).stdout.toString())[1];
+const version = / v(\S+)/.exec(spawnSync(program, ['--version']).stdout.toString())[1];
 const cases = allCases();
 const names = new Set(cases.map(({ name }) => name));
 if (names.size !== cases.length) throw new Error('two cases have the same name');

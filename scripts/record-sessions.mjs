@@ -1,5 +1,5 @@
 // node scripts/record-sessions.mjs [group…]: records the answers of the real nats-server to the
-// session tables of test/conformance into test/conformance/recorded. Needs nats-server 2.15.2
+// session tables of test/conformance into test/conformance/recorded. Needs nats-server 2.15.4
 // (NATS_SERVER, .cache/go-bin or ~/go/bin). `monitor` records the monitoring documents,
 // `system` the answers and events of the system account,
 // `websocket` the answers to requests for an upgrade, `jetstream` JetStream (CONFORMANCE_ONLY=text

@@ -3,6 +3,7 @@
  * before (auth/jwt/trust.ts). What is judged later, and again and again, goes along as a function:
  * whether an activation token is good for an import.
  */
+
 import type {
   AccountBody,
   AccountClaims,
@@ -16,7 +17,9 @@ import { type ImportClaims, importShape } from '../auth/jwt/import-claims.ts';
 import { tryDecodeActivation } from '../auth/jwt/token.ts';
 import { type Signers, signersOf } from '../auth/jwt/trust.ts';
 import { goQuote } from '../base/go-quote.ts';
+import { mappingWithHashes, resolveAccountHashes } from '../options/rows/account-hashes.ts';
 import type { AccountJetStreamOptions, AccountLimits } from '../options/types.ts';
+import { TransformError } from '../subject/transform-errors.ts';
 import { isValidPublishSubject } from '../subject/validate.ts';
 import type {
   AccountSpec,
@@ -40,15 +43,19 @@ export interface ClaimsContext {
 export function accountSpecFromClaims(claims: AccountClaims, context: ClaimsContext): AccountSpec {
   const { nats } = claims;
   const signers = signersOf(claims, context.strict);
-  return {
+  const links = {
     name: claims.sub,
+    ...exportsOf(claims, signers, context),
+    ...importsOf(nats.imports),
+  };
+  for (const error of resolveAccountHashes(links)) context.onProblem?.(error);
+  return {
+    ...links,
     nkey: claims.sub,
     nameTag: claims.name,
     tags: nats.tags,
     issuer: claims.iss,
     signers,
-    ...exportsOf(claims, signers, context),
-    ...importsOf(nats.imports),
     activationsExpireMs: activationExpiries(nats.imports),
     limits: limitsOf(nats.limits),
     ...jetStreamOf(nats.limits),
@@ -197,14 +204,17 @@ function mappingsOf(claims: AccountClaims, context: ClaimsContext): AccountSpec[
   const mappings: AccountSpec['mappings'] = [];
   const label = claims.name === '' ? claims.sub : `${claims.sub}/${claims.name}`;
   for (const [source, destinations] of claims.nats.mappings) {
-    const problem = mappingProblem(source, destinations);
-    if (problem !== undefined) {
-      const what = `Error adding subject mapping ${goQuote(source)} for account [${label}]`;
-      context.onProblem?.(`${what}${problem}`);
-      continue;
+    const what = `Error adding subject mapping ${goQuote(source)} for account [${label}]`;
+    try {
+      const hashed = mappingWithHashes({ source, destinations }, claims.sub);
+      const problem = mappingProblem(hashed.source, hashed.destinations);
+      const weighed = hashed.destinations.map((one) => ({ ...one, weight: one.weight || 100 }));
+      if (problem === undefined) mappings.push({ ...hashed, destinations: weighed });
+      else context.onProblem?.(`${what}${problem}`);
+    } catch (error) {
+      if (!(error instanceof TransformError)) throw error;
+      context.onProblem?.(`${what}: ${error.message}`);
     }
-    const weighed = destinations.map((one) => ({ ...one, weight: one.weight || 100 }));
-    mappings.push({ source, destinations: weighed });
   }
   return mappings;
 }

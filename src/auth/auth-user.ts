@@ -25,6 +25,8 @@ export const unlimited: UserLimits = { subs: -1, payload: -1, data: -1 };
 
 /** Who a connection is. For a configured user one object, shared by all its connections. */
 export interface AuthUser {
+  /** An authorization service has let it in. */
+  readonly isDelegated?: true;
   /** User name, nkey or subject of the JWT; empty for a token and without authentication. */
   readonly name: string;
   /** Public user nkey; empty for users with a password. */

@@ -21,7 +21,9 @@ export interface UserAccount {
   readonly claims: AccountClaims | undefined;
   /** The claims are not valid any more. */
   readonly expired: boolean;
-  readonly spec: { readonly defaultPermissions: PermissionsInput | undefined } | undefined;
+  readonly spec:
+    | { readonly defaultPermissions: PermissionsInput | undefined; readonly jwt?: string }
+    | undefined;
 }
 
 /** Does an authorization service of this account decide about its users? */
@@ -33,12 +35,19 @@ export function hasAuthorization({ claims }: UserAccount): boolean {
 export function claimedUser(
   claims: UserClaims,
   account: UserAccount,
-  facts: { readonly expiresMs: number | undefined; readonly deniesCallouts: boolean },
+  facts: {
+    readonly expiresMs: number | undefined;
+    readonly deniesCallouts: boolean;
+    readonly isDelegated?: boolean;
+  },
 ): AuthUser {
   const { nats } = claims;
   const own = claimedPermissions(nats);
   const permissions = own ?? account.spec?.defaultPermissions;
-  const kept = facts.deniesCallouts ? denyPublish(permissions, calloutSubject) : permissions;
+  const deny = facts.isDelegated
+    ? withoutCallouts
+    : (given?: PermissionsInput) => denyPublish(given, calloutSubject);
+  const kept = facts.deniesCallouts ? deny(permissions) : permissions;
   return {
     name: claims.sub,
     nkey: claims.sub,
@@ -53,6 +62,16 @@ export function claimedUser(
     issuedAt: claims.iat,
     accountPermissions: own === undefined && !facts.deniesCallouts,
   };
+}
+
+/** Whom the service has let in must neither see nor answer the requests about others. */
+function withoutCallouts(permissions: PermissionsInput | undefined): PermissionsInput {
+  const { publish, subscribe, response } = permissions ?? {};
+  const without = (rule: SubjectPermissionInput | undefined): SubjectPermissionInput => ({
+    allow: rule?.allow,
+    deny: [...(rule?.deny ?? []), calloutSubject, '$SYS._INBOX.>'],
+  });
+  return { publish: without(publish), subscribe: without(subscribe), response };
 }
 
 /** Undefined when the claims say nothing. */

@@ -6,6 +6,7 @@
  *
  * A text that is refused says nothing of the JWT but its keys.
  */
+import { hasPostQuantumHeader, noPostQuantum } from './algorithms.ts';
 import type { AuthFailure, AuthRequest } from './auth-user.ts';
 import {
   allowsConnection,
@@ -65,7 +66,11 @@ export class JwtUsers implements JwtJudge {
     const adopt = shown === undefined && jwt !== '' ? { jwt } : {};
     const refused = (error: unknown): Judgement => ({ result: { ...refusal(error), adopt } });
     try {
+      if (shown === undefined && hasPostQuantumHeader(request.jwt))
+        throw new Refused(`User JWT not valid: ${noPostQuantum}`, { loud: true });
       const claims = shown ?? this.sentinel(jwt);
+      if (!this.parts.trusted.allowsAlgorithmOf(jwt))
+        throw new Refused('User JWT uses a disallowed algorithm');
       this.checkAlone(claims, trustedProxy);
       const account = this.parts.accounts.lookup(accountOf(claims));
       return andThen(account, (found) => {
@@ -113,7 +118,11 @@ export class JwtUsers implements JwtJudge {
       throw new Refused('Account JWT lookup error');
     }
     const { trusted } = this.parts;
-    if (!trusted.has(owner.iss)) throw new Refused('Account JWT not signed by trusted operator');
+    if (!trusted.has(owner.iss, Math.floor(this.parts.nowMs() / 1000)))
+      throw new Refused('Account JWT not signed by trusted operator');
+    const { jwt } = account.spec ?? {};
+    if (jwt !== undefined && !trusted.allowsAlgorithmOf(jwt))
+      throw new Refused('Account JWT uses a disallowed algorithm');
     const signers = signersOf(owner, trusted.isStrict(owner.iss));
     const claims = scopedClaims(shown, { name: owner.name, tags: owner.nats.tags, signers });
     checkProxy(claims, trustedProxy);

@@ -2,8 +2,8 @@
  * The patterns of one permission list, each perhaps bound to queue groups. A small trie of tokens:
  * lists are built once and only read.
  *
- * A subject being looked up may have wildcards itself (a subscription's). They are then ordinary
- * tokens, as in nats-server: `foo.*` and `foo.>` are covered by `foo.*`, `foo.>` and `>` here.
+ * A subject being looked up may have wildcards itself (a subscription's). As a filter, `foo.>` is
+ * covered by `foo.>` and `>`; as the subject of a message, where `>` is an ordinary token, also by `foo.*`.
  */
 import { isSubsetMatch } from '../subject/match.ts';
 import { hasWildcard, splitTokens } from '../subject/tokens.ts';
@@ -53,32 +53,37 @@ export class PatternSet {
     }
   }
 
-  match(subject: string): PatternMatch {
+  match(subject: string, isFilter = false): PatternMatch {
     const match: PatternMatch = { plain: false, queues: [] };
     const tokens = splitTokens(subject);
-    if (!tokens.includes('')) walk(this.root, tokens, 0, match);
+    if (!tokens.includes('')) walk(this.root, { tokens, isFilter }, 0, match);
     return match;
   }
 
   /** Does a pattern cover the subject, be it for everyone or for this queue? */
-  covers(subject: string, queue: string): boolean {
-    const { plain, queues } = this.match(subject);
+  covers(subject: string, queue: string, isFilter = false): boolean {
+    const { plain, queues } = this.match(subject, isFilter);
     return plain || (queue !== '' && queueMatches(queue, queues));
   }
 }
 
-function walk(node: PatternNode, tokens: readonly string[], at: number, match: PatternMatch): void {
-  const token = tokens[at];
+function walk(
+  node: PatternNode,
+  asked: { readonly tokens: readonly string[]; readonly isFilter: boolean },
+  at: number,
+  match: PatternMatch,
+): void {
+  const token = asked.tokens[at];
   if (token === undefined) {
     node.report(match);
     return;
   }
   node.next.get('>')?.report(match);
   const star = node.next.get('*');
-  if (star) walk(star, tokens, at + 1, match);
+  if (star && !(asked.isFilter && token === '>')) walk(star, asked, at + 1, match);
   if (token === '*' || token === '>') return;
   const next = node.next.get(token);
-  if (next) walk(next, tokens, at + 1, match);
+  if (next) walk(next, asked, at + 1, match);
 }
 
 /** Is the queue named by one of these, which may have wildcards of their own? */

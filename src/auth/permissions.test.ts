@@ -100,14 +100,14 @@ test('subscribing is answered as nats-server answers', () => {
   const allowing = build({ subscribe: { allow: ['foo.* q.*', 'bar', 'bar v1', 'b.> g.>'] } });
   const denying = build({ subscribe: { deny: ['foo.*', 'x.> q*', 'y.a q.*'] } });
   const narrow = build({ subscribe: { allow: ['foo.*', 'r.*'] } });
-  // Recorded from nats-server 2.15.2: set, subject, queue, accepted.
+  // Recorded from nats-server 2.15.4: set, subject, queue, accepted.
   const recorded: [PermissionSet, string, string, boolean][] = [
     [allowing, 'foo.a', '', false],
     [allowing, 'foo.a', 'q.1', true],
     [allowing, 'foo.a', 'q', false],
     [allowing, 'foo.*', 'q.*', true],
     [allowing, 'foo.>', 'q.>', false],
-    [allowing, 'foo.>', 'q.*', true],
+    [allowing, 'foo.>', 'q.*', false],
     [allowing, 'bar', '', true],
     [allowing, 'bar', 'v1', true],
     [allowing, 'bar', 'v2', false],
@@ -116,7 +116,7 @@ test('subscribing is answered as nats-server answers', () => {
     [allowing, 'b.>', 'g.*.x', true],
     [allowing, 'b.c', 'h', false],
     [allowing, 'bar', '_sys_', false],
-    [denying, 'foo.>', '', false],
+    [denying, 'foo.>', '', true],
     [denying, 'foo.*', '', false],
     [denying, 'foo.a', '', false],
     [denying, '>', '', true],
@@ -125,7 +125,7 @@ test('subscribing is answered as nats-server answers', () => {
     [denying, 'y.*', 'q.1', true],
     [denying, 'y.a', 'q.1', false],
     [denying, 'y.a', 'q.1.2', true],
-    [narrow, 'foo.>', '', true],
+    [narrow, 'foo.>', '', false],
     [narrow, 'foo.*.*', '', false],
     [narrow, '>', '', false],
     [narrow, '*', '', false],
@@ -151,18 +151,6 @@ test('a wildcard subscription gets what is denied filtered out, per queue', () =
   assert.equal(denying.denyFilterFor('z.>'), undefined);
   assert.equal(denying.denyFilterFor('y.a'), undefined);
   assert.equal(denying.denyFilterFor('>'), plain, 'subscriptions share the filter');
-});
-
-test('a subscription wider than the allow list gets what is allowed only', () => {
-  const narrow = build({ subscribe: { allow: ['foo.*'] } });
-  const filter = narrow.denyFilterFor('foo.>');
-  assert.equal(filter?.denies('foo.a'), false);
-  assert.equal(filter?.denies('foo.a.b'), true);
-  const buf = Buffer.from('foo.a.b');
-  assert.equal(filter?.deniesBytes(buf, 0, 7), true);
-  assert.equal(filter?.deniesBytes(buf, 0, 7), true);
-  assert.equal(filter?.deniesBytes(buf, 0, 5), false);
-  assert.equal(narrow.denyFilterFor('foo.*'), undefined);
 });
 
 test('filters are bounded although queue names are the client’s', () => {

@@ -2,21 +2,18 @@
  * What a user may publish and subscribe to. One PermissionSet is built per user and shared by the
  * user's connections; nothing in it changes but the caches.
  *
- * Rules, as in nats-server 2.15.2:
+ * Rules, as in nats-server:
  * - Publish: an absent or empty allow list allows everything; deny overrules allow.
  * - Subscribe: an absent or empty allow list allows everything; deny overrules. An entry may carry a
  *   queue, `"foo.* workers"`: it speaks of queue subscriptions with that queue (which may have
  *   wildcards) only. When entries with queues match the subject, a queue subscription must be named by
  *   one of them; a plain deny overrules all of them.
- * - A subscription's wildcards are compared as ordinary tokens, so a wildcard subscription wider than a
+ * - One allow entry must be as wide as a subscription. A subscription that is wider than a
  *   deny entry is accepted. What it must not receive is dropped at delivery: see `denyFilterFor`.
  * - `allow_responses` without a publish allow list turns the blanket allow off. The permits
  *   themselves belong to a connection: see response-permits.ts.
- *
- * One thing is stricter: nats-server lets a user that is allowed `foo.*` subscribe to `foo.>` and
- * delivers everything below foo. We accept the subscription too, and deliver what is allowed.
  */
-import { isSubsetMatch, subjectsCollide } from '../subject/match.ts';
+import { subjectsCollide } from '../subject/match.ts';
 import { hasWildcard, wireSubject } from '../subject/tokens.ts';
 import { isValidSubject, systemQueue } from '../subject/validate.ts';
 import { type Pattern, PatternSet, queueMatches } from './pattern-set.ts';
@@ -133,7 +130,7 @@ export class PermissionSet {
   /** `queue` is empty for a plain subscription. */
   canSubscribe(subject: string, queue = ''): boolean {
     if (this.subscribeAllow) {
-      const { plain, queues } = this.subscribeAllow.match(subject);
+      const { plain, queues } = this.subscribeAllow.match(subject, true);
       const named = queue !== '' && queues.length > 0;
       if (named ? !queueMatches(queue, queues) : !plain) return false;
     }
@@ -142,7 +139,7 @@ export class PermissionSet {
 
   /** The deny list alone. */
   deniesSubscribe(subject: string, queue = ''): boolean {
-    return this.subscribeDeny?.covers(subject, queue) ?? false;
+    return this.subscribeDeny?.covers(subject, queue, true) ?? false;
   }
 
   /**
@@ -151,28 +148,17 @@ export class PermissionSet {
    */
   denyFilterFor(subject: string, queue = ''): DeliveryFilter | undefined {
     if (!hasWildcard(subject)) return undefined;
-    const guarded = this.exceedsAllow(subject, queue);
+
     const denied = this.subscribeDeny?.patterns.some(
       (entry) => concerns(entry, queue) && subjectsCollide(entry.subject, subject),
     );
-    if (!guarded && !denied) return undefined;
-    const key = `${guarded ? 1 : 0}${queue}`;
-    let filter = this.filters.get(key);
+    if (!denied) return undefined;
+    let filter = this.filters.get(queue);
     if (!filter) {
-      const allow = guarded ? this.subscribeAllow : undefined;
-      filter = new DeliveryFilter(allow, this.subscribeDeny, queue);
-      if (this.filters.size < filtersMax) this.filters.set(key, filter);
+      filter = new DeliveryFilter(undefined, this.subscribeDeny, queue);
+      if (this.filters.size < filtersMax) this.filters.set(queue, filter);
     }
     return filter;
-  }
-
-  /** Is no single allow entry as wide as this subscription? Only `>` under a `*` can get here. */
-  private exceedsAllow(subject: string, queue: string): boolean {
-    const allow = this.subscribeAllow;
-    if (!allow) return false;
-    return !allow.patterns.some(
-      (entry) => concerns(entry, queue) && isSubsetMatch(subject, entry.subject),
-    );
   }
 }
 

@@ -47,6 +47,13 @@ export class ResponsePermits {
    * subscriptions that get the same request leave no response with the default maximum of 1.
    */
   onDelivered(reply: string): void {
+    // Its response would ask JetStream on the requester's behalf.
+    if (
+      reply.startsWith('$JS.') &&
+      /^\$JS\.(?:[^.]+\.)?API\b/.test(reply) &&
+      !reply.startsWith('$JS.ACK.')
+    )
+      return;
     if (reply === '' || this.permissions.canPublish(reply) || this.use(reply)) return;
     this.prune();
     this.permits.set(reply, { grantedMs: this.clock.monotonicMs(), used: 0 });

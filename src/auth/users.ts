@@ -150,7 +150,7 @@ export class Authenticator {
     isGone: (() => boolean) | undefined,
   ): Pending<AuthResult> {
     if (terms === undefined || this.surroundings.callouts === undefined) return result;
-    if (!result.ok && result.reason !== 'authorization') return result;
+    if (!result.ok && (terms.operatorMode || result.reason !== 'authorization')) return result;
     if (identified !== undefined && terms.authUsers.includes(identified)) return result;
     // Users in the global account are those that nobody configured.
     const account = (result.ok ? result.user.account : request.boundAccount) || globalAccount;

@@ -6,16 +6,16 @@ import { decodeGoStruct, GoDecodeError, type GoStruct } from './go-json-decode.t
 const struct: GoStruct = {
   name: 'ConnzEventOptions',
   fields: [
-    { key: 'limit', kind: 'int', within: 'ConnzOptions' },
-    { key: 'cid', kind: 'uint64', within: 'ConnzOptions' },
-    { key: 'auth', kind: 'bool', within: 'ConnzOptions' },
-    { key: 'sort', kind: 'string', type: 'server.SortOpt', within: 'ConnzOptions' },
-    { key: 'tags', kind: '[]string', within: 'EventFilterOptions' },
+    { key: 'limit', kind: 'int' },
+    { key: 'cid', kind: 'uint64' },
+    { key: 'auth', kind: 'bool' },
+    { key: 'sort', kind: 'string', type: 'server.SortOpt' },
+    { key: 'tags', kind: '[]string' },
     { key: 'plain', kind: 'bool' },
   ],
 };
 const decode = (text: string) => decodeGoStruct(Buffer.from(text), struct);
-const into = 'into Go struct field ConnzEventOptions.ConnzOptions';
+const into = 'into Go struct field ConnzEventOptions';
 
 test('takes what Go takes', () => {
   assert.equal(decode('{"limit":-1}').int('limit'), -1n);
@@ -49,12 +49,9 @@ const refused: [string, string][] = [
   ['{"sort":5}', `json: cannot unmarshal number ${into}.sort of type server.SortOpt`],
   [
     '{"tags":"x"}',
-    'json: cannot unmarshal string into Go struct field ConnzEventOptions.EventFilterOptions.tags of type []string',
+    'json: cannot unmarshal string into Go struct field ConnzEventOptions.tags of type []string',
   ],
-  [
-    '{"tags":[1]}',
-    'json: cannot unmarshal number into Go struct field ConnzEventOptions.EventFilterOptions.tags of type string',
-  ],
+  ['{"tags":[1]}', 'json: cannot unmarshal number into ConnzEventOptions.tags.0 of type string'],
   [
     '{"plain":0}',
     'json: cannot unmarshal number into Go struct field ConnzEventOptions.plain of type bool',

@@ -16,8 +16,6 @@ export interface GoField {
   readonly kind: GoKind;
   /** Name of the type when it is not the kind: `server.SortOpt`. */
   readonly type?: string;
-  /** The embedded struct the field belongs to. */
-  readonly within?: string;
 }
 
 /** A Go struct: its name as error texts have it, and its fields. */
@@ -105,18 +103,20 @@ function decodeField(raw: string, field: GoField, struct: GoStruct): GoValue {
 
 function decodeList(raw: string, field: GoField, struct: GoStruct): readonly string[] {
   if (!raw.startsWith('[')) throw mismatch(jsonKind(raw), field, struct);
-  return elements(raw).map((item) => {
+  return elements(raw).map((item, at) => {
     if (item === 'null') return '';
     if (item.startsWith('"')) return JSON.parse(item) as string;
-    throw mismatch(jsonKind(item), { ...field, kind: 'string' }, struct);
+    const place = `${struct.name}.${field.key}.${at}`;
+    throw new GoDecodeError(
+      `json: cannot unmarshal ${jsonKind(item)} into ${place} of type string`,
+    );
   });
 }
 
 function mismatch(what: string, field: GoField, struct: GoStruct): GoDecodeError {
-  const path = [struct.name, field.within, field.key].filter((part) => part !== undefined);
   const type = field.type ?? field.kind;
   return new GoDecodeError(
-    `json: cannot unmarshal ${what} into Go struct field ${path.join('.')} of type ${type}`,
+    `json: cannot unmarshal ${what} into Go struct field ${struct.name}.${field.key} of type ${type}`,
   );
 }
 

@@ -4,7 +4,7 @@ import fc from 'fast-check';
 import { goJsonProblem } from './go-json-problem.ts';
 
 describe('goJsonProblem', () => {
-  // Each pair as Go 1.26 answers it.
+  // Each pair as Go 1.27 answers it.
   const cases: [string, string | undefined][] = [
     ['{}', undefined],
     ['', 'unexpected end of JSON input'],
@@ -25,7 +25,8 @@ describe('goJsonProblem', () => {
     ['1ex', "invalid character 'x' in exponent of numeric literal"],
     ['01', "invalid character '1' after top-level value"],
     ['trux', "invalid character 'x' in literal true (expecting 'e')"],
-    ['\u00ce', "invalid character '\u00ce' looking for beginning of value"],
+    ['\xce', "invalid character '\\xce' looking for beginning of value"],
+    ['\xc3\x8e', "invalid character '\u00ce' looking for beginning of value"],
   ];
   for (const [text, problem] of cases) {
     test(JSON.stringify(text), () => assert.equal(goJsonProblem(text), problem));

@@ -1,3 +1,4 @@
+import { Buffer, isUtf8 } from 'node:buffer';
 import { goQuote } from './go-quote.ts';
 
 /*
@@ -205,7 +206,9 @@ class Scanner {
   }
 
   private fail(where: string): never {
-    throw new JsonProblem(`invalid character ${quoteByte(this.hereOrSpace())} ${where}`);
+    throw new JsonProblem(
+      `invalid character ${quoteCharacter(this.bytes.slice(this.at, this.at + 4) || ' ')} ${where}`,
+    );
   }
 }
 
@@ -213,9 +216,12 @@ function isDigit(char: string): boolean {
   return char >= '0' && char <= '9' && char.length === 1;
 }
 
-/** A byte in Go's single quotes; it counts as the code point of the same number. */
-function quoteByte(char: string): string {
-  if (char === "'") return "'\\''";
-  if (char === '"') return "'\"'";
-  return `'${goQuote(char).slice(1, -1)}'`;
+/** The first character of these bytes in Go's single quotes, or the first byte if they begin with none. */
+function quoteCharacter(latin1: string): string {
+  const [first = ''] = latin1;
+  if (first === "'") return "'\\''";
+  if (first === '"') return "'\"'";
+  const bytes = Buffer.from(latin1, 'latin1');
+  const size = [1, 2, 3, 4].find((count) => isUtf8(bytes.subarray(0, count))) ?? 1;
+  return `'${goQuote(bytes.subarray(0, size)).slice(1, -1)}'`;
 }

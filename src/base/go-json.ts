@@ -93,14 +93,14 @@ const needsEscape = /[<>&\u2028\u2029]|\\u[dD]/;
 const escapes = /\\u[dD][89a-fA-F][0-9a-fA-F]{2}|\\.|[<>&\u2028\u2029]/g;
 
 function escapeMatch(match: string): string {
-  if (match.length > 2) return '\\ufffd';
+  if (match.length > 2) return '\ufffd';
   if (match.length === 2) return match;
   return `\\u${match.charCodeAt(0).toString(16).padStart(4, '0')}`;
 }
 
 /**
  * The text of bytes kept as a latin1 string (subjects, sids). Bytes that are no UTF-8 become lone
- * surrogates, one each, which goJson prints as `\ufffd`.
+ * surrogates, one each, which goJson prints as U+FFFD.
  */
 export function utf8FromLatin1(latin1: string): string {
   if (!/[\u0080-\u00ff]/.test(latin1)) return latin1;

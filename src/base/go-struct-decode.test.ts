@@ -74,52 +74,43 @@ const errors: [json: string, error: string][] = [
   ['[]', 'json: cannot unmarshal array into Go value of type server.Outer'],
   ['{"bogus":1}', 'json: unknown field "bogus"'],
   ['{"inner":{"bogus":1}}', 'json: unknown field "bogus"'],
-  [
-    '{"max":1.5}',
-    'json: cannot unmarshal number 1.5 into Go struct field Outer.Base.max of type int64',
-  ],
+  ['{"max":1.5}', 'json: cannot unmarshal number 1.5 into Go struct field Outer.max of type int64'],
   ['{"seq":-1}', 'json: cannot unmarshal number -1 into Go struct field Outer.seq of type uint64'],
   ['{"on":1}', 'json: cannot unmarshal number into Go struct field Outer.on of type bool'],
   [
     '{"subjects":"a"}',
-    'json: cannot unmarshal string into Go struct field Outer.Base.subjects of type []string',
+    'json: cannot unmarshal string into Go struct field Outer.subjects of type []string',
   ],
-  [
-    '{"subjects":[1]}',
-    'json: cannot unmarshal number into Go struct field Outer.Base.subjects of type string',
-  ],
+  ['{"subjects":[1]}', 'json: cannot unmarshal number into Outer.subjects.0 of type string'],
   [
     '{"inner":1}',
     'json: cannot unmarshal number into Go struct field Outer.inner of type server.Inner',
   ],
   [
     '{"inner":{"size":""}}',
-    'json: cannot unmarshal string into Go struct field Inner.inner.size of type int',
+    'json: cannot unmarshal string into Go struct field Outer.inner.size of type int',
   ],
   [
     '{"more":{}}',
     'json: cannot unmarshal object into Go struct field Outer.more of type []*server.Inner',
   ],
-  [
-    '{"more":[1]}',
-    'json: cannot unmarshal number into Go struct field Outer.more of type server.Inner',
-  ],
+  ['{"more":[1]}', 'json: cannot unmarshal number into Outer.more.0 of type server.Inner'],
   [
     '{"metadata":[]}',
     'json: cannot unmarshal array into Go struct field Outer.metadata of type map[string]string',
   ],
   [
     '{"metadata":{"a":1}}',
-    'json: cannot unmarshal number into Go struct field Outer.metadata of type string',
+    'json: cannot unmarshal number into Go struct field Outer.metadata.a of type string',
   ],
   ['{"kind":"c"}', 'can not unmarshal "\\"c\\""'],
   ['{"kind":null}', 'can not unmarshal "null"'],
   ['{"max":"","kind":"c"}', 'can not unmarshal "\\"c\\""'],
   [
     '{"max":"","bogus":1}',
-    'json: cannot unmarshal string into Go struct field Outer.Base.max of type int64',
+    'json: cannot unmarshal string into Go struct field Outer.max of type int64',
   ],
-  ['{"at":1}', 'Time.UnmarshalJSON: input is not a JSON string'],
+  ['{"at":1}', 'json: cannot unmarshal number into Go struct field Outer.at of type time.Time'],
   ['{"at":"x"}', 'parsing time "x" as "2006-01-02T15:04:05Z07:00": cannot parse "x" as "2006"'],
   [
     '{"at":"2020-01-01"}',

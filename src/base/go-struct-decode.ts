@@ -35,8 +35,6 @@ export type GoType =
 export interface GoShapeField {
   readonly key: string;
   readonly type: GoType;
-  /** The embedded struct the field belongs to. */
-  readonly within?: string;
 }
 
 export interface GoShape {
@@ -59,8 +57,8 @@ export function pointerTo(name: string, ...fields: GoShapeField[]): GoType {
 }
 
 /** The fields of a struct that stands inside another without a name. */
-export function embedded({ name, fields }: GoShape): GoShapeField[] {
-  return fields.map((one) => ({ ...one, within: name }));
+export function embedded({ fields }: GoShape): readonly GoShapeField[] {
+  return fields;
 }
 
 /** `values`: what each text stands for. `wrong`: the error, when it is not the usual one. */
@@ -83,7 +81,7 @@ export function goEnum(
 export const goTime: GoCustom = {
   custom: (raw) => {
     if (raw === 'null') return undefined;
-    if (!raw.startsWith('"')) throw new Error('Time.UnmarshalJSON: input is not a JSON string');
+    if (!raw.startsWith('"')) throw new GoTypeError(jsonKind(raw), 'time.Time');
     return normalGoTime(raw.slice(1, -1));
   },
 };
@@ -143,14 +141,13 @@ function decodeInto(value: GoStructValue, raw: string, shape: GoShape, strict: b
     const what = `${jsonKind(raw)} into Go value of type server.${shape.name}`;
     throw new GoDecodeError(`json: cannot unmarshal ${what}`);
   }
-  decoder.object(value, raw, shape, []);
+  decoder.object(value, raw, shape, { path: [shape.name] });
   if (decoder.problem !== undefined) throw new GoDecodeError(decoder.problem);
 }
 
-/** Where a value stands: the struct whose field it is, and the path to it. */
+/** Where a value stands: the outermost struct, then keys as they were written, and places in lists. */
 interface Place {
-  readonly struct: string;
-  readonly path: readonly string[];
+  readonly path: readonly (string | number)[];
 }
 
 class StructDecoder {
@@ -162,15 +159,14 @@ class StructDecoder {
     this.strict = strict;
   }
 
-  object(into: GoStructValue, raw: string, shape: GoShape, path: readonly string[]): void {
+  object(into: GoStructValue, raw: string, shape: GoShape, { path }: Place): void {
     for (const [key, value] of members(raw)) {
       const found = fieldOf(shape, key);
       if (found === undefined) {
         if (this.strict) this.problem ??= `json: unknown field ${goQuote(key)}`;
         continue;
       }
-      const inner = found.within === undefined ? [found.key] : [found.within, found.key];
-      const place = { struct: shape.name, path: [...path, ...inner] };
+      const place = { path: [...path, key] };
       const decoded = this.value(value, found.type, place, into[found.key]);
       if (decoded !== unchanged) into[found.key] = decoded;
     }
@@ -189,8 +185,14 @@ class StructDecoder {
     try {
       return type.custom(raw);
     } catch (error) {
+      if (error instanceof GoTypeError && error.type !== undefined) {
+        this.problem ??= inStruct(error.what, error.type, place);
+        return unchanged;
+      }
       if (error instanceof GoTypeError)
-        throw new GoDecodeError(inStruct(error.what, 'string', place));
+        throw new GoDecodeError(
+          `json: cannot unmarshal ${error.what} into Go value of type string`,
+        );
       throw new GoDecodeError((error as Error).message);
     }
   }
@@ -213,7 +215,7 @@ class StructDecoder {
     if (!raw.startsWith('[')) return this.mismatch(jsonKind(raw), type, place);
     const old: unknown[] = Array.isArray(before) ? before : [];
     return elements(raw).map((item, i) => {
-      const value = this.value(item, type.list, place, old[i]);
+      const value = this.value(item, type.list, { path: [...place.path, i] }, old[i]);
       return value === unchanged ? (old[i] ?? zeroOf(type.list)) : value;
     });
   }
@@ -222,7 +224,7 @@ class StructDecoder {
     if (!raw.startsWith('{')) return this.mismatch(jsonKind(raw), type, place);
     const map = before instanceof Map ? before : new Map<string, string>();
     for (const [key, value] of members(raw)) {
-      const text = this.value(value, 'string', place, undefined);
+      const text = this.value(value, 'string', { path: [...place.path, key] }, undefined);
       map.set(key, text === unchanged ? '' : text);
     }
     return map;
@@ -231,7 +233,7 @@ class StructDecoder {
   private struct(raw: string, type: { struct: GoShape }, place: Place, before: unknown): unknown {
     if (!raw.startsWith('{')) return this.mismatch(jsonKind(raw), type, place);
     const into = (before ?? {}) as GoStructValue;
-    this.object(into, raw, type.struct, place.path);
+    this.object(into, raw, type.struct, place);
     return into;
   }
 
@@ -246,15 +248,19 @@ const unchanged = Symbol('unchanged');
 /** A type that reads its own JSON found another kind of value than the text it wants. */
 export class GoTypeError extends Error {
   readonly what: string;
+  /** Of a type that the decoder knows itself, so that it names the place. */
+  readonly type: string | undefined;
 
-  constructor(what: string) {
+  constructor(what: string, type?: string) {
     super(what);
+    this.type = type;
     this.what = what;
   }
 }
 
-function inStruct(what: string, type: string, { struct, path }: Place): string {
-  return `json: cannot unmarshal ${what} into Go struct field ${struct}.${path.join('.')} of type ${type}`;
+function inStruct(what: string, type: string, { path }: Place): string {
+  const kind = /^\d*$/.test(String(path.at(-1))) ? '' : 'Go struct field ';
+  return `json: cannot unmarshal ${what} into ${kind}${path.join('.')} of type ${type}`;
 }
 
 function isNilable(type: GoType): boolean {

@@ -29,6 +29,8 @@ export interface ConfigureParts {
    * file that cannot be used; returns the warnings (whole lines) of one that can.
    */
   readConfigFile(path: string, options: Options): string;
+  /** Throws if a server would refuse them, or to reload `next`: then with the code `RELOAD_REFUSED` if a restart would do. */
+  checkOptions(options: Options, next: Options | undefined): void;
   jsonSchema(): string;
 }
 
@@ -57,8 +59,8 @@ function printed(stdout: string): Outcome {
   return { kind: 'exit', code: 0, stdout, stderr: '' };
 }
 
-function refused(program: string, message: string): Outcome {
-  return { kind: 'exit', code: 1, stdout: '', stderr: `${program}: ${message}\n` };
+function refused(program: string, message: string, code = 1): Outcome {
+  return { kind: 'exit', code, stdout: '', stderr: `${program}: ${message}\n` };
 }
 
 /** A command line of tnatsd that cannot be read. */
@@ -103,7 +105,8 @@ export function configure(args: readonly string[], parts: ConfigureParts): Outco
   try {
     return toRun(flags, parts);
   } catch (error) {
-    return refused(parts.program, errorText(error));
+    const needsRestart = (error as { code?: string }).code === 'RELOAD_REFUSED';
+    return refused(parts.program, errorText(error), needsRestart ? 3 : 1);
   }
 }
 
@@ -131,19 +134,25 @@ function toRun(flags: ParsedFlags, parts: ConfigureParts): Outcome {
     );
   }
   if (checkOnly) return check(flags, path, parts);
+  if (own(flags, 'test_reload'))
+    throw new CommandLineError('--test_reload can only be used together with -t');
   const { options, warnings } = readOptions(flags, path, parts);
   return { kind: 'run', options, warnings, reread: () => readOptions(flags, path, parts).options };
 }
 
-/** `-t`: a warning counts as a fault. nats-server looks at the file alone, tnatsd also at what would come of it. */
+/** `-t`: a warning counts as a fault. nats-server looks at the options, tnatsd also at what would come of them. */
 function check(flags: ParsedFlags, path: string, parts: ConfigureParts): Outcome {
   const { program } = parts;
   const options = parts.emptyOptions();
   const warnings = parts.readConfigFile(path, options);
   if (warnings !== '') return refused(program, warnings);
-  const valid = `${program}: configuration file ${path} is valid (${options.configDigest})\n`;
+  const nextPath = String(own(flags, 'test_reload') ?? '');
+  const optionsOf = (file: string): Options => readOptions(flags, file, parts).options;
+  parts.checkOptions(optionsOf(path), nextPath === '' ? undefined : optionsOf(nextPath));
+  const reloadable = nextPath && `${program}: configuration file ${nextPath} can be reloaded\n`;
+  const valid = `${program}: configuration file ${path} is valid (${options.configDigest})\n${reloadable}`;
   if (program === 'nats-server') return { kind: 'exit', code: 0, stdout: '', stderr: valid };
-  return { kind: 'check', options: readOptions(flags, path, parts).options, valid };
+  return { kind: 'check', options: optionsOf(path), valid };
 }
 
 function readOptions(
@@ -210,6 +219,7 @@ function overrideTls(options: Options, io: OptionsIo): void {
     keyFile: options.tlsKey,
     caFile: options.tlsCaCert,
     verify: options.tlsVerify,
+    verifyOptional: options.tlsVerifyOptional,
     cipherSuites: [...secureCipherSuites],
   };
   const problem = tlsFilesProblem(io, tls);

@@ -73,7 +73,7 @@ export function parseGoInt64(text: string): bigint | 'parse error' | 'value out 
 function parseValue(row: FlagRow, name: string, text: string): FlagValue {
   if (row.kind === 'string') return text;
   if (row.kind === 'bool') {
-    const value = parseGoBool(text);
+    const value = text.toLowerCase() === row.word ? row.word : parseGoBool(text);
     if (value !== undefined) return value;
     throw new FlagError(`invalid boolean value ${goQuote(text)} for -${name}: parse error`, row);
   }

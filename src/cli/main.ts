@@ -1,5 +1,9 @@
+import { checkOperatorTimes } from '../auth/jwt/trust.ts';
 import { errorText } from '../base/error-text.ts';
+import { setBaselineOptions } from '../options/baseline-options.ts';
 import { defaultOptions } from '../options/default-options.ts';
+import { checkOptions } from '../options/validate/validate-options.ts';
+import { nodePlatform } from '../platform/node/node.ts';
 import { nodeConfigFiles } from '../platform/node/node-config-files.ts';
 import { ProgramServer } from '../server/program-server.ts';
 import { NodeNetwork } from '../transport/node-network.ts';
@@ -46,13 +50,24 @@ async function run(program: string, outcome: RunOutcome): Promise<void> {
 /** What knows the table of all options is a good part of the program; a start by flags alone does without. */
 async function readers(
   args: readonly string[],
-): Promise<Pick<ConfigureParts, 'readConfigFile' | 'jsonSchema'>> {
-  if (!asksForTable(args)) return { readConfigFile: () => '', jsonSchema: () => '' };
+): Promise<Pick<ConfigureParts, 'readConfigFile' | 'checkOptions' | 'jsonSchema'>> {
+  if (!asksForTable(args))
+    return { readConfigFile: () => '', checkOptions() {}, jsonSchema: () => '' };
   const { processConfigFile } = await import('../options/process-config.ts');
+  const { checkReload } = await import('../options/reload/check-reload.ts');
   const { configJsonSchema } = await import('../options/reference/json-schema.ts');
   return {
     readConfigFile: (path, options) =>
       processConfigFile(path, nodeConfigFiles, options).warningText,
+    checkOptions(options, next) {
+      setBaselineOptions(options);
+      checkOptions(options);
+      // A server that runs may have an operator that has expired since.
+      const running = next === undefined ? [] : options.operatorJwts;
+      const fresh = (next ?? options).operatorJwts.filter((jwt) => !running.includes(jwt));
+      checkOperatorTimes(fresh, nodePlatform().clock.nowMs());
+      if (next !== undefined) checkReload(options, next);
+    },
     jsonSchema: () => JSON.stringify(configJsonSchema(), null, 2),
   };
 }

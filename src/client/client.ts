@@ -68,6 +68,10 @@ export class Client implements AnyClient, ClientOperations, StreamHandler {
     return this.connection.closed || this.connection.doomed;
   }
 
+  get maxConnectLine(): number {
+    return this.connection.host.options.maxConnectLine;
+  }
+
   get maxControlLine(): number {
     return this.connection.host.options.maxControlLine;
   }
@@ -357,12 +361,14 @@ export class Client implements AnyClient, ClientOperations, StreamHandler {
     this.protocolViolation(`Client parser ERROR, state=0, i=0: proto='${snippet}...'`);
   }
 
-  onControlLineExceeded(buffer: Buffer, start: number, end: number): void {
-    // It may be a CONNECT.
+  onControlLineExceeded(buffer: Buffer, start: number, end: number, isConnect: boolean): void {
+    const limit = isConnect
+      ? `max_connect_line ${this.maxConnectLine}`
+      : `max_control_line ${this.maxControlLine}`;
     const shown = redactConnect(buffer.latin1Slice(start, Math.min(end, start + 512)));
     const snippet = goQuote(Buffer.from(shown.slice(0, 128), 'latin1'));
     this.connection.logError(
-      `maximum control line exceeded: max_control_line ${this.maxControlLine}, Buffer len ${end - start} (snip: ${snippet}...)`,
+      `maximum control line exceeded: ${limit}, Buffer len ${end - start} (snip: ${snippet}...)`,
     );
     this.connection.fail(protocolErrors.maxControlLine.text, closeReasons.maxControlLineExceeded);
   }

@@ -32,12 +32,12 @@ export function isReservedPublish(
   return !inSystemAccount && startsWith(buffer, start, end, '$NRG.', 0);
 }
 
-/** A client may not choose replies of service imports, JetStream acks or gateways. */
+/** A client may not choose replies of service imports, JetStream or gateways. */
 export function isReservedReply(buffer: Uint8Array, start: number, end: number): boolean {
   const first = buffer[start];
   if (first === underscore) {
     return startsWith(buffer, start, end, '_R_.', 0) || startsWith(buffer, start, end, '_GR_.');
   }
   if (first !== dollar) return false;
-  return startsWith(buffer, start, end, '$JS.ACK.') || startsWith(buffer, start, end, '$GR.');
+  return startsWith(buffer, start, end, '$JS.') || startsWith(buffer, start, end, '$GR.');
 }

@@ -28,8 +28,8 @@ export function configDigest(root: ConfMap, raw: RawStrings): string {
 }
 
 /**
- * The latin1 bytes of keys and strings that were not UTF-8: Go writes each such byte as the escape
- * `\ufffd`, but a U+FFFD that stood in the file as itself, and the decoded text no longer tells.
+ * The latin1 bytes of keys and strings that were not UTF-8: Go writes each such byte as one
+ * U+FFFD and sorts keys by their bytes, neither of which the decoded text tells.
  */
 export interface RawStrings {
   keys: WeakMap<ConfNode, string>;
@@ -91,9 +91,7 @@ function bytesJson(bytes: string | undefined): string | undefined {
     const packed = decodeRune(bytes, at);
     const width = packed % 8;
     const broken = packed === BROKEN_RUNE;
-    json += broken
-      ? '\\ufffd'
-      : stringJson(String.fromCodePoint((packed - width) / 8)).slice(1, -1);
+    json += broken ? '\ufffd' : stringJson(String.fromCodePoint((packed - width) / 8)).slice(1, -1);
     at += width;
   }
   return `"${json}"`;

@@ -23,18 +23,17 @@ export interface Timing {
 const ms = (ns: bigint): number => Number(ns) / 1e6;
 
 export function timingOf(kind: ConnectionKind, webSocket: boolean, options: Options): Timing {
-  const { cluster, websocket } = options;
-  const ofRoute = kind === route ? cluster : undefined;
+  const { websocket } = options;
+  const block = blockOf(kind, options);
   const ofWebSocket = webSocket ? websocket.pingIntervalNs : 0n;
-  let interval = ms(ofWebSocket || ofRoute?.pingIntervalNs || options.pingIntervalNs);
+  let interval = ms(ofWebSocket || block.pingIntervalNs || options.pingIntervalNs);
   if (kind === route) interval = Math.min(interval, routePingMaxMs);
   if (kind === gateway) interval = Math.min(interval, gatewayPingMaxMs);
   const first = options.disableShortFirstPing ? interval : kind === client ? 2000 : 1000;
-  const block = blockOf(kind, options);
   return {
     pingIntervalMs: interval,
     firstPingMs: Math.min(interval, first),
-    maxPingsOut: ofRoute?.maxPingsOut || options.maxPingsOut,
+    maxPingsOut: block.maxPingsOut || options.maxPingsOut,
     writeDeadlineNs: block.writeDeadlineNs || options.writeDeadlineNs,
     writeTimeout: policyOf(block.writeTimeout, kind),
   };

@@ -45,6 +45,7 @@ function withMessage(published: Published, use: (msg: InboundMsg) => void): void
     awaitingAuth: false,
     closed: false,
     suspended: false,
+    maxConnectLine: 4096,
     maxControlLine: 4096,
     maxPayload: -1,
     headers: true,

@@ -222,7 +222,9 @@ function mayGo(passage: Passage, sub: Subscription): boolean {
     return from.link.messageReturns || !from.link.spoke;
   }
   if (isEcho(passage, sub)) return false;
-  return from === null || from.kind !== routeKind || !to.link!.spoke || isServiceReply(msg);
+  if (from === null || from.kind !== routeKind || !to.link!.spoke) return true;
+  // Each server of a cluster has its own way to the hub; but only this one knows where the answer to its request goes.
+  return passage.returns === true || isServiceReply(msg);
 }
 
 function isServiceReply({ buffer, subjectStart: at, subjectEnd }: InboundMsg): boolean {

@@ -15,6 +15,7 @@ import type { ClientInfo } from '../connection/client-info.ts';
 import { clientInfoOf, decodeClientInfo, encodeClientInfo } from '../connection/client-info.ts';
 import { type Connection, connectionKinds } from '../connection/connection.ts';
 import type { Random } from '../platform/clock.ts';
+import { isReservedDestination } from '../subject/reserved-destination.ts';
 import type { Subscription } from '../subject/subscription.ts';
 import type { InboundMsg } from '../wire/inbound-msg.ts';
 import { buildMsg } from './build-msg.ts';
@@ -86,6 +87,8 @@ export class ServiceImports implements ServiceBorder {
     msg: InboundMsg,
   ): boolean {
     if (this.turnsBack(service) || this.staysInAccount(service, msg)) return false;
+    const subject = this.mapped(service.account, service.exporterSubject(msg.subject()));
+    if (this.asksOnBehalf(from, msg, subject)) return false;
     const { latency } = service.export ?? {};
     const header = msg.header();
     const sampled = sampleRequest(latency, header, this.host.random);
@@ -98,9 +101,8 @@ export class ServiceImports implements ServiceBorder {
     } else if (reply === '' && sampled !== undefined) {
       this.latencies.reportBadRequest(service, from, sampled.header);
     }
-    const subject = this.mapped(service.account, service.exporterSubject(msg.subject()));
     from?.dialect?.onImported(service.account, subject);
-    const known = this.withRequester(from, importer, service, { header, reply: asked });
+    const known = this.withRequester(from, importer, service, { header, reply: asked, subject });
     const parcel = { subject, reply, header: known, payload: msg.payload() };
     const { trace } = this.deliverer;
     const delivered =
@@ -110,6 +112,23 @@ export class ServiceImports implements ServiceBorder {
     if (trace?.only && response !== undefined) response.owner.remove(response);
     if (!delivered && response !== undefined) response.owner.giveUp(response, 'noDelivery');
     return delivered;
+  }
+
+  /**
+   * A response, or what the server delivers, goes to a subject that a user has chosen. If that is another name for one of
+   * JetStream, it must not become a request with rights that the user lacks.
+   */
+  private asksOnBehalf(from: Connection | null, msg: InboundMsg, to: string): boolean {
+    if (!to.startsWith('$JS.') || !isReservedDestination(to)) return false;
+    const subject = msg.subject();
+    if (isReservedDestination(subject) && subject.startsWith('$JS.')) return false;
+    if (this.deliverer.returning) return true;
+    // Allowed only as a response.
+    if (from?.kind === connectionKinds.client)
+      return from.permissions?.canPublish(subject) === false && from.responses !== undefined;
+    const isOfServer =
+      from === null || from.kind === connectionKinds.leaf || from.kind === connectionKinds.system;
+    return isOfServer && (msg.reply() === '' || msg.reply().startsWith('$JS.'));
   }
 
   /** Pull requests and direct gets are heard by consumers and streams themselves, or by nobody. */
@@ -178,7 +197,7 @@ export class ServiceImports implements ServiceBorder {
     from: Connection | null,
     importer: Account,
     service: ServiceImport,
-    { header, reply }: Pick<Parcel, 'header' | 'reply'>,
+    { header, reply, subject }: Pick<Parcel, 'header' | 'reply' | 'subject'>,
   ): Buffer | undefined {
     const before = this.chain.at(-1);
     const share = before?.share ?? service.share;
@@ -197,8 +216,10 @@ export class ServiceImports implements ServiceBorder {
         info.svc = importer.name;
         info.reply = requesterIn(header)?.reply;
       }
+      // A consumer of nats-server watches whether somebody still listens there.
+      const isPull = subject.startsWith('$JS.API.CONSUMER.MSG.NEXT.');
       // The stream reads a message's place in a fast batch from the reply subject, which is replaced here.
-      if (reply.endsWith('.$FI')) info.reply = utf8FromLatin1(reply);
+      if (reply.endsWith('.$FI') || (isPull && reply !== '')) info.reply = utf8FromLatin1(reply);
       if (!share && (toSystem || (leafNode && service.share))) this.addServer(info, from);
     } else if (from === null && importer !== this.host.systemAccount) {
       info = { acc: importer.name };

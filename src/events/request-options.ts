@@ -4,7 +4,7 @@
  */
 import type { GoField, GoKind, GoStruct } from '../base/go-json-decode.ts';
 
-const filterFields = fieldsOf('EventFilterOptions', {
+const filterFields = fieldsOf({
   server_name: 'string',
   cluster: 'string',
   host: 'string',
@@ -13,13 +13,13 @@ const filterFields = fieldsOf('EventFilterOptions', {
   domain: 'string',
 });
 
-function fieldsOf(within: string, kinds: Record<string, GoKind>): GoField[] {
-  return Object.entries(kinds).map(([key, kind]) => ({ key, kind, within }));
+function fieldsOf(kinds: Record<string, GoKind>): GoField[] {
+  return Object.entries(kinds).map(([key, kind]) => ({ key, kind }));
 }
 
-/** `name` as in `Connz`: the struct is ConnzEventOptions, with ConnzOptions inside. */
-function eventOptions(name: string, kinds: Record<string, GoKind>, within = `${name}Options`) {
-  const own = fieldsOf(within, kinds);
+/** `name` as in `Connz`: the struct is ConnzEventOptions. */
+function eventOptions(name: string, kinds: Record<string, GoKind>) {
+  const own = fieldsOf(kinds);
   return { name: `${name}EventOptions`, fields: [...own, ...filterFields] } satisfies GoStruct;
 }
 
@@ -72,28 +72,26 @@ export const requestStructs = {
   ACCOUNTZ: eventOptions('Accountz', { account: 'string' }),
   ACCSTATZ: eventOptions('AccountStatz', { accounts: '[]string', include_unused: 'bool' }),
   ACCOUNTINFO: eventOptions('AccInfo', {}),
-  JSZ: eventOptions(
-    'Jsz',
-    {
-      account: 'string',
-      accounts: 'bool',
-      streams: 'bool',
-      consumer: 'bool',
-      direct_consumer: 'bool',
-      config: 'bool',
-      leader_only: 'bool',
-      offset: 'int',
-      limit: 'int',
-      raft: 'bool',
-      stream_leader_only: 'bool',
-    },
-    'JSzOptions',
-  ),
+  JSZ: eventOptions('Jsz', {
+    account: 'string',
+    accounts: 'bool',
+    streams: 'bool',
+    consumer: 'bool',
+    direct_consumer: 'bool',
+    config: 'bool',
+    leader_only: 'bool',
+    offset: 'int',
+    limit: 'int',
+    raft: 'bool',
+    stream_leader_only: 'bool',
+  }),
   HEALTHZ: eventOptions('Healthz', {
     'js-enabled': 'bool',
     'js-enabled-only': 'bool',
     'js-server-only': 'bool',
     'js-meta-only': 'bool',
+    'leaf-remotes-connected': 'bool',
+    'operators-valid': 'bool',
     account: 'string',
     stream: 'string',
     consumer: 'string',

@@ -117,7 +117,7 @@ test('closed connections: state, reason, subscriptions, and sorts of their own',
 test('filters by user and account; an unknown account is an empty document', () => {
   const context = withThree();
   assert.deepEqual(cids(connz(context, 'user=u')), [1]);
-  assert.equal(connz(context, 'user=u').total, 3);
+  assert.equal(connz(context, 'user=u').total, 1);
   assert.equal(connz(context, 'acc=$SYS').total, 0);
   assert.equal(connz(context, 'acc=$G').total, 3);
   const unknown = connz(context, 'acc=none');

@@ -75,7 +75,7 @@ export function buildConnz(context: MonitorContext, options: ConnzOptions): Conn
   const nowMs = context.clock.nowMs();
   const page = pageOf(options.offset, options.cid > 0n ? 1n : options.limit);
   const found = findConnections(context, options, filter);
-  const entries = found && pageSlice(sortEntries(found.entries, sort, nowMs), page);
+  const entries = found && pageSlice(sortEntries(found, sort, nowMs), page);
   const withSubs = options.subs || options.detail;
   const infoOf = (entry: ConnEntry): ConnInfo =>
     buildConnInfo(connSource(entry, withSubs), nowMs, options);
@@ -83,7 +83,7 @@ export function buildConnz(context: MonitorContext, options: ConnzOptions): Conn
     server_id: found === undefined ? '' : context.info().server_id,
     now: timeText(nowMs),
     num_connections: entries?.length ?? 0,
-    total: found?.total ?? 0,
+    total: found?.length ?? 0,
     offset: page.offset,
     limit: page.limit,
     connections: entries === undefined ? null : (jsonList(entries, infoOf) ?? noConnections),
@@ -103,21 +103,20 @@ function checkedSort({ sort, state }: ConnzOptions): SortOption {
 }
 
 /**
- * The entries that pass the filters, and how many there were before filtering by anything but the
- * account. Undefined when the account does not exist.
+ * The entries that pass the filters. Undefined when the account does not exist.
  */
 function findConnections(
   context: MonitorContext,
   options: ConnzOptions,
   filter: string,
-): { entries: ConnEntry[]; total: number } | undefined {
+): ConnEntry[] | undefined {
   if (options.account !== '' && context.account(options.account) === undefined) return undefined;
   const { state } = options;
   const withOpen = state === 'open' || state === 'all';
   const withClosed = state === 'closed' || state === 'all';
   const open = withOpen ? openConnections(context, options.account) : [];
   const closed = withClosed ? closedEntries(context, options.account) : [];
-  const total = open.length + closed.length;
+
   let entries: ConnEntry[] = open
     .filter((connection) => passes(connection, options, filter))
     .map((connection) => ({ open: connection }));
@@ -125,7 +124,7 @@ function findConnections(
   if (options.cid === 0n || entries.length === 0) {
     entries = entries.concat(closed.filter((entry) => passesClosed(entry, options)));
   }
-  return { entries, total };
+  return entries;
 }
 
 function openConnections(context: MonitorContext, account: string): Connection[] {

@@ -51,6 +51,8 @@ export interface MonitorContext {
   account(name: string): Account | undefined;
   /** What a readiness check finds missing, in nats-server's words; undefined when all listens. */
   notReady(): string | undefined;
+  /** A sentence for each remote of `leafnodes` that is enabled and has no connection. */
+  unconnectedRemotes?(): string[];
   isLameDuck?(): boolean;
   /** When the first certificate of a tls block expires; undefined when unknown. */
   certificateNotAfterMs(tls: TlsOptions): number | undefined;

@@ -43,7 +43,7 @@ test('subsz: numbers of all accounts, and subscriptions on demand', () => {
   ]);
   const accented = buildSubsz(context, subszOptions(new Query('subs=1&test=caf%C3%A9')));
   assert.equal(value(accented).subscriptions_list[0].subject, 'café');
-  assert.ok(text(buildSubsz(context, subszOptions(new Query('subs=1')))).includes('"b\\ufffd"'));
+  assert.ok(text(buildSubsz(context, subszOptions(new Query('subs=1')))).includes('"b\ufffd"'));
   const other = value(buildSubsz(context, subszOptions(new Query('subs=1&acc=none'))));
   assert.equal(other.num_subscriptions, 0);
   assert.equal(other.subscriptions_list, undefined);

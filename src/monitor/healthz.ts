@@ -1,5 +1,7 @@
 /** /healthz: whether the server can be used. The status code tells as much as the document. */
 
+import { decodeOperatorClaims } from '../auth/jwt/token.ts';
+import { operatorTimeError } from '../auth/jwt/trust.ts';
 import { clusterOf } from '../jetstream/meta/cluster-of.ts';
 import type { MonitorContext } from './context.ts';
 import { clusterFindings } from './healthz-cluster.ts';
@@ -11,6 +13,8 @@ export interface HealthzOptions {
   readonly jsEnabledOnly: boolean;
   readonly jsServerOnly: boolean;
   readonly jsMetaOnly: boolean;
+  readonly leafRemotesConnected?: boolean;
+  readonly operatorsValid?: boolean;
   readonly account: string;
   readonly stream: string;
   readonly consumer: string;
@@ -40,6 +44,8 @@ export function healthzOptions(query: Query): HealthzOptions {
     jsEnabledOnly: query.bool('js-enabled-only'),
     jsServerOnly: query.bool('js-server-only'),
     jsMetaOnly: query.bool('js-meta-only'),
+    leafRemotesConnected: query.bool('leaf-remotes-connected'),
+    operatorsValid: query.bool('operators-valid'),
     details: query.bool('details'),
     account: query.text('account'),
     stream: query.text('stream'),
@@ -59,6 +65,10 @@ export function buildHealthz(context: MonitorContext, options: HealthzOptions): 
   }
   const missing = context.notReady();
   if (missing !== undefined) return failure(options, 500, 'CONNECTION', missing);
+  const cutOff = options.leafRemotesConnected ? (context.unconnectedRemotes?.() ?? []) : [];
+  const texts = cutOff.length === 0 && options.operatorsValid ? operatorErrors(context) : cutOff;
+  if (texts.length > 0)
+    return { ...failure(options, 503, 'CONNECTION', ...texts), status: 'unavailable' };
   const js = context.jetstream?.();
   const good: Healthz = { status: 'ok', status_code: 200, error: undefined, errors: undefined };
   if (options.jsServerOnly || !context.options.jetstream.enabled) return good;
@@ -67,6 +77,13 @@ export function buildHealthz(context: MonitorContext, options: HealthzOptions): 
   const cluster = clusterOf(js);
   const findings = cluster ? clusterFindings(cluster, options) : jetStreamFindings(js, options);
   return findings.length === 0 ? good : unavailable(options, findings);
+}
+
+/** None while one of them is valid. */
+function operatorErrors({ options, clock }: MonitorContext): string[] {
+  const operators = options.operatorJwts.map(decodeOperatorClaims).sort((a, b) => b.exp - a.exp);
+  const errors = operators.flatMap((one) => operatorTimeError(one, clock.nowMs() / 1000) ?? []);
+  return errors.length < operators.length ? [] : errors.slice(0, 1);
 }
 
 const notEnabled = serverFinding('JetStream not enabled (10076)');
@@ -85,12 +102,12 @@ function failure(
   options: HealthzOptions,
   code: number,
   type: HealthzError['type'],
-  text: string,
+  ...texts: string[]
 ): Healthz {
   if (!options.details) {
-    return { status: 'error', status_code: code, error: text, errors: undefined };
+    return { status: 'error', status_code: code, error: texts[0], errors: undefined };
   }
   const none = { account: undefined, stream: undefined, consumer: undefined };
-  const errors = [{ type, ...none, error: text }];
+  const errors = texts.map((error) => ({ type, ...none, error }));
   return { status: 'error', status_code: code, error: undefined, errors };
 }

@@ -7,20 +7,30 @@ const samplesPerPiece = 2048;
 
 /** Gathers samples by metric, in order of first sight, and prints them. */
 export class MetricsText {
-  private readonly families = new Map<string, { head: string; samples: string[] }>();
+  private readonly families = new Map<string, { name: string; head: string; samples: string[] }>();
   /** Most things have several samples with the same labels. */
   private readonly labelTexts = new WeakMap<Labels, string>();
 
-  add(name: string, type: MetricType, help: string, value: number | bigint, labels: Labels): void {
-    let family = this.families.get(name);
+  private readonly prefix: string;
+
+  /** `prefix`: instead of the exporter's two; empty: they stay. */
+  constructor(prefix = '') {
+    this.prefix = prefix;
+  }
+
+  add(plain: string, type: MetricType, help: string, value: number | bigint, labels: Labels): void {
+    let family = this.families.get(plain);
     if (family === undefined) {
+      const name =
+        this.prefix === '' ? plain : plain.replace(/^(gnatsd|jetstream)(?=_)/, this.prefix);
       family = {
+        name,
         head: `# HELP ${name} ${escapeHelp(help)}\n# TYPE ${name} ${type}\n`,
         samples: [],
       };
-      this.families.set(name, family);
+      this.families.set(plain, family);
     }
-    family.samples.push(`${name}{${this.labelText(labels)}} ${numberText(value)}\n`);
+    family.samples.push(`${family.name}{${this.labelText(labels)}} ${numberText(value)}\n`);
   }
 
   private labelText(labels: Labels): string {

@@ -39,7 +39,7 @@ export function buildMetrics(context: MonitorContext): string | Iterable<string>
 }
 
 function* metricsPieces(context: MonitorContext): Generator<string> {
-  const text = new MetricsText();
+  const text = new MetricsText(context.options.metricsPrefix);
   const labels: Labels = [['server_id', context.info().server_id]];
   addDocument(text, 'varz', buildVarz(context), labels);
   addConnections(text, context, labels);

@@ -6,15 +6,15 @@ import { parseGoUrl } from '../options/read/go-url.ts';
 import { FakeContext } from './test-support/fake-context.ts';
 import { buildVarz } from './varz.ts';
 
-// Keys of /varz of nats-server 2.15.2 with nothing but ports configured, ours at the end.
+// Keys of /varz of nats-server 2.15.4 with nothing but ports configured, ours at the end.
 const keys =
   'server_id server_name version proto go host port max_connections ping_interval ping_max ' +
-  'http_host http_port http_base_path https_port auth_timeout max_control_line max_payload ' +
+  'http_host http_port http_base_path https_port auth_timeout max_control_line max_connect_line max_payload ' +
   'max_pending cluster gateway leaf mqtt websocket jetstream tls_timeout write_deadline start now ' +
   'uptime mem cores gomaxprocs cpu connections total_connections routes remotes leafnodes in_msgs ' +
   'in_bytes in_client_msgs in_client_bytes out_msgs out_bytes out_client_msgs out_client_bytes ' +
   'slow_consumers stale_connections stalled_clients subscriptions http_req_stats config_load_time ' +
-  'config_digest feature_flags system_account slow_consumer_stats stale_connection_stats ' +
+  'config_digest feature_flags key_algorithms system_account slow_consumer_stats stale_connection_stats ' +
   'disk_io_wait_stats tnatsd_version';
 
 const documentOf = (context: FakeContext) => JSON.parse(goJson(buildVarz(context), 2));

@@ -1,13 +1,14 @@
 /** /varz: the server in general. Field order is that of nats-server's Varz. */
 
+import { effectiveAlgorithms } from '../auth/algorithms.ts';
 import { shownClaims } from '../auth/shown-claims.ts';
 import { omitEmpty } from '../base/omit-empty.ts';
 import type { ServerCounters } from '../connection/connection-host.ts';
 import { kindCounts } from '../connection/kind-counts.ts';
+import { mergedFeatureFlags } from '../options/feature-flags.ts';
 import type { Options, TlsOptions } from '../options/types.ts';
 import type { ServerInfo } from '../wire/info.ts';
 import type { MonitorContext } from './context.ts';
-import { mergedFeatureFlags } from './feature-flags.ts';
 import { buildJetStreamVarz, type JetStreamVarz } from './jetstream-numbers.ts';
 import { timeText, uptimeText } from './time-text.ts';
 import * as sections from './varz-sections.ts';
@@ -45,6 +46,7 @@ export interface Varz {
   https_port: number;
   auth_timeout: number;
   max_control_line: number;
+  max_connect_line: number;
   max_payload: number;
   max_pending: number;
   cluster: sections.ClusterVarz;
@@ -89,6 +91,8 @@ export interface Varz {
   feature_flags: ReadonlyMap<string, boolean>;
   trusted_operators_jwt: readonly string[] | undefined;
   trusted_operators_claim: readonly object[] | undefined;
+  allowed_algorithms: readonly string[] | undefined;
+  key_algorithms: readonly string[];
   system_account: string | undefined;
   pinned_account_fails: number | undefined;
   ocsp_peer_cache: OcspCacheVarz | undefined;
@@ -206,6 +210,7 @@ function limits(options: Options) {
     https_port: options.httpsPort,
     auth_timeout: options.authTimeoutSeconds,
     max_control_line: options.maxControlLine,
+    max_connect_line: options.maxConnectLine,
     max_payload: options.maxPayload,
     max_pending: options.maxPending,
   };
@@ -267,6 +272,8 @@ function configuration(context: MonitorContext) {
     trusted_operators_claim: omitEmpty(
       options.operatorJwts.map((jwt) => shownClaims(jwt)).filter((claims) => claims !== undefined),
     ),
+    allowed_algorithms: omitEmpty(effectiveAlgorithms(options.allowedAlgorithms)),
+    key_algorithms: ['ed25519'],
     system_account: context.systemAccount?.name,
     pinned_account_fails: omitEmpty(context.counters.pinnedAccountFails),
     ocsp_peer_cache: ocspCache(context),

@@ -1,3 +1,4 @@
+import { isPostQuantumAlgorithm } from '../auth/algorithms.ts';
 import { second } from './duration.ts';
 import { joinHostPort, parseGoUrl } from './read/go-url.ts';
 import type { CompressionOptions, Options, OptionUrl, TlsOptions } from './types.ts';
@@ -36,6 +37,7 @@ function setClientDefaults(options: Options): void {
   options.tlsTimeoutSeconds ||= tlsTimeoutSeconds;
   options.authTimeoutSeconds ||= authTimeout(options.tls, options.tlsTimeoutSeconds);
   options.maxControlLine ||= 4096;
+  options.maxConnectLine ||= connectLineOf(options);
   options.maxPayload ||= 1024 * 1024;
   options.maxPending ||= 64 * 1024 * 1024;
   options.writeDeadlineNs ||= 10n * second;
@@ -44,6 +46,22 @@ function setClientDefaults(options: Options): void {
   options.lameDuckGracePeriodNs ||= 10n * second;
   options.connectErrorReports ||= 3600;
   options.reconnectErrorReports ||= 1;
+}
+
+/** JWTs can be long. Who has lowered `max_control_line` means CONNECT, too. */
+function connectLineOf({
+  maxControlLine,
+  operatorJwts,
+  trustedKeys,
+  authCallout,
+  allowedAlgorithms,
+}: Options): number {
+  const hasJwts =
+    operatorJwts.length > 0 ||
+    trustedKeys.length > 0 ||
+    authCallout !== undefined ||
+    allowedAlgorithms.some(isPostQuantumAlgorithm);
+  return hasJwts && maxControlLine >= 4096 ? Math.max(64 * 1024, maxControlLine) : maxControlLine;
 }
 
 /** Two seconds, or one more than the handshake may take. */
@@ -91,7 +109,7 @@ function setLeafNode(options: Options): void {
 }
 
 function withLeafNodePort(url: OptionUrl): OptionUrl {
-  if (url.port !== '') return url;
+  if (url.port !== '' || !url.href.includes('//')) return url;
   const host = joinHostPort(url.host, leafNodePort);
   const at = url.href.indexOf('//') + 2;
   const rest = url.href.slice(at);

@@ -5,6 +5,8 @@ export type FlagKind = 'bool' | 'string' | 'int' | 'int64' | 'duration';
 
 /** A command-line flag with all its spellings, without dashes. */
 export interface FlagRow {
+  /** Of a boolean: a third value. */
+  readonly word?: string;
   readonly names: readonly string[];
   readonly kind: FlagKind;
   /** What the usage text calls the value, e.g. `port`; empty for a boolean. */
@@ -102,6 +104,12 @@ const serverFlags: FlagRow[] = [
     argument: '',
     doc: 'Check the configuration file and exit; tnatsd also says whether it would start',
     apply: bool((options, value) => (options.checkConfig = value)),
+  },
+  {
+    names: ['test_reload'],
+    kind: 'string',
+    argument: '<file>',
+    doc: 'With -t: could a running server reload this file? Exit code 3 if it needs a restart',
   },
   {
     names: ['sl', 'signal'],
@@ -294,8 +302,12 @@ const tlsFlags: FlagRow[] = [
     names: ['tlsverify'],
     kind: 'bool',
     argument: '',
-    doc: 'Require TLS and a valid certificate of clients',
-    apply: bool((options, value) => (options.tlsVerify = value)),
+    doc: 'Require TLS and a valid certificate of clients; with =optional they need show none',
+    word: 'optional',
+    apply: (options, value) => {
+      options.tlsVerify = value === true;
+      options.tlsVerifyOptional = value === 'optional';
+    },
   },
   {
     names: ['tlscacert'],

@@ -12,6 +12,7 @@ import {
 } from './read/config-problem.ts';
 import { BlockLost, type ConfigError, ParseContext } from './read/parse-context.ts';
 import { notePortOrigins } from './read/port-origins.ts';
+import { refusePostQuantum } from './read/post-quantum.ts';
 import { asChildren, type OptionRow, readEntries } from './rows/option-row.ts';
 import { optionRows } from './table.ts';
 import type { Options, WrittenOption } from './types.ts';
@@ -124,6 +125,7 @@ function processRoot(
   if (root.entries.size === 0) {
     context.warn(undefined, `${file}: config has no values or is empty`);
   }
+  for (const entry of root.entries.values()) context.guard(() => refusePostQuantum(entry));
   readSystemAccount(context, options);
   readEntries(context, root, optionRows, options);
   checkCalloutAccounts(context, options);

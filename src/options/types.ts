@@ -51,6 +51,8 @@ export interface TlsOptions {
   /** `certs: [{cert_file, key_file}]` */
   certificates: { certFile: string; keyFile: string }[];
   verify: boolean;
+  /** A certificate is asked for, and verified if one is shown. */
+  verifyOptional: boolean;
   insecure: boolean;
   map: boolean;
   checkKnownUrls: boolean;
@@ -124,6 +126,8 @@ export interface RemoteGatewayOptions {
 }
 
 export interface GatewayOptions {
+  pingIntervalNs: bigint;
+  maxPingsOut: number;
   name: string;
   host: string;
   port: number;
@@ -171,6 +175,8 @@ export interface RemoteLeafOptions {
 }
 
 export interface LeafNodeOptions {
+  pingIntervalNs: bigint;
+  maxPingsOut: number;
   host: string;
   port: number;
   username: string;
@@ -450,8 +456,13 @@ export interface Options {
   jsonp: boolean;
   /** Our addition: the page under /ui of the monitoring port. */
   dashboard: boolean;
+  /** In the place of `gnatsd` and `jetstream` in the names of metrics; empty: none. */
+  metricsPrefix: string;
   authTimeoutSeconds: number;
   maxControlLine: number;
+  maxConnectLine: number;
+  /** Of JWTs; empty: all. */
+  allowedAlgorithms: string[];
   maxPayload: number;
   maxPending: number;
   noFastProducerStall: boolean;
@@ -479,6 +490,7 @@ export interface Options {
   /** The `--tls…` flags, before `tls` is made of them. */
   tlsFlag: boolean;
   tlsVerify: boolean;
+  tlsVerifyOptional: boolean;
   tlsCert: string;
   tlsKey: string;
   tlsCaCert: string;
@@ -502,7 +514,7 @@ export interface Options {
   resolverPreloads: Record<string, string>;
   /** Undefined: all; empty: none, not even the system account. */
   resolverPinnedAccounts: string[] | undefined;
-  ocsp: { mode: string; overrideUrls: string[] } | undefined;
+  ocsp: { mode: string; overrideUrls: string[]; clockSkewNs?: bigint } | undefined;
   ocspCache: OcspCache | undefined;
   proxies: { trusted: { key: string }[] } | undefined;
   disableJetStreamBanner: boolean;

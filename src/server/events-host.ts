@@ -22,7 +22,6 @@ import { buildAccstatz } from '../monitor/accstatz.ts';
 import { buildConnz } from '../monitor/connz.ts';
 import type { MonitorContext } from '../monitor/context.ts';
 import { expvarDocument } from '../monitor/expvarz.ts';
-import { mergedFeatureFlags } from '../monitor/feature-flags.ts';
 import { buildGatewayz } from '../monitor/gatewayz.ts';
 import { buildHealthz } from '../monitor/healthz.ts';
 import { buildJetStreamStatsz } from '../monitor/jetstream-numbers.ts';
@@ -32,6 +31,7 @@ import { BadArgumentError, type StateChoice } from '../monitor/query.ts';
 import { buildRoutez } from '../monitor/routez.ts';
 import { buildSubsz } from '../monitor/subsz.ts';
 import { buildVarz } from '../monitor/varz.ts';
+import { mergedFeatureFlags } from '../options/feature-flags.ts';
 import type { Options } from '../options/types.ts';
 import type { Clock, Random, Scheduler, Timers } from '../platform/clock.ts';
 import type { Logger } from '../platform/logger.ts';
@@ -228,6 +228,8 @@ const documents: Record<DocumentName, Build> = {
       jsEnabledOnly: options.bool('js-enabled-only'),
       jsServerOnly: options.bool('js-server-only'),
       jsMetaOnly: options.bool('js-meta-only'),
+      leafRemotesConnected: options.bool('leaf-remotes-connected'),
+      operatorsValid: options.bool('operators-valid'),
       account: options.text('account'),
       stream: options.text('stream'),
       consumer: options.text('consumer'),

@@ -116,6 +116,10 @@ export class ServerMonitorContext implements MonitorContext {
     return this.server.lameDuck;
   }
 
+  unconnectedRemotes(): string[] {
+    return this.server.links.leafNodes?.unconnectedRemotes() ?? [];
+  }
+
   notReady(): string | undefined {
     if (this.server.ready) return undefined;
     return 'failed to be ready for connections after 1ms: server';

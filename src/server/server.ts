@@ -192,7 +192,7 @@ export class Server implements ClusterHost, ClientListenerHost {
     this.operatorMode = this.createOperatorMode(options);
     this.applyAccounts(options);
     this.passwords = new BcryptChecker(platform.workers, platform.random);
-    this.authentication = new Authentication(this, options, this.passwords);
+    this.authentication = new Authentication(this, this.passwords);
     this.authenticator = this.authentication.authenticator(options);
     this.leafUsers = this.authentication.leafUsers(options, this.authenticator);
     this.context = {

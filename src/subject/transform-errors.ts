@@ -8,6 +8,7 @@ const reasons = {
   indexOutOfRange: 'invalid mapping destination: wildcard index out of range',
   notEnoughArgs: 'invalid mapping destination: not enough arguments passed to the function',
   invalidArg: 'invalid mapping destination: function argument is invalid or in the wrong format',
+  notAvailable: 'invalid mapping destination: function is not available in this context',
   tooManyArgs: 'invalid mapping destination: too many arguments passed to the function',
   notForImport:
     'invalid mapping destination: the only mapping function allowed for import transforms is {{Wildcard()}}',

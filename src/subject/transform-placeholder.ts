@@ -3,6 +3,7 @@
  * grammar is nats-server's, oddities included: function names may vary in the case of their word
  * starts only, arguments are trimmed of spaces, a number may carry a sign.
  */
+import { isAccountHash } from './account-hash.ts';
 import { TransformError } from './transform-errors.ts';
 
 export type PlaceholderKind =
@@ -143,7 +144,8 @@ export function parsePlaceholder(token: string): Placeholder {
   }
   if (!looksLikeFunction(token)) return none;
   const found = findFunction(token);
-  if (!found) throw new TransformError('unknownFunction', token);
+  if (!found)
+    throw new TransformError(isAccountHash(token) ? 'notAvailable' : 'unknownFunction', token);
   switch (found.kind) {
     case 'wildcard':
       return parseWildcard(token, found.args);

@@ -19,6 +19,9 @@ const maxControlLine = 64;
 
 /** Writes down what the parser tells. Positions inside the chunk are not part of the result. */
 class Recorder implements ClientOperations {
+  get maxConnectLine(): number {
+    return this.maxControlLine;
+  }
   awaitingAuth = false;
   closed = false;
   suspended = false;

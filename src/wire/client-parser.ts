@@ -26,6 +26,7 @@ export interface ClientOperations {
   /** Set by onConnect and onGate while an answer is awaited: parsing stops until `resume`. */
   suspended: boolean;
   maxControlLine: number;
+  maxConnectLine: number;
   /** -1: unlimited. */
   maxPayload: number;
   headers: boolean;
@@ -48,7 +49,7 @@ export interface ClientOperations {
   onTrace(operation: string, buffer: Buffer, start: number, end: number): void;
   /** Not an operation, or a payload that does not end in CRLF. `at` is the offending byte. */
   onUnknownOperation(buffer: Buffer, at: number, end: number): void;
-  onControlLineExceeded(buffer: Buffer, start: number, end: number): void;
+  onControlLineExceeded(buffer: Buffer, start: number, end: number, isConnect: boolean): void;
   /** A line of a known operation that cannot be understood; closes without -ERR. */
   onMalformed(operation: string, reason: string, buffer: Buffer, start: number, end: number): void;
 }
@@ -274,8 +275,11 @@ export class ClientParser {
     sawCr: number,
   ): number {
     // A CR is not counted, so that a cut before LF refuses no line that is just short enough.
-    if (end - from - sawCr > this.to.maxControlLine) {
-      this.to.onControlLineExceeded(buffer, from, end);
+    if (
+      end - from - sawCr >
+      (name === 'CONNECT' ? this.to.maxConnectLine : this.to.maxControlLine)
+    ) {
+      this.to.onControlLineExceeded(buffer, from, end, name === 'CONNECT');
       return stop;
     }
     const kept = Buffer.allocUnsafe(name.length + 1 + end - from);
@@ -316,8 +320,8 @@ export class ClientParser {
     end: number,
   ): number {
     const to = this.to;
-    if (lineEnd - from > to.maxControlLine) {
-      to.onControlLineExceeded(buffer, from, lineEnd);
+    if (lineEnd - from > (op === CONNECT ? to.maxConnectLine : to.maxControlLine)) {
+      to.onControlLineExceeded(buffer, from, lineEnd, op === CONNECT);
       return stop;
     }
     if (op === PUB || op === HPUB || op === HMSG) {

@@ -1,10 +1,12 @@
 /** One client that speaks the protocol by hand, over any of the ways in. */
+
 import { readFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { connect as connectTls } from 'node:tls';
 import WebSocket from 'ws';
 import { certsDir, type Ports } from '../conformance/target.ts';
+import { withOwnVersion } from '../conformance/versions.ts';
 import type { ClientKind, Credential } from './matrix.ts';
 
 const patienceMs = 15_000;
@@ -51,7 +53,7 @@ export class MatrixClient {
   }
 
   private received(chunk: Buffer): void {
-    this.text += chunk.toString('latin1');
+    this.text = withOwnVersion(this.text + chunk.toString('latin1'));
     this.onChange();
   }
 

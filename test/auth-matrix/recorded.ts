@@ -1,8 +1,9 @@
 /** The verdicts of nats-server, recorded: most lines are met in many cells. */
+
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { referenceVersion } from '../conformance/target.ts';
+import { referenceVersion } from '../conformance/versions.ts';
 import type { Verdicts } from './run-matrix.ts';
 
 interface Recorded {

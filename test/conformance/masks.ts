@@ -3,9 +3,11 @@
  * not named here is compared byte for byte. A masked value is still checked: it must have the
  * type and range that its rule names, else the comparison shows `<bad …>` and fails.
  */
+
 import { splitFrames } from './frames.ts';
 import { maskJson } from './mask-json.ts';
 import { maskMessage } from './message-masks.ts';
+import { withOwnVersion } from './versions.ts';
 
 type Check = (value: unknown) => boolean;
 
@@ -128,7 +130,9 @@ export function maskOutput(text: string, options: MaskOptions): string {
   const kept = frames
     .filter((frame) => options.pings || frame !== 'PING\r\n')
     .map((frame) =>
-      frame.startsWith('INFO ') ? maskInfo(frame) : maskMessage(frame, options.unordered),
+      frame.startsWith('INFO ')
+        ? maskInfo(frame)
+        : withOwnVersion(maskMessage(frame, options.unordered)),
     );
   if (options.unordered) kept.sort();
   return kept.join('') + rest;

@@ -3,6 +3,7 @@
  * Each session runs until two runs agree; one whose answers keep differing is reported and left
  * out: it would make the replay flicker. Run by scripts/record-sessions.mjs.
  */
+
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { configs } from './configs.ts';
@@ -10,7 +11,8 @@ import { visitSessions } from './pool.ts';
 import { recordSession } from './run.ts';
 import type { RecordedGroup, Session, Step } from './session.ts';
 import { groups } from './sessions/index.ts';
-import { referenceVersion, type TargetConfig } from './target.ts';
+import type { TargetConfig } from './target.ts';
+import { referenceVersion } from './versions.ts';
 
 declare const __PROJECT_ROOT__: string;
 

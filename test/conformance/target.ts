@@ -1,4 +1,5 @@
 /** Starts the server under test, or the real nats-server as the baseline, as a process of its own. */
+
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -7,13 +8,14 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { patienceMs } from '../patience.ts';
 import { fillFixtures } from './placeholders.ts';
+import { referenceVersion } from './versions.ts';
 
 declare const __PROJECT_ROOT__: string;
 
 // TNATSD_PROGRAM and TNATSD_NODE name another build of our program, or another Node to run it; SPAWN_PROGRAM an executable.
 
 /** The version that every expectation in this folder was recorded from. */
-export const referenceVersion = '2.15.2';
+
 export type TargetKind = 'tnatsd' | 'nats-server';
 
 export interface TargetConfig {
@@ -74,7 +76,7 @@ export function findReference(): string | undefined {
   });
 }
 
-function program(kind: TargetKind): string[] {
+export function program(kind: TargetKind): string[] {
   if (kind === 'tnatsd' && process.env.SPAWN_PROGRAM) return [process.env.SPAWN_PROGRAM];
   if (kind === 'tnatsd')
     return [

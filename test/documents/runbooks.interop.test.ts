@@ -124,6 +124,16 @@ describe('the pages for operators', { concurrency: 3 }, () => {
     for (const name of ['n2', 'n3']) await site.type('nats stream info ORDERS --json', `"${name}"`);
   });
 
+  test('a single server becomes a cluster with its streams', async (t) => {
+    const [site, n1] = await single(t);
+    await site.type('nats consumer add ORDERS worker --pull --defaults');
+    await site.type('nats consumer next ORDERS worker', 'order 1');
+    await site.follow(upgrade, 'store adopt', n1);
+    await joinAll(site, [n1, await site.addMachine(), await site.addMachine()]);
+    await site.follow(upgrade, 'stream edit', n1);
+    await site.type('nats consumer next ORDERS worker', 'order 2');
+  });
+
   test('a backup is restored into the cluster, and into a single server', async (t) => {
     const [site, n1] = await cluster(t);
     await site.type('nats consumer add ORDERS worker --pull --defaults');

@@ -206,6 +206,7 @@ test('CVE-2021-32026: TLS from flags follows the policy of TLS from a file', () 
     io: nodeConfigFiles,
     emptyOptions: defaultOptions,
     readConfigFile: () => '',
+    checkOptions() {},
     jsonSchema: () => '',
   } as const;
   const outcome = configure(['--tls', '--tlscert', cert, '--tlskey', key], parts);

@@ -3,7 +3,9 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { isJetStreamActive } from '../conformance/jetstream/run.ts';
 import { findReference, type TargetKind } from '../conformance/target.ts';
-import { ProcessJsCluster } from '../replication/harness/process-js-cluster.ts';
+import { hubWith } from '../replication/harness/process-hub.ts';
+import { ProcessJsCluster, type ProcessJsNode } from '../replication/harness/process-js-cluster.ts';
+import { untilJoined } from '../replication/hub-stories.ts';
 import { play, type RunClient, scenarios } from './scenarios.ts';
 
 const inCi = process.env.CI === 'true';
@@ -34,21 +36,41 @@ function jetStreamOf(kind: TargetKind): Promise<boolean> {
   return known;
 }
 
-/** The JetStream scenarios, one after the other on one cluster, each through the next server. */
-async function playReplicated(t: TestContext, kind: TargetKind, run: RunClient): Promise<void> {
-  const cluster = await ProcessJsCluster.start(t, [kind, kind, kind]);
-  const { nodes } = cluster;
-  const admin = await cluster.connect();
+/** The JetStream scenarios, one after the other on one cluster, each through the next of these servers. */
+async function playReplicated(
+  t: TestContext,
+  cluster: ProcessJsCluster,
+  nodes: readonly ProcessJsNode[],
+  run: RunClient,
+): Promise<void> {
+  const admin = await cluster.connect(cluster.nodes[0]);
   for (const [i, { name }] of scenarios.filter(({ jetStream }) => jetStream).entries()) {
     const { host, ports } = nodes[i % nodes.length]!;
-    await t.test(name, () => run(name, `${host}:${ports.client}`, async () => {}, nodes.length));
+    await t.test(name, () => run(name, `${host}:${ports.client}`, async () => {}, 3));
     const { streams } = await admin.api('STREAM.LIST');
     for (const { config } of streams) {
-      assert.equal(config.num_replicas, nodes.length, config.name);
+      assert.equal(config.num_replicas, 3, config.name);
       await admin.api(`STREAM.DELETE.${config.name}`);
     }
   }
   admin.close();
+}
+
+async function hubWithBothKinds(t: TestContext) {
+  const { cluster, leafs } = await hubWith(t, 'tnatsd', ['tnatsd', 'tnatsd', 'tnatsd'], {
+    domain: 'HUB',
+    borrowers: 1,
+  });
+  await Promise.all(leafs.map((node) => node.start()));
+  await untilJoined(cluster, leafs.slice(0, 3), 6);
+  for (const node of leafs) {
+    const client = cluster.client(node);
+    await cluster.until(
+      `JetStream at ${node.name}`,
+      async () => (await client.tryApi('INFO'))?.domain === 'HUB',
+    );
+  }
+  return { cluster, leafs };
 }
 
 /** A way to run the client, or the reason why this machine has none. */
@@ -67,9 +89,17 @@ export function interopSuite(language: string, client: Client): void {
     }
     // A replica of nats-server may answer a direct get with what it had before the last write.
     if (!isBaseline || process.env.INTEROP_TARGET === kind)
-      test(`${language} client with three of ${kind}`, { timeout: 180_000 }, (t) =>
-        playReplicated(t, kind, client.run),
-      );
+      test(`${language} client with three of ${kind}`, { timeout: 180_000 }, async (t) => {
+        const cluster = await ProcessJsCluster.start(t, [kind, kind, kind]);
+        await playReplicated(t, cluster, cluster.nodes, client.run);
+      });
+    if (!isBaseline)
+      test(`${language} client at leaf nodes: three are a part of the hub's JetStream, one knows its domain`, {
+        timeout: 180_000,
+      }, async (t) => {
+        const { cluster, leafs } = await hubWithBothKinds(t);
+        await playReplicated(t, cluster, leafs, client.run);
+      });
     for (const scenario of scenarios)
       test(`${language} client with ${kind}: ${scenario.name}`, { timeout: 60_000 }, async (t) => {
         if (scenario.jetStream && !(await jetStreamOf(kind))) {

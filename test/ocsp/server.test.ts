@@ -334,7 +334,7 @@ test('without a valid status there is no handshake, whoever asks', async (t) => 
   const scene = await setScene(t, { mustStaple: true });
   const nextUpdateMs = Date.now() + 2000;
   scene.answers.set(scene.server, { nextUpdateMs });
-  const core = await start(t, scene.tls());
+  const core = await start(t, `${scene.tls()}\nocsp { allowed_clockskew: 0 }`);
   assert.match((await converse(core, scene)).text, /PONG\r\n/);
   scene.responder.answer(reply(Buffer.alloc(0), 503));
   await until(() => Date.now() > nextUpdateMs);

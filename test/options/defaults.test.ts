@@ -30,6 +30,7 @@ import {
 import { handshakeTimeoutDefaultMs } from '../../src/server/listeners/websocket-listener.ts';
 import { systemAccountOf } from '../../src/server/logins/account-rules.ts';
 import { startTestServer } from '../../src/testing.ts';
+import { stapleSkewDefaultMs } from '../../src/transport/ocsp/currency.ts';
 import { freePort } from '../free-port.ts';
 import { eventually } from '../patience.ts';
 import { byEnd, configWith, differences, optionsOf, places, sampleOf } from './sample-configs.ts';
@@ -78,6 +79,7 @@ function settled(options: Options): Record<string, unknown> {
       (one) => Number(one.responseThresholdNs) / 1e6 || defaultThresholdMs,
     ),
     systemAccount: systemAccountOf(options),
+    clockSkewNs: Number(options.ocsp?.clockSkewNs ?? stapleSkewDefaultMs * 1e6),
     ocspCache: options.ocspCache ?? localOcspCache(),
   };
 }
@@ -162,6 +164,8 @@ const inWords: Record<string, (place: PlacedRow) => void | Promise<void>> = {
   },
   'as `request_queue_limit`': () =>
     assert.equal(optionsWith('jetstream { request_queue_limit: 7 }').jetstream.infoQueueLimit, 7n),
+  'as `max_control_line`; 64KB with operators or a callout': async () =>
+    assert.equal((await page('varz')).max_connect_line, 4096),
   'as in `leafnodes`': (place) => assertInherits(place, 'port: -1'),
   'as `dial_timeout`': (place) => assertInherits(place, 'url: "nats://127.0.0.1:1"'),
   '2 (with TLS: the TLS timeout and one second)': ({ path }) => {

@@ -98,7 +98,6 @@ test('a start, a reload and tnatsd -t give these warnings', async (t) => {
   writeFileSync(configFile, idleOptions);
   const lines = [
     `Option "prof_block_rate" (${configFile}:1:0) has no effect: tnatsd has no profiler of Go`,
-    'Feature flag "js_snapshot_sources" has no effect',
     'Option "max_connections" is 0 or less: every client is refused',
   ];
   const { server, log, close } = await startTestServer({ configFile });

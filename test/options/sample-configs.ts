@@ -108,6 +108,7 @@ const values: Entries = {
   trusted_keys: createOperator().getPublicKey(),
   allowed_connection_types: 'MQTT',
   allowed_accounts: '[B]',
+  allowed_algorithms: 'ed25519',
   default_permissions: '{ publish: a }',
   'authorization.users': '[ { user: u, password: p } ]',
   auth_callout: `{ issuer: ${accountKey}, auth_users: [u] }`,

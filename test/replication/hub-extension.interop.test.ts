@@ -1,41 +1,11 @@
 /** A leaf node as a part of its hub's JetStream, where either side is a nats-server. */
 import assert from 'node:assert/strict';
-import { type TestContext, test } from 'node:test';
-import mqtt from 'mqtt';
+import { test } from 'node:test';
 import { freePort } from '../free-port.ts';
-import { ProcessJsCluster, type ProcessJsNode } from './harness/process-js-cluster.ts';
-import {
-  asHub,
-  asLeaf,
-  placeStream,
-  playExtension,
-  untilJoined,
-  untilStored,
-} from './hub-stories.ts';
-
-type Kind = ProcessJsNode['kind'];
-
-/** The hub runs; the leaf nodes do not. */
-async function hubWith(t: TestContext, hubKind: Kind, leafKinds: readonly Kind[]) {
-  const cluster = await ProcessJsCluster.prepare(t, [hubKind, hubKind, hubKind, ...leafKinds]);
-  const [hub, leafs] = [cluster.nodes.slice(0, 3), cluster.nodes.slice(3)];
-  const routesOf = (nodes: ProcessJsNode[]) => nodes.map(({ ports }) => `127.0.0.1:${ports.route}`);
-  const hubs: string[] = [];
-  for (const node of hub) {
-    const routes = JSON.stringify(routesOf(hub).map((route) => `nats://${route}`));
-    node.config = node.config.replace(/routes: .*/, `routes: ${routes}`);
-    hubs.push(`127.0.0.1:${await freePort()}`);
-    asHub(node, hubs.at(-1)!);
-  }
-  for (const node of leafs)
-    asLeaf(
-      node,
-      leafs.length > 1 ? { hubs, routes: routesOf(leafs) } : { hubs, hint: 'will_extend' },
-    );
-  await Promise.all(hub.map((node) => node.start()));
-  await cluster.ready();
-  return { cluster, hub, leafs };
-}
+import { lastingDevice } from '../mqtt-device.ts';
+import { hubWith, type Kind } from './harness/process-hub.ts';
+import type { ProcessJsNode } from './harness/process-js-cluster.ts';
+import { placeStream, playExtension, untilJoined, untilStored } from './hub-stories.ts';
 
 const mixes: [Kind, Kind[]][] = [
   ['nats-server', ['tnatsd']],
@@ -54,26 +24,7 @@ test('a leaf node that extends its hub is replaced and goes back, with its strea
   const [leaf] = leafs as [ProcessJsNode];
   const port = await freePort();
   leaf.config += `mqtt { listen: "127.0.0.1:${port}" }\n`;
-  const device = async (clientId: string) => {
-    const options = {
-      clientId,
-      clean: false,
-      protocolVersion: 4,
-      reconnectPeriod: 0,
-      manualConnect: true,
-    } as const;
-    const client = mqtt.connect(`mqtt://127.0.0.1:${port}`, options);
-    const received: string[] = [];
-    client.on('message', (_topic, payload) => received.push(payload.toString()));
-    const isIn = await new Promise((resolve) => {
-      client
-        .once('connect', () => resolve(true))
-        .once('close', () => resolve(false))
-        .on('error', () => {});
-      client.connect();
-    });
-    return isIn ? { client, received } : undefined;
-  };
+  const device = (clientId: string) => lastingDevice(port, clientId);
   await leaf.start();
   await untilJoined(cluster, leafs, 4);
   await placeStream(cluster, cluster.client(leaf), 'S', {});

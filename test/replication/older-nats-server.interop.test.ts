@@ -1,52 +1,70 @@
-/** Stores of nats-server 2.14.2, which gives an assignment a new time with every repeated create. */
+/** Stores and running clusters of older nats-servers: the table of docs/UPGRADE.md. */
 import assert from 'node:assert/strict';
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
+import { execFileSync } from 'node:child_process';
 import { test } from 'node:test';
 import { ProcessJsCluster } from './harness/process-js-cluster.ts';
-import { addConsumer, addStream } from './meta-steps.ts';
+import { addStream } from './meta-steps.ts';
+import { OlderStore } from './older-versions.ts';
 
-const older = join(__PROJECT_ROOT__, '.cache/go-bin/2.14.2/nats-server');
-/** Runs it in the place of the reference, with the same arguments. */
-const asOlder = ['sh', '-c', 'shift; exec "$0" "$@"', older];
-const streams = { R1: 1, R3: 3 };
+const versions = {
+  '2.10.29': 'forward',
+  '2.11.17': 'forward',
+  '2.12.15': 'mixed',
+  '2.14.11': 'mixed',
+};
 
-for (const how of ['all at once', 'after a kill', 'server by server']) {
-  test(`streams that nats-server 2.14.2 has created twice keep messages and consumers: ${how}`, async (t) => {
-    assert.ok(existsSync(older), 'nats-server 2.14.2 is missing: run .ci/install go');
-    const cluster = await ProcessJsCluster.prepare(t, [
-      'nats-server',
-      'nats-server',
-      'nats-server',
-    ]);
-    for (const node of cluster.nodes) node.under = asOlder;
-    await cluster.startAll();
-    await cluster.ready();
-    const client = cluster.client();
-    for (const [name, num_replicas] of Object.entries(streams)) {
-      await addStream(client, name, { num_replicas });
-      await addConsumer(client, name, 'C');
-      for (const text of ['first', 'second']) await client.store(name, text);
-      await client.ack((await client.fetch(name, 'C'))[0]!);
-      await addStream(client, name, { num_replicas });
-      await addConsumer(client, name, 'C');
+for (const [version, way] of Object.entries(versions)) {
+  test(`the store of a single nats-server is taken over: ${version}`, async (t) => {
+    const store = await OlderStore.written(t, version, 1, 'key: secret');
+    for (const next of way === 'mixed' ? [undefined, version] : [undefined]) {
+      await store.replace(store.cluster.nodes, next);
+      await store.check();
     }
-    await cluster.sleep(1000);
-    const turns =
-      how === 'server by server' ? cluster.nodes.map((node) => [node]) : [cluster.nodes];
-    for (const nodes of turns) {
-      await Promise.all(nodes.map((node) => (how === 'after a kill' ? node.kill() : node.stop())));
-      for (const node of nodes) node.under = [];
-      await Promise.all(nodes.map((node) => node.start('tnatsd')));
-      for (const name of Object.keys(streams)) await cluster.leaderOf(name, 'C');
+  });
+
+  test(`a cluster of nats-server is taken over ${way === 'mixed' ? 'server by server, and goes back' : 'all at once'}: ${version}`, async (t) => {
+    const store = await OlderStore.written(t, version, 3);
+    const { nodes } = store.cluster;
+    for (const next of way === 'mixed' ? [undefined, version] : [undefined]) {
+      for (const turn of way === 'mixed' ? nodes.map((node) => [node]) : [nodes]) {
+        await store.replace(turn, next);
+        await store.check();
+      }
     }
-    const again = cluster.client();
-    for (const name of Object.keys(streams)) {
-      await cluster.leaderOf(name);
-      assert.equal(await again.store(name), 3, name);
-      assert.equal((await again.fetch(name, 'C'))[0]?.payload.toString(), 'second', name);
-    }
-    for (const { storeDir } of cluster.nodes)
-      assert.ok(!existsSync(join(storeDir, 'jetstream.quarantine/strays')));
   });
 }
+
+test('streams that nats-server 2.14.2 has created twice keep messages and consumers, also after a kill', async (t) => {
+  const store = await OlderStore.written(t, '2.14.2', 3);
+  await store.replace(store.cluster.nodes, undefined, 'kill');
+  await store.check();
+});
+
+test('a store of nats-server 2.9 is refused unchanged, and taken after the step that is named', async (t) => {
+  const cluster = await ProcessJsCluster.prepare(t, ['nats-server']);
+  const node = cluster.node('n1');
+  node.config = node.config.replace(/^cluster \{[^}]*\}/m, '');
+  await node.startVersion('2.9.25');
+  const client = cluster.client();
+  await addStream(client, 'S', { num_replicas: 1 });
+  for (let i = 0; i < 3; i++) await client.store('S');
+  await client.api('STREAM.MSG.DELETE.S', { seq: 2, no_erase: true });
+  await node.stop();
+  const files = () =>
+    execFileSync('sh', ['-c', 'find . -type f | sort | xargs cksum'], {
+      cwd: node.storeDir,
+      encoding: 'utf8',
+    });
+  const before = files();
+  await assert.rejects(
+    node.start('tnatsd'),
+    /'A > S' has index files of nats-server before 2.10. Start nats-server 2.10 or newer/,
+  );
+  assert.equal(files(), before);
+  await node.startVersion('2.10.29');
+  await cluster.until('its conversion', () => !/\d\.idx$/m.test(files()), 200_000);
+  await node.stop();
+  await node.start('tnatsd');
+  const { state } = await cluster.client().api('STREAM.INFO.S', { deleted_details: true });
+  assert.deepEqual([state.messages, state.deleted], [2, [2]]);
+});

@@ -168,3 +168,89 @@ onBoth('a removal that is repeated while the first has no quorum is told so', as
   assert.equal(await remove(), undefined);
   assert.equal((await remove())?.error?.err_code, 10202);
 });
+
+onBoth(
+  "an account's JWT limits JetStream, takes it away and gives it back, and its streams can be purged",
+  async (t, kind) => {
+    const { operatorJwt, system, systemJwt, signing } = await makeTrust();
+    const { cluster, node } = await single(
+      t,
+      kind,
+      (
+        folder,
+      ) => `${withJetStream(folder)}\noperator: ${operatorJwt}\nresolver { type: full, dir: ${JSON.stringify(`${folder}/jwt`)} }
+      resolver_preload { ${system.getPublicKey()}: ${systemJwt} }`,
+    );
+    const account = createAccount();
+    const admin = await logIn(t, node, system);
+    const push = async (more: object): Promise<void> => {
+      // Of two JWTs the resolver keeps the one that was issued later, by seconds.
+      await cluster.sleep(1100);
+      const limits = { subs: -1, conn: -1, payload: -1, data: -1, ...more };
+      const jwt = await encodeAccount('A', account, { limits } as Json, { signer: signing });
+      assert.equal((await ask(admin, '$SYS.REQ.CLAIMS.UPDATE', jwt)).data?.message, 'jwt updated');
+    };
+    const small = { disk_storage: 4096, mem_storage: 0, streams: 1, consumer: 1 };
+    await push(small);
+    const nc = await logIn(t, node, account);
+    const codeOf = async (subject: string, body: object = {}) =>
+      (await ask(nc, subject, body)).error?.err_code ?? 0;
+    const create = (name: string, config = {}) =>
+      codeOf(`$JS.API.STREAM.CREATE.${name}`, { name, ...config });
+    const messages = async () => (await ask(nc, '$JS.API.STREAM.INFO.S', '')).state?.messages;
+    assert.deepEqual(
+      [
+        await create('S', { max_bytes: 5000 }),
+        await create('S', { storage: 'memory', max_bytes: 1 }),
+        await create('S'),
+        await create('T'),
+      ],
+      [10_047, 10_028, 0, 10_027],
+    );
+    assert.deepEqual(
+      [await codeOf('S'), await codeOf('S', { large: 'x'.repeat(5000) })],
+      [0, 10_002],
+    );
+
+    await push({});
+    await cluster.until('its end', async () => (await codeOf('$JS.API.INFO')) === 10_039);
+    await push({ tiered_limits: { R1: { ...small, streams: 2 } } });
+    await cluster.until('its stream', async () => (await messages()) === 1);
+    assert.deepEqual([await create('T'), await create('U')], [0, 10_027]);
+    assert.equal((await ask(nc, '$JS.API.INFO', '')).tiers.R1.streams, 2);
+
+    assert.ok((await ask(admin, `$JS.API.ACCOUNT.PURGE.${account.getPublicKey()}`, '')).initiated);
+    await cluster.until('the purge', async () => (await messages()) === undefined);
+    assert.deepEqual([await create('S'), await messages()], [0, 0]);
+  },
+);
+
+onBoth(
+  'a single server takes the request to restore three replicas, and refuses the backup',
+  async (t, kind) => {
+    const { node } = await single(t, kind, withJetStream);
+    const nc = await connect({ servers: node.url });
+    t.after(() => nc.close());
+    await ask(nc, '$JS.API.STREAM.CREATE.S', { name: 'S' });
+    const parts = nc.subscribe('parts');
+    const { config, state } = await ask(nc, '$JS.API.STREAM.SNAPSHOT.S', {
+      deliver_subject: 'parts',
+    });
+    const chunks: Uint8Array[] = [];
+    for await (const part of parts) {
+      chunks.push(part.data);
+      if (part.data.length === 0) break;
+      part.respond();
+    }
+    await ask(nc, '$JS.API.STREAM.DELETE.S', '');
+    const request = { config: { ...config, num_replicas: 3 }, state };
+    const { deliver_subject } = await ask(nc, '$JS.API.STREAM.RESTORE.S', request);
+    let answer = '';
+    for (const chunk of chunks) answer ||= (await nc.request(deliver_subject, chunk)).string();
+    assert.deepEqual(JSON.parse(answer).error, {
+      code: 500,
+      err_code: 10_062,
+      description: 'restore failed: replicas > 1 not supported in non-clustered mode (10074)',
+    });
+  },
+);

@@ -26,17 +26,16 @@ export interface ExpectedAnswer {
   /** Undefined when the request was not encrypted. */
   readonly xkey: XKey | undefined;
   readonly nowSeconds: number;
-  /** Does the account that asks for users sign with this key? Operator mode only. */
+  /** Does the account that asks for users sign with this key, which has no scope? Operator mode only. */
   isSigner(key: string): boolean;
 }
 
 /** The user that the service lets in. Throws CalloutRefused. */
 export function answeredUser(payload: Buffer, expected: ExpectedAnswer): UserClaims {
   try {
-    const { text, sealed } = openAnswer(payload, expected);
-    const answer = decodeAuthorizationResponse(text);
+    const answer = decodeAuthorizationResponse(openAnswer(payload, expected));
     checkAnswer(answer, expected);
-    if (!sealed) checkSigner(answer, expected);
+    checkSigner(answer, expected);
     const { error, jwt } = answer.nats;
     if (error !== '') refuse(`Auth callout service returned an error: ${printable(error)}`);
     const user = decodeUserClaims(jwt);
@@ -48,18 +47,18 @@ export function answeredUser(payload: Buffer, expected: ExpectedAnswer): UserCla
   }
 }
 
-function openAnswer(payload: Buffer, { terms, xkey }: ExpectedAnswer) {
+function openAnswer(payload: Buffer, { terms, xkey }: ExpectedAnswer): string {
   if (payload.length === 0) {
     refuse(`Auth callout violation: "no reason supplied" on account "${terms.account}"`);
   }
   if (xkey === undefined || payload.latin1Slice(0, jwtPrefix.length) === jwtPrefix) {
-    return { text: payload.latin1Slice(), sealed: false };
+    return payload.latin1Slice();
   }
   const opened = xkey.open(payload, terms.xkey);
   if (opened === undefined) {
     refuse(`Error decrypting auth callout response on account "${terms.account}"`);
   }
-  return { text: opened.latin1Slice(), sealed: true };
+  return opened.latin1Slice();
 }
 
 function checkAnswer(answer: AuthorizationResponseClaims, expected: ExpectedAnswer): void {
@@ -73,15 +72,14 @@ function checkAnswer(answer: AuthorizationResponseClaims, expected: ExpectedAnsw
   }
 }
 
-/** A box says itself who made it. */
+/** Also of an answer that was encrypted. */
 function checkSigner(answer: AuthorizationResponseClaims, expected: ExpectedAnswer): void {
   const { terms } = expected;
   const { issuer_account: account } = answer.nats;
   if (terms.operatorMode && account !== '' && account !== terms.account) {
     refuse(`Auth callout response issuer account "${account}" is not the callout account`);
   }
-  const signer =
-    answer.iss === terms.issuer || (terms.operatorMode && expected.isSigner(answer.iss));
+  const signer = terms.operatorMode ? expected.isSigner(answer.iss) : answer.iss === terms.issuer;
   if (!signer) refuse('Auth callout signing key is unknown');
 }
 

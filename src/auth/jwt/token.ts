@@ -7,10 +7,12 @@
  * Nothing but JwtError is ever thrown, whatever the text. Version 1 signed the claims alone, version 2
  * header and claims.
  */
+
 import { createHash } from 'node:crypto';
 import { goJson } from '../../base/go-json.ts';
 import { goQuote } from '../../base/go-quote.ts';
 import { JsonObject, type JsonTree, JsonTreeError, parseJsonTree } from '../../base/json-tree.ts';
+import { isPostQuantumAlgorithm, noPostQuantum } from '../algorithms.ts';
 import {
   encodeBase32,
   isPublicNkey,
@@ -210,6 +212,11 @@ const headerShape = struct<{ typ: string; alg: string }>('jwt.Header', {
   alg: member(text),
 });
 
+/** In small letters. Throws JwtError. */
+export function algorithmOf(token: string): string {
+  return checkHeader(splitToken(token)[0]);
+}
+
 /** Returns the algorithm in small letters. */
 function checkHeader(chunk: string): string {
   const tree = parseTree(decodeBase64(chunk));
@@ -217,6 +224,8 @@ function checkHeader(chunk: string): string {
   if (typ.toUpperCase() !== 'JWT') throw new JwtError(`not supported type ${goQuote(typ)}`);
   const algorithm = alg.toLowerCase();
   if (['ed25519', 'ed25519-nkey'].includes(algorithm)) return algorithm;
+  if (isPostQuantumAlgorithm(alg))
+    throw new JwtError(`it is signed with ${alg}, and ${noPostQuantum}`);
   throw new JwtError(`unexpected ${goQuote(alg)} algorithm`);
 }
 

@@ -2,39 +2,80 @@
  * Who may sign for whom: operators and their signing keys for accounts, accounts and their signing keys
  * for users. What is refused here is refused in nats-server's words.
  */
+
 import { goQuote } from '../../base/go-quote.ts';
+import { effectiveAlgorithms } from '../algorithms.ts';
 import { isPublicNkey } from '../nkeys.ts';
 import type { AccountClaims, UserScope } from './account-claims.ts';
 import { validateAccountClaims } from './account-validation.ts';
 import type { OperatorClaims } from './operator-claims.ts';
 import { JwtError } from './shape.ts';
 import { expandTemplates, type TemplateSubject } from './templates.ts';
-import { decodeAccountClaims } from './token.ts';
+import { algorithmOf, decodeAccountClaims, decodeOperatorClaims } from './token.ts';
 import type { UserClaims, UserPermissionLimits } from './user-claims.ts';
 
 /** Keys that sign accounts, from `trusted_keys` and operators. */
 export class TrustedKeys {
-  private readonly keys: ReadonlySet<string>;
+  /** With the operators that they sign for; none for a configured one. */
+  private readonly keys = new Map<string, OperatorClaims[]>();
   private readonly strict: ReadonlySet<string>;
+  private readonly algorithms: readonly string[];
 
-  /** `operators` in the order of the configuration. */
-  constructor(operators: readonly OperatorClaims[], configured: readonly string[] = []) {
-    this.keys = new Set([...configured, ...operatorKeys(operators)]);
+  /** `operators` in the order of the configuration. `algorithms`: of `allowed_algorithms`. */
+  constructor(
+    operators: readonly OperatorClaims[],
+    configured: readonly string[] = [],
+    algorithms: readonly string[] = [],
+  ) {
+    for (const key of configured) this.keys.set(key, []);
+    for (const operator of operators)
+      for (const key of operatorKeys([operator]))
+        this.keys.set(key, [...(this.keys.get(key) ?? []), operator]);
     const strict = operators.filter((one) => one.nats.strict_signing_key_usage);
     this.strict = new Set(strict.flatMap((one) => one.nats.signing_keys));
+    this.algorithms = effectiveAlgorithms(algorithms);
   }
 
   get size(): number {
     return this.keys.size;
   }
 
-  has(issuer: string): boolean {
-    return this.keys.has(issuer);
+  /** With a time: its operator's JWT is valid then. */
+  has(issuer: string, nowSeconds?: number): boolean {
+    const operators = this.keys.get(issuer);
+    if (operators === undefined || operators.length === 0 || nowSeconds === undefined)
+      return operators !== undefined;
+    return operators.some((one) => operatorTimeError(one, nowSeconds) === undefined);
+  }
+
+  /** Of a JWT that was decoded. */
+  allowsAlgorithmOf(token: string): boolean {
+    return this.algorithms.length === 0 || this.algorithms.includes(algorithmOf(token));
   }
 
   /** Do accounts of this issuer need signing keys for their users too? */
   isStrict(issuer: string): boolean {
     return this.strict.has(issuer);
+  }
+}
+
+/** Why the JWT of an operator does not count at that time. */
+export function operatorTimeError(
+  { sub, exp, nbf }: OperatorClaims,
+  nowSeconds: number,
+): string | undefined {
+  const say = (what: string, seconds: number): string =>
+    `trusted operator ${goQuote(sub)} JWT ${what} ${new Date(Math.min(seconds, 8e12) * 1000).toISOString().replace('.000', '')}`;
+  if (exp > 0 && nowSeconds >= exp) return say('expired at', exp);
+  return nbf > nowSeconds ? say('is not valid before', nbf) : undefined;
+}
+
+/** Throws JwtError for the first operator that is not valid now. */
+export function checkOperatorTimes(jwts: readonly string[], nowMs: number): void {
+  for (const operator of jwts.map(decodeOperatorClaims)) {
+    if (operatorTimeError(operator, nowMs / 1000) === undefined) continue;
+    const why = operator.nbf > nowMs / 1000 ? 'not yet valid' : 'expired';
+    throw new JwtError(`operator ${operator.sub} is not valid: claim is ${why}`);
   }
 }
 
@@ -64,12 +105,13 @@ export const accountValidationText = 'account validation failed';
 export function verifyAccountJwt(
   token: string,
   name: string,
-  trusted: Pick<TrustedKeys, 'has'>,
+  trusted: Pick<TrustedKeys, 'has' | 'allowsAlgorithmOf'>,
   nowSeconds: number,
 ): AccountClaims {
   const claims = decodeAccountClaims(token);
   const valid =
-    trusted.has(claims.iss) &&
+    trusted.has(claims.iss, nowSeconds) &&
+    trusted.allowsAlgorithmOf(token) &&
     claims.sub === name &&
     !validateAccountClaims(claims, nowSeconds).blocks(true);
   if (!valid) throw new JwtError(accountValidationText);

@@ -22,6 +22,7 @@ import {
 } from '../../connection/login-result.ts';
 import type { Accepted } from '../../connection/server-network.ts';
 import type { TlsOptions } from '../../options/types.ts';
+import { deniedWithHashes } from '../../subject/account-hash.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import { ConnectError, decodeConnect } from '../../wire/connect.ts';
 import { encodePeerInfo, type PeerInfo } from '../../wire/peer-info.ts';
@@ -218,7 +219,12 @@ export class AcceptedLeaf extends LeafNode {
     this.remoteAccount = connect.remote_account;
     this.remoteDomain = connect.domain;
     this.isolated ||= connect.isolate;
-    this.usePermissions(permissionsOf(this).without(connect.deny_pub, []));
+    // Its `deny_imports`, as it sees the accounts.
+    const denied = deniedWithHashes(connect.deny_pub, {
+      own: connect.remote_account,
+      leafRemote: this.account.name,
+    });
+    this.usePermissions(permissionsOf(this).without(denied, []));
     connection.pings.startEarly();
     if (!registry.register(this)) {
       connection.close(closeReasons.serverShutdown);

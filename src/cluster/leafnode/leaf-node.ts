@@ -8,15 +8,19 @@
  * Both ends bind the connection to an account of their own; lines name none. The other end counts as a member of
  * that account: it is interested in imported streams and may use imported services like a client.
  */
+
 import type { Account } from '../../account/account.ts';
 import type { StreamImport } from '../../account/imports.ts';
 import { addShadows, removeShadows } from '../../account/shadow-subscriptions.ts';
 import { goQuote } from '../../base/go-quote.ts';
 import type { S2Mode } from '../../codec/s2-stream.ts';
+import { encodeClientInfo } from '../../connection/client-info.ts';
 import { closeReasons } from '../../connection/close-reason.ts';
 import type { Connection } from '../../connection/connection.ts';
 import { Link } from '../../connection/link.ts';
 import { buildMsg } from '../../deliver/build-msg.ts';
+import { withHeader } from '../../deliver/message-header.ts';
+import { requesterIn, requestInfoHeader } from '../../deliver/service-imports.ts';
 import type { CompressionOptions } from '../../options/types.ts';
 import { leaveInTurns } from '../../subject/leave-in-turns.ts';
 import { InvalidSubjectError } from '../../subject/sublist.ts';
@@ -41,7 +45,7 @@ const forms: Record<MessageOperation, MessageForm | undefined> = {
 };
 
 /** Answers find their way whatever the permissions say. */
-const answers = ['_R_.', '$JS.ACK.', '_GR_.'].map((prefix) => Buffer.from(prefix, 'latin1'));
+const answers = ['_R_.', '_GR_.'].map((prefix) => Buffer.from(prefix, 'latin1'));
 /** Subjects that everybody is told of. */
 const exempt = [loopPrefix, '_GR_.', '$GR.'];
 
@@ -274,7 +278,21 @@ export abstract class LeafNode extends Peer implements InterestedLeaf {
       return;
     }
     const mapped = account.mappings?.mayBeginWith(inbound.buffer[inbound.subjectStart]!);
-    super.deliver(account, mapped ? this.map(inbound) : inbound);
+    const msg = mapped ? this.map(inbound) : inbound;
+    super.deliver(
+      account,
+      msg.headerSize > 0 && msg.replyEnd > msg.replyStart ? this.withOwnAccount(msg) : msg,
+    );
+  }
+
+  /** Only in the system account does a request speak for another account than that of the connection. */
+  private withOwnAccount(msg: InboundMsg): InboundMsg {
+    const { account } = this;
+    const header = msg.header();
+    const client = account === this.host.systemAccount ? undefined : requesterIn(header);
+    if (client === undefined || client.acc === account.name) return msg;
+    const info = encodeClientInfo({ ...client, acc: account.name });
+    return rebuilt(msg, msg.subject(), withHeader(header, requestInfoHeader, info));
   }
 
   private mayComeIn({ buffer, subjectStart, subjectEnd }: InboundMsg): boolean {
@@ -299,9 +317,7 @@ export abstract class LeafNode extends Peer implements InterestedLeaf {
     if (mapped === subject) return msg;
     if (this.connection.trace) this.connection.traceIn('MAPPING', `${subject} -> ${mapped}`);
     this.host.deliverer.trace?.addMapping(mapped);
-    const moved = buildMsg(mapped, msg.reply(), msg.payload(), msg.header());
-    moved.queueNames = msg.queues();
-    return moved;
+    return rebuilt(msg, mapped, msg.header());
   }
 
   // ---- refusals ----
@@ -336,4 +352,10 @@ export abstract class LeafNode extends Peer implements InterestedLeaf {
     this.connection.logError(this.loopText());
     this.connection.close(closeReasons.protocolViolation);
   }
+}
+
+function rebuilt(msg: InboundMsg, subject: string, header: Buffer | undefined): InboundMsg {
+  const changed = buildMsg(subject, msg.reply(), msg.payload(), header);
+  changed.queueNames = msg.queues();
+  return changed;
 }

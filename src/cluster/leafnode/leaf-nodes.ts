@@ -2,7 +2,10 @@
  * The leaf nodes of this server, and the hubs that it is a leaf node of: who listens, which remotes are connected
  * to, which connections may stay, what they are told of this server.
  */
+
 import type { Account } from '../../account/account.ts';
+import { goQuote } from '../../base/go-quote.ts';
+import { redactUrl } from '../../base/go-url.ts';
 import { Nuid } from '../../base/nuid.ts';
 import { peerProtocol } from '../../base/version.ts';
 import { closeReasons } from '../../connection/close-reason.ts';
@@ -129,6 +132,20 @@ export class LeafNodes implements LeafRegistry {
 
   all(): Iterable<LeafNode> {
     return this.leafs;
+  }
+
+  /** In the words of /healthz. */
+  unconnectedRemotes(): string[] {
+    const connected = new Set(
+      [...this.leafs].map((leaf) => leaf instanceof SolicitedLeaf && leaf.remote),
+    );
+    return this.remotes
+      .filter((remote) => !remote.options.disabled && !connected.has(remote))
+      .map(
+        ({ accountName, options }) =>
+          `leafnode remote for account ${goQuote(accountName)} (urls=[${options.urls.map((url) => goQuote(redactUrl(url))).join(' ')}]) is not connected`,
+      )
+      .sort();
   }
 
   /** Connections that this server has dialled in the system account. */

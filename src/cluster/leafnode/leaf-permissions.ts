@@ -39,7 +39,7 @@ class Rules {
         queue === '' && subjectsCollide(allowed, subject);
       if (!hasWildcard(subject) || !allow.patterns.some(overlaps)) return false;
     }
-    return !deny.match(subject).plain;
+    return !deny.match(subject, true).plain;
   }
 
   /** What must not be delivered to a subscription; null when nothing needs a look. */

@@ -16,6 +16,7 @@ import { OwnedWebSocket } from '../../connection/websocket-owner.ts';
 import { emptyTls } from '../../options/default-options.ts';
 import type { OptionUrl } from '../../options/types.ts';
 import type { Timer } from '../../platform/clock.ts';
+import { deniedWithHashes } from '../../subject/account-hash.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import { upgradeClient } from '../../transport/websocket/client-upgrade.ts';
 import { WebSocketStream } from '../../transport/websocket/websocket-stream.ts';
@@ -38,6 +39,8 @@ export class SolicitedLeaf extends LeafNode {
   readonly remote: Remote;
   private readonly url: OptionUrl;
   private readonly dialled: Dialled;
+  /** What the hub has said last. */
+  private ofHub = new LeafPermissions();
   private agreed = false;
   private greeted = false;
   private webSocketCompresses = false;
@@ -239,10 +242,22 @@ export class SolicitedLeaf extends LeafNode {
 
   /** The hub's rules for us, and what the remote's options deny besides. */
   private takePermissions(info: PeerInfo): void {
-    if (info.import === undefined && info.export === undefined) return;
+    if (
+      info.import === undefined &&
+      info.export === undefined &&
+      (this.open || !info.remote_account)
+    )
+      return;
     const { denyExports, denyImports } = this.remote.options;
-    const permissions = new LeafPermissions(info.export, info.import);
-    this.usePermissions(permissions.without(denyExports, denyImports));
+    const accounts = { own: this.account.name, leafRemote: this.remoteAccount };
+    if (info.import !== undefined || info.export !== undefined)
+      this.ofHub = new LeafPermissions(info.export, info.import);
+    this.usePermissions(
+      this.ofHub.without(
+        deniedWithHashes(denyExports, accounts),
+        deniedWithHashes(denyImports, accounts),
+      ),
+    );
   }
 
   override usePermissions(permissions: LeafPermissions): void {

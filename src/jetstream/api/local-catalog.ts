@@ -130,7 +130,8 @@ function checkRestore(account: JsAccount, asked: StreamConfig): StreamConfig {
   if (streams.has(name) || offline.has(name)) {
     throw apiError('JSStreamNameExistRestoreFailed');
   }
-  return checkStreamCreate(account, asked, false) as StreamConfig;
+  const config = checkStreamCreate(account, { ...asked, num_replicas: 1 }, false) as StreamConfig;
+  return { ...config, num_replicas: Math.max(1, asked.num_replicas) };
 }
 
 /**

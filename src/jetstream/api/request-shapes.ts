@@ -5,7 +5,7 @@ function shape(name: string, fields: GoShape['fields']): GoShape {
   return { name, fields };
 }
 
-const offset = { ...field('offset', 'int'), within: 'ApiPagedRequest' };
+const offset = field('offset', 'int');
 
 export const shapes = {
   names: shape('JSApiStreamNamesRequest', [offset, field('subject', 'string')]),

@@ -40,7 +40,12 @@ export function beginRestore(
   if (account.restores.size >= restoresMax) throw apiError('JSStreamRestore', 'too many restores');
   const end = adviseRestore(account, client, config.name);
   const session = new RestoreSession(account, config.name, {
-    open: () => StreamRestore.open(account, config, inCluster),
+    async open() {
+      // Tools expect this refusal as the answer to a chunk.
+      if (inCluster === undefined && config.num_replicas > 1)
+        throw new Error(`${apiError('JSStreamReplicasNotSupported').message} (10074)`);
+      return StreamRestore.open(account, config, inCluster);
+    },
     onEnd() {
       end(session.total);
       inCluster?.onEnd();

@@ -2,9 +2,11 @@
  * What a consumer's configuration must be: nats-server's rules in its order, with its errors. The defaults are
  * set before (consumer-defaults.ts); what other consumers have to say to it is in check-consumer-capacity.ts.
  */
+
 import { formatDuration, millisecond } from '../../base/duration.ts';
 import { goQuote } from '../../base/go-quote.ts';
 import { isSubsetMatch } from '../../subject/match.ts';
+import { isReservedDestination } from '../../subject/reserved-destination.ts';
 import { isLiteral } from '../../subject/tokens.ts';
 import { isValidSubject } from '../../subject/validate.ts';
 import type { ApiError } from '../errors/api-error.ts';
@@ -75,8 +77,9 @@ function checkAckTimes({ ack_wait = 0n, backoff = [] }: ConsumerConfig): void {
 function checkFlowControlPolicy(config: ConsumerConfig): void {
   if (!config.deliver_subject) throw apiError('JSConsumerAckFCRequiresPush');
   if (!config.flow_control) throw apiError('JSConsumerAckFCRequiresFC');
-  if (config.idle_heartbeat !== flowControlHeartbeatNs) {
-    throw invalidConfig('flow control ack policy heartbeat needs to be 1s');
+  const heartbeatNs = config.idle_heartbeat ?? 0n;
+  if (heartbeatNs < flowControlHeartbeatNs || heartbeatNs > 60n * flowControlHeartbeatNs) {
+    throw invalidConfig('flow control ack policy heartbeat needs to be between 1s and 1m0s');
   }
   if ((config.max_ack_pending ?? 0) <= 0) throw apiError('JSConsumerAckFCRequiresMaxAckPending');
   if (config.ack_wait || (config.backoff ?? []).length > 0) {
@@ -97,7 +100,8 @@ const shortestHeartbeatNs = 100n * millisecond;
 
 function checkPush(config: ConsumerConfig, deliver: string, { stream }: ConsumerRules): void {
   if (!isLiteral(deliver)) throw apiError('JSConsumerDeliverToWildcards');
-  if (!isValidSubject(deliver)) throw apiError('JSConsumerInvalidDeliverSubject');
+  if (!isValidSubject(deliver) || isReservedDestination(deliver))
+    throw apiError('JSConsumerInvalidDeliverSubject');
   if ((stream.subjects ?? []).some((subject) => isSubsetMatch(deliver, subject))) {
     throw apiError('JSConsumerDeliverCycle');
   }

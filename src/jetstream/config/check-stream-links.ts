@@ -137,6 +137,8 @@ function checkSource(
   if (source.filter_subject && transforms.length > 0) {
     throw apiError('JSSourceMultipleFiltersNotAllowed');
   }
+  if (source.filter_subject && !isValidSubject(wireSubject(source.filter_subject)))
+    throw apiError('JSSourceInvalidSubjectFilter', `invalid subject ${source.filter_subject}`);
   for (const transform of transforms) {
     checkMapping(transform, random, {
       source: 'JSSourceInvalidSubjectFilter',

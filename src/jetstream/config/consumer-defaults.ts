@@ -2,15 +2,19 @@
  * What a consumer's configuration has where the request says nothing, or nonsense that nats-server corrects.
  * Pedantic requests are refused instead of corrected. Order and texts of nats-server.
  */
+
 import { minute, second } from '../../base/duration.ts';
+import { parseRfc3339, rfc3339 } from '../../base/rfc3339.ts';
 import type { ApiError } from '../errors/api-error.ts';
 import { apiError } from '../errors/error-table.ts';
 import type { ConsumerConfig } from './consumer-config.ts';
+import { ephemeralNs } from './consumer-definition.ts';
 import type { ConsumerRules } from './consumer-rules.ts';
 
 const maxWaitingDefault = 512;
 const ackWaitDefaultNs = 30n * second;
 const maxAckPendingDefault = 1000;
+
 const pinnedDefaultNs = 2n * minute;
 /** Heartbeats of consumers that are acknowledged by flow control. */
 export const flowControlHeartbeatNs = second;
@@ -24,10 +28,14 @@ export function setConsumerDefaults(
   pedantic: boolean,
 ): void {
   correctNegatives(config, pedantic);
+  const pauseNs = parseRfc3339(config.pause_until ?? '');
+  // In UTC.
+  if (pauseNs !== undefined) config.pause_until = rfc3339(pauseNs);
   const pull = !config.deliver_subject;
   if (pull && !config.max_waiting) config.max_waiting = maxWaitingDefault;
   setAckWait(config, pedantic);
   takeStreamLimits(config, rules, pedantic);
+  if (!config.durable_name) config.inactive_threshold ||= ephemeralNs;
   if (!config.max_ack_pending && config.ack_policy !== 'none') {
     config.max_ack_pending = ackPendingDefault(rules);
   }
@@ -41,7 +49,7 @@ export function setConsumerDefaults(
   }
   if (config.ack_policy === 'flow_control' && !pedantic) {
     config.flow_control = true;
-    config.idle_heartbeat = flowControlHeartbeatNs;
+    config.idle_heartbeat ||= flowControlHeartbeatNs;
   }
 }
 

@@ -58,19 +58,12 @@ export function definitionJson(name: string, createdNs: bigint, config: Consumer
 }
 
 /** What an ephemeral without a threshold lives without being used. */
-const ephemeralNs = 5_000_000_000n;
+export const ephemeralNs = 5_000_000_000n;
 
 const isDurable = ({ durable_name }: ConsumerConfig): boolean => (durable_name ?? '') !== '';
 
-/** As nats-server tells it: an ephemeral always has a threshold. It is not stored. */
+/** As nats-server tells it: an ephemeral always has a threshold. Older versions have not stored it. */
 export function reportedConfig(config: ConsumerConfig): ConsumerConfig {
   if (isDurable(config) || (config.inactive_threshold ?? 0n) > 0n) return config;
-  return orderedConfig({ ...config, inactive_threshold: ephemeralNs });
-}
-
-/** As it is told after an update, until a restart: what the consumer was before decides about a threshold that is taken away. */
-export function reportedUpdate(config: ConsumerConfig, before: ConsumerConfig): ConsumerConfig {
-  const [next = 0n, last = 0n] = [config.inactive_threshold, before.inactive_threshold];
-  if (next > 0n || next === last || isDurable(before)) return config;
   return orderedConfig({ ...config, inactive_threshold: ephemeralNs });
 }

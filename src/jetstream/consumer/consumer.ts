@@ -11,7 +11,7 @@ import { errorText } from '../../base/error-text.ts';
 import type { ConsumerStore } from '../../store/consumer-store.ts';
 import type { ConsumerState } from '../../store/format/consumer-state.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
-import { reportedConfig, reportedUpdate } from '../config/consumer-definition.ts';
+import { reportedConfig } from '../config/consumer-definition.ts';
 import type { ConsumerSettings } from '../config/consumer-settings.ts';
 import { settingsOf } from '../config/consumer-settings.ts';
 import type { AccountContext } from '../context/account-context.ts';
@@ -244,7 +244,7 @@ export class Consumer implements ConsumerContext {
   /** A configuration that passed every check and is durable. Counts again when filters changed. */
   async applyConfig(config: ConsumerConfig): Promise<void> {
     const { config: oldConfig, settings: old } = this;
-    this.config = reportedUpdate(config, oldConfig);
+    this.config = reportedConfig(config);
     this.settings = settingsOf(config);
     this.ownLeader?.onConfig(oldConfig, old);
     if (old.filters.join(' ') === this.settings.filters.join(' ')) return;

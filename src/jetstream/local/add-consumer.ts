@@ -3,7 +3,6 @@
  * is awaited between the checks and the moment from which the consumer is among the stream's.
  */
 
-import { parseRfc3339, rfc3339 } from '../../base/rfc3339.ts';
 import type { ConsumerState } from '../../store/format/consumer-state.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import { byteLength, nameMax } from '../config/asset-names.ts';
@@ -101,18 +100,14 @@ export async function addConsumer(stream: Stream, request: ConsumerRequest): Pro
   return consumer;
 }
 
-/** The configuration takes effect, durably. The time of a pause is kept in UTC. */
+/** The configuration takes effect, durably.  */
 export async function updateConsumer(
   stream: Stream,
   consumer: Consumer,
   config: ConsumerConfig,
 ): Promise<void> {
-  const { pause_until } = config;
-  const ns = pause_until === undefined ? undefined : parseRfc3339(pause_until);
-  const utc = ns === undefined ? pause_until : rfc3339(ns);
-  const next = consumerConfigOf({ ...config, pause_until: utc });
   if (consumer.closed) throw apiError('JSConsumerDoesNotExist');
-  await stream.consumers.update(consumer, next);
+  await stream.consumers.update(consumer, consumerConfigOf(config));
 }
 
 async function makeConsumer(

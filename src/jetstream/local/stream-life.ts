@@ -111,6 +111,10 @@ export async function openStream(
   clear?: () => Promise<void>,
 ): Promise<Stream> {
   const stream = new Stream(account, config, createdNs);
+  if (config.persist_mode === 'async' && account.js.committer.mode === 'always')
+    account.host.logger.warn(
+      `Stream '${account.name} > ${config.name}': persist_mode async has no effect; to acknowledge before the sync, set sync_interval`,
+    );
   stream.store = await openStore(stream, clear);
   try {
     stream.countUsage();

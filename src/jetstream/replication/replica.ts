@@ -30,6 +30,8 @@ export interface ReplicaParts {
   readonly system: InternalClient;
   /** Whether that server is known to be a tnatsd that can do this. */
   readonly hasFeature: (peer: PeerId, feature: Feature) => boolean;
+  /** One of its servers is known to be no tnatsd. */
+  readonly isMixed: () => boolean;
   /** It has begun to serve clients, or has ended. */
   onLeader(leads: boolean): void;
   /** See `StateMachine.onChange`. */

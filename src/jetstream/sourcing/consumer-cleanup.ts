@@ -15,7 +15,7 @@ import { decodeApiError } from '../errors/api-error.ts';
 import { emptyPayload } from '../stream/candidate.ts';
 import type { StreamContext } from '../stream/stream-context.ts';
 import { mirrorConsumerName, type Reader, sourceConsumerName } from './consumer-names.ts';
-import { apiSubject, randomLetters } from './upstream-request.ts';
+import { apiSubject, replyFor } from './upstream-request.ts';
 
 /** After each request: about ten minutes in all. */
 const waitsMs = [2000, 2000, 4000, 8000, 15_000, 30_000, 60_000, 120_000, 180_000, 180_000];
@@ -95,12 +95,12 @@ class Cleanup {
   private error = 'nobody answers';
 
   constructor(reader: Reader, subject: string, onEnd: () => void) {
-    const { client, js } = reader.account;
+    const { client } = reader.account;
     this.reader = reader;
     this.subject = subject;
     this.onEnd = onEnd;
     this.sub = client.subscribe(
-      `$JSC.R.${randomLetters(js.host.random)}`,
+      replyFor(reader.account, subject.split('.').slice(-2).join('.')),
       (_subject, _reply, _header, payload) => this.onResponse(payload),
     );
   }

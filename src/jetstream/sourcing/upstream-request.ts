@@ -9,10 +9,13 @@
 import { Buffer } from 'node:buffer';
 import { base62Digits } from '../../base/base62.ts';
 import { goJson } from '../../base/go-json.ts';
+import { nameHash } from '../../base/name-hash.ts';
+import { hasFeatureFlag } from '../../options/feature-flags.ts';
 import type { Random } from '../../platform/clock.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
 import type { StreamSource } from '../config/stream-config.ts';
+import type { AccountContext } from '../context/account-context.ts';
 import type { StreamContext } from '../stream/stream-context.ts';
 import type { UpstreamRules } from './upstream.ts';
 
@@ -24,6 +27,7 @@ const ackWaitNs = 22n * 3_600_000_000_000n;
 const inactiveNs = 10_000_000_000n;
 
 export interface UpstreamRequest {
+  readonly reply: string;
   readonly subject: string;
   readonly header: Buffer | undefined;
   readonly payload: Buffer;
@@ -43,7 +47,12 @@ export function upstreamRequest(
   const header = requestHeader(rules, level);
   if (source.consumer !== undefined) {
     const reset = `CONSUMER.RESET.${source.name}.${source.consumer.name ?? ''}`;
-    return { subject: apiSubject(source, reset), header, payload: Buffer.alloc(0) };
+    return {
+      subject: apiSubject(source, reset),
+      reply: replyFor(stream.account, wireSubject(`${source.name}.${source.consumer.name ?? ''}`)),
+      header,
+      payload: Buffer.alloc(0),
+    };
   }
   const config = consumerConfig(stream, rules, level > 0);
   const { filter_subject: filter, name } = config;
@@ -51,9 +60,18 @@ export function upstreamRequest(
   const request = { stream_name: source.name, config, action: '' };
   return {
     subject: apiSubject(source, filter === undefined ? create : `${create}.${name}.${filter}`),
+    reply: replyFor(stream.account, wireSubject(`${source.name}.${name}`)),
     header,
     payload: Buffer.from(goJson(request), 'utf8'),
   };
+}
+
+/** With `js_api_reply_v2` it says whose it is, so that a leaf node can be permitted only its own. `names`: `stream.consumer`, as on the wire. */
+export function replyFor({ host, js, name }: AccountContext, names: string): string {
+  const scope = hasFeatureFlag(host.options, 'js_api_reply_v2')
+    ? `${wireSubject(js.domain || '_')}.${nameHash(name)}.${names}.`
+    : '';
+  return `$JSC.R.${scope}${randomLetters(host.random)}`;
 }
 
 function requestHeader({ kind, identity }: UpstreamRules, level: number): Buffer | undefined {

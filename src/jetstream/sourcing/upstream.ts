@@ -28,7 +28,7 @@ import { type AckReply, parseAckReply } from './ack-reply.ts';
 import { FlowControl } from './flow-control.ts';
 import { RetryPace } from './retry-pace.ts';
 import { type SourcedMsg, SourceInflow } from './source-inflow.ts';
-import { randomLetters, upstreamRequest } from './upstream-request.ts';
+import { upstreamRequest } from './upstream-request.ts';
 import { decodeUpstreamResponse, type UpstreamResponse } from './upstream-response.ts';
 
 type StreamView = Pick<
@@ -250,7 +250,7 @@ export class Upstream {
     this.hurried = false;
     this.askedLevel = level;
     const durable = this.rules.source.consumer !== undefined;
-    const reply = `$JSC.R.${randomLetters(this.host.random)}`;
+    const { subject, reply, header, payload } = upstreamRequest(this.stream, this.rules, level);
     this.replySub = this.client.subscribe(reply, (_subject, _reply, header, payload) =>
       this.onResponse(header, payload),
     );
@@ -258,7 +258,7 @@ export class Upstream {
       this.fail(undefined);
       if (durable) this.probe();
     });
-    const { subject, header, payload } = upstreamRequest(this.stream, this.rules, level);
+
     const rest = header === undefined ? { reply } : { reply, header };
     const receivers = this.client.publish(subject, payload, rest);
     this.pace.asked(receivers);

@@ -7,6 +7,7 @@ import { nanosToBigInt, nanosWithin, secondsOf, setNanosFromBigInt } from '../..
 import { rfc3339Of } from '../../base/rfc3339.ts';
 import { StoredMsg } from '../../store/stored-msg.ts';
 import type { BatchPlace, NewMsg } from '../../store/stream-store.ts';
+import { isReservedDestination } from '../../subject/reserved-destination.ts';
 import { isValidPublishSubject } from '../../subject/validate.ts';
 import { type Candidate, emptyPayload } from './candidate.ts';
 import type { HeaderScan } from './header-scan.ts';
@@ -172,7 +173,9 @@ export class Stager {
 
   private republishSubject(subject: string): string | undefined {
     const to = transformed(this.rules.republish!, subject);
-    return to !== undefined && to !== '' && isValidPublishSubject(to) ? to : undefined;
+    return to !== undefined && to !== '' && isValidPublishSubject(to) && !isReservedDestination(to)
+      ? to
+      : undefined;
   }
 
   private republish(c: Candidate, sequence: number, to: string, before: number): void {

@@ -12,7 +12,7 @@ import { protocolError, reasons, tooLarge } from '../wire/codes.ts';
 import type { Properties } from '../wire/properties.ts';
 import { Span } from '../wire/span.ts';
 import { subjectOfTopic } from '../wire/topic.ts';
-import { isForbiddenRequest } from './device-rights.ts';
+import { isForbiddenRequest, isJetStreamTopic } from './device-rights.ts';
 
 const dollar = 0x24;
 
@@ -25,6 +25,8 @@ export function setProperties(message: Message, properties: Readonly<Properties>
     throw protocolError('the response topic is empty or has a wildcard');
   message.reply = subjectOfTopic(responseTopic) ?? '';
   const reply = Span.of(message.reply);
+  // Such a topic stays a property for other devices: `respondersOf`.
+  if (isJetStreamTopic(message.reply)) return 0;
   const isReserved =
     isReservedReply(reply.buffer, reply.start, reply.end) || reply.startsWith(prefixes.all);
   return reply.length === 0 || isReserved ? reasons.badTopic : 0;

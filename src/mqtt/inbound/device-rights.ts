@@ -34,7 +34,7 @@ export function isForbiddenRequest(
 export type Responders = 'everybody' | 'clients' | 'devices';
 
 export function respondersOf(permissions: PermissionSet | undefined, reply: string): Responders {
-  if (isForbiddenRequest(permissions, reply)) return 'devices';
+  if (isJetStreamTopic(reply) || isForbiddenRequest(permissions, reply)) return 'devices';
   if (permissions === undefined || permissions.canPublish(reply)) return 'everybody';
   if (!permissions.canSubscribe(reply)) return 'devices';
   return reply.startsWith('_INBOX.') ? 'everybody' : 'clients';
@@ -44,4 +44,9 @@ export function respondersOf(permissions: PermissionSet | undefined, reply: stri
 export function noAckLine(permissions: PermissionSet | undefined, reply: string): string {
   const mayAck = reply === '' || respondersOf(permissions, reply) === 'everybody';
   return mayAck ? '' : line(headerNames[headers.noAck]!, reply);
+}
+
+/** An answer of a NATS client there would be a request to JetStream. */
+export function isJetStreamTopic(reply: string): boolean {
+  return reply.startsWith('$JS.') && !reply.startsWith('$JS.ACK.');
 }

@@ -49,6 +49,7 @@ const ignored = new Set<keyof Options>([
   'routesStr',
   'tlsFlag',
   'tlsVerify',
+  'tlsVerifyOptional',
   'tlsCert',
   'tlsKey',
   'tlsCaCert',

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { decodeOperatorClaims } from '../../auth/jwt/token.ts';
 import { goQuote } from '../../base/go-quote.ts';
 import { goFieldName, shownValue } from '../read/field-names.ts';
 import { splitHostPort } from '../read/go-url.ts';
@@ -22,6 +23,8 @@ import type {
 
 type Rule = (oldOptions: Options, newOptions: Options) => string | undefined;
 
+const notSupported = 'config reload not supported for';
+
 const rules: Partial<Record<keyof Options, Rule>> = {
   port: (_before, { port }) => (port === 0 ? undefined : 'unsupported'),
   noAuthUser,
@@ -39,11 +42,34 @@ const rules: Partial<Record<keyof Options, Rule>> = {
     before.jetstream.enabled && after.storeDir !== ''
       ? 'config reload not supported for jetstream storage directory'
       : undefined,
-  resolver: (before, after) =>
-    (before.resolver === undefined) === (after.resolver === undefined)
-      ? undefined
-      : 'config reload does not support moving to or from an account resolver',
+  resolver: ({ resolver: before }, { resolver: after }) => {
+    if (before === undefined || after === undefined)
+      return `${notSupported} moving to or from an account resolver`;
+    const type = before.type.toLowerCase();
+    if (type !== after.type.toLowerCase()) return `${notSupported} changing account resolver type`;
+    if (type !== 'full' && type !== 'cache') return undefined;
+    return `${notSupported} changing ${type === 'cache' ? 'cache ' : ''}directory account resolver configuration`;
+  },
+  operatorJwts: (before, after) => {
+    const why = operatorsChange(before.operatorJwts, after.operatorJwts);
+    return why && `${notSupported} TrustedOperators: ${why}`;
+  },
 };
+
+/** Each may be renewed by itself. */
+function operatorsChange(before: readonly string[], after: readonly string[]): string | undefined {
+  if (before.length !== after.length) return 'operator count changed';
+  const renewed = after.filter((jwt) => !before.includes(jwt)).map(decodeOperatorClaims);
+  for (const old of before.filter((jwt) => !after.includes(jwt)).map(decodeOperatorClaims)) {
+    const now = renewed.find(({ sub }) => sub === old.sub);
+    const name = goQuote(old.sub);
+    if (now === undefined) return `operator subject change from ${name} requires a server restart`;
+    if (now.nats.system_account !== old.nats.system_account)
+      return `system_account changed for operator ${name}`;
+    if (now.iss !== now.sub) return `updated operator ${name} must be self-signed`;
+  }
+  return undefined;
+}
 
 const reloadableMqtt = [
   'tls',

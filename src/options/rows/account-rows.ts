@@ -7,6 +7,7 @@ import { ConfigError, type ParseContext } from '../read/parse-context.ts';
 import { asInt32, asString, parseGoInt } from '../read/readers.ts';
 import type { AccountLimits, AccountOptions, Options } from '../types.ts';
 import { exportRows, readExports } from './account-exports-block.ts';
+import { resolveAccountHashes } from './account-hashes.ts';
 import { importRows, readImports } from './account-imports-block.ts';
 import { accountJetStreamRows, readAccountJetStream } from './account-jetstream-block.ts';
 import { accountLinkProblems } from './account-links.ts';
@@ -197,7 +198,7 @@ export const accountRows: OptionRow<Reading>[] = [
     shape: 'map',
     ...factsOf({ doc: 'Subject mappings of the account: as the top-level mappings.' }),
     read: (context, node, { account }) => {
-      account.mappings.push(...readMappings(context, node));
+      account.mappings.push(...readMappings(context, node, account.name));
     },
   },
   {
@@ -250,7 +251,11 @@ function readAccounts(context: ParseContext, node: ConfNode, options: Options): 
   const known = [...options.accounts];
   if (options.mappings.length > 0) known.push(emptyAccount(globalAccount));
   const newest = options.accounts.slice(before);
-  for (const why of accountLinkProblems(known, newest, options.noSystemAccount)) {
+  const unresolved = newest.flatMap(resolveAccountHashes);
+  for (const why of [
+    ...unresolved,
+    ...accountLinkProblems(known, newest, options.noSystemAccount),
+  ]) {
     context.error(node, why);
   }
 }
@@ -345,7 +350,7 @@ export const accountOptionRows: OptionRow<Options>[] = [
       shownBy: 'test/options/behaviour.test.ts: mappings: a message',
     }),
     read: (context, node, options) => {
-      options.mappings.push(...readMappings(context, node));
+      options.mappings.push(...readMappings(context, node, globalAccount));
     },
   },
   {

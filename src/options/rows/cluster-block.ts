@@ -1,7 +1,7 @@
 import type { ConfNode } from '../../conf/node.ts';
-import { formatDuration, second } from '../duration.ts';
+import { second } from '../duration.ts';
 import { ConfigError, type ParseContext } from '../read/parse-context.ts';
-import { asString, readDuration, readStrings, readUrls } from '../read/readers.ts';
+import { asString, readStrings, readUrls } from '../read/readers.ts';
 import type { ClusterOptions, Options, Permissions } from '../types.ts';
 import { authorizationRows, readAuthorization } from './authorization-block.ts';
 import {
@@ -14,6 +14,7 @@ import {
 } from './listen-rows.ts';
 import { asChildren, type OptionRow } from './option-row.ts';
 import { permissionRows, permissionSubjectsProblem, readPermissions } from './permissions.ts';
+import { pingRows } from './ping-rows.ts';
 import { factsOf, intRow } from './row-makers.ts';
 import { readTls, tlsRow } from './tls-block.ts';
 
@@ -93,13 +94,6 @@ function checkSubjects(node: ConfNode, { publish, subscribe }: Permissions): voi
   }
 }
 
-function readPingInterval(context: ParseContext, node: ConfNode, { cluster }: Options): void {
-  cluster.pingIntervalNs = readDuration(context, 'ping_interval', node);
-  if (cluster.pingIntervalNs <= ROUTE_PING_MAX_NS) return;
-  const max = formatDuration(ROUTE_PING_MAX_NS);
-  context.warn(node, `Cluster 'ping_interval' will reset to ${max} which is the max for routes`);
-}
-
 export const clusterRows: OptionRow<Options>[] = [
   {
     keys: ['name'],
@@ -157,21 +151,6 @@ export const clusterRows: OptionRow<Options>[] = [
     },
   },
   compressionRow('s2_fast', 'accept', ofCluster),
-  {
-    keys: ['ping_interval'],
-    shape: 'duration',
-    ...factsOf({
-      doc: 'How often routes are pinged; at most 30s.',
-      byDefault: 'as at the top level',
-    }),
-    read: readPingInterval,
-  },
-  intRow(
-    ['ping_max'],
-    { doc: 'Unanswered pings before a route is closed.', byDefault: 'as at the top level' },
-    (options, value) => {
-      options.cluster.maxPingsOut = value;
-    },
-  ),
+  ...pingRows(ofCluster, 'routes', { block: 'Cluster', ns: ROUTE_PING_MAX_NS }),
   ...writeRows(ofCluster),
 ];

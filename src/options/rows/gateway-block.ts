@@ -1,3 +1,4 @@
+import { second } from '../../base/duration.ts';
 import { type ConfNode, isConfArray } from '../../conf/node.ts';
 import { goTypeName, goValueText } from '../read/go-values.ts';
 import { ConfigError, type ParseContext } from '../read/parse-context.ts';
@@ -7,6 +8,7 @@ import { authorizationRows } from './authorization-block.ts';
 import { readClusterName, readPeerAuthorization } from './cluster-block.ts';
 import { advertiseRow, listenRows, readBlockArray, retryRows, writeRows } from './listen-rows.ts';
 import { asChildren, type OptionRow } from './option-row.ts';
+import { pingRows } from './ping-rows.ts';
 import { boolRow, factsOf, stringRow } from './row-makers.ts';
 import { readTls, tlsRow } from './tls-block.ts';
 
@@ -104,5 +106,6 @@ export const gatewayRows: OptionRow<GatewayOptions>[] = [
       gateway.rejectUnknown = value;
     },
   ),
+  ...pingRows<GatewayOptions>(itself, 'gateways', { block: 'Gateway', ns: 15n * second }),
   ...writeRows(itself),
 ];

@@ -17,6 +17,7 @@ import {
   writeRows,
 } from './listen-rows.ts';
 import { asChildren, type OptionRow, readEntries } from './option-row.ts';
+import { pingRows } from './ping-rows.ts';
 import { boolRow, durationRow, factsOf, stringRow } from './row-makers.ts';
 import { tlsRow } from './tls-block.ts';
 
@@ -212,5 +213,6 @@ export const leafNodeRows: OptionRow<Options>[] = [
       leafNode.isolateLeafnodeInterest = value;
     },
   ),
+  ...pingRows(ofLeafNode, 'leaf nodes and hubs'),
   ...writeRows(ofLeafNode),
 ];

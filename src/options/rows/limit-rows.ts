@@ -81,6 +81,23 @@ export const limitRows: OptionRow<Options>[] = [
     },
   },
   size32('max_control_line', 'maxControlLine', '4KB', 'Longest protocol line.'),
+  {
+    keys: ['max_connect_line'],
+    shape: 'size',
+    ...factsOf({
+      doc: 'Longest CONNECT.',
+      byDefault: 'as `max_control_line`; 64KB with operators or a callout',
+      reload: 'hot',
+      fields: ['maxConnectLine'],
+      shownBy: 'test/options/newer-options.test.ts: max_connect_line',
+    }),
+    read: (_context, node, options, written) => {
+      const value = asInt64(node);
+      if (value < 0n) throw new ConfigError(node, `${written} value cannot be negative`);
+      if (value > 0x7fffffffn) throw new ConfigError(node, `${written} value is too big`);
+      options.maxConnectLine = Number(value);
+    },
+  },
   size32('max_payload', 'maxPayload', '1MB', 'Largest message, headers included.'),
   {
     keys: ['max_pending', 'max_pending_size'],

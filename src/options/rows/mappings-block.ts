@@ -8,6 +8,7 @@ import { ConfigError, type ParseContext, TypeMismatch } from '../read/parse-cont
 import { asMap, parseGoInt } from '../read/readers.ts';
 import { makeWhole } from '../read/value-words.ts';
 import type { MappingDestination, SubjectMappingOptions } from '../types.ts';
+import { mappingWithHashes } from './account-hashes.ts';
 import { type OptionRow, readEntries } from './option-row.ts';
 import { factsOf, stringRow } from './row-makers.ts';
 
@@ -89,7 +90,11 @@ const noRandom: Random = {
 };
 
 /** Reads the mappings of an account; what is wrong with one is noted at its place. */
-export function readMappings(context: ParseContext, node: ConfNode): SubjectMappingOptions[] {
+export function readMappings(
+  context: ParseContext,
+  node: ConfNode,
+  account: string,
+): SubjectMappingOptions[] {
   const map = asMap(node);
   const checked = new SubjectMappings(noRandom);
   const mappings: SubjectMappingOptions[] = [];
@@ -99,8 +104,7 @@ export function readMappings(context: ParseContext, node: ConfNode): SubjectMapp
         throw new ConfigError(node, `Subject ${goQuote(source)} is not a valid subject`);
       }
       const destinations = readDestinations(context, entry);
-      checkMapping(checked, source, destinations, entry);
-      mappings.push({ source, destinations });
+      mappings.push(checkedMapping(checked, { source, destinations }, account, entry));
     });
   }
   return mappings;
@@ -124,17 +128,22 @@ function readDestinations(context: ParseContext, entry: ConfNode): MappingDestin
   return destinations;
 }
 
-function checkMapping(
+function checkedMapping(
   mappings: SubjectMappings,
-  source: string,
-  destinations: MappingDestination[],
+  written: SubjectMappingOptions,
+  account: string,
   entry: ConfNode,
-): void {
+): SubjectMappingOptions {
   try {
-    mappings.add(source, destinations);
+    const mapping = mappingWithHashes(written, account);
+    mappings.add(mapping.source, mapping.destinations);
+    return mapping;
   } catch (error) {
     const to = typeof entry.value === 'string' ? ` to ${goQuote(entry.value)}` : '';
     const reason = (error as Error).message;
-    throw new ConfigError(entry, `Error adding mapping for ${goQuote(source)}${to} : ${reason}`);
+    throw new ConfigError(
+      entry,
+      `Error adding mapping for ${goQuote(written.source)}${to} : ${reason}`,
+    );
   }
 }

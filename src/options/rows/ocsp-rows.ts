@@ -1,9 +1,10 @@
+import { formatDuration } from '../../base/duration.ts';
 import { goQuote } from '../../base/go-quote.ts';
 import { type ConfMap, type ConfNode, isConfMap } from '../../conf/node.ts';
 import { second } from '../duration.ts';
 import { goTypeName } from '../read/go-values.ts';
 import { ConfigError, type ParseContext, TypeMismatch } from '../read/parse-context.ts';
-import { asString } from '../read/readers.ts';
+import { asString, readDurationText } from '../read/readers.ts';
 import type { Options } from '../types.ts';
 import { plainDuration } from './listen-rows.ts';
 import { asChildren, type OptionRow, readEntries } from './option-row.ts';
@@ -16,9 +17,12 @@ import { factsOf } from './row-makers.ts';
 
 const MODES = ['auto', 'always', 'must', 'never'];
 
+const clockSkewMaxNs = 300n * second;
+
 interface Ocsp {
   mode: string;
   overrideUrls: string[];
+  clockSkewNs?: bigint;
 }
 
 /** Keys of the block count as they are written: nats-server compares them exactly. */
@@ -29,7 +33,8 @@ function readOcspBlock(context: ParseContext, node: ConfNode, map: ConfMap): Ocs
     if (row !== undefined) {
       context.reading({ row, key, value }, () => {
         if (key === 'mode') readMode(context, node, value, ocsp);
-        else ocsp.overrideUrls = [stringAt(node, value)];
+        else if (key === 'url') ocsp.overrideUrls = [stringAt(node, value)];
+        else ocsp.clockSkewNs = clockSkewOf(value);
       });
     } else if (key === 'urls') {
       // nats-server refuses every value here: it expects a type that its parser never makes.
@@ -41,6 +46,24 @@ function readOcspBlock(context: ParseContext, node: ConfNode, map: ConfMap): Ocs
     }
   }
   return ocsp;
+}
+
+function clockSkewOf(node: ConfNode): bigint {
+  const failed = 'error parsing ocsp allowed_clockskew';
+  const { value } = node;
+  if (typeof value !== 'bigint' && typeof value !== 'string')
+    throw new ConfigError(node, `${failed}: unsupported type ${goTypeName(value)}`);
+  if (typeof value === 'string' && /^\d+$/.test(value))
+    throw new ConfigError(node, `${failed}: "${value}" has no unit: write it without quotes`);
+  const ns =
+    typeof value === 'bigint'
+      ? value * second
+      : readDurationText(node, value, (why) => `${failed}: ${why}`);
+  if (ns >= 0n && ns <= clockSkewMaxNs) return ns;
+  throw new ConfigError(
+    node,
+    `${failed}: ${formatDuration(ns)} is not between 0 and ${formatDuration(clockSkewMaxNs)}`,
+  );
 }
 
 function readMode(context: ParseContext, node: ConfNode, entry: ConfNode, ocsp: Ocsp): void {
@@ -185,6 +208,17 @@ const ocspBlockRows: OptionRow<Ocsp>[] = [
     ...factsOf({ doc: 'Responder, instead of the one in the certificate.' }),
     read: (_context, node, ocsp) => {
       ocsp.overrideUrls = [asString(node)];
+    },
+  },
+  {
+    keys: ['allowed_clockskew'],
+    shape: { oneOf: ['integer', 'string'] },
+    ...factsOf({
+      doc: "How far the responder's clock may differ: seconds, or a duration.",
+      byDefault: '30s',
+    }),
+    read: (_context, node, ocsp) => {
+      ocsp.clockSkewNs = clockSkewOf(node);
     },
   },
 ];

@@ -1,5 +1,7 @@
+import { isKnownAlgorithm } from '../../auth/algorithms.ts';
 import type { OperatorClaims } from '../../auth/jwt/operator-claims.ts';
 import { decodeAccountClaims, decodeOperatorClaims, undecorateJwt } from '../../auth/jwt/token.ts';
+import { goQuote } from '../../base/go-quote.ts';
 import { textFileBytes } from '../../base/text-file.ts';
 import { type ConfNode, isConfArray, isConfMap } from '../../conf/node.ts';
 import { fileErrorText } from '../options-io.ts';
@@ -31,6 +33,9 @@ function readOperators(context: ParseContext, node: ConfNode, options: Options):
   }
   const [only, ...more] = operators;
   if (only !== undefined && more.length === 0) adoptOperator(only, options);
+  // Several may share one.
+  const [system, ...others] = new Set(operators.flatMap(({ nats }) => nats.system_account || []));
+  if (others.length === 0) options.systemAccount ||= system ?? '';
 }
 
 function operatorNames(context: ParseContext, node: ConfNode): string[] {
@@ -82,7 +87,6 @@ function adoptOperator({ nats }: OperatorClaims, options: Options): void {
   if (options.resolver === undefined && isGoUrl(url)) {
     options.resolver = urlResolver(`${url}/accounts`);
   }
-  if (options.systemAccount === '') options.systemAccount = nats.system_account;
 }
 
 function isGoUrl(text: string): boolean {
@@ -119,17 +123,38 @@ function readPreload(entry: ConfNode): string {
   return entry.value;
 }
 
+function readAlgorithms(context: ParseContext, node: ConfNode, options: Options): void {
+  const names = readStrings(context, node, 'allowed_algorithms');
+  if (names === undefined) return;
+  if (names.length === 0) throw new ConfigError(node, 'allowed_algorithms cannot be empty');
+  for (const name of names.filter((one) => !isKnownAlgorithm(one)))
+    context.error(node, `unsupported algorithm ${goQuote(name)} in allowed_algorithms`);
+  options.allowedAlgorithms = names;
+}
+
 export const operatorRows: OptionRow<Options>[] = [
   {
     keys: ['operator', 'operators', 'roots', 'root', 'root_operators', 'root_operator'],
     shape: 'strings',
     ...factsOf({
-      doc: 'JWTs of trusted operators: files, or the JWTs themselves.',
-      reload: 'refused',
+      doc: 'JWTs of trusted operators: files, or the JWTs themselves. A reload takes newer JWTs of the same operators.',
+      reload: 'partly',
       fields: ['operatorJwts'],
       shownBy: 'test/resolver/options.test.ts: operator, system_account and resolver_preload',
     }),
     read: readOperators,
+  },
+  {
+    keys: ['allowed_algorithms'],
+    shape: 'strings',
+    ...factsOf({
+      doc: 'Algorithms that JWTs may have: `ed25519-nkey`, or `ed25519` for version 1 as well. Those of ML-DSA may be named, but no such key is taken.',
+      byDefault: 'all',
+      reload: 'hot',
+      fields: ['allowedAlgorithms'],
+      shownBy: 'test/options/newer-options.test.ts: allowed_algorithms',
+    }),
+    read: readAlgorithms,
   },
   {
     keys: ['resolver', 'account_resolver', 'accounts_resolver'],

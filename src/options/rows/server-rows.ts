@@ -4,7 +4,6 @@ import { goTypeName } from '../read/go-values.ts';
 import { ConfigError, type ParseContext } from '../read/parse-context.ts';
 import { asString, readListen, setEntry } from '../read/readers.ts';
 import type { Options } from '../types.ts';
-import { honouredFeatureFlag } from '../validate/option-warnings.ts';
 import type { OptionRow } from './option-row.ts';
 import { boolRow, factsOf, intRow, stringRow } from './row-makers.ts';
 
@@ -142,6 +141,24 @@ export const serverRows: OptionRow<Options>[] = [
       options.dashboard = value;
     },
   ),
+  {
+    keys: ['metrics_prefix'],
+    shape: 'string',
+    ...factsOf({
+      doc: 'Takes the place of `gnatsd` and `jetstream` in the names of /metrics, as `-prefix` of the exporter does; the Helm chart has `nats`. nats-server does not have it.',
+      reload: 'hot',
+      fields: ['metricsPrefix'],
+      shownBy: 'test/options/newer-options.test.ts: metrics_prefix',
+    }),
+    read: (_context, node, options) => {
+      options.metricsPrefix = asString(node);
+      if (!/^([a-zA-Z_]\w*)?$/.test(options.metricsPrefix))
+        throw new ConfigError(
+          node,
+          'metrics_prefix takes letters, digits and "_", and no digit first',
+        );
+    },
+  },
   boolRow(
     ['jsonp'],
     {
@@ -205,8 +222,8 @@ export const serverRows: OptionRow<Options>[] = [
     keys: ['feature_flags'],
     shape: 'boolean map',
     ...factsOf({
-      doc: `Features of nats-server by name. Only ${honouredFeatureFlag} has an effect.`,
-      reload: 'refused',
+      doc: '`js_ack_fc_v2`, `js_api_reply_v2`, `js_raft_delete_range` (on by default) and `js_snapshot_sources`, as in nats-server.',
+      reload: 'hot',
       fields: ['featureFlags'],
       shownBy: 'src/jetstream/consumer/leader/push-target.test.ts: with the flag js_ack_fc_v2',
     }),

@@ -119,13 +119,24 @@ export const tlsRows: OptionRow<TlsReading>[] = [
   flagRow('insecure', 'Do not verify the certificate of the other side.', (tls, value) => {
     tls.insecure = value;
   }),
-  flagRow(
-    'verify',
-    'Require and verify client certificates. Routes and gateways always do.',
-    (tls, value) => {
-      tls.verify = value;
+  {
+    keys: ['verify'],
+    shape: { oneOf: ['boolean', 'string'] },
+    ...factsOf({
+      doc: 'Require and verify client certificates; `optional`: verify one if it is shown. Routes and gateways always require one.',
+    }),
+    read: (_context, node, tls) => {
+      const { value } = node;
+      if (typeof value === 'boolean') tls.verify = value;
+      else if (typeof value === 'string' && value.toLowerCase() === 'optional')
+        tls.verifyOptional = true;
+      else
+        throw new ConfigError(
+          node,
+          "error parsing tls config, expected 'verify' to be a boolean or 'optional'",
+        );
     },
-  ),
+  },
   flagRow('verify_and_map', 'As verify, and the certificate names the user.', (tls, value) => {
     if (value) tls.verify = true;
     tls.map = value;
@@ -382,6 +393,12 @@ export function readTls(context: ParseContext, node: ConfNode, forClients: boole
     throw new ConfigError(
       node,
       "error parsing tls config, cannot combine 'cert_file' option with 'certs' option",
+    );
+  }
+  if (tls.verify && tls.verifyOptional) {
+    throw new ConfigError(
+      node,
+      "error parsing tls config, cannot combine 'verify: optional' with options requiring client certificates",
     );
   }
   if (!tls.allowInsecureCiphers && insecureFound.length > 0) {

@@ -1,10 +1,8 @@
 import { goQuote } from '../../base/go-quote.ts';
+import { featureFlagDefaults } from '../feature-flags.ts';
 import type { Options } from '../types.ts';
 import { unknownNameWarnings } from './name-references.ts';
 import { refuseUnsupported } from './unsupported-options.ts';
-
-/** The only one of nats-server's feature flags that changes something here. */
-export const honouredFeatureFlag = 'js_ack_fc_v2';
 
 /**
  * Lines for the log about valid options that do not do what they seem to, at a start, a reload and `tnatsd -t`.
@@ -13,7 +11,7 @@ export const honouredFeatureFlag = 'js_ack_fc_v2';
 export function optionWarnings(options: Options): string[] {
   const lines = [...refuseUnsupported(options), ...unknownNameWarnings(options)];
   for (const name of Object.keys(options.featureFlags)) {
-    if (name !== honouredFeatureFlag) lines.push(`Feature flag ${goQuote(name)} has no effect`);
+    if (!featureFlagDefaults.has(name)) lines.push(`Feature flag ${goQuote(name)} has no effect`);
   }
   if (options.maxConn < 0) {
     lines.push('Option "max_connections" is 0 or less: every client is refused');

@@ -1,5 +1,7 @@
 import { isPublicNkey } from '../../auth/nkeys.ts';
+import { errorText } from '../../base/error-text.ts';
 import { goQuote } from '../../base/go-quote.ts';
+import { withAccountHashes } from '../../subject/account-hash.ts';
 import { parseGoUrl, redactUrl, UrlError } from '../read/go-url.ts';
 import { invalidProxyUrl, remoteName } from '../rows/leaf-remote-name.ts';
 import { permissionSubjectsProblem } from '../rows/permissions.ts';
@@ -11,7 +13,23 @@ import { normalizeCompression } from './validate-cluster.ts';
  * What is wrong with the options of leaf nodes, in nats-server's words and order.
  */
 
+function denyListProblem(remote: RemoteLeafOptions): string | undefined {
+  const lists = { deny_imports: remote.denyImports, deny_exports: remote.denyExports };
+  for (const [key, subjects] of Object.entries(lists)) {
+    for (const subject of subjects) {
+      try {
+        withAccountHashes(subject, { own: remote.localAccount || '$G', leafRemote: '' });
+      } catch (error) {
+        return `invalid ${key} for remote ${remoteName(remote, true)}: permission subject ${goQuote(subject)}: ${errorText(error)}`;
+      }
+    }
+  }
+  return undefined;
+}
+
 export function leafNodeProblem(options: Options): string | undefined {
+  const wrongDeny = options.leafNode.remotes.map(denyListProblem).find(Boolean);
+  if (wrongDeny !== undefined) return wrongDeny;
   return (
     usersProblem(options) ??
     remotesProblem(options) ??

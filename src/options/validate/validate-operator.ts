@@ -1,20 +1,25 @@
 import { assertedVersionProblem, type OperatorClaims } from '../../auth/jwt/operator-claims.ts';
 import { JwtError } from '../../auth/jwt/shape.ts';
-import { decodeOperatorClaims, decodeUserClaims } from '../../auth/jwt/token.ts';
-import { hasEmptyPermissions, operatorKeys, trustedKeyProblem } from '../../auth/jwt/trust.ts';
+import { algorithmOf, decodeOperatorClaims, decodeUserClaims } from '../../auth/jwt/token.ts';
+import {
+  hasEmptyPermissions,
+  operatorKeys,
+  TrustedKeys,
+  trustedKeyProblem,
+} from '../../auth/jwt/trust.ts';
 import type { UserClaims } from '../../auth/jwt/user-claims.ts';
 import { isPublicNkey } from '../../auth/nkeys.ts';
 import { goQuote } from '../../base/go-quote.ts';
+import { natsVersion } from '../../base/version.ts';
 import type { Options } from '../types.ts';
 
-/** The version that an operator's JWT may ask for at most: that of the nats-server we are. */
-const serverVersion = [2, 15, 2] as const;
+/** The version that an operator's JWT may ask for at most. */
+const serverVersion = natsVersion.split('.').map(Number) as [number, number, number];
 
 /** What is wrong with the options of operator mode, in nats-server's words. */
 export function operatorProblem(options: Options): string | undefined {
   const operators = options.operatorJwts.map(decodeOperatorClaims);
-  const [first] = operators;
-  if (first === undefined) {
+  if (operators.length === 0) {
     return options.defaultSentinel === ''
       ? undefined
       : 'default sentinel requires operators and accounts';
@@ -22,7 +27,8 @@ export function operatorProblem(options: Options): string | undefined {
   return (
     sentinelProblem(options.defaultSentinel) ??
     exclusiveProblem(options) ??
-    systemAccountProblem(options, operators, first) ??
+    systemAccountProblem(options, operators) ??
+    algorithmProblem(options) ??
     firstProblem(operators, (one) => assertedVersionProblem(one, serverVersion)) ??
     keysProblem(options, operators) ??
     (options.authCallout &&
@@ -74,21 +80,31 @@ function exclusiveProblem(options: Options): string | undefined {
     : undefined;
 }
 
+function algorithmProblem({ operatorJwts, allowedAlgorithms }: Options): string | undefined {
+  const trusted = new TrustedKeys([], [], allowedAlgorithms);
+  const jwt = operatorJwts.find((one) => !trusted.allowsAlgorithmOf(one));
+  return (
+    jwt &&
+    `operator ${decodeOperatorClaims(jwt).sub} uses disallowed JWT algorithm ${goQuote(algorithmOf(jwt))}`
+  );
+}
+
 function systemAccountProblem(
   options: Options,
   operators: readonly OperatorClaims[],
-  first: OperatorClaims,
 ): string | undefined {
   const { systemAccount } = options;
+  const [named, ...others] = new Set(operators.flatMap(({ nats }) => nats.system_account || []));
+  if (others.length > 0) return 'system_account in operator JWTs must be identical';
+  if (systemAccount !== '' && !isPublicNkey(systemAccount, 'account'))
+    return `system_account ${goQuote(systemAccount)} is not a valid account ID`;
   if (systemAccount !== '') {
-    const named = operators.some((operator) => operator.nats.system_account !== '');
-    const same = operators.some((operator) => operator.nats.system_account === systemAccount);
-    return named && !same
-      ? 'system_account in config and operator JWT must be identical'
-      : undefined;
+    return named === undefined || named === systemAccount
+      ? undefined
+      : 'system_account in config and operator JWT must be identical';
   }
   const type = options.resolver?.type.toLowerCase();
-  if (first.nats.system_account !== '' || (type !== 'full' && type !== 'cache')) return undefined;
+  if (named !== undefined || (type !== 'full' && type !== 'cache')) return undefined;
   return (
     'using nats based account resolver - the system account needs to be specified in configuration ' +
     'or the operator jwt'
@@ -96,8 +112,10 @@ function systemAccountProblem(
 }
 
 function keysProblem(options: Options, operators: readonly OperatorClaims[]): string | undefined {
-  const bad = trustedKeyProblem(operatorKeys(operators));
+  const keys = operatorKeys(operators);
+  if (keys.length === 0) return 'trusted operators produced no usable signing keys';
+  const bad = trustedKeyProblem(keys);
   if (bad !== undefined) return bad;
   const pinned = options.resolverPinnedAccounts?.find((key) => !isPublicNkey(key, 'account'));
-  return pinned && `pinned account key ${goQuote(pinned)} is not a valid public account nkey`;
+  return pinned && `pinned account key ${goQuote(pinned)} is not a valid account ID`;
 }

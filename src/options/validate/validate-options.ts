@@ -1,3 +1,4 @@
+import { isPostQuantumAlgorithm, noPostQuantum } from '../../auth/algorithms.ts';
 import { decodeOperatorClaims } from '../../auth/jwt/token.ts';
 import { operatorKeys } from '../../auth/jwt/trust.ts';
 import { isAnyPublicNkey, isPublicNkey } from '../../auth/nkeys.ts';
@@ -32,8 +33,16 @@ export class OptionsError extends Error {
 
 /** Throws OptionsError for the first rule that is broken; normalizes compression and cluster name. */
 export function validateOptions(options: Options): void {
+  checkOptions(options);
+  const problem = trustedKeysProblem(options) ?? systemAccountProblem(options);
+  if (problem !== undefined) throw new OptionsError(withReference(problem, options));
+}
+
+/** The part of it that `nats-server -t` does. */
+export function checkOptions(options: Options): void {
   const problem =
     generalProblem(options) ??
+    algorithmsProblem(options) ??
     operatorProblem(options) ??
     leafNodeProblem(options) ??
     authProblem(options) ??
@@ -42,10 +51,14 @@ export function validateOptions(options: Options): void {
     clusterProblem(options) ??
     mqttProblem(options) ??
     jetStreamProblem(options) ??
-    websocketProblem(options) ??
-    trustedKeysProblem(options) ??
-    systemAccountProblem(options);
+    websocketProblem(options);
   if (problem !== undefined) throw new OptionsError(withReference(problem, options));
+}
+
+function algorithmsProblem({ allowedAlgorithms }: Options): string | undefined {
+  const isUsable =
+    allowedAlgorithms.length === 0 || !allowedAlgorithms.every(isPostQuantumAlgorithm);
+  return isUsable ? undefined : `allowed_algorithms has no "ed25519-nkey", and ${noPostQuantum}`;
 }
 
 function generalProblem(options: Options): string | undefined {
@@ -174,6 +187,8 @@ function jetStreamProblem(options: Options): string | undefined {
     if (/[ \t\r\n\f.*>]/.test(jetstream.domain)) {
       return 'invalid domain name: may not contain ., * or >';
     }
+    if (['ACK', 'FC', 'SNAPSHOT', 'EVENT'].includes(jetstream.domain))
+      return `invalid domain name: ${goQuote(jetstream.domain)} is reserved`;
   }
   if (!jetstream.enabled || options.cluster.port === 0) return undefined;
   if (options.serverName === '') return 'jetstream cluster requires `server_name` to be set';

@@ -48,6 +48,7 @@ import {
 import { JetStreamStartError } from './jetstream-start-error.ts';
 import { JetStreamStorageWatch } from './jetstream-storage-watch.ts';
 import { whyLeafNodeRunsAlone } from './lone-leaf-node.ts';
+import { refuseOldLayouts } from './old-layouts.ts';
 
 /** Accounts on disk that nobody knows yet are looked up, so many at most. */
 const lookupsMax = 10_000;
@@ -124,6 +125,7 @@ export class ServerJetStream {
       logger.debug(`JetStream creating dynamic configuration - ${sizes}`);
     }
     await prepareStore(platform, storeDir);
+    await refuseOldLayouts(platform.disk, storeDir, options.mqtt.port !== 0);
     const lock = await lockStoreOf(platform, storeDir, logger);
     this.lock = lock;
     lock.onLost = (error) => void this.loseStore(error);

@@ -26,7 +26,7 @@ test('only so many questions are open', async () => {
     },
     logger: { warn() {}, debug() {} },
   } as unknown as AuthCalloutsHost;
-  const callouts = new AuthCallouts(host, undefined);
+  const callouts = new AuthCallouts(host, () => undefined);
   const request = { ...noCredentials, connectionType: 'STANDARD' } as unknown as AuthRequest;
   let gone = 0;
   const question: CalloutQuestion = {

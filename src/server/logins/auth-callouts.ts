@@ -8,7 +8,7 @@
 
 import type { Account } from '../../account/account.ts';
 import type { Accounts } from '../../account/accounts.ts';
-import { type AuthResult, type AuthUser, unlimited } from '../../auth/auth-user.ts';
+import type { AuthResult, AuthUser } from '../../auth/auth-user.ts';
 import { requestClaims } from '../../auth/callout/request.ts';
 import {
   answeredUser,
@@ -21,11 +21,13 @@ import {
   allowsConnection,
   claimedUser,
   connectionEnd,
+  hasAuthorization,
   type UserAccount,
 } from '../../auth/claimed-user.ts';
 import type { CalloutQuestion, CalloutService, CalloutTerms } from '../../auth/delegation.ts';
 import type { AuthorizationServer } from '../../auth/jwt/authorization-claims.ts';
 import { JwtError } from '../../auth/jwt/shape.ts';
+import { isFromSource } from '../../auth/jwt/source-networks.ts';
 import { encodeJwt } from '../../auth/jwt/token.ts';
 import { scopedClaims, signersOf, type TrustedKeys } from '../../auth/jwt/trust.ts';
 import type { UserClaims } from '../../auth/jwt/user-claims.ts';
@@ -67,13 +69,13 @@ const refused: AuthResult = { ok: false, reason: 'authorization' };
 
 export class AuthCallouts implements CalloutService {
   private readonly host: AuthCalloutsHost;
-  private readonly trustedKeys: TrustedKeys | undefined;
+  private readonly trustedKeys: () => TrustedKeys | undefined;
   private readonly inboxPrefix: string;
   private readonly xkey: XKey;
   private readonly open = new Set<OpenQuestion>();
 
   /** `trustedKeys` in operator mode. */
-  constructor(host: AuthCalloutsHost, trustedKeys: TrustedKeys | undefined) {
+  constructor(host: AuthCalloutsHost, trustedKeys: () => TrustedKeys | undefined) {
     this.host = host;
     this.trustedKeys = trustedKeys;
     this.inboxPrefix = `$SYS._INBOX.${letters(host.random)}.`;
@@ -187,19 +189,20 @@ export class AuthCallouts implements CalloutService {
     userNkey: string,
   ): ExpectedAnswer {
     const { identity, clock } = this.host;
+    const signers = this.signers(account);
     return {
       terms,
       userNkey,
       serverId: identity.serverId,
       xkey: terms.xkey === '' ? undefined : this.xkey,
       nowSeconds: Math.floor(clock.nowMs() / 1000),
-      isSigner: (key) => this.signers(account).has(key),
+      isSigner: (key) => signers.has(key) && signers.get(key) === undefined,
     };
   }
 
   private signers({ claims }: UserAccount): ReturnType<typeof signersOf> {
     if (claims === undefined) return new Map();
-    return signersOf(claims, this.trustedKeys?.isStrict(claims.iss) ?? false);
+    return signersOf(claims, this.trustedKeys()?.isStrict(claims.iss) ?? false);
   }
 
   private async admit(question: CalloutQuestion, issued: UserClaims): Promise<AuthResult> {
@@ -207,13 +210,21 @@ export class AuthCallouts implements CalloutService {
     checkProxy(issued, trustedProxy);
     const placement = placementOf(issued, terms);
     const target = placement === '' ? undefined : await this.host.accounts.lookup(placement);
-    if (target === undefined || target.expired) {
+    const { iss } = target?.claims ?? {};
+    const isTrusted =
+      iss === undefined || this.trustedKeys()?.has(iss, this.host.clock.nowMs() / 1000);
+    if (target === undefined || target.expired || !isTrusted) {
       throw new CalloutRefused(
         `No valid account "${placement}" for auth callout response on account "${terms.account}": account missing`,
       );
     }
     const claims = terms.operatorMode ? this.scoped(issued, target) : issued;
     checkProxy(claims, trustedProxy);
+    if (!isFromSource(claims.nats.src, request.host)) {
+      throw new CalloutRefused(
+        `Authorized user on account "${terms.account}" not allowed from source "${request.host}"`,
+      );
+    }
     const expiresMs = connectionEnd(claims, this.host.clock.nowMs());
     if (expiresMs === 'late') {
       throw new CalloutRefused(
@@ -225,8 +236,12 @@ export class AuthCallouts implements CalloutService {
         `Authorized user on account "${terms.account}" not allowed to use connection type`,
       );
     }
-    const deniesCallouts = target.name === terms.account;
-    return admitted(question, claims, claimedUser(claims, target, { expiresMs, deniesCallouts }));
+    const deniesCallouts = target.name === terms.account || hasAuthorization(target);
+    return admitted(
+      question,
+      claims,
+      claimedUser(claims, target, { expiresMs, deniesCallouts, isDelegated: true }),
+    );
   }
 
   private scoped(claims: UserClaims, target: UserAccount): UserClaims {
@@ -250,14 +265,14 @@ function checkProxy({ nats }: UserClaims, trustedProxy: boolean): void {
 
 /**
  * The service may give the user a name, which is then all that counts. The JWT that the client sent
- * is forgotten: it stood for somebody else. Limits in the answer do not count, as in nats-server.
+ * is forgotten: it stood for somebody else.
  */
 function admitted({ request }: CalloutQuestion, { name }: UserClaims, user: AuthUser): AuthResult {
   const shown = name || request.nkey || request.user;
   const named = name === '' ? {} : { user: name, nkey: '', token: '' };
   return {
     ok: true,
-    user: { ...user, name: shown, limits: unlimited, bearer: false },
+    user: { ...user, name: shown, bearer: false, isDelegated: true },
     adopt: { ...named, jwt: '' },
   };
 }

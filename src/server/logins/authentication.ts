@@ -21,20 +21,20 @@ export class Authentication {
   /** Who everybody is when only the system account is configured; the same over reloads. */
   private readonly guestName: string;
   private readonly callouts: LateCallouts;
-  /** The operators' keys; undefined outside operator mode. They cannot change. */
-  private readonly trustedKeys: TrustedKeys | undefined;
+  /** The operators' keys, of the newest options; undefined outside operator mode. */
+  private trustedKeys: TrustedKeys | undefined;
 
-  constructor(host: AuthenticationHost, options: Options, passwords: PasswordChecker) {
+  constructor(host: AuthenticationHost, passwords: PasswordChecker) {
     this.host = host;
     this.passwords = passwords;
     this.guestName = `nats-${host.random.bytes(6).toString('base64url')}`;
-    this.trustedKeys = isOperatorMode(options) ? trustedKeysOf(options) : undefined;
-    this.callouts = new LateCallouts(host, this.trustedKeys);
+    this.callouts = new LateCallouts(host, () => this.trustedKeys);
   }
 
   /** For each set of options anew. */
   authenticator(options: Options): Authenticator {
     const { passwords, guestName, callouts } = this;
+    this.trustedKeys = isOperatorMode(options) ? trustedKeysOf(options) : undefined;
     const jwts = this.trustedKeys && this.jwtUsers(options, this.trustedKeys);
     return new Authenticator(options, { passwords, guestName, jwts, callouts });
   }

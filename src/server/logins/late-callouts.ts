@@ -6,10 +6,10 @@ import type { AuthCallouts, AuthCalloutsHost } from './auth-callouts.ts';
 /** What asks authorization services is loaded with the first question. */
 export class LateCallouts implements CalloutService {
   private readonly host: AuthCalloutsHost;
-  private readonly trustedKeys: TrustedKeys | undefined;
+  private readonly trustedKeys: () => TrustedKeys | undefined;
   private loaded: AuthCallouts | undefined;
 
-  constructor(host: AuthCalloutsHost, trustedKeys: TrustedKeys | undefined) {
+  constructor(host: AuthCalloutsHost, trustedKeys: () => TrustedKeys | undefined) {
     this.host = host;
     this.trustedKeys = trustedKeys;
   }

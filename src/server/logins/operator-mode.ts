@@ -3,13 +3,16 @@
  * resolver. Opened before anybody can log in, since the system account may be one of them. Without
  * operators nothing of this exists.
  */
+
 import type { Account } from '../../account/account.ts';
 import { accountSpecFromClaims } from '../../account/account-claims.ts';
 import type { Accounts } from '../../account/accounts.ts';
 import { ClaimAccounts } from '../../account/claim-accounts.ts';
 import type { KnownAccounts } from '../../account/resolver.ts';
 import { decodeOperatorClaims } from '../../auth/jwt/token.ts';
-import { TrustedKeys, verifyAccountJwt } from '../../auth/jwt/trust.ts';
+import { checkOperatorTimes, TrustedKeys, verifyAccountJwt } from '../../auth/jwt/trust.ts';
+import { goQuote } from '../../base/go-quote.ts';
+import { timeText } from '../../base/go-time.ts';
 import { onAccountExpired, onClaimsChanged } from '../../client/account-changes.ts';
 import type { AnyClient } from '../../client/any-client.ts';
 import type { Connection } from '../../connection/connection.ts';
@@ -40,13 +43,17 @@ export function isOperatorMode({ operatorJwts, trustedKeys }: Options): boolean 
 }
 
 /** The keys that may sign accounts. */
-export function trustedKeysOf({ operatorJwts, trustedKeys }: Options): TrustedKeys {
-  return new TrustedKeys(operatorJwts.map(decodeOperatorClaims), trustedKeys);
+export function trustedKeysOf({
+  operatorJwts,
+  trustedKeys,
+  allowedAlgorithms,
+}: Options): TrustedKeys {
+  return new TrustedKeys(operatorJwts.map(decodeOperatorClaims), trustedKeys, allowedAlgorithms);
 }
 
 export class OperatorMode implements KnownAccounts {
   private readonly parts: OperatorModeParts;
-  private readonly trusted: TrustedKeys;
+  private trusted: TrustedKeys;
   private readonly resolvers: Resolvers;
   private readonly claims: ClaimAccounts;
 
@@ -85,6 +92,7 @@ export class OperatorMode implements KnownAccounts {
 
   /** Opens the resolver and finds the system account. Rejects with the text the program dies with. */
   async open(): Promise<void> {
+    this.checkOperators(this.parts.options.operatorJwts);
     await this.resolvers.open();
     this.resolvers.warnOfPreloads();
     const { systemAccount } = this.parts.options;
@@ -103,6 +111,19 @@ export class OperatorMode implements KnownAccounts {
     });
   }
 
+  /** Throws for one that is not valid now; warns of those that will end. */
+  checkOperators(jwts: readonly string[]): void {
+    const { platform, logger } = this.parts;
+    checkOperatorTimes(jwts, platform.clock.nowMs());
+    for (const { sub, name, exp } of jwts.map(decodeOperatorClaims)) {
+      if (exp > 0) {
+        logger.warn(
+          `Trusted operator ${goQuote(name)} (${sub}) has an expiration at ${timeText(Math.min(exp, 2e11) * 1000)}; renew and reload before expiry to avoid authentication outage`,
+        );
+      }
+    }
+  }
+
   /** The system account answers requests about JWTs from now on. */
   start(publisher: EventPublisher, systemAccount: Account): void {
     const { deliverer } = this.parts;
@@ -115,6 +136,7 @@ export class OperatorMode implements KnownAccounts {
 
   /** Takes over changed options; accounts of a configuration are read from it again. */
   async reload(next: Options): Promise<void> {
+    this.trusted = trustedKeysOf(next);
     await this.resolvers.reload(next);
     if (this.resolvers.kind !== 'memory') return;
     const { accounts, logger } = this.parts;

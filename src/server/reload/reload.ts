@@ -3,14 +3,16 @@
  * (options/reload/diff-options.ts); here every change takes effect on live connections as in nats-server's
  * reload.go, with its log lines.
  */
+
+import { isDeepStrictEqual } from 'node:util';
 import { goQuote } from '../../base/go-quote.ts';
 import { closeReasons } from '../../connection/close-reason.ts';
-import { setBaselineOptions } from '../../options/baseline-options.ts';
 import { formatDuration } from '../../options/duration.ts';
-import { diffOptions, type OptionChange } from '../../options/reload/diff-options.ts';
+import { hasFeatureFlag, mergedFeatureFlags } from '../../options/feature-flags.ts';
+import { checkReload } from '../../options/reload/check-reload.ts';
+import type { OptionChange } from '../../options/reload/diff-options.ts';
 import type { Options } from '../../options/types.ts';
 import { optionWarnings } from '../../options/validate/option-warnings.ts';
-import { validateOptions } from '../../options/validate/validate-options.ts';
 import { protocolErrors } from '../../wire/protocol-errors.ts';
 import type { Server } from '../server.ts';
 import { logTlsReload, recheckPinnedCerts } from './reload-tls.ts';
@@ -54,6 +56,8 @@ const authFields = new Set<keyof Options>([
   'proxies',
   'authCallout',
   'websocket',
+  'operatorJwts',
+  'allowedAlgorithms',
 ]);
 
 /** Lines `Reloaded: …` of the fields that have one; undefined prints nothing. */
@@ -80,6 +84,10 @@ const messages: Partial<Record<keyof Options, (value: unknown, options: Options)
   portsFileDir: (v) => `ports_file_dir = ${v}`,
   maxConn: (v) => `max_connections = ${v}`,
   maxControlLine: (v) => `max_control_line = ${v}`,
+  maxConnectLine: (v) => `max_connect_line = ${v}`,
+  allowedAlgorithms: (_v, options) =>
+    `allowed_algorithms = [${options.allowedAlgorithms.join(' ')}]`,
+  operatorJwts: () => 'trusted operators',
   maxPayload: (v) => `max_payload = ${v}`,
   pingIntervalNs: (v) => `ping_interval = ${formatDuration(v as bigint)}`,
   maxPingsOut: (v) => `ping_max = ${v}`,
@@ -103,13 +111,10 @@ export async function reloadServer(
   around: ReloadSurroundings,
 ): Promise<void> {
   const old = server.options;
-  setBaselineOptions(next);
-  if (next.port === 0 || next.port === -1) next.port = old.port;
-  for (const block of ['websocket', 'mqtt', 'cluster', 'gateway', 'leafNode'] as const) {
-    if (next[block].port === -1) next[block].port = old[block].port;
-  }
-  validateOptions(next);
-  const changes = diffOptions(old, next);
+  const changes = checkReload(old, next);
+  server.operatorMode?.checkOperators(
+    next.operatorJwts.filter((jwt) => !old.operatorJwts.includes(jwt)),
+  );
   const warnings = optionWarnings(next);
   const applyTls = await server.listeners.prepare(next);
   server.applyOptions(next);
@@ -121,8 +126,9 @@ export async function reloadServer(
   logTlsReload(server, old);
   if ([...fields].some((field) => loggingFields.has(field))) reloadLogging(server, around);
   await server.operatorMode?.reload(next);
-  if ([...fields].some((field) => authFields.has(field))) {
-    await reloadAuthorization(server);
+  const endsCallouts = calloutInputsChanged(old, next);
+  if (endsCallouts || [...fields].some((field) => authFields.has(field))) {
+    await reloadAuthorization(server, endsCallouts);
     server.mqtt?.recheckRetained(old);
   }
   await server.jetstream?.reload();
@@ -151,6 +157,9 @@ async function apply(
       break;
     case 'portsFileDir':
       await around.rewritePortsFile(old);
+      break;
+    case 'featureFlags':
+      logFeatureFlags(server, old);
       break;
     case 'proxies':
       logProxies(server, old);
@@ -181,6 +190,14 @@ async function apply(
   if (message !== undefined) logger.notice(`Reloaded: ${message(change.newValue, options)}`);
 }
 
+function logFeatureFlags({ options, logger }: Server, old: Options): void {
+  const changed = [...mergedFeatureFlags(options.featureFlags)].filter(
+    ([name, is]) => is !== hasFeatureFlag(old, name),
+  );
+  for (const [name, is] of changed) logger.notice(`Reloaded: feature_flags ${name} = ${is}`);
+  if (changed.length === 0) logger.notice('Reloaded: feature_flags');
+}
+
 function reloadLogging(server: Server, around: ReloadSurroundings): void {
   around.configureLog(server.options);
   for (const [connection, client] of server.clientOf) {
@@ -200,13 +217,49 @@ function shrinkConnections(server: Server): void {
   server.logger.notice(`Closed ${excess} connections to fall within max_connections`);
 }
 
-/** Every client must still be who it said it was, and may keep only what it may still have. */
-async function reloadAuthorization(server: Server): Promise<void> {
+/** Would the authorization service be asked about other clients, or otherwise? Permissions of users do not count. */
+function calloutInputsChanged(old: Options, next: Options): boolean {
+  const inputsOf = (options: Options): unknown[] => {
+    const { authCallout, username, password, authorization, noAuthUser, proxyRequired, tls } =
+      options;
+    const users = [...options.users, ...options.nkeys].map((user) =>
+      JSON.stringify({ ...user, permissions: undefined }, (_key, value) =>
+        typeof value === 'bigint' ? String(value) : value,
+      ),
+    );
+    const ofCallout = authCallout && [
+      authCallout,
+      options.tags,
+      username,
+      password,
+      authorization,
+      noAuthUser,
+      proxyRequired,
+      tls?.map,
+      tls?.verify,
+      users.sort(),
+    ];
+    return [ofCallout, options.operatorJwts, options.allowedAlgorithms];
+  };
+  return !isDeepStrictEqual(inputsOf(old), inputsOf(next));
+}
+
+/**
+ * Every client must still be who it said it was, and may keep only what it may still have. One that an authorization
+ * service has let in stays as it is, or has to come again.
+ */
+async function reloadAuthorization(server: Server, endsCallouts: boolean): Promise<void> {
   const clients = [...server.clientOf.values()];
   for (let from = 0; from < clients.length; from += askedAtOnce) {
     await Promise.all(
       clients.slice(from, from + askedAtOnce).map(async (client) => {
-        if (await client.login.reauthenticate()) client.dropForbidden();
+        const { connection } = client;
+        const { account } = connection;
+        if (connection.user?.isDelegated !== true) {
+          if (await client.login.reauthenticate()) client.dropForbidden();
+        } else if (endsCallouts || server.accounts.get(account.name) !== account)
+          connection.close(closeReasons.clientClosed);
+        else connection.applyLimits();
       }),
     );
   }

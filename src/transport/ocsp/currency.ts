@@ -41,12 +41,15 @@ export function currencyProblem(
 export function stapleProblem(
   { thisUpdateMs, nextUpdateMs }: OcspResponse,
   nowMs: number,
+  skewMs = stapleSkewDefaultMs,
 ): string | undefined {
-  if (nextUpdateMs !== undefined && nextUpdateMs < nowMs) {
+  if (nextUpdateMs !== undefined && nextUpdateMs < nowMs - skewMs) {
     return `invalid ocsp NextUpdate, is past time: ${timeText(nextUpdateMs)}`;
   }
-  if (thisUpdateMs > nowMs) {
+  if (thisUpdateMs > nowMs + skewMs) {
     return `invalid ocsp ThisUpdate, is future time: ${timeText(thisUpdateMs)}`;
   }
   return undefined;
 }
+
+export const stapleSkewDefaultMs = 30_000;

@@ -173,6 +173,7 @@ export class Ocsp {
         certificate,
         issuer: findIssuer(last.bundle, new Trust(tls, 'server', readFileSync), clock.nowMs()),
         overrideUrls: ocsp?.overrideUrls ?? [],
+        clockSkewMs: ocsp?.clockSkewNs === undefined ? undefined : Number(ocsp.clockSkewNs) / 1e6,
         storeDir,
         shutdownOnRevoke: staplePolicy(mode, certificate.mustStaple).shutdownOnRevoke,
       },

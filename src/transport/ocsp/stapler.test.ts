@@ -105,7 +105,7 @@ test('what keeps a server from starting', async (t) => {
   const bad = "bad OCSP status update for certificate at 'cert.pem': exhausted ocsp servers: ";
   const remote = `${bad}failed to get remote status from ${responder.url}: `;
   const cases: [string, AnswerWish][] = [
-    [`${remote}invalid ocsp NextUpdate, is past time: `, { nextUpdateMs: Date.now() - 5000 }],
+    [`${remote}invalid ocsp NextUpdate, is past time: `, { nextUpdateMs: Date.now() - 35_000 }],
     [`${remote}invalid ocsp ThisUpdate, is future time: `, { thisUpdateMs: Date.now() + hourMs }],
     [`${remote}OCSP response signer missing authorization by CA to act as`, { signer: noSigner }],
     ["found existing OCSP status for certificate at 'cert.pem': revoked", { status: 'revoked' }],

@@ -32,6 +32,7 @@ export interface StaplerSettings {
   readonly issuer: Certificate;
   /** Instead of those the certificate names. */
   readonly overrideUrls: readonly string[];
+  readonly clockSkewMs?: number | undefined;
   /** Empty: statuses are not kept in files. */
   readonly storeDir: string;
   readonly shutdownOnRevoke: boolean;
@@ -145,7 +146,10 @@ export class OcspStapler {
   private current(): Promise<OcspResponse> {
     const { status } = this;
     const nowMs = this.parts.clock.nowMs();
-    if (status !== undefined && stapleProblem(status, nowMs) === undefined) {
+    if (
+      status !== undefined &&
+      stapleProblem(status, nowMs, this.settings.clockSkewMs) === undefined
+    ) {
       return Promise.resolve(status);
     }
     if (this.failure !== undefined && nowMs < this.failure.untilMs) {
@@ -195,7 +199,7 @@ export class OcspStapler {
     if (!validDelegation(issuer, response)) {
       throw new Error('OCSP response signer missing authorization by CA to act as OCSP signer');
     }
-    const problem = stapleProblem(response, this.parts.clock.nowMs());
+    const problem = stapleProblem(response, this.parts.clock.nowMs(), this.settings.clockSkewMs);
     if (problem !== undefined) throw new Error(problem);
     return response;
   }

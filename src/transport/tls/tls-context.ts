@@ -138,7 +138,8 @@ function readServer(options: TlsOptions, readFile: ReadFile) {
   const pairs = readPairs(options, readFile);
   if (pairs.length === 0) throw new Error('TLS requires certificates');
   const { context: policy, missing } = sharedOptions(options);
-  const trust = options.verify ? new Trust(options, 'client', readFile) : undefined;
+  const trust =
+    options.verify || options.verifyOptional ? new Trust(options, 'client', readFile) : undefined;
   // An empty list spares Node the loading of its built-in authorities, which nobody consults.
   return { context: { ...policy, ca: trust?.ca ?? [] }, missing, pairs, trust };
 }
@@ -166,7 +167,7 @@ export function buildTlsServer(
       isServer: true,
       ...(ocsp?.stapler === undefined ? {} : { server: stapleServer(ocsp.stapler) }),
       secureContext: tls.createSecureContext(withPairs(full, pairs)),
-      requestCert: options.verify,
+      requestCert: trust !== undefined,
       rejectUnauthorized: options.verify,
       ...(pairs.length > 1 ? { SNICallback: serverNameCallback(full, pairs) } : {}),
     },
@@ -234,7 +235,10 @@ export function secureAccepted(
     };
     const onSecure = (): void => {
       release();
-      const problem = settings.trust && peerProblem(secured, settings.trust);
+      const { trust, options } = settings;
+      const isJudged =
+        options.rejectUnauthorized === true || secured.getPeerX509Certificate() !== undefined;
+      const problem = trust && isJudged ? peerProblem(secured, trust) : undefined;
       if (problem === undefined) resolve(secured);
       else void turnAway(secured, alertOf(problem)).then(() => reject(problem));
     };

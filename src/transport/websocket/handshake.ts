@@ -60,6 +60,7 @@ const notFound: Answer = {
   status: 404,
   headers: ['Content-Type: text/plain; charset=utf-8', 'X-Content-Type-Options: nosniff'],
   body: '404 page not found\n',
+  close: true,
 };
 
 export class WebSocketHandshake implements StreamHandler {

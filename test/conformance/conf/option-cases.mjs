@@ -42,6 +42,8 @@ const innerKinds = [
 const keys = [
   'listen',
   'client_advertise',
+  'max_connect_line',
+  'allowed_algorithms',
   'port',
   'server_name',
   'host',
@@ -308,6 +310,23 @@ const blocks = {
 };
 
 const files = {
+  'algorithms that are known': 'allowed_algorithms: [ED25519, "ed25519-nkey", "ML-DSA-44"]',
+  'algorithms in the wrong case': 'allowed_algorithms: ["ml-dsa-44", ed25519]',
+  'pings of gateways': 'gateway { name: A, port: 7222, ping_interval: "10s", ping_max: 3 }',
+  'slow pings of gateways': 'gateway { name: A, port: 7222, ping_interval: "1m" }',
+  'pings of leaf nodes': 'leafnodes { port: 7422, ping_interval: "5m", ping_max: 3 }',
+  'clock skew in seconds': 'ocsp { allowed_clockskew: 10 }',
+  'clock skew too large': 'ocsp { allowed_clockskew: "6m" }',
+  'clock skew without unit': 'ocsp { allowed_clockskew: "6" }',
+  'clock skew of a wrong type': 'ocsp { allowed_clockskew: true }',
+  'optional and required certificates': 'tls { verify: optional, verify_and_map: true }',
+  'a reserved domain': 'jetstream { domain: ACK }',
+  'a hash with an argument': 'mappings { a: "b.{{account-hash(1)}}" }',
+  'a hash of an import in a mapping': 'mappings { a: "b.{{account-hash-import()}}" }',
+  'a hash of an import in an export':
+    'accounts { A { exports: [{ stream: "b.{{account-hash-import()}}" }] } }',
+  'a hash of an import in a deny list':
+    'leafnodes { remotes: [{ url: "nats://127.0.0.1:1", deny_imports: "{{account-hash-import()}}" }] }',
   'listen host and port': 'listen: "127.0.0.1:4223"',
   'listen ipv6': 'listen: "[::1]:4223"',
   'listen bare ipv6': 'listen: "::1"',

@@ -2,12 +2,14 @@ import assert from 'node:assert/strict';
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
+import { setBaselineOptions } from '../../../src/options/baseline-options.ts';
 import { defaultOptions } from '../../../src/options/default-options.ts';
 import {
   ConfigFileError,
   type ConfigProblem,
   processConfigFile,
 } from '../../../src/options/process-config.ts';
+import { checkOptions } from '../../../src/options/validate/validate-options.ts';
 import { isReadOtherwise, type RecordedCase, readRecorded, worldOf } from './recorded.ts';
 
 const recorded = readRecorded();
@@ -41,6 +43,13 @@ function judgeNow(one: RecordedCase): { accepted: boolean; lines: string[] } {
   const options = defaultOptions();
   const problems = problemsOf(one, options);
   if (problems.length > 0) return { accepted: false, lines: linesOf(problems) };
+  try {
+    setBaselineOptions(options);
+    checkOptions(options);
+  } catch (error) {
+    // A second line names the place.
+    return { accepted: false, lines: (error as Error).message.split('\n').slice(0, 1) };
+  }
   const line = `configuration file main.conf is valid (${options.configDigest})`;
   return { accepted: true, lines: [line] };
 }

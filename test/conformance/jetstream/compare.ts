@@ -1,5 +1,6 @@
 /** Plays recorded scenarios on a server and says which steps came out otherwise. */
 import type { TargetKind } from '../target.ts';
+import { corrected, isAsOnOneServer, withoutCluster } from './cluster/deliberate.ts';
 import { messageSeparator, ScenarioRun } from './run.ts';
 import type { RecordedScenario, Step } from './step.ts';
 
@@ -34,9 +35,14 @@ const changesStream = (step: Step): boolean =>
 const beforeContact = (text: string): string =>
   text.replaceAll('"lag":0,"active":<duration>', '"lag":0,"active":-1');
 
+/** How far a change of replicas has come at the moment of the answer. */
+const withoutProgress = (text: string): string =>
+  text.replace(/,"status":\{"description":"[^"]*","type":"\w+"\}/g, '');
+
 /** They differ only in what is a matter of chance in a cluster. */
 function isSameInCluster(step: Step, got: string, expected: string): boolean {
   if (asksAllServers(step)) return sorted(got) === sorted(expected);
+  if (withoutProgress(got) === withoutProgress(expected)) return true;
   return changesStream(step) && beforeContact(got) === expected;
 }
 
@@ -51,9 +57,16 @@ export async function compareScenario(
     ? recorded.steps.findIndex((step) => step.do === 'restart')
     : -1;
   return recorded.steps.flatMap((step, number) => {
-    const expected = recorded.outcomes[number];
-    if (expected === undefined || (kind === 'tnatsd' && isDeliberate(step))) return [];
+    const outcome = recorded.outcomes[number];
+    if (outcome === undefined || (kind === 'tnatsd' && isDeliberate(step))) return [];
+    const expected = kind === 'tnatsd' ? corrected(recorded.name, number, outcome) : outcome;
     const got = outcomes[number] ?? '';
+    if (kind === 'tnatsd' && isAsOnOneServer(recorded.name, number)) {
+      const [ours, single] = [got, recorded.singleOutcomes?.[number] ?? ''].map((text) =>
+        withoutCluster(withoutActivity(text)),
+      ) as [string, string];
+      return ours === single ? [] : [{ number, step, expected: single, got: ours }];
+    }
     const isRestarted = restartAt >= 0 && number > restartAt;
     if (isRestarted && withoutActivity(got) === withoutActivity(expected)) return [];
     if (recorded.isClustered && isSameInCluster(step, got, expected)) return [];

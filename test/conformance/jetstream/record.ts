@@ -4,7 +4,7 @@
  */
 
 import { mapConcurrently } from '../../../src/base/concurrently.ts';
-import { referenceVersion } from '../target.ts';
+import { referenceVersion } from '../versions.ts';
 import { clusterScenarios, writeClusterRecorded } from './cluster/recorded.ts';
 import { showDifference } from './compare.ts';
 import { writeRecorded } from './recorded.ts';

@@ -12,6 +12,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { foldStore } from '../../stores/fold.ts';
 import { startTarget, type Target, type TargetKind } from '../target.ts';
+import { withOwnVersion } from '../versions.ts';
 import { maskCluster } from './cluster/masks.ts';
 import { startCluster } from './cluster/servers.ts';
 import { JetStreamClient } from './jetstream-client.ts';
@@ -364,7 +365,7 @@ export class ScenarioRun {
 
   private async get(path: string): Promise<string> {
     const response = await fetch(`${this.targets[0]?.ports.monitoring?.[0]}${path}`);
-    return `${response.status} ${await response.text()}`;
+    return `${response.status} ${withOwnVersion(await response.text())}`;
   }
 
   private async end(signal: NodeJS.Signals): Promise<void> {

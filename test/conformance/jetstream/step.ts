@@ -48,6 +48,8 @@ export interface Scenario {
 export interface RecordedScenario extends Scenario {
   reference: string;
   outcomes: (string | undefined)[];
+  /** Of a cluster's scenario: what a single server did. */
+  singleOutcomes?: (string | undefined)[];
 }
 
 export interface Message {

@@ -2,11 +2,13 @@
  * Monitoring documents: in each configuration, with the same clients connected, which answer comes
  * to which request. An answer is status, the headers that tools read, and the masked body.
  */
+
 import { request as httpRequest, type IncomingHttpHeaders } from 'node:http';
 import { request as httpsRequest } from 'node:https';
 import { maskDocument } from '../masks.ts';
 import { type Action, SessionRun } from '../session.ts';
 import type { Target, TargetConfig } from '../target.ts';
+import { withOwnVersion } from '../versions.ts';
 
 /** `METHOD path`; `@CID:a@` stands for the client id of connection a. */
 export type RequestLine = string;
@@ -61,7 +63,7 @@ function fetchRaw(base: string, line: RequestLine): Promise<Answer> {
           type: header(response.headers, 'content-type') ?? '',
           ...(origin === undefined ? {} : { origin }),
           ...(location === undefined ? {} : { location }),
-          body: Buffer.concat(chunks).toString('utf8'),
+          body: withOwnVersion(Buffer.concat(chunks).toString('utf8')),
         });
       });
     });

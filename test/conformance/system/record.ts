@@ -1,7 +1,9 @@
 /** Records the system account of the real server; run by scripts/record-sessions.mjs. */
+
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { referenceVersion, startTarget } from '../target.ts';
+import { startTarget } from '../target.ts';
+import { referenceVersion } from '../versions.ts';
 import { type Outcome, type RecordedScenario, type Scenario, ScenarioRun } from './scenario.ts';
 import { scenarios } from './scenarios.ts';
 

@@ -2,11 +2,13 @@
  * Requests and events of the system account: in each configuration clients connect, ask and leave;
  * recorded is what is answered and what others hear meanwhile.
  */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { gunzipSync } from 'node:zlib';
 import { decodeS2Stream } from '../../../src/codec/s2-stream.ts';
 import { fillFixtures } from '../placeholders.ts';
 import type { Target, TargetConfig } from '../target.ts';
+import { withOwnVersion } from '../versions.ts';
 import { maskMessage } from './masks.ts';
 import { type Message, SystemClient } from './system-client.ts';
 
@@ -137,6 +139,6 @@ export class ScenarioRun {
     if (encoding === 'gzip') plain = gunzipSync(payload);
     if (encoding === 'snappy') plain = decodeS2Stream(payload, answerBytesMax);
     const shownHeader = header === '' ? '' : `${JSON.stringify(header)} `;
-    return shownHeader + maskMessage(plain.toString('utf8'));
+    return shownHeader + maskMessage(withOwnVersion(plain.toString('utf8')));
   }
 }

@@ -1,5 +1,5 @@
 /** A JetStream cluster of processes on the loopback address. Each is tnatsd or nats-server, and may come back as the other. */
-import { rmSync } from 'node:fs';
+import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Cleanup, temporaryFolder } from '../../conformance/spawned-server.ts';
 import { startTarget, type Target, type TargetKind } from '../../conformance/target.ts';
@@ -56,6 +56,15 @@ export class ProcessJsNode implements JsNode {
 
   dial(handler: WireHandler): Wire {
     return socketWire(this.ports.client, handler, this.host);
+  }
+
+  /** Starts an older nats-server, which .ci/install builds. */
+  async startVersion(version: string): Promise<void> {
+    const path = join(__PROJECT_ROOT__, '.cache/go-bin', version, 'nats-server');
+    if (!existsSync(path)) throw new Error(`nats-server ${version} is missing: run .ci/install go`);
+    this.kind = 'nats-server';
+    const under = [...this.under, 'sh', '-c', 'shift; exec "$0" "$@"', path];
+    this.target = await startTarget(this.kind, { text: this.text, flags: [], under });
   }
 
   async start(kind = this.kind): Promise<void> {

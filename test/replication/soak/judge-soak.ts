@@ -1,6 +1,8 @@
 /** The end of a soak: what each server holds is read as a client would, and held against the clients' history. */
+
 import { isDeepStrictEqual } from 'node:util';
 import { type Held, idOf, replacedIn } from '../../sim/replication/stream-history.ts';
+import type { Json } from '../harness/js-client.ts';
 import type { JsCluster, JsNode } from '../harness/js-cluster.ts';
 import type { SoakLoad } from './soak-load.ts';
 
@@ -40,6 +42,23 @@ async function readCopy(cluster: JsCluster, node: JsNode, stream: string): Promi
   return held;
 }
 
+/** Of its own copy. */
+export async function messagesOn(
+  cluster: JsCluster,
+  node: JsNode,
+  stream: string,
+): Promise<number | undefined> {
+  const client = cluster.client(node, 'SYS');
+  const answer = await client.ask('$SYS.REQ.SERVER.PING.JSZ', {
+    server_name: node.name,
+    account: 'A',
+    streams: true,
+  });
+  client.close();
+  const streams: Json[] = answer?.data?.account_details?.[0]?.stream_detail ?? [];
+  return streams.find(({ name }) => name === stream)?.state.messages;
+}
+
 export async function judgeSoak(cluster: JsCluster, load: SoakLoad): Promise<void> {
   const client = cluster.client();
   await load.end('writing');
@@ -64,9 +83,12 @@ export async function judgeSoak(cluster: JsCluster, load: SoakLoad): Promise<voi
     }
   }
   for (const consumer of load.consumers) consumer.check();
-  await cluster.until(
-    'an empty work queue',
-    async () => (await client.tryApi('STREAM.INFO.WORK'))?.state?.messages === 0,
-  );
   client.close();
+  for (const node of cluster.nodes) {
+    for (const stream of ['WORK', 'NEWS'])
+      await cluster.until(
+        `an empty ${stream} on ${node.name}`,
+        async () => (await messagesOn(cluster, node, stream)) === 0,
+      );
+  }
 }

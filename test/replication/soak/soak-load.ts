@@ -15,12 +15,18 @@ const wrongLastSequence = 10_071;
 /** Its limits and its transform change all the time. The servers say so if its replicas come to differ. */
 const changed = { name: 'CHANGED', subjects: ['CHANGED.*'], num_replicas: 3, allow_msg_ttl: true };
 
+const shared = { num_replicas: 3, duplicate_window: 600e9 };
+export const workQueue = { ...shared, name: 'WORK', retention: 'workqueue' };
+/** Its consumer wants only the subject NEWS. */
+const news = { ...shared, name: 'NEWS', retention: 'interest', subjects: ['NEWS', 'GOSSIP'] };
+
 export class SoakLoad {
   readonly findings = new Findings();
   readonly log = new StreamHistory('LOG', this.findings);
   readonly work = new StreamHistory('WORK', this.findings);
+  readonly news = new StreamHistory('NEWS', this.findings);
   readonly keys = new StreamHistory(`KV_${bucket}`, this.findings);
-  readonly consumers = [this.log, this.work].map(
+  readonly consumers = [this.log, this.work, this.news].map(
     (stream) => new ConsumerHistory('C', stream, this.findings),
   );
   private readonly random: SimRandom;
@@ -35,19 +41,21 @@ export class SoakLoad {
   /** By kind of work: each grows while the cluster serves. */
   get counts(): Record<string, number> {
     return Object.fromEntries([
-      ...[this.log, this.work, this.keys].map(({ name, known }) => [name, known.size]),
+      ...[this.log, this.work, this.news, this.keys].map(({ name, known }) => [name, known.size]),
       ...this.consumers.map(({ stream, deliveries }) => [`from ${stream.name}`, deliveries]),
     ]);
   }
 
   async start(cluster: ProcessJsCluster): Promise<void> {
     const admin = cluster.client();
-    for (const [name, retention] of [
-      ['LOG', 'limits'],
-      ['WORK', 'workqueue'],
-    ]) {
-      const stream = { name, retention, num_replicas: 3, duplicate_window: 600e9 };
-      const config = { durable_name: 'C', ack_policy: 'explicit', ack_wait: 3e9 };
+    for (const stream of [{ ...shared, name: 'LOG' }, workQueue, news]) {
+      const { name } = stream;
+      const config = {
+        durable_name: 'C',
+        ack_policy: 'explicit',
+        ack_wait: 3e9,
+        filter_subject: name,
+      };
       await admin.api(`STREAM.CREATE.${name}`, stream);
       await admin.api(`CONSUMER.CREATE.${name}.C`, { stream_name: name, config });
     }
@@ -69,6 +77,8 @@ export class SoakLoad {
     const kv = await new Kvm(js).create(bucket, { replicas: 3, history: 3 });
     this.repeat('writing', 60, () => Promise.all([0, 1, 2].map(() => this.publish(js, this.log))));
     this.repeat('writing', 60, () => this.publish(js, this.work));
+    this.repeat('writing', 80, () => this.publish(js, this.news));
+    this.repeat('writing', 80, () => js.publish('GOSSIP', 'x'));
     // More at once than an append entry takes.
     this.repeat('writing', 5000, () =>
       Promise.all(Array.from({ length: 8 }, () => this.publish(js, this.work, 300_000))),

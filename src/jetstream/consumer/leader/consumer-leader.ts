@@ -115,7 +115,7 @@ export class ConsumerLeader implements LeaderContext, Target, TurnTaker {
     const { consumer } = this;
     const { state } = this.log;
     const deliveries = (state.redeliveries.get(sequence) ?? 0) || 1;
-    const delivery = state.remove(sequence, !quietly);
+    const delivery = state.remove(sequence);
     if (delivery === 0) return;
     consumer.marks.lastAckedMs = consumer.nowMs;
     consumer.changed();

@@ -69,7 +69,7 @@ export class MessageFinder {
         return 'ok';
       }
       // What has not arrived yet stays pending, and comes due again.
-      if (!this.isAhead(sequence)) state.remove(sequence, true);
+      if (!this.isAhead(sequence)) state.remove(sequence);
       state.queue.delete(sequence);
       consumer.changed();
     }

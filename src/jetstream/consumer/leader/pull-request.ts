@@ -35,18 +35,19 @@ export interface Status {
 }
 
 const struct: GoStruct = {
-  name: 'JSApiConsumerGetNextRequest',
+  // nats-server's errors name none here.
+  name: '',
   fields: [
     { key: 'expires', kind: 'int', type: 'time.Duration' },
     { key: 'batch', kind: 'int' },
     { key: 'max_bytes', kind: 'int' },
     { key: 'no_wait', kind: 'bool' },
     { key: 'idle_heartbeat', kind: 'int', type: 'time.Duration' },
-    { key: 'group', kind: 'string', within: 'PriorityGroup' },
-    { key: 'min_pending', kind: 'int', type: 'int64', within: 'PriorityGroup' },
-    { key: 'min_ack_pending', kind: 'int', type: 'int64', within: 'PriorityGroup' },
-    { key: 'id', kind: 'string', within: 'PriorityGroup' },
-    { key: 'priority', kind: 'int', within: 'PriorityGroup' },
+    { key: 'group', kind: 'string' },
+    { key: 'min_pending', kind: 'int', type: 'int64' },
+    { key: 'min_ack_pending', kind: 'int', type: 'int64' },
+    { key: 'id', kind: 'string' },
+    { key: 'priority', kind: 'int' },
   ],
 };
 

@@ -127,6 +127,9 @@ export class DeliveryState {
   ackAll(sequence: number, delivery: number, onAcked?: (sequence: number) => void): boolean {
     if (delivery <= this.floorConsumer || sequence <= this.floorStream) return false;
     const { pending } = this;
+    const slot = pending.find(sequence);
+    // Not that of a redelivery: the floor would pass messages that are pending.
+    const first = slot < 0 ? delivery : pending.delivery(slot);
     while (pending.count > 0 && pending.sequence(0) <= sequence) {
       const acked = pending.sequence(0);
       pending.remove(0);
@@ -135,8 +138,9 @@ export class DeliveryState {
       onAcked?.(acked);
     }
     this.redeliveries.delete(sequence);
-    this.floorConsumer = delivery;
+    this.floorConsumer = first;
     this.floorStream = sequence;
+    if (pending.count === 0) this.floorToDelivered();
     this.startAtFloor();
     return true;
   }
@@ -303,11 +307,10 @@ export class DeliveryState {
    * The message left the stream. Returns its consumer sequence when it was pending, else 0. `acknowledges`:
    * that counts as its acknowledgement, which may be one of all before it, as in nats-server.
    */
-  remove(sequence: number, acknowledges: boolean): number {
+  remove(sequence: number): number {
     const slot = this.pending.find(sequence);
     const delivery = slot < 0 ? 0 : this.pending.delivery(slot);
-    if (slot >= 0 && acknowledges && this.policy !== 'explicit') this.ackAll(sequence, delivery);
-    else if (slot >= 0 || this.redeliveries.size > 0) this.ack(sequence);
+    if (slot >= 0 || this.redeliveries.size > 0) this.ack(sequence);
     return delivery;
   }
 

@@ -1,5 +1,6 @@
 /** A stream or consumer that follows its assignment: alone, or as a member of the group that it names. */
 
+import { raftTimes } from '../../../raft/rules.ts';
 import type { Consumer } from '../../consumer/consumer.ts';
 import type { Stream } from '../../local/stream.ts';
 import { begin, updateStream } from '../../local/stream-life.ts';
@@ -88,6 +89,7 @@ export class RunningAsset implements LocalAsset {
       system,
       rules,
       hasFeature: (peer, feature) => peers.table.hasFeature(peer, feature),
+      isMixed: () => this.assignment.group.peers.some((peer) => peers.table.isForeign(peer)),
       onLeader: (leads) => this.onLeader(leads),
       onChange: () => this.onChange(),
     };
@@ -101,6 +103,10 @@ export class RunningAsset implements LocalAsset {
         syncSubject: assignment.sync,
         source,
         whenWithdrawn,
+        isForeign: (peer) => peers.table.isForeign(peer),
+        hasAssignmentsOf: (ms) =>
+          meta.state === 'current' &&
+          (meta.leads || meta.group.lastContactMs > ms + raftTimes.heartbeat),
       });
     } else if (consumer !== undefined) {
       const assigned = () => assignedConsumerConfig(meta, this.assignment);

@@ -11,6 +11,9 @@ export interface Load {
   streams: number;
   /** Streams and consumers with more than one replica. */
   ha: number;
+  /** `max_bytes` of its streams. */
+  file: number;
+  memory: number;
 }
 
 /** What the meta leader knows at one moment. */
@@ -100,7 +103,11 @@ function fits(
     tag.startsWith('!') ? hasTag(peer, tag.slice(1)) : !hasTag(peer, tag),
   );
   if (unmet !== undefined) return refusals.addTag(unmet);
-  if (max_bytes > 0n && max_bytes > peer.free[storage]) return refusals.add('insufficient storage');
+  // What a server has reported lacks the streams that were assigned since.
+  const unreserved =
+    (peer.limits?.[storage] ?? Number.POSITIVE_INFINITY) - topology.loadOf(id)[storage];
+  if (max_bytes > 0n && max_bytes > Math.min(peer.free[storage], unreserved))
+    return refusals.add('insufficient storage');
   return (
     !exceedsHaAssets(topology, id, requirements.haCost?.(id) ?? 0) ||
     refusals.add('miscellaneous issue')

@@ -12,12 +12,14 @@ import { consumerHaPeers, targetPeers } from './peer-sets.ts';
 
 export class Loads extends Map<PeerId, Load> {
   of(id: PeerId): Load {
-    return this.get(id) ?? { streams: 0, ha: 0 };
+    return this.get(id) ?? { streams: 0, ha: 0, file: 0, memory: 0 };
   }
 
-  add(id: PeerId, streams: number, ha: number): void {
-    const before = this.of(id);
-    this.set(id, { streams: before.streams + streams, ha: before.ha + ha });
+  add(id: PeerId, load: Partial<Load>, times = 1): void {
+    const sum = { ...this.of(id) };
+    for (const key of ['streams', 'ha', 'file', 'memory'] as const)
+      sum[key] += times * (load[key] ?? 0);
+    this.set(id, sum);
   }
 }
 
@@ -27,10 +29,15 @@ export function loadsOfStream(
   consumers: Iterable<ConsumerAssignment>,
 ): Loads {
   const loads = new Loads();
-  for (const id of targetPeers(stream.group))
-    loads.add(id, 1, stream.config.num_replicas > 1 ? 1 : 0);
+  const { num_replicas, storage, max_bytes } = stream.config;
+  const own = {
+    streams: 1,
+    ha: num_replicas > 1 ? 1 : 0,
+    [storage]: Math.max(0, Number(max_bytes)),
+  };
+  for (const id of targetPeers(stream.group)) loads.add(id, own);
   for (const consumer of consumers) {
-    for (const id of consumerHaPeers(stream, consumer)) loads.add(id, 0, 1);
+    for (const id of consumerHaPeers(stream, consumer)) loads.add(id, { ha: 1 });
   }
   return loads;
 }
@@ -58,13 +65,12 @@ export class PeerLoads {
   }
 
   private count(key: string, account: string, name: string): void {
-    for (const [id, { streams, ha }] of this.counted.get(key) ?? [])
-      this.total.add(id, -streams, -ha);
+    for (const [id, load] of this.counted.get(key) ?? []) this.total.add(id, load, -1);
     this.counted.delete(key);
     const stream = this.assignments.stream(account, name);
     if (stream === undefined) return;
     const loads = loadsOfStream(stream, this.assignments.consumers(account, name));
-    for (const [id, { streams, ha }] of loads) this.total.add(id, streams, ha);
+    for (const [id, load] of loads) this.total.add(id, load);
     this.counted.set(key, loads);
   }
 }

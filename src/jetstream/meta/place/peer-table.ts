@@ -89,6 +89,11 @@ export class PeerTable {
     return id === this.self || this.heard.get(id)?.features.includes(feature) === true;
   }
 
+  /** Known to name no feature of tnatsd. */
+  isForeign(id: PeerId): boolean {
+    return this.heard.get(id)?.features.length === 0;
+  }
+
   /** Known to be of this cluster, or of one that a gateway leads to: not behind a leaf node connection. */
   isInside(id: PeerId): boolean {
     const { name, host } = this.cluster;
@@ -164,6 +169,9 @@ function ownPeer(cluster: PeerTableParts): Peer {
     },
     get tags() {
       return host.options.tags;
+    },
+    get limits() {
+      return { file: js.maxStore, memory: js.maxMemory };
     },
     free: {
       get file() {

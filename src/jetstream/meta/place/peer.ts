@@ -10,6 +10,8 @@ export interface Peer {
   readonly tags: readonly string[];
   /** Bytes that are neither used nor reserved. Undefined: it does not run JetStream. */
   readonly free: Readonly<Record<StorageType, number>> | undefined;
+  /** What it may have in all. */
+  readonly limits?: Readonly<Record<StorageType, number>>;
 }
 
 export interface ReportedPeer extends Peer {
@@ -47,5 +49,9 @@ export function decodeStatsz(payload: Buffer): ReportedPeer | undefined {
     domain: textOf(domain),
     tags: listOf(tags).map((tag) => textOf(tag).toLowerCase()),
     free: config && stats ? { file: free('storage'), memory: free('memory') } : undefined,
+    limits: {
+      file: numberOf(objectOf(config).max_storage),
+      memory: numberOf(objectOf(config).max_memory),
+    },
   };
 }

@@ -59,7 +59,7 @@ export class ClusterStatus {
 
   /** In the words of /healthz; undefined: all is well. */
   get metaError(): string | undefined {
-    const { meta, groups } = this.cluster;
+    const { meta, groups, self } = this.cluster;
     const { group } = meta;
     if (groups.error !== undefined)
       return `JetStream meta layer write error: ${groups.error.message}`;
@@ -69,7 +69,8 @@ export class ClusterStatus {
     if (group.core.conflict !== undefined)
       return 'JetStream meta layer contradicts the log of the meta leader';
     if (group.core.leader === '') return 'JetStream has not established contact with a meta leader';
-    return group.isCurrent && isConfirmed(meta.state)
+    // Nothing is placed on a server before it is a member.
+    return group.isCurrent && isConfirmed(meta.state) && group.core.members.peers.includes(self)
       ? undefined
       : 'JetStream is not current with the meta leader';
   }

@@ -66,7 +66,7 @@ function act(state: DeliveryState, what: number, n: number): void {
     const deliveries = state.deliveriesWithNext(one, true);
     if (deliveries > maxDeliver) state.giveUp(one, deliveries - 1);
     else state.deliver(one, deliveries, n);
-  } else if (what < 10) state.remove(one, what === 8);
+  } else if (what < 10) state.remove(one);
   else if (what === 10) state.touch(one, n);
   else if (what === 11) state.passTo(state.nextSequence + 2);
   else if (n % 4 === 0) state.start(one);

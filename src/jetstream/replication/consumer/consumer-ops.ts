@@ -5,7 +5,7 @@
  * | Op | Behind it |
  * | --- | --- |
  * | delivered | uvarints: consumer sequence, stream sequence, deliveries; varint: nanoseconds since 1970 |
- * | acked | uvarints: consumer sequence, stream sequence |
+ * | acked | uvarints: consumer sequence, stream sequence; perhaps 1: it covers no earlier message. So does one without a consumer sequence |
  * | skip | 64 bits: the next stream sequence |
  * | waits, waitsNoMore | the reply subject of a pull request |
  * | reset | 64 bits: the next stream sequence; perhaps a reply subject, which only its proposer answers |
@@ -55,7 +55,9 @@ export function encodeDelivered(
 }
 
 export function encodeAcked(delivery: number, sequence: number): Buffer {
-  return written(writeSequences(consumerOps.acked, delivery, sequence));
+  const size = writeSequences(consumerOps.acked, delivery, sequence);
+  scratch[size] = 1;
+  return written(delivery === 0 ? size + 1 : size);
 }
 
 export function encodePosition(op: 'skip' | 'reset', next: number): Buffer {
@@ -88,7 +90,10 @@ export class ConsumerOp {
       case consumerOps.acked:
         this.delivery = safe(this.uvarint(op));
         this.sequence = safe(this.uvarint(op));
-        if (this.kind === consumerOps.acked) break;
+        if (this.kind === consumerOps.acked) {
+          if (this.at < end && op[this.at] === 1) this.delivery = 0;
+          break;
+        }
         this.deliveries = safe(this.uvarint(op));
         this.timeMs = (op[this.at]! & 1 ? -1 : 1) * (this.uvarint(op) / 2e6);
         break;

@@ -28,6 +28,9 @@ import {
  */
 export const validatedReply = '$JSC.JUDGED';
 
+/** Without `js_raft_delete_range` each missing sequence is an op, but not beyond so many: they would fill the memory. */
+const skipsMax = 1_000_000;
+
 interface OfSubject {
   readonly subject: string;
   last: number;
@@ -55,13 +58,20 @@ export class Proposals {
   readonly group: RaftGroup;
   private readonly stream: string;
   private readonly failed: number;
+  private readonly mayProposeGaps: () => boolean;
   private readonly compressor = new MessageCompressor();
   private oldest: Proposal | undefined;
   private newest: Proposal | undefined;
   /** Nothing may come between the messages of a batch. Undefined outside of one. */
   private behindBatch: RemoveOp[] | undefined;
 
-  constructor(group: RaftGroup, stream: string, at: { lastSequence: number; failed: number }) {
+  constructor(
+    group: RaftGroup,
+    stream: string,
+    at: { lastSequence: number; failed: number },
+    mayProposeGaps = (): boolean => true,
+  ) {
+    this.mayProposeGaps = mayProposeGaps;
     this.group = group;
     this.stream = stream;
     this.lastSequence = at.lastSequence;
@@ -115,9 +125,13 @@ export class Proposals {
   skipThrough(through: number): void {
     const last = this.lastSequence;
     if (through <= last) return;
-    const op = through === last + 1 ? encodeSkip(last + this.failed) : encodeGap(last + 1, through);
     this.lastSequence = through;
-    this.add(op);
+    const count = through - last;
+    if (count > 1 && (count > skipsMax || this.mayProposeGaps()))
+      this.add(encodeGap(last + 1, through));
+    else
+      for (let before = last; before < through; before++)
+        this.add(encodeSkip(before + this.failed));
   }
 
   remove(removal: RemoveOp): void {

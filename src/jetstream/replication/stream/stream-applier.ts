@@ -44,6 +44,7 @@ export interface ApplierHost {
   readonly committer: DeferredCommitter;
   readonly config: OrderedConfig;
   readonly checks: StreamChecks;
+  isMixed(): boolean;
   /** Resolves when the store has everything through this sequence, from a leader that has applied `index`. */
   fetch(through: number, index: number): Promise<void>;
 }
@@ -350,7 +351,11 @@ export class StreamApplier {
     // Such a store would show later ops.
     if (this.batch !== undefined || this.isStoreAhead) return undefined;
     await this.local.settled();
-    const sources = this.host.stream.sources.positions.durable;
+    const { stream } = this.host;
+    // nats-server before 2.15 refuses a snapshot that has them.
+    const { js_snapshot_sources: hasSources = !this.host.isMixed() } =
+      stream.host.options.featureFlags;
+    const sources = hasSources ? stream.sources.positions.durable : new Map();
     return encodeStreamState(this.local, { failed: this.failed, sources });
   }
 

@@ -6,8 +6,10 @@
  * the log and voting. It neither leads nor answers reads.
  */
 
+import { hasFeatureFlag } from '../../../options/feature-flags.ts';
 import type { Timer } from '../../../platform/clock.ts';
 import type { AppendEntry } from '../../../raft/append-entry.ts';
+import type { PeerId } from '../../../raft/words.ts';
 import { DeferredCommitter } from '../../../store/raft/deferred-committer.ts';
 import type { RemovalReason } from '../../../store/stream-store.ts';
 import type { ApiError } from '../../errors/api-error.ts';
@@ -29,12 +31,17 @@ import { StoreRepair } from './store-repair.ts';
 import { StreamApplier } from './stream-applier.ts';
 import { decodeRemove, streamOps } from './stream-op.ts';
 import { leaderlessSubject } from './sync-request.ts';
+import type { UnwantedMessagesParts } from './unwanted-messages.ts';
+import { UnwantedMessages } from './unwanted-messages.ts';
 import { Wakeup } from './wakeup.ts';
 
 export interface StreamReplicaParts extends ReplicaParts {
   /** Where the leader is asked for messages; of the assignment. */
   readonly syncSubject: string;
   readonly source: ConfigSource;
+  readonly hasAssignmentsOf: UnwantedMessagesParts['hasAssignmentsOf'];
+  /** Known to be no tnatsd. */
+  readonly isForeign: (peer: PeerId) => boolean;
   readonly checks: CheckExchange;
   /** See `ClusterResponses.whenWithdrawn`. */
   readonly whenWithdrawn: () => Promise<void>;
@@ -66,6 +73,8 @@ export class StreamReplica implements Replica, StateMachine {
   private standIn: MessageServer | undefined;
   private fetching: MessageFetch | undefined;
   private joinTimer: Timer | undefined;
+  /** Of an interest stream in a group with a nats-server. */
+  private unwanted: UnwantedMessages | undefined;
   private readonly reads: { readonly index: number; readonly wakeup: Wakeup }[] = [];
   private transferredMs = Number.NEGATIVE_INFINITY;
   private isEnding = false;
@@ -78,7 +87,10 @@ export class StreamReplica implements Replica, StateMachine {
     this.applier = new StreamApplier(this);
     this.repair = new StoreRepair(this);
     this.part = {
-      onConfig: () => this.applier.onConfig(),
+      onConfig: () => {
+        this.applier.onConfig();
+        this.watchUnwanted();
+      },
       onRemoved: (sequence, _subject, _size, reason) => this.onRemoved(sequence, reason),
       onMarkerDue: (subject) => void this.store.expiry.markersDue.add(subject),
       onSuspect: () => this.repair.onDamage(),
@@ -135,7 +147,11 @@ export class StreamReplica implements Replica, StateMachine {
         label: `stream ${stream.label}`,
         clock,
         store: () => store.local,
-        isComparable: () => this.lag === 0 && !applier.isStoreAhead && !applier.correction.isDue,
+        isComparable: () =>
+          this.unwanted?.hasWork !== true &&
+          this.lag === 0 &&
+          !applier.isStoreAhead &&
+          !applier.correction.isDue,
         onOutvoted: () => this.repair.onOutvoted(),
       },
     );
@@ -220,13 +236,22 @@ export class StreamReplica implements Replica, StateMachine {
     else void configured.then(() => group.leads && group.core.term === term && this.lead());
   }
 
+  isMixed(): boolean {
+    return this.parts.isMixed();
+  }
+
   private lead(): void {
     const { stream, store, group, parts } = this;
     const lastSequence = store.local.tailSequence;
-    store.proposals = new Proposals(group, stream.name, {
-      lastSequence,
-      failed: this.applier.failed,
-    });
+    store.proposals = new Proposals(
+      group,
+      stream.name,
+      {
+        lastSequence,
+        failed: this.applier.failed,
+      },
+      () => hasFeatureFlag(stream.host.options, 'js_raft_delete_range'),
+    );
     store.releaseSchedules();
     this.checks.onLeader(true);
     this.server = new MessageServer(stream, group, parts.system, parts.syncSubject);
@@ -286,7 +311,31 @@ export class StreamReplica implements Replica, StateMachine {
       this.standIn?.close();
       this.standIn = undefined;
     }
+    this.watchUnwanted();
     if (!this.isEnding) this.parts.onChange();
+  }
+
+  private watchUnwanted(): void {
+    const { stream, store, committer, group, parts } = this;
+    const hasOnlyTnatsd = (): boolean =>
+      group.core.members.peers.every((peer) => parts.hasFeature(peer, 'ordered_config'));
+    const onNeedless = (): void => {
+      this.unwanted?.close();
+      this.unwanted = undefined;
+    };
+    if (stream.config.retention !== 'interest' || this.isEnding) return onNeedless();
+    if (hasOnlyTnatsd()) return;
+    this.unwanted ??= new UnwantedMessages({
+      stream,
+      store,
+      committer,
+      group,
+      hasAssignmentsOf: parts.hasAssignmentsOf,
+      isForeign: () => parts.isForeign(group.core.leader),
+      isMixed: parts.isMixed,
+      hasOnlyTnatsd,
+      onNeedless,
+    });
   }
 
   /** Followers ask for removals only. An op that nobody understands would stop all members. */
@@ -386,6 +435,7 @@ export class StreamReplica implements Replica, StateMachine {
     this.isEnding = true;
     this.joinTimer?.clear();
     this.standIn?.close();
+    this.watchUnwanted();
     repair.stop();
     if (this.lag > 0 || committer.hasBackPressure) void group.queue.stop();
     this.fetching?.cancel();

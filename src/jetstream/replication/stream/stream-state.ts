@@ -5,6 +5,7 @@
  *     version 2: number of sources, each with name, sequence, identity
  *     number of deleted sequences; to the end sequence sets (22 …) and runs (33, first, count)
  */
+import { listOf, parseObject } from '../../../base/foreign-json.ts';
 import { ByteReader } from '../../../store/format/byte-reader.ts';
 import { ByteWriter } from '../../../store/format/byte-writer.ts';
 import { SequenceSet } from '../../../store/format/sequence-set.ts';
@@ -82,6 +83,7 @@ export function withLastSequence(bytes: Buffer, last: number): Buffer {
 
 /** Throws FormatError. */
 export function decodeStreamState(bytes: Buffer): StreamState {
+  if (bytes[0] === 0x7b) return decodeJsonState(bytes);
   const from = new ByteReader(bytes, what);
   const version = from.u8() === magic ? from.u8() : 0;
   if (version !== 1 && version !== 2) from.fail('its format is unknown');
@@ -101,4 +103,15 @@ export function decodeStreamState(bytes: Buffer): StreamState {
     } else SequenceSet.decode(from).ranges((start, end) => deleted.push(start, end) > 0);
   }
   return { first, last, failed, sources, deleted };
+}
+
+/** As nats-server writes it in a group that has had a member older than 2.10. */
+function decodeJsonState(bytes: Buffer): StreamState {
+  const { first_seq, last_seq, clfs = 0, deleted } = parseObject(bytes.toString()) ?? {};
+  const numbers = [first_seq, last_seq, clfs, ...listOf(deleted)];
+  if (!numbers.every((one) => Number.isSafeInteger(one) && (one as number) >= 0))
+    new ByteReader(bytes, what).fail('its JSON has no sequences');
+  const [first = 0, last = 0, failed = 0, ...gone] = numbers as number[];
+  const ranges = gone.sort((a, b) => a - b).flatMap((sequence) => [sequence, sequence]);
+  return { first, last, failed, sources: new Map(), deleted: ranges };
 }

@@ -110,5 +110,5 @@ function withClusterOutcomes(scenario: RecordedScenario): RecordedScenario {
       ? undefined
       : withEdits(single, edits[step]!),
   );
-  return { ...scenario, outcomes };
+  return { ...scenario, outcomes, singleOutcomes: scenario.outcomes };
 }

@@ -246,7 +246,7 @@ const deliveries: Scenario[] = [
       deliver_subject: 'd.p',
       ack_policy: 'flow_control',
       flow_control: true,
-      idle_heartbeat: 300 * ms,
+      idle_heartbeat: 1000 * ms,
       max_ack_pending: 2,
       max_deliver: -1,
     }),

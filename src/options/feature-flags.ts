@@ -1,4 +1,5 @@
 /** The feature flags of nats-server 2.15 with their defaults. */
+import type { Options } from './types.ts';
 export const featureFlagDefaults: ReadonlyMap<string, boolean> = new Map([
   ['js_ack_fc_v2', false],
   ['js_api_reply_v2', false],
@@ -15,4 +16,11 @@ export function mergedFeatureFlags(
     if (merged.has(name)) merged.set(name, value);
   }
   return merged;
+}
+
+export function hasFeatureFlag(
+  { featureFlags }: Pick<Options, 'featureFlags'>,
+  name: string,
+): boolean {
+  return featureFlags[name] ?? featureFlagDefaults.get(name) === true;
 }

@@ -1,0 +1,103 @@
+/**
+ * A leader of tnatsd proposes a skip for a message of an interest stream that no consumer wants. nats-server proposes the
+ * message, and each member drops it by the consumers that it knows at that moment: one that has not heard of a new
+ * consumer yet loses its messages. So under such a leader a follower stores them all, and removes the unwanted ones when
+ * it has heard the meta leader since, and with that of every consumer that there was.
+ *
+ * When a tnatsd takes over, each member finishes that for what it has by then; the leader does it through the log.
+ */
+
+import type { Timer } from '../../../platform/clock.ts';
+import type { DeferredCommitter } from '../../../store/raft/deferred-committer.ts';
+import { StoredMsg } from '../../../store/stored-msg.ts';
+import type { Stream } from '../../local/stream.ts';
+import type { RaftGroup } from '../driver/raft-group.ts';
+import type { ReplicatedStore } from './replicated-store.ts';
+
+const everyMs = 1000;
+/** Of a round. */
+const messagesMax = 20_000;
+const everything = ['>'];
+
+export interface UnwantedMessagesParts {
+  readonly stream: Stream;
+  readonly store: Pick<ReplicatedStore, 'local'>;
+  readonly committer: DeferredCommitter;
+  readonly group: RaftGroup;
+  /** The assignments here are at least as new as they were at that time of the monotonic clock. */
+  readonly hasAssignmentsOf: (ms: number) => boolean;
+  /** Its leader is known to be no tnatsd. */
+  isForeign(): boolean;
+  /** A member is. */
+  isMixed(): boolean;
+  /** All members are known to be tnatsd, and nothing is left to remove. */
+  onNeedless(): void;
+  hasOnlyTnatsd(): boolean;
+}
+
+export class UnwantedMessages {
+  private readonly parts: UnwantedMessagesParts;
+  private readonly timer: Timer;
+  private readonly looked = new StoredMsg();
+  private next = 1;
+  /** The end of the stream at that time. */
+  private mark = { sequence: 0, ms: 0 };
+  /** The last sequence that may be from a nats-server. Undefined: not known yet. */
+  private end: number | undefined;
+  private wasMixed = false;
+
+  constructor(parts: UnwantedMessagesParts) {
+    this.parts = parts;
+    this.timer = parts.stream.host.timers.every(everyMs, () => this.round());
+  }
+
+  close(): void {
+    this.timer.clear();
+  }
+
+  /** The store may have messages that another replica has removed. */
+  get hasWork(): boolean {
+    return this.wasMixed && (this.end === undefined || this.next <= this.end);
+  }
+
+  private round(): void {
+    const { parts } = this;
+    const { stream, store, group, committer } = parts;
+    this.wasMixed ||= parts.isMixed();
+    if (parts.isForeign()) this.end = undefined;
+    if (!this.hasWork) {
+      if (parts.hasOnlyTnatsd()) parts.onNeedless();
+      return;
+    }
+    if (group.queue.isWaiting || !group.isCurrent) return;
+    const { lastSequence } = store.local.state();
+    if (!parts.isForeign()) this.end ??= lastSequence;
+    if (this.next <= this.mark.sequence) {
+      if (!parts.hasAssignmentsOf(this.mark.ms)) return;
+      this.removeMarked();
+      committer.commitNow();
+    }
+    if (this.next > this.mark.sequence)
+      this.mark = { sequence: this.end ?? lastSequence, ms: stream.host.clock.monotonicMs() };
+  }
+
+  private removeMarked(): void {
+    const { looked, mark } = this;
+    const { local } = this.parts.store;
+    const { consumers, leads } = this.parts.stream;
+    if (consumers.retention.sweeps.keepsUnwanted()) return;
+    for (let left = messagesMax; left > 0 && this.next <= mark.sequence; left--) {
+      const found = local.readNext(this.next, everything, looked);
+      if (found === 'cold') return void local.warmNext(this.next, everything).catch(() => {});
+      if (found !== 'ok' || looked.sequence > mark.sequence) {
+        this.next = mark.sequence + 1;
+        return;
+      }
+      if (!consumers.anyNeeds(looked)) {
+        if (leads) return consumers.retention.sweeps.ask('unwanted');
+        local.stageRemove(looked.sequence, 'ack');
+      }
+      this.next = looked.sequence + 1;
+    }
+  }
+}

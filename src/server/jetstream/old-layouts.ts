@@ -1,0 +1,36 @@
+/** What nats-server before 2.10 has stored, and only a nats-server brings up to date. Nothing is changed before this look. */
+import { mapConcurrently } from '../../base/concurrently.ts';
+import { storedStreams } from '../../jetstream/context/stored-streams.ts';
+import type { Disk } from '../../platform/disk.ts';
+import { namesIn } from '../../platform/files/read-if-there.ts';
+import { JetStreamStartError } from './jetstream-start-error.ts';
+
+const together = 32;
+const step = 'Start nats-server 2.10 or newer on the store';
+
+/** Rejects with JetStreamStartError, or the error of the disk. */
+export async function refuseOldLayouts(
+  disk: Disk,
+  storeDir: string,
+  hasMqtt: boolean,
+): Promise<void> {
+  await mapConcurrently(
+    await storedStreams(disk, storeDir),
+    together,
+    async ({ account, stream, path }) => {
+      const label = `stream '${account} > ${stream}'`;
+      if (hasMqtt && /^\$MQTT_sess_\w{8}$/.test(stream)) {
+        throw new JetStreamStartError(
+          `${label} is the MQTT session of one device, as nats-server before 2.7 has kept it. ${step}, and connect any device of that account`,
+        );
+      }
+      const names = await namesIn(disk, `${path}/msgs`);
+      // Only these say which messages were deleted, until a newer server has written its index.
+      if (!names.includes('index.db') && names.some((name) => /^\d+\.idx$/.test(name))) {
+        throw new JetStreamStartError(
+          `${label} has index files of nats-server before 2.10. ${step}, and stop it in order`,
+        );
+      }
+    },
+  );
+}

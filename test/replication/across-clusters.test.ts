@@ -1,0 +1,168 @@
+/** What users do in super-clusters, behind leaf nodes and while things move, on slow servers in simulated time. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
+import { SimJsCluster, type SimJsClusterOptions } from './harness/sim-js-cluster.ts';
+import type { SimJsNode } from './harness/sim-js-node.ts';
+import { asHub, asLeaf, placeStream } from './hub-stories.ts';
+import { addConsumer, addStream } from './meta-steps.ts';
+
+const seeds = [1, 2, 3];
+const slow = { readMs: 2, syncMs: 10, turnMs: 2 };
+
+function slowCluster(options: SimJsClusterOptions): SimJsCluster {
+  const cluster = new SimJsCluster(options);
+  for (const node of cluster.nodes) node.costs = slow;
+  return cluster;
+}
+
+/** n1 and n2 are EAST, n3 and n4 WEST. Nothing runs. */
+function superCluster(options: SimJsClusterOptions): SimJsCluster {
+  const cluster = slowCluster({ ...options, servers: 4 });
+  const urls = (name: string, port: number) =>
+    JSON.stringify((name === 'EAST' ? [1, 2] : [3, 4]).map((at) => `nats://10.0.0.${at}:${port}`));
+  const gateways = ['EAST', 'WEST']
+    .map((name) => `{ name: ${name}, urls: ${urls(name, 7222)} }`)
+    .join();
+  for (const [index, node] of cluster.nodes.entries()) {
+    const name = index < 2 ? 'EAST' : 'WEST';
+    node.config = node.config
+      .replace('name: C', `name: ${name}`)
+      .replace(/^routes: .*/m, `routes: ${urls(name, 6222)}`);
+    node.config += `gateway { name: ${name}, listen: "${node.address}:7222", gateways: [${gateways}] }\n`;
+  }
+  return cluster;
+}
+
+async function started(cluster: SimJsCluster): Promise<SimJsCluster> {
+  await cluster.startAll();
+  await cluster.metaLeader();
+  return cluster;
+}
+
+test('large streams that are created at once go to the cluster that has room', async () => {
+  const cluster = await started(superCluster({ jetstream: 'max_file_store: 1GB' }));
+  await cluster.sleep(2000);
+  const client = cluster.client(cluster.node('n1'));
+  const create = (name: string) =>
+    client.tryApi(`STREAM.CREATE.${name}`, { name, num_replicas: 2, max_bytes: 700 << 20 });
+  const answers = await Promise.all(['A', 'B', 'C'].map(create));
+  assert.deepEqual(
+    answers.map((one) => one.cluster?.name ?? one.error.err_code),
+    ['EAST', 'WEST', 10_005],
+  );
+});
+
+test('a consumer that is created paused says so, in another cluster too', async () => {
+  for (const seed of seeds) {
+    const cluster = await started(superCluster({ seed }));
+    const client = cluster.client(cluster.node('n1'));
+    const advisories = client.collect('$JS.EVENT.ADVISORY.CONSUMER.PAUSE.S.>');
+    await placeStream(cluster, client, 'S', { num_replicas: 2, placement: { cluster: 'WEST' } });
+    const pause_until = new Date(cluster.platform.time.nowMs() + 60_000).toISOString();
+    await addConsumer(client, 'S', 'C', { pause_until });
+    await cluster.sleep(2000);
+    assert.deepEqual(
+      advisories.map(({ payload }) => JSON.parse(payload.toString()).paused),
+      [true],
+    );
+  }
+});
+
+test("a leaf cluster's domain is reached from the hub, and from behind a gateway, as soon as it is healthy", async () => {
+  for (const seed of seeds) {
+    const cluster = superCluster({ seed });
+    const hubs = cluster.nodes.slice(0, 2).map(({ address }) => `${address}:7422`);
+    for (const [index, listen] of hubs.entries()) asHub(cluster.nodes[index]!, listen);
+    await started(cluster);
+    const leafs = [cluster.add(), cluster.add(), cluster.add()];
+    for (const node of leafs) {
+      node.costs = slow;
+      asLeaf(node, { hubs, routes: leafs.map(({ address }) => `${address}:6222`) });
+      node.config = node.config.replace(/^jetstream \{/m, '$&\ndomain: EDGE');
+    }
+    await cluster.startAll();
+    await cluster.until('their health', () =>
+      leafs.every((node) => clusterOf(node.jetstream)?.peers.status.metaError === undefined),
+    );
+    for (const from of ['n1', 'n4']) {
+      const answer = await cluster
+        .client(cluster.node(from))
+        .ask(`$JS.EDGE.API.STREAM.CREATE.${from}`, { name: from, num_replicas: 3 });
+      assert.equal(
+        answer?.cluster?.name,
+        'EDGE',
+        `seed ${seed}, ${from}: ${JSON.stringify(answer)}`,
+      );
+    }
+  }
+});
+
+test('a cluster whose servers are all healthy places a stream on all of them', async () => {
+  for (let seed = 1; seed <= 12; seed++) {
+    const cluster = slowCluster({ seed });
+    await cluster.startAll();
+    const isHealthy = (node: SimJsNode) =>
+      clusterOf(node.jetstream)?.peers.status.metaError === undefined;
+    while (!cluster.nodes.every(isHealthy)) await cluster.sleep(1);
+    await addStream(cluster.client(), 'S');
+  }
+});
+
+test('an ephemeral consumer with one replica ends when its server leaves the stream', async () => {
+  for (const seed of seeds) {
+    const cluster = await started(slowCluster({ seed, servers: 4 }));
+    const client = cluster.client();
+    await placeStream(cluster, client, 'S', { num_replicas: 3 });
+    const config = { ack_policy: 'explicit', inactive_threshold: 3600e9 };
+    const { name, cluster: group } = await client.api('CONSUMER.CREATE.S', {
+      stream_name: 'S',
+      config,
+    });
+    await client.api('STREAM.PEER.REMOVE.S', { peer: group.leader });
+    await cluster.sleep(10_000);
+    assert.equal((await client.tryApi(`CONSUMER.INFO.S.${name}`))?.error?.err_code, 10_014);
+  }
+});
+
+test('a message is delivered max_deliver times over a restart of all servers', async () => {
+  for (const seed of seeds) {
+    const cluster = await started(slowCluster({ seed }));
+    await placeStream(cluster, cluster.client(), 'S', { num_replicas: 3 });
+    await addConsumer(cluster.client(), 'S', 'C', { max_deliver: 3, ack_wait: 1e9 });
+    await cluster.client().store('S');
+    const counts: string[] = [];
+    for (let round = 0; round < 4; round++) {
+      await cluster.leaderOf('S', 'C');
+      for (const { reply } of await cluster.client().fetch('S', 'C', 1, 5000))
+        counts.push(reply.split('.')[4]!);
+      for (const node of cluster.nodes) await node.stop();
+      await cluster.startAll();
+    }
+    assert.deepEqual(counts, ['1', '2', '3']);
+  }
+});
+
+test('a mirror has everything after its origin has moved under load', async () => {
+  for (const seed of seeds) {
+    const cluster = await started(superCluster({ seed }));
+    const client = cluster.client(cluster.node('n1'));
+    const origin = { name: 'S', num_replicas: 2 };
+    await placeStream(cluster, client, 'S', { ...origin, placement: { cluster: 'EAST' } });
+    await placeStream(cluster, client, 'M', { num_replicas: 2, mirror: { name: 'S' } });
+    for (let i = 0; i < 200; i++) {
+      if (i === 20)
+        await client.api('STREAM.UPDATE.S', { ...origin, placement: { cluster: 'WEST' } });
+      await client.ask('S', 'x', { timeoutMs: 200 });
+      await cluster.sleep(20);
+    }
+    const { state, cluster: group } = await client.api('STREAM.INFO.S');
+    assert.equal(group.name, 'WEST');
+    await cluster.until(
+      'the mirror',
+      async () => (await client.tryApi('STREAM.INFO.M'))?.state?.messages === state.messages,
+      10_000,
+    );
+  }
+});

@@ -30,6 +30,9 @@ podTemplate:
         seccompProfile: { type: RuntimeDefault }
 
 config:
+  merge:
+    # The names that the chart's exporter gives, so that alerts go on working.
+    metrics_prefix: nats
   jetstream:
     enabled: true
   cluster:
@@ -40,3 +43,21 @@ config:
 # Prometheus reads /metrics on the port "monitor" of the server itself.
 promExporter:
   enabled: false
+
+# The chart makes its PodMonitor only with the exporter. This one is made where the Prometheus operator is installed.
+extraResources:
+  - $tplYamlSpread: |
+      {{- if .Capabilities.APIVersions.Has "monitoring.coreos.com/v1" }}
+      - apiVersion: monitoring.coreos.com/v1
+        kind: PodMonitor
+        metadata:
+          name: {{ include "nats.fullname" $ | quote }}
+          labels: {{- include "nats.labels" $ | nindent 6 }}
+        spec:
+          selector:
+            matchLabels: {{- include "nats.selectorLabels" $ | nindent 8 }}
+          podMetricsEndpoints:
+            - port: monitor
+      {{- else }}
+      []
+      {{- end }}

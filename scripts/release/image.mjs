@@ -41,7 +41,9 @@ function writeServer(tree, release) {
   for (const name of ['LICENSE', 'LICENSE.node', 'NOTICE'])
     copy(release, name, 'usr/share/doc/tnatsd', 0o644);
   symlinkSync('tnatsd', join(tree, 'usr/local/bin/nats-server'));
+  // Where the default official image has them.
   symlinkSync('usr/local/bin/tnatsd', join(tree, 'nats-server'));
+  symlinkSync('etc/nats/nats-server.conf', join(tree, 'nats-server.conf'));
   writeFileSync(
     join(tree, 'etc/passwd'),
     `root:x:0:0::/root:/bin/sh\nnats:x:${user}:${user}::/nonexistent:/bin/sh\n`,

@@ -43,6 +43,7 @@ const jetStreamLayers = {
   sourcing: 4,
   local: 5,
   backup: 6,
+  declared: 6,
   api: 7,
   'replication/driver': 8,
   replication: 9,

@@ -43,6 +43,12 @@ export { ReloadRefusedError } from './options/reload/diff-options.ts';
 export { UnsupportedOptionError } from './options/validate/unsupported-options.ts';
 export { OptionsError } from './options/validate/validate-options.ts';
 export type {
+  BucketDeclaration,
+  ConsumerDeclaration,
+  ObjectStoreDeclaration,
+  StreamDeclaration,
+} from './server/embed/declarations.ts';
+export type {
   AuthorizationConfig,
   MappingDestination,
   MqttConfig,

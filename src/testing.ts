@@ -118,7 +118,7 @@ export interface TestCluster extends AsyncDisposable {
   readonly servers: readonly TestServer[];
   /** Of all servers. */
   readonly urls: string[];
-  /** Resolves when the running servers reach each other, and JetStream has its leaders. Rejects after a minute. */
+  /** Resolves when the running servers reach each other, and JetStream has its leaders and what is declared. Rejects after a minute. */
   readonly ready: () => Promise<void>;
   readonly close: () => Promise<void>;
 }

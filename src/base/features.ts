@@ -7,6 +7,10 @@ const features = [
   'ordered_config',
   /** Members compare their data. */
   'replica_check',
+  /** What streams and consumers switch on by their metadata (jetstream/config/feature-keys.ts). */
+  'order',
+  'dead_letter',
+  'read_consistency',
 ] as const;
 
 export type Feature = (typeof features)[number];

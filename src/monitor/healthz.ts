@@ -66,10 +66,13 @@ export function buildHealthz(context: MonitorContext, options: HealthzOptions): 
   if (options.jsEnabledOnly || options.jsEnabled) return good;
   const cluster = clusterOf(js);
   const findings = cluster ? clusterFindings(cluster, options) : jetStreamFindings(js, options);
+  if (js.declared?.hasTried === false && !options.jsMetaOnly && findings.length === 0)
+    return unavailable(options, [creating]);
   return findings.length === 0 ? good : unavailable(options, findings);
 }
 
 const notEnabled = serverFinding('JetStream not enabled (10076)');
+const creating = serverFinding('JetStream is creating the declared streams');
 
 function unavailable({ details }: HealthzOptions, findings: Finding[]): Healthz {
   const [first] = findings;

@@ -13,6 +13,7 @@ import type { Stream } from '../jetstream/local/stream.ts';
 import { clusterOf } from '../jetstream/meta/cluster-of.ts';
 import type { StreamSourceInfo } from '../jetstream/sourcing/source-info.ts';
 import type { MonitorContext } from './context.ts';
+import { addConsumerFeatures, addDeclared, addStrongReads } from './feature-metrics.ts';
 import { accountStats, jetStreamTotals } from './jetstream-numbers.ts';
 import type { Labels, MetricsText } from './metrics-text.ts';
 
@@ -41,6 +42,7 @@ export function* addJetStream(text: MetricsText, context: MonitorContext): Gener
   add('server_jetstream_disabled', 'JetStream disabled or not', js === undefined ? 1 : 0);
   if (js === undefined) return;
   addServer(add, js);
+  addDeclared(text, js.declared, labels);
   if (cluster !== undefined) {
     const { checks, differences } = cluster.checks.counts;
     addGroup(add, 'meta', cluster.meta.group, labels);
@@ -61,7 +63,7 @@ export function* addJetStream(text: MetricsText, context: MonitorContext): Gener
   }
   const room = { streams: streamsMax, consumers: consumersMax };
   for (const account of js.accounts.values()) {
-    yield* addAccount(add, account, labels, room);
+    yield* addAccount(text, add, account, labels, room);
   }
 }
 
@@ -76,6 +78,7 @@ function addServer(add: Add, js: JetStream): void {
 }
 
 function* addAccount(
+  text: MetricsText,
   add: Add,
   account: JsAccount,
   server: Labels,
@@ -112,6 +115,7 @@ function* addAccount(
       ['is_stream_leader', String(stream.leads)],
     ];
     addStream(add, stream, named);
+    addStrongReads(text, stream.strongReads, named);
     if (stream.replica !== undefined) {
       addGroup(add, 'stream', stream.replica.group, named);
       addDiffers(add, 'stream', stream.replica, named);
@@ -133,6 +137,7 @@ function* addAccount(
         ['consumer_desc', consumer.config.description ?? ''],
       ];
       addConsumer(add, consumer.info(), own);
+      addConsumerFeatures(text, consumer, own);
       if (consumer.replica !== undefined) addDiffers(add, 'consumer', consumer.replica, own);
       if (room.consumers % perPiece === 0) yield '';
     }

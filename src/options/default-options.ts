@@ -154,6 +154,7 @@ export function emptyRemoteLeaf(): RemoteLeafOptions {
 
 export function emptyJetStream(): JetStreamOptions {
   return {
+    declared: [],
     enabled: false,
     strict: true,
     maxMemory: 0n,

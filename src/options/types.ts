@@ -242,7 +242,19 @@ export interface MqttOptions {
   advertise: string;
 }
 
+/** The configuration of a stream or consumer with the fields and units of the API, as far as they were written. */
+export type Definition = Record<string, unknown>;
+
+/** A stream that is created where it is missing. A bucket is the stream that clients make for it. */
+export interface DeclaredStream {
+  name: string;
+  config: Definition;
+  consumers: { name: string; config: Definition }[];
+}
+
 export interface JetStreamOptions {
+  /** Of the global account. */
+  declared: DeclaredStream[];
   enabled: boolean;
   strict: boolean;
   maxMemory: bigint;
@@ -362,6 +374,8 @@ export interface AccountOptions {
   limits: AccountLimits;
   /** Undefined when JetStream is not enabled for the account. */
   jetstream: AccountJetStreamOptions | undefined;
+  /** Absent without any. */
+  declared?: DeclaredStream[];
   /** `cluster_traffic: owner`: replication traffic runs in this account. */
   clusterTrafficOwner: boolean;
   traceDest: string;

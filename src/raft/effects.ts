@@ -15,6 +15,8 @@ export interface Incoming {
   readonly reply: string;
   /** On whose inbox it came: 0 for the ordinary ones, else that of a catch-up (`Outgoing.inbox`). */
   readonly inbox: number;
+  /** Of a response to the heartbeat of a round (`Outgoing.round`). */
+  readonly round?: number | undefined;
 }
 
 /** Instead of a reply subject. */
@@ -30,6 +32,8 @@ export interface Outgoing {
   readonly message: RaftMessage;
   /** Where it is to be answered: 0 for the ordinary inbox, else one for this catch-up alone. */
   readonly inbox: number;
+  /** Of a heartbeat whose responses are to be told from all others (read-rounds.ts). */
+  readonly round?: number;
 }
 
 export interface HardState {

@@ -16,8 +16,8 @@ import type { RaftState } from './raft-state.ts';
 import { raftTimes } from './rules.ts';
 import type { PeerId } from './words.ts';
 
-/** Sends it to all, and stores it if there are entries. Without any it is a heartbeat. */
-export function appendOwn(state: RaftState, entries: EntryList): void {
+/** Sends it to all, and stores it if there are entries. Without any it is a heartbeat, perhaps that of a round (read-rounds.ts). */
+export function appendOwn(state: RaftState, entries: EntryList, round = 0): void {
   const { log, effects } = state;
   // Once, for the log and for all peers.
   const entry = withEncoded({
@@ -34,7 +34,8 @@ export function appendOwn(state: RaftState, entries: EntryList): void {
     state.append(entry);
     effects.append.push(entry);
   }
-  state.send(targets.everyone, entry);
+  if (round === 0) state.send(targets.everyone, entry);
+  else effects.atOnce.push({ to: targets.everyone, message: entry, inbox: 0, round });
   state.leadership!.heartbeatMs = state.nowMs + raftTimes.heartbeat;
   state.leadership!.sentCommitIndex = entry.commit;
 }
@@ -82,7 +83,7 @@ function recordContact(state: RaftState, { peer }: AppendEntryResponse): Progres
   const { progress } = state.leadership!;
   let known = progress.get(peer);
   if (known === undefined) {
-    known = { lastContactMs: 0, matchIndex: 0, target: state.log.lastIndex };
+    known = { lastContactMs: 0, matchIndex: 0, target: state.log.lastIndex, round: 0 };
     progress.set(peer, known);
   }
   known.lastContactMs = state.nowMs;

@@ -9,6 +9,8 @@ export interface Progress {
   matchIndex: number;
   /** What it must confirm to have caught up. */
   target: number;
+  /** The last round that it has answered (read-rounds.ts). */
+  round: number;
 }
 
 /** A peer that is sent what it lacks. */
@@ -45,6 +47,8 @@ export class Leadership {
   ackedMax = 0;
   /** The commit of the last append entry that has left. */
   sentCommitIndex = 0;
+  /** The last round that has begun. */
+  round = 0;
   readonly progress = new Map<PeerId, Progress>();
   readonly catchUps = new Map<PeerId, PeerCatchUp>();
   heartbeatMs: number;

@@ -33,6 +33,7 @@ import {
 import type { Progress } from './leadership.ts';
 import type { PeerState } from './peer-state.ts';
 import { RaftState, type Randomness, type RestoredGroup, type Role } from './raft-state.ts';
+import { beginRound, isRoundConfirmed, noteRound } from './read-rounds.ts';
 import { endRescue, evictPeers, rescueQuorum } from './rescue.ts';
 import { followAtRest, hearAtRest, isDueAtRest, type Rest, skipHeartbeat } from './rest.ts';
 import { type RaftRules, raftTimes } from './rules.ts';
@@ -218,12 +219,15 @@ export class RaftCore {
   receive(incoming: Incoming, nowMs: number): void {
     if (!this.advance(nowMs)) return;
     const { state } = this;
-    const { message, reply, inbox } = incoming;
+    const { message, reply, inbox, round } = incoming;
     if (message.kind === 'appendEntry') processAppendEntry(state, { message, reply, inbox });
     else if (message.kind === 'voteRequest') processVoteRequest(state, message, reply);
     else if (message.kind === 'voteResponse') processVoteResponse(state, message);
     else if (inbox !== 0) processProgress(state, message, inbox);
-    else processAppendEntryResponse(state, message, reply);
+    else {
+      processAppendEntryResponse(state, message, reply);
+      if (round !== undefined) noteRound(state, message, round);
+    }
   }
 
   /**
@@ -297,6 +301,15 @@ export class RaftCore {
   heartbeat(nowMs: number): void {
     if (this.advance(nowMs) && this.state.leadership !== undefined)
       appendOwn(this.state, EntryList.none);
+  }
+
+  /** This and the next one: see read-rounds.ts. */
+  beginRound(nowMs: number): number {
+    return this.advance(nowMs) ? beginRound(this.state) : 0;
+  }
+
+  isRoundConfirmed(round: number): boolean {
+    return isRoundConfirmed(this.state, round);
   }
 
   // These four have no effects. See rest.ts.

@@ -31,6 +31,11 @@ export interface ConsumerStore {
    * this is called. A reset is not committed: `flush` it.
    */
   commit(delta: ConsumerDelta, done: (error?: Error) => void): void;
+  /**
+   * A change for which nobody waits. It becomes durable with the next `commit` or state, and spares that `commit` to write
+   * the whole state.
+   */
+  note(delta: ConsumerDelta): void;
   /** Replaces meta.inf (the definition); resolves once durable. */
   writeMeta(json: Buffer): Promise<void>;
   /**

@@ -24,6 +24,10 @@ export const msgGet: ApiHandler = {
     if ((asked.batch ?? 0) > 0 || (asked.max_bytes ?? 0) > 0 || isContradictory(asked)) {
       throw apiError('JSBadRequest');
     }
+    const { strongReads } = call.stream(call.token(3));
+    if (strongReads.isOn && !(await new Promise<boolean>((read) => strongReads.pass(read)))) {
+      throw apiError('JSClusterNotAvail');
+    }
     const { store } = await call.caughtUpStream(call.token(3));
     const msg = new StoredMsg();
     if (!(await find(store, asked, msg))) throw apiError('JSNoMessageFound');

@@ -1,14 +1,16 @@
 /**
  * What a server writes into the metadata of streams and consumers: the API level that the configuration needs
- * is stored (`_nats.req.level`); its own version and level are only told.
+ * is stored (`_nats.req.level`); its own version and level, and the features that it has switched on, are only told.
  */
 import { apiLevel, natsVersion } from '../../base/version.ts';
 import type { ConsumerConfig } from './consumer-config.ts';
+import { featuresOf } from './feature-keys.ts';
 import type { StreamConfig } from './stream-config.ts';
 
 const requiredKey = '_nats.req.level';
 const versionKey = '_nats.ver';
 const levelKey = '_nats.level';
+const activeKey = '_nats.tnatsd.active';
 
 type Metadata = Map<string, string> | undefined;
 
@@ -22,6 +24,7 @@ function withoutDynamic(metadata: Metadata): Map<string, string> {
   const copy = new Map(metadata);
   copy.delete(versionKey);
   copy.delete(levelKey);
+  copy.delete(activeKey);
   return copy;
 }
 
@@ -56,8 +59,11 @@ export function setConsumerLevel(config: ConsumerConfig): void {
 }
 
 /** The same with what is only told. */
-export function reported<Config extends { metadata?: Metadata }>(config: Config): Config {
+export function reported<Config extends StreamConfig | ConsumerConfig>(config: Config): Config {
   const metadata = new Map(config.metadata);
+  const active = featuresOf(config).join();
+  if (active === '') metadata.delete(activeKey);
+  else metadata.set(activeKey, active);
   metadata.set(versionKey, natsVersion);
   metadata.set(levelKey, String(apiLevel));
   return { ...config, metadata };

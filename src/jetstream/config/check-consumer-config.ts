@@ -16,6 +16,7 @@ import {
   metadataMax,
   metadataSize,
 } from './asset-names.ts';
+import { checkConsumerKeys } from './check-feature-keys.ts';
 import type { ConsumerConfig } from './consumer-config.ts';
 import { flowControlHeartbeatNs } from './consumer-defaults.ts';
 import type { ConsumerRules } from './consumer-rules.ts';
@@ -44,6 +45,7 @@ export function checkConsumerConfig(config: ConsumerConfig, rules: ConsumerRules
   if (rules.stream.placement?.preferred) {
     throw invalidConfig('preferred server not permitted in placement');
   }
+  checkConsumerKeys(config);
 }
 
 const nameRule = "can not contain '.', '*', '>', '\\', '/'";

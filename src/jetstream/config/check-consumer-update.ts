@@ -4,6 +4,7 @@ import type { ApiError } from '../errors/api-error.ts';
 import { apiError } from '../errors/error-table.ts';
 import { copyLevel } from './asset-metadata.ts';
 import { checkBackoff } from './check-consumer-config.ts';
+import { checkConsumerKeysUpdate } from './check-feature-keys.ts';
 import type { ConsumerConfig } from './consumer-config.ts';
 import { consumerConfigOf } from './decode-config.ts';
 
@@ -23,6 +24,7 @@ export function checkConsumerUpdate(
   checkDeliverSubject(now.deliver_subject ?? '', next.deliver_subject ?? '', hasInterest);
   if (!isSame(now.max_waiting, next.max_waiting)) throw refused('max waiting can not be updated');
   checkBackoff(next);
+  checkConsumerKeysUpdate(now, next);
 }
 
 const fixed = [

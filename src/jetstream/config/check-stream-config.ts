@@ -19,6 +19,7 @@ import {
   metadataSize,
   nameMax,
 } from './asset-names.ts';
+import { checkStreamKeys } from './check-feature-keys.ts';
 import { checkStreamLinks } from './check-stream-links.ts';
 import { streamConfigOf } from './decode-config.ts';
 import type { StreamConfig } from './stream-config.ts';
@@ -56,6 +57,7 @@ export function checkStreamConfig(
   checkMaxBytes(config, context);
   checkTransforms(config, context, pedantic);
   checkPlacement(config);
+  checkStreamKeys(config);
   return streamConfigOf(config);
 }
 

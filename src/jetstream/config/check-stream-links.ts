@@ -8,6 +8,7 @@ import { isValidPublishSubject, isValidSubject } from '../../subject/validate.ts
 import { type ApiErrorName, apiError } from '../errors/error-table.ts';
 import { isAssetName } from './asset-names.ts';
 import { checkMapping, invalidConfig, type StreamCheckContext } from './check-stream-config.ts';
+import { hasStrongReads } from './feature-keys.ts';
 import { sourceName } from './source-name.ts';
 import type { ExternalStream, StreamConfig, StreamSource } from './stream-config.ts';
 
@@ -79,6 +80,16 @@ function checkMirror(
   if (origin === undefined) return;
   followed.subjects.push(...(origin.subjects ?? []));
   if (isTooSmall(config, origin)) throw apiError('JSMirrorMaxMessageSizeTooBig');
+  if (hasStrongReads(origin)) {
+    if (pedantic && config.mirror_direct) {
+      throw apiError(
+        'JSPedantic',
+        'origin stream has strong reads, mirror direct must be disabled',
+      );
+    }
+    config.mirror_direct = false;
+    return;
+  }
   if (pedantic && config.mirror_direct !== origin.allow_direct) {
     throw apiError('JSPedantic', 'origin stream has direct get set, mirror has it disabled');
   }

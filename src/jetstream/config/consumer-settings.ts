@@ -3,6 +3,12 @@ import { parseRfc3339 } from '../../base/rfc3339.ts';
 import { everything } from '../../store/stream-store.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import type { ConsumerConfig, PriorityPolicy } from './consumer-config.ts';
+import {
+  type DeadLetterReason,
+  deadLettersOf,
+  type OrderSettings,
+  orderOf,
+} from './feature-keys.ts';
 
 export interface ConsumerSettings {
   readonly push: boolean;
@@ -31,6 +37,10 @@ export interface ConsumerSettings {
   readonly priority: PriorityPolicy;
   readonly pinnedMs: number;
   readonly replayOriginal: boolean;
+  /** Order per key; undefined: none. */
+  readonly order: OrderSettings | undefined;
+  /** For which reasons a message becomes a dead letter; undefined: for none. */
+  readonly deadLetters: readonly DeadLetterReason[] | undefined;
 }
 
 export function settingsOf(config: ConsumerConfig): ConsumerSettings {
@@ -54,6 +64,8 @@ export function settingsOf(config: ConsumerConfig): ConsumerSettings {
     priority: config.priority_policy ?? 'none',
     pinnedMs: millis(config.priority_timeout),
     replayOriginal: config.replay_policy === 'original',
+    order: orderOf(config),
+    deadLetters: deadLettersOf(config),
   };
 }
 

@@ -22,6 +22,12 @@ export interface CommitLog {
   ackByDelivery(sequence: number): void;
   /** The consumer is to begin at `first`, which `begin` brings about. Resolves when that is committed. */
   reset(first: number, begin: () => void): Promise<void>;
+  /** Of order per key: the newest consumer sequence went to this message, and `commitFinished` is going to name it. */
+  onNumbered(sequence: number, deliveries: number, timeMs: number): void;
+  /** These are no longer pending. `done` runs, perhaps at once, when nothing that is sent from then on can outlive that in a crash. */
+  commitFinished(sequences: readonly number[], done: (error?: Error) => void): void;
+  /** Resolves when all changes so far are committed. */
+  settled(): Promise<void>;
   /** Sends a status, behind the messages that wait to be committed. */
   sendStatus(to: string, header: Buffer): void;
   /** A pull request begins or ends to wait. */

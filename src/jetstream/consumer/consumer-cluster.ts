@@ -29,6 +29,11 @@ export function streamCaughtUp(stream: StreamContext): Promise<void> | undefined
     .then(() => stream.account.js.committer.settled());
 }
 
+/** This server's replica of the stream does not reach so far. */
+export function isAheadOfReplica({ replica, store }: StreamContext, sequence: number): boolean {
+  return replica !== undefined && sequence > store.state().lastSequence;
+}
+
 /** A member whose replica of the stream is being filled leaves the lead to one that has the messages. */
 export function abstainWhileLacking({ replica, stream }: Member): void {
   void replica?.group.abstain('lacks messages', (stream.replica?.lag ?? 0) > 0);

@@ -20,6 +20,8 @@ export interface ConsumerContext {
   readonly account: AccountContext;
   readonly stream: StreamContext;
   readonly name: string;
+  /** For the log. */
+  readonly label: string;
   /** Nanoseconds since 1970. */
   readonly createdNs: bigint;
   readonly config: ConsumerConfig;

@@ -74,11 +74,11 @@ export function consumerInfo(
           : reportedSequence(consumer, state.floorStream),
       last_active: timeOf(consumer.marks.lastAckedMs),
     },
-    num_ack_pending: state.pending.count,
+    num_ack_pending: state.sentCount,
     // With one delivery there are no redeliveries to tell of.
     num_redelivered: settings.maxDeliver === 1 ? 0 : state.redeliveries.size,
     num_waiting: clients?.waiting ?? 0,
-    num_pending: consumer.isLeader ? pendingOf(consumer) : 0,
+    num_pending: consumer.isLeader ? pendingOf(consumer) + state.pending.unsent : 0,
     cluster,
     push_bound: omitEmpty(clients?.isBound ?? false),
     paused: omitEmpty(paused),

@@ -96,6 +96,10 @@ export class Consumer implements ConsumerContext {
     if (!this.isAssigned) this.lead();
   }
 
+  get label(): string {
+    return `'${this.account.name} > ${this.stream.name} > ${this.name}'`;
+  }
+
   get nowMs(): number {
     return this.host.clock.nowMs();
   }
@@ -134,7 +138,7 @@ export class Consumer implements ConsumerContext {
 
   /** This server decides from now on, through this log; without one, through its own store. */
   lead(log: CommitLog = this.localLog): ConsumerLeader {
-    if (this.ownLeader !== undefined) this.ownLeader.log = log;
+    if (this.ownLeader !== undefined) this.ownLeader.setLog(log);
     else this.ownLeader = new ConsumerLeader(this, log);
     if (this.closed) this.ownLeader.end(false);
     return this.ownLeader;
@@ -227,10 +231,7 @@ export class Consumer implements ConsumerContext {
   }
 
   complain(error: unknown): void {
-    const { account, stream, name } = this;
-    this.host.logger.warn(
-      `JetStream consumer '${account.name} > ${stream.name} > ${name}' after a change: ${errorText(error)}`,
-    );
+    this.host.logger.warn(`JetStream consumer ${this.label} after a change: ${errorText(error)}`);
   }
 
   reset(sequence: bigint): Promise<bigint> {

@@ -3,6 +3,7 @@
  * Budget: 2 µs, no object for an acknowledgement that is not answered. Guarded by the bench rows of consumers with acks.
  */
 
+import { type Nanos, setNanos } from '../../base/nanos.ts';
 import type { ConsumerDelta } from '../../store/consumer-store.ts';
 import type { ConsumerState } from '../../store/format/consumer-state.ts';
 import type { CommitLog, Outlet } from './commit-log.ts';
@@ -16,6 +17,8 @@ type ConsumerView = Pick<
 >;
 
 const noPayload = Buffer.alloc(0);
+const noTime: Nanos = { hi: 0, lo: 0 };
+const stamp: Nanos = { hi: 0, lo: 0 };
 
 export class LocalCommitLog implements CommitLog {
   readonly state: DeliveryState;
@@ -58,24 +61,56 @@ export class LocalCommitLog implements CommitLog {
 
   /** Makes a change durable, answers then, and removes what nobody needs any more. */
   private commit(kind: ConsumerDelta['kind'], sequence: number, reply: string): void {
-    const { state } = this;
     const { store, account, retention } = this.consumer;
     if (store === undefined) this.respondSoon(reply);
     else {
       const respond = (error?: Error): void => {
         if (error === undefined && reply !== '') account.publish(reply, noPayload);
       };
-      const delta: ConsumerDelta = {
-        kind,
-        streamSequence: sequence,
-        consumerSequence: kind === 'delivered' ? state.deliveredConsumer : state.floorConsumer,
-        deliveries: 1,
-        timeHi: 0,
-        timeLo: 0,
-      };
-      store.commit(delta, respond);
+      store.commit(this.deltaOf(kind, sequence), respond);
     }
     if (retention.active) retention.onAcked(sequence);
+  }
+
+  private deltaOf(
+    kind: ConsumerDelta['kind'],
+    sequence: number,
+    deliveries = 1,
+    time = noTime,
+  ): ConsumerDelta {
+    const { state } = this;
+    return {
+      kind,
+      streamSequence: sequence,
+      consumerSequence: kind === 'delivered' ? state.deliveredConsumer : state.floorConsumer,
+      deliveries,
+      timeHi: time.hi,
+      timeLo: time.lo,
+    };
+  }
+
+  /** Whole seconds, as in o.dat. */
+  onNumbered(sequence: number, deliveries: number, timeMs: number): void {
+    setNanos(stamp, Math.floor(timeMs / 1000), 0);
+    this.consumer.store?.note(this.deltaOf('delivered', sequence, deliveries, stamp));
+  }
+
+  commitFinished(sequences: readonly number[], done: (error?: Error) => void): void {
+    const { store } = this.consumer;
+    const { redeliveries } = this.state;
+    if (store === undefined) done();
+    // Only the whole state can say that a message was given up.
+    else if (redeliveries.size > 0 && sequences.some((one) => redeliveries.has(one)))
+      store.flush(done).catch(() => {});
+    else {
+      const last = sequences.length - 1;
+      for (let at = 0; at < last; at++) store.note(this.deltaOf('ack', sequences[at]!));
+      store.commit(this.deltaOf('ack', sequences[last]!), done);
+    }
+  }
+
+  async settled(): Promise<void> {
+    await this.consumer.store?.flush();
   }
 
   /** Without a store nothing has to become durable. */

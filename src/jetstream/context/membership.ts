@@ -1,5 +1,6 @@
 /** What a stream or consumer sees of the Raft group that it is a member of (replication/). */
 
+import type { Feature } from '../../base/features.ts';
 import type { RaftCore } from '../../raft/raft-core.ts';
 import type { PeerId } from '../../raft/words.ts';
 import type { Condition } from './condition.ts';
@@ -29,4 +30,6 @@ export interface GroupMembership {
   readonly error: string | undefined;
   /** It has other data than the majority of its group, or no majority has the same. */
   readonly differs: boolean;
+  /** Of a leader: a member is not known to have the feature. `evenSilent`: also one that was not heard in this term. */
+  hasMemberWithout(feature: Feature, evenSilent: boolean): boolean;
 }

@@ -14,10 +14,13 @@ import {
 } from '../config/check-consumer-capacity.ts';
 import { checkConsumerConfig } from '../config/check-consumer-config.ts';
 import { checkConsumerUpdate, sameConsumerConfig } from '../config/check-consumer-update.ts';
+import { checkDeadLetterTarget } from '../config/check-feature-keys.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
 import { setConsumerDefaults } from '../config/consumer-defaults.ts';
 import type { ConsumerRules } from '../config/consumer-rules.ts';
 import { consumerConfigOf } from '../config/decode-config.ts';
+import { deadLettersOf } from '../config/feature-keys.ts';
+import type { StreamConfig } from '../config/stream-config.ts';
 import type { Consumer } from '../consumer/consumer.ts';
 import { consumerRules } from '../context/account-tiers.ts';
 import { ApiError } from '../errors/api-error.ts';
@@ -42,6 +45,8 @@ export interface ConsumerSurroundings {
   neighbours(): readonly Neighbour[];
   /** The subject is as on the wire. */
   hasInterest(deliverSubject: string): boolean;
+  /** Of the account. */
+  streams(): Iterable<StreamConfig>;
 }
 
 /** Returns the complete configuration. Throws ApiError. */
@@ -56,6 +61,11 @@ export function checkConsumerRequest(
   const complete = consumerConfigOf(config);
   const name = complete.durable_name ?? complete.name;
   const known = name === undefined ? undefined : around.known(name);
+  const hadDeadLetters = known !== undefined && deadLettersOf(known) !== undefined;
+  // The backup of its target may be restored later.
+  if (deadLettersOf(complete) !== undefined && !hadDeadLetters && request.restored === undefined) {
+    checkDeadLetterTarget(rules.stream.name, complete, around.streams());
+  }
   if (known !== undefined) {
     checkChange(known, complete, request.action, around);
     return complete;
@@ -93,6 +103,7 @@ export async function addConsumer(stream: Stream, request: ConsumerRequest): Pro
     known: (name) => consumers.get(name)?.config,
     neighbours: () => [...consumers.neighbours()],
     hasInterest: (subject) => account.client.hasInterest(subject),
+    streams: () => account.configs(),
   });
   const consumer = consumers.get(config.durable_name ?? config.name ?? '');
   if (consumer === undefined) return makeConsumer(stream, config, request.restored);

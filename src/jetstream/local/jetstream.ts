@@ -14,6 +14,7 @@ import type { Timer } from '../../platform/clock.ts';
 import type { Committer } from '../../store/committer.ts';
 import { BlockCache } from '../../store/file/block-cache.ts';
 import type { FileStoreParts, StoreEncryption } from '../../store/file/store-parts.ts';
+import type { DeclaredStatus } from '../context/declared-status.ts';
 import type { JetStreamContext } from '../context/jetstream-context.ts';
 import type { JetStreamHost } from '../context/jetstream-host.ts';
 import { Upstreams } from '../context/upstreams.ts';
@@ -51,6 +52,8 @@ export class JetStream implements JetStreamContext {
   readonly upstreams = new Upstreams();
   /** What lies in the store directory of accounts without JetStream. */
   unserved: readonly UnservedStream[] = [];
+  /** Undefined: its configuration declares no stream. */
+  declared: DeclaredStatus | undefined;
   /** Limits of the server in bytes. */
   maxMemory: number;
   maxStore: number;

@@ -12,6 +12,7 @@ import { decodeStrictly, field, type GoShape, goTime } from '../../base/go-struc
 import { parseRfc3339 } from '../../base/rfc3339.ts';
 import { type FoundStore, findStreams } from '../../store/consumer/find-stores.ts';
 import { supportsRequiredLevel } from '../config/asset-metadata.ts';
+import { checkStreamKeys } from '../config/check-feature-keys.ts';
 import { streamConfigShape } from '../config/config-shapes.ts';
 import { streamConfigOf } from '../config/decode-config.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
@@ -91,6 +92,7 @@ async function recoverStream(
     logger.notice(`  Starting restore for stream ${label}`);
     const beganMs = clock.monotonicMs();
     stream = await openStream(account, config, createdNs);
+    warnOfKeys(stream);
     await recoverConsumers(stream);
     const { msgs } = stream.store.state();
     const took = formatDuration(BigInt(Math.round((clock.monotonicMs() - beganMs) * 1e6)));
@@ -102,6 +104,15 @@ async function recoverStream(
     setOffline(account, name, error as Error);
     await stream?.stop(false).catch(() => {});
     return undefined;
+  }
+}
+
+/** nats-server stores whatever metadata it is given. */
+function warnOfKeys({ config, host, label }: Stream): void {
+  try {
+    checkStreamKeys(config);
+  } catch (error) {
+    host.logger.warn(`Stream ${label} would be refused now: ${(error as Error).message}`);
   }
 }
 

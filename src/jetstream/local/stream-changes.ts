@@ -10,6 +10,7 @@ import { SubjectTransform, TransformError } from '../../subject/transform.ts';
 import { isValidSubject } from '../../subject/validate.ts';
 import { copyLevel } from '../config/asset-metadata.ts';
 import type { Neighbour } from '../config/check-consumer-capacity.ts';
+import { checkStrongReads } from '../config/check-feature-keys.ts';
 import {
   checkDiscardPerSubject,
   checkFirstSequence,
@@ -52,6 +53,7 @@ export function checkAmongStreams(account: JsAccount, config: StreamConfig): voi
   checkFilters(account, config);
   checkOverlap(account, config, undefined);
   checkFirstSequence(config);
+  checkStrongReads(undefined, config, account.configs());
 }
 
 /** Levels that a server writes into the metadata do not count. */
@@ -125,6 +127,7 @@ export function checkStreamUpdate(
   checkConsumerLimits(stream, config);
   checkOverlap(account, config, old);
   checkFirstSequence(config);
+  checkStrongReads(old, config, account.configs());
   return streamConfigOf(config);
 }
 

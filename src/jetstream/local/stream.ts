@@ -30,6 +30,7 @@ import type { Mirror } from '../sourcing/mirror.ts';
 import type { Sources } from '../sourcing/sources.ts';
 import { isOfMessages, markDamaged } from '../stream/damage-mark.ts';
 import type { DirectGet } from '../stream/direct/direct-get.ts';
+import { StrongReads } from '../stream/direct/strong-reads.ts';
 import type { StreamIngest } from '../stream/ingest.ts';
 import type { InternalMsg } from '../stream/internal-msg.ts';
 import type { StreamContext, StreamMembership, StreamPart } from '../stream/stream-context.ts';
@@ -54,6 +55,7 @@ export class Stream implements StreamContext, StoreListener {
   replica: StreamMembership | undefined;
   /** It takes messages here: it is alone, or leads its group. */
   leads = false;
+  readonly strongReads: StrongReads = new StrongReads(this);
   /** Closed or deleted: whoever awaited something looks here before going on. */
   closed = false;
   /** It was told where to begin when it was opened: said of it while it is empty. */

@@ -55,6 +55,11 @@ export function wrongLastMsgId(id: string): ApiError {
   return bad(10070, `wrong last msg ID: ${utf8FromLatin1(id)}`);
 }
 
+/** It says what the stream has, as a read does. */
+export function isAboutLast({ errCode }: ApiError): boolean {
+  return errCode === 10070 || errCode === 10071 || errCode === 10164;
+}
+
 export function storeFailed(text: string): ApiError {
   return new ApiError(503, 10077, text);
 }

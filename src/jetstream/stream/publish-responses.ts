@@ -8,12 +8,13 @@ import { goJson } from '../../base/go-json.ts';
 import { goQuote } from '../../base/go-quote.ts';
 import { Piece, ReplyWriter } from '../context/reply-writer.ts';
 import type { ApiError } from '../errors/api-error.ts';
+import { apiError } from '../errors/error-table.ts';
 import { type Candidate, emptyPayload } from './candidate.ts';
-import { commitFailed, publishErrors } from './publish-errors.ts';
+import { commitFailed, isAboutLast, publishErrors } from './publish-errors.ts';
 import { type ReplyKind, ReplyQueue, replyKinds } from './reply-queue.ts';
 import type { StreamContext } from './stream-context.ts';
 
-type StreamView = Pick<StreamContext, 'account' | 'host' | 'name' | 'store'>;
+type StreamView = Pick<StreamContext, 'account' | 'host' | 'name' | 'store' | 'strongReads'>;
 
 const tooManyHeader = Buffer.from('NATS/1.0 429 Too Many Requests\r\n\r\n', 'latin1');
 
@@ -79,9 +80,23 @@ export class PublishResponses {
     this.askFlush();
   }
 
-  /** Tells the error once what it was judged against is durable. */
+  /**
+   * Tells the error once what it was judged against is durable. With strong reads a compare-and-set is refused only by who is
+   * sure to lead; later responses may overtake it.
+   */
   error(reply: string, error: ApiError): void {
     if (!this.on || reply === '') return;
+    const { strongReads } = this.stream;
+    if (!strongReads.isOn || !isAboutLast(error)) {
+      this.queueError(reply, error);
+      return;
+    }
+    strongReads.pass((isCurrent) =>
+      this.queueError(reply, isCurrent ? error : apiError('JSClusterNotAvail')),
+    );
+  }
+
+  private queueError(reply: string, error: ApiError): void {
     const body = errorBody(this.stream.name, error);
     if (error === publishErrors.tooManyRequests) {
       const whole = Buffer.concat([tooManyHeader, body]);

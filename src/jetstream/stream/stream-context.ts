@@ -13,6 +13,7 @@ import type { AccountContext } from '../context/account-context.ts';
 import type { JetStreamHost } from '../context/jetstream-host.ts';
 import type { GroupMembership } from '../context/membership.ts';
 import type { ApiError } from '../errors/api-error.ts';
+import type { StrongReads } from './direct/strong-reads.ts';
 import type { InternalMsg } from './internal-msg.ts';
 
 export interface StreamContext {
@@ -32,6 +33,7 @@ export interface StreamContext {
   readonly replica: StreamMembership | undefined;
   /** It takes messages here: it is alone, or leads its group. */
   readonly leads: boolean;
+  readonly strongReads: StrongReads;
   /** Closed or deleted: whoever awaited something looks here before going on. */
   readonly closed: boolean;
   /** Takes a message of the server's own, perhaps later: its inflow hears of it. */
@@ -57,6 +59,8 @@ export interface StreamMembership extends GroupMembership {
   readonly isBehindLog: boolean;
   /** Resolves when the store has what the log has now, or after a short time. */
   caughtUp(): Promise<void>;
+  /** See `StrongReads.pass`. */
+  passBarrier(read: (isCurrent: boolean) => void): void;
   /** As a snapshot has it. Undefined: not now. */
   encodeState(): Promise<Buffer | undefined>;
   /** Limits are against a message. */

@@ -60,6 +60,10 @@ export class FakeConsumerStore implements ConsumerStore {
     this.dirty++;
   }
 
+  note(delta: ConsumerDelta): void {
+    this.deltas.push(delta);
+  }
+
   commit(delta: ConsumerDelta, done: (error?: Error) => void): void {
     this.deltas.push(delta);
     this.time.endOfTurn(() => done(this.failure));

@@ -38,10 +38,12 @@ export class Backlogs {
   lagOf(consumer: Consumer): number | undefined {
     const { msgs, lastSequence } = consumer.stream.store.state();
     const most = Math.min(msgs, lastSequence - nextOf(consumer) + 1);
-    if (most <= 0) return 0;
-    return consumer.isLeader
+    const { unsent } = consumer.state.pending;
+    if (most <= 0) return unsent;
+    const lag = consumer.isLeader
       ? Math.min(most, consumer.count.reported)
       : this.findingOf(consumer)?.lag;
+    return lag === undefined ? undefined : lag + unsent;
   }
 
   sinceMsOf(consumer: Consumer): number | undefined {

@@ -38,7 +38,7 @@ export function buildConsumers(from: Dashboard, query: Query) {
       stream: ({ stream }) => stream.name,
       lag: (consumer) => backlogs.lagOf(consumer),
       behind: (consumer) => nowMs - (backlogs.sinceMsOf(consumer) ?? nowMs),
-      unacked: ({ state }) => state.pending.count,
+      unacked: ({ state }) => state.sentCount,
       redelivered: ({ state }) => state.redeliveries.size,
       rate: (consumer) => deliveryRate(from, consumer),
     },

@@ -196,6 +196,7 @@ function jetstream({ jetstream: before }: Options, { jetstream: after }: Options
 
 const reloadableJetStream: string[] = [
   'enabled',
+  'declared',
   'limits',
   'maxMemory',
   'maxStore',

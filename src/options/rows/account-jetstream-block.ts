@@ -1,13 +1,17 @@
 import { goQuote } from '../../base/go-quote.ts';
-import { type ConfNode, isConfMap } from '../../conf/node.ts';
+import { type ConfNode, isConfArray, isConfMap } from '../../conf/node.ts';
 import { goTypeName, goValueText } from '../read/go-values.ts';
 import { ConfigError, type ParseContext } from '../read/parse-context.ts';
-import type { AccountJetStreamOptions, AccountOptions } from '../types.ts';
+import type { AccountJetStreamOptions, AccountOptions, DeclaredStream } from '../types.ts';
+import { declaredRows } from './declared-rows.ts';
 import { type OptionRow, readEntries } from './option-row.ts';
 import { factsOf } from './row-makers.ts';
 
 /** `jetstream` of an account: on, off, or its limits. */
-type Limits = AccountJetStreamOptions & { clusterTrafficOwner: boolean };
+type Limits = AccountJetStreamOptions & {
+  clusterTrafficOwner: boolean;
+  declared: DeclaredStream[];
+};
 type SizeField = 'maxMemory' | 'maxStore' | 'memoryMaxStreamBytes' | 'storeMaxStreamBytes';
 type CountField = 'maxStreams' | 'maxConsumers' | 'maxAckPending';
 
@@ -58,10 +62,21 @@ function count(keys: OptionRow<Limits>['keys'], field: CountField, doc: string):
   };
 }
 
+const maxStreams = count(['max_streams'], 'maxStreams', 'Streams.');
+const [streams, ...buckets] = declaredRows<Limits>(({ declared }) => declared);
+
 export const accountJetStreamRows: OptionRow<Limits>[] = [
   size(['max_memory', 'max_mem', 'mem', 'memory'], 'maxMemory', 'Bytes in memory.'),
   size(['max_store', 'max_file', 'max_disk', 'store', 'disk'], 'maxStore', 'Bytes on disk.'),
-  count(['max_streams', 'streams'], 'maxStreams', 'Streams.'),
+  maxStreams,
+  {
+    ...streams,
+    shape: { oneOf: ['block array', 'integer'] },
+    doc: `${streams.doc} A number means \`max_streams\`.`,
+    read: (context, node, limits, key) =>
+      (isConfArray(node.value) ? streams : maxStreams).read(context, node, limits, key),
+  },
+  ...buckets,
   count(['max_consumers', 'consumers'], 'maxConsumers', 'Consumers of a stream.'),
   {
     keys: ['max_bytes_required', 'max_stream_bytes', 'max_bytes'],
@@ -125,9 +140,10 @@ export function readAccountJetStream(
       `Expected map, bool or string to define JetStream, got ${type}`,
     );
   }
-  const limits = { ...unlimitedAccountJetStream(), clusterTrafficOwner: false };
+  const limits = { ...unlimitedAccountJetStream(), clusterTrafficOwner: false, declared: [] };
   readEntries(context, value, accountJetStreamRows, limits);
-  const { clusterTrafficOwner, ...jetstream } = limits;
+  const { clusterTrafficOwner, declared, ...jetstream } = limits;
+  if (declared.length > 0) account.declared = declared;
   account.clusterTrafficOwner = clusterTrafficOwner;
   account.jetstream = jetstream;
 }

@@ -7,6 +7,7 @@ import { ConfigError, type ParseContext, TypeMismatch } from '../read/parse-cont
 import { asBool, asString, readDuration } from '../read/readers.ts';
 import { readStorageSize } from '../read/storage-size.ts';
 import type { JetStreamOptions, Options } from '../types.ts';
+import { declaredRows } from './declared-rows.ts';
 import { plainDuration } from './listen-rows.ts';
 import { asChildren, type OptionRow, readEntries } from './option-row.ts';
 import { boolRow, factsOf, intRow, stringRow } from './row-makers.ts';
@@ -491,6 +492,7 @@ export const jetstreamRows: Row[] = [
     ...factsOf({ doc: 'Most disk operations at a time, 4 to 8192.' }),
     read: readConcurrentIos,
   },
+  ...declaredRows<Options>(({ jetstream }) => jetstream.declared),
 ];
 
 /** Reads `jetstream` in all its forms. */

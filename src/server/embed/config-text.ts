@@ -23,12 +23,13 @@ function camelCase(key: string): string {
 }
 
 /** Maps whose keys are names of the user's, not options. */
-const freeKeys = new Set(['mappings', 'server_metadata', 'headers']);
+const freeKeys = new Set(['mappings', 'server_metadata', 'headers', 'metadata']);
 
 /** Options that are sizes: a file takes their units in a bare number only. */
 const sizeKeys = new Set([
   ...['max_control_line', 'max_payload', 'max_pending'],
   ...['max_mem_store', 'max_file', 'max_buffered_size'],
+  ...['max_bytes', 'max_msg_size', 'max_value_size'],
 ]);
 const size = /^\d+[kmgt]i?b?$/i;
 

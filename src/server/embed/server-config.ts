@@ -4,6 +4,12 @@
  * differently in library mode. What has no name here can be given as `config` text.
  */
 
+import type {
+  BucketDeclaration,
+  ObjectStoreDeclaration,
+  StreamDeclaration,
+} from './declarations.ts';
+
 export interface PermissionConfig {
   publish?: string | string[] | { allow?: string | string[]; deny?: string | string[] };
   subscribe?: string | string[] | { allow?: string | string[]; deny?: string | string[] };
@@ -119,6 +125,10 @@ export interface JetStreamConfig {
   maxBufferedSize?: number | string;
   requestQueueLimit?: number;
   infoQueueLimit?: number;
+  /** These three are created where they are missing, before clients connect. Nothing is updated or deleted. */
+  streams?: readonly StreamDeclaration[];
+  buckets?: readonly BucketDeclaration[];
+  objectStores?: readonly ObjectStoreDeclaration[];
 }
 
 export interface MappingDestination {

@@ -23,6 +23,7 @@ function missingInJetStream(members: readonly JetStreamCluster[]): string | unde
     const isKnown = table.isOnline(self) && table.get(self)?.free !== undefined;
     if (!isKnown || !leader.meta.group.core.members.peers.includes(self))
       return `${serverName} has not joined`;
+    if (js.declared?.missing !== undefined) return `${serverName} lacks the ${js.declared.missing}`;
     for (const { name, isCurrent } of groups.all.values()) {
       const isLed = members.some((member) => member.groups.all.get(name)?.leads);
       if (!isLed || !isCurrent) return `${serverName} waits for a leader of ${name}`;

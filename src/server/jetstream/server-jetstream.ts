@@ -46,6 +46,7 @@ import {
 } from './jetstream-start.ts';
 import { JetStreamStartError } from './jetstream-start-error.ts';
 import { JetStreamStorageWatch } from './jetstream-storage-watch.ts';
+import { ServerDeclarations } from './server-declarations.ts';
 
 /** Accounts on disk that nobody knows yet are looked up, so many at most. */
 const lookupsMax = 10_000;
@@ -54,6 +55,7 @@ export class ServerJetStream {
   private readonly server: Server;
   private readonly platform: Platform;
   private readonly accounts: JetStreamAccounts;
+  private readonly declarations = new ServerDeclarations();
   /** Without a `store_dir` the store is in a new folder, which goes with the server. */
   private readonly storeIsOurs: boolean;
   private ownStoreDir: string | undefined;
@@ -87,6 +89,8 @@ export class ServerJetStream {
       throw new JetStreamStartError(`Can't start JetStream: ${error.message}`, { cause: error });
     });
     await this.fetchStoredAccounts();
+    const error = this.jetstream && (await this.declarations.follow(this.jetstream, true));
+    if (error !== undefined) throw new JetStreamStartError(`Can't start JetStream: ${error}`);
   }
 
   private async open(): Promise<void> {
@@ -224,6 +228,8 @@ export class ServerJetStream {
       });
     } else if (enabled) await this.applyAccounts();
     server.accounts.mapAgain();
+    const error = this.jetstream && (await this.declarations.follow(this.jetstream, false));
+    if (error !== undefined) server.logger.error(`JetStream cannot create the ${error}`);
   }
 
   /** All accounts, as their specifications have them now. */
@@ -262,6 +268,7 @@ export class ServerJetStream {
     const { logger } = this.server;
     logger.notice('Initiating JetStream Shutdown...');
     this.watch?.close();
+    this.declarations.close();
     try {
       await jetstream.close();
     } finally {

@@ -274,11 +274,16 @@ export class FileConsumerStore implements ConsumerStore, CommitParticipant {
       done(new Error('the consumer is closed'));
       return;
     }
-    this.deltas.push(delta);
+    this.note(delta);
     this.waiting.push(done);
+    this.enlist();
+  }
+
+  note(delta: ConsumerDelta): void {
+    if (this.closed) return;
+    this.deltas.push(delta);
     if (!this.isKnown(delta)) this.wantsState = true;
     this.markDirty();
-    this.enlist();
   }
 
   /** Whether the state in the journal, with the notes after it, can take the change. */

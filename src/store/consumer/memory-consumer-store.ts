@@ -21,6 +21,8 @@ export class MemoryConsumerStore implements ConsumerStore, CommitParticipant {
 
   markDirty(): void {}
 
+  note(): void {}
+
   commit(_delta: ConsumerDelta, done: Done): void {
     this.staged.push(done);
     if (this.staged.length === 1) this.committer.enlist(this);

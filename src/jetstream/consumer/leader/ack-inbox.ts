@@ -32,7 +32,7 @@ type ConsumerView = Pick<
 >;
 type LeaderView = Pick<
   LeaderContext,
-  'log' | 'isServing' | 'ackWait' | 'life' | 'signal' | 'onPull'
+  'log' | 'isServing' | 'features' | 'ackWait' | 'life' | 'signal' | 'onPull'
 >;
 
 const noPayload = Buffer.alloc(0);
@@ -146,8 +146,9 @@ export class AckInbox {
     const { state } = consumer;
     const { sequence, delivery, deliveries } = subject;
     if (delivery <= state.floorConsumer || delivery > state.nextDelivery) return;
-    if (state.pending.find(sequence) < 0) return;
+    if (!state.isSent(sequence)) return;
     consumer.events.naked({ sequence, delivery, deliveries });
+    if (this.leader.features.deadLetters?.takesFailed(sequence) === true) return;
     const delayNs = nakDelay(argument, (text) => this.complain(text));
     if (delayNs === undefined) state.nak(sequence);
     else {
@@ -178,7 +179,9 @@ export class AckInbox {
 
   private terminate(msg: InboundMsg, reason: string): void {
     const { sequence, delivery, deliveries } = this.subject;
-    this.acknowledge(msg.hasReply ? msg.reply() : '', 'term');
+    const reply = msg.hasReply ? msg.reply() : '';
+    if (this.leader.features.deadLetters?.takesTerminated(sequence, reason, reply) === true) return;
+    this.acknowledge(reply, 'term');
     this.consumer.events.terminated({ sequence, delivery, deliveries }, reason);
   }
 }

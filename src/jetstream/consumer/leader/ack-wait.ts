@@ -9,7 +9,7 @@ type ConsumerView = Pick<
   ConsumerContext,
   'host' | 'stream' | 'settings' | 'state' | 'events' | 'closed' | 'nowMs' | 'changed'
 >;
-type LeaderView = Pick<LeaderContext, 'isServing' | 'signal' | 'signalIfCapacity'>;
+type LeaderView = Pick<LeaderContext, 'isServing' | 'features' | 'signal' | 'signalIfCapacity'>;
 
 export class AckWait implements ExpiryRules {
   private readonly consumer: ConsumerView;
@@ -65,6 +65,14 @@ export class AckWait implements ExpiryRules {
   onExceeded(sequence: number, deliveries: number): void {
     this.consumer.events.exceeded(sequence, deliveries);
     this.leader.signalIfCapacity();
+  }
+
+  sentSequences(): Float64Array | undefined {
+    return this.leader.features.order?.sentSequences();
+  }
+
+  keeps(sequence: number): boolean {
+    return this.leader.features.deadLetters?.takesFailed(sequence) === true;
   }
 
   private waitFor(sequence: number): number {

@@ -5,6 +5,7 @@
  *
  * `finder` finds the next message; `deliveries` hands it to `pull` or `push`, which knows who gets it; `inbox` reads
  * acknowledgements and `ackWait` misses them; `life` ends a consumer that nobody uses; `log` commits what they all change.
+ * `features` has order per key and dead letters, where the consumer asks for them.
  *
  * Nothing runs by itself: `signal` puts the leader into the queue of the server (delivery-turns.ts), which calls `takeTurn`. A
  * turn ends after a number of messages, at the end of the stream, when nobody can take more, or when a read has to wait for
@@ -25,6 +26,7 @@ import { Deliveries } from './deliveries.ts';
 import type { TurnTaker } from './delivery-turns.ts';
 import { type DeliveryTurns, deliveryTurns } from './delivery-turns.ts';
 import type { LeaderContext } from './leader-context.ts';
+import { LeaderFeatures } from './leader-features.ts';
 import type { Found } from './message-finder.ts';
 import { MessageFinder } from './message-finder.ts';
 import { PullTarget } from './pull-target.ts';
@@ -42,6 +44,7 @@ export class ConsumerLeader implements LeaderContext, Target, TurnTaker {
   readonly push: PushTarget | null;
   readonly ackWait: AckWait;
   readonly life: ConsumerLife;
+  readonly features: LeaderFeatures;
   private readonly consumer: ConsumerContext;
   private readonly finder: MessageFinder;
   private readonly deliveries: Deliveries;
@@ -54,6 +57,7 @@ export class ConsumerLeader implements LeaderContext, Target, TurnTaker {
     this.consumer = consumer;
     this.log = log;
     this.turns = deliveryTurns(consumer.host);
+    this.features = new LeaderFeatures(consumer, this);
     this.finder = new MessageFinder(consumer, this);
     this.pull = consumer.settings.push ? null : new PullTarget(consumer, this);
     this.push = consumer.settings.push ? new PushTarget(consumer, this) : null;
@@ -73,6 +77,7 @@ export class ConsumerLeader implements LeaderContext, Target, TurnTaker {
   serve(): void {
     if (this.phase !== 'ready') return;
     this.phase = 'serving';
+    this.features.follow();
     this.inbox.open();
     this.push?.open();
     this.pull?.open();
@@ -85,6 +90,7 @@ export class ConsumerLeader implements LeaderContext, Target, TurnTaker {
   /** `deleted`: whoever waits is told. */
   end(deleted: boolean): void {
     this.phase = 'ended';
+    this.features.close();
     this.pull?.close(deleted);
     this.push?.close();
     this.inbox.close();
@@ -95,11 +101,18 @@ export class ConsumerLeader implements LeaderContext, Target, TurnTaker {
     this.waitTimer = null;
   }
 
+  /** The consumer joins or leaves a group. */
+  setLog(log: CommitLog): void {
+    this.log = log;
+    if (this.isServing) this.features.follow();
+  }
+
   /** The consumer has another configuration; the arguments are what it had before. */
   onConfig(config: ConsumerConfig, settings: ConsumerSettings): void {
     this.log.onSettings();
     if (settings.ackWaitMs !== this.consumer.settings.ackWaitMs) this.ackWait.onChanged();
     if (!this.isServing) return;
+    this.features.follow();
     this.push?.applySettings(settings);
     this.life.applyConfig(config);
     this.signal();
@@ -190,7 +203,7 @@ export class ConsumerLeader implements LeaderContext, Target, TurnTaker {
       while (left > 0 && this.somebodyWaits()) {
         if (this.log.isFull) return false;
         found = this.finder.next();
-        if (found !== 'ok' || !this.deliveries.next(nowMs, steadyMs)) break;
+        if (found === 'ok' ? !this.deliveries.next(nowMs, steadyMs) : found !== 'held') break;
         left--;
       }
       if (left === 0) return true;

@@ -18,7 +18,7 @@ type ConsumerView = Pick<
   ConsumerContext,
   'account' | 'stream' | 'name' | 'settings' | 'state' | 'marks' | 'count' | 'retention' | 'changed'
 >;
-type LeaderView = Pick<LeaderContext, 'log' | 'ackWait'>;
+type LeaderView = Pick<LeaderContext, 'log' | 'ackWait' | 'features'>;
 
 export class Deliveries {
   private readonly consumer: ConsumerView;
@@ -44,19 +44,21 @@ export class Deliveries {
     const { msg, again } = finder;
     const { sequence } = msg;
     const deliveries = state.deliveriesWithNext(sequence, again);
-    this.setReply(deliveries);
+    const { pending } = state;
+    const delivery = finder.isReleased
+      ? pending.delivery(pending.find(sequence))
+      : state.nextDelivery;
+    this.setReply(deliveries, delivery);
     const shown = consumer.settings.headersOnly ? headersOnly(msg) : undefined;
     const delivered =
       push !== null
         ? push.deliver(msg, this.reply, shown, steadyMs)
         : pull!.deliver(msg, this.reply, shown, steadyMs);
     if (!delivered) return false;
-    state.deliver(sequence, deliveries, nowMs);
-    if (again) state.queue.delete(sequence);
-    else {
-      consumer.count.value--;
-      finder.passed(sequence);
-    }
+    if (finder.isReleased) {
+      state.deliverReserved(sequence, nowMs);
+      this.leader.features.order?.onReleased(sequence, delivery);
+    } else this.enter(sequence, deliveries, nowMs);
     consumer.marks.lastDeliveredMs = nowMs;
     consumer.changed();
     if (state.policy !== 'none') this.leader.ackWait.onDelivered(sequence);
@@ -65,11 +67,24 @@ export class Deliveries {
     return push === null || !push.hasBackPressure;
   }
 
-  private setReply(deliveries: number): void {
+  private enter(sequence: number, deliveries: number, nowMs: number): void {
+    const { consumer, finder } = this;
+    const { state } = consumer;
+    state.deliver(sequence, deliveries, nowMs);
+    this.leader.features.order?.onDelivered(sequence, deliveries, nowMs);
+    if (finder.again) state.queue.delete(sequence);
+    else {
+      consumer.count.value--;
+      finder.passed(sequence);
+    }
+  }
+
+  private setReply(deliveries: number, delivery: number): void {
     const { state, count } = this.consumer;
     const { msg, again } = this.finder;
-    const left = Math.max(0, again ? count.value : count.value - 1);
-    this.reply.set(deliveries, msg.sequence, state.deliveredConsumer + 1, left, msg);
+    const toCome = count.reported + state.pending.unsent;
+    const left = Math.max(0, again ? toCome : toCome - 1);
+    this.reply.set(deliveries, msg.sequence, delivery, left, msg);
   }
 }
 

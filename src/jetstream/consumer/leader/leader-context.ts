@@ -1,11 +1,35 @@
 /** What the parts of a consumer's leader see of it (consumer-leader.ts), and of each other. */
+import type { StoredMsg } from '../../../store/stored-msg.ts';
 import type { CommitLog } from '../commit-log.ts';
+
+/** See order/key-order.ts. */
+export interface OrderGate {
+  readonly lastDelivery: number;
+  readonly releasedCount: number;
+  readonly deferredCount: number;
+  firstReleased(): number;
+  defers(sequence: number): boolean;
+  admit(msg: StoredMsg): 'free' | 'held' | 'stalled';
+  onDelivered(sequence: number, deliveries: number, nowMs: number): void;
+  onReleased(sequence: number, delivery: number): void;
+  sentSequences(): Float64Array | undefined;
+}
+
+/** See dead-letters/dead-letters.ts. */
+export interface DeadLetterGate {
+  takesFailed(sequence: number): boolean;
+  takesTerminated(sequence: number, text: string, reply: string): boolean;
+}
 
 export interface LeaderContext {
   /** Another one when the consumer joins or leaves a group: read it each time. */
   readonly log: CommitLog;
   /** It listens and delivers. */
   readonly isServing: boolean;
+  readonly features: {
+    readonly order: OrderGate | undefined;
+    readonly deadLetters: DeadLetterGate | undefined;
+  };
   readonly ackWait: {
     /** Looks at what is pending at the latest after `ms`. */
     arm(ms: number): void;

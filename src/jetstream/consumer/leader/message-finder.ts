@@ -1,26 +1,27 @@
 /**
  * Hot: finds the next message of a consumer. First messages that must be delivered again. Then, while fewer than
- * max_ack_pending await an acknowledgement, new ones: the last message of each subject, if the deliver policy wants
+ * max_ack_pending await an acknowledgement, those that order per key has released, and new ones: the last message of each subject, if the deliver policy wants
  * those first, and then the stream in order. Budget: no allocation.
  *
  * The same message is found again until `passed` is called.
  */
 
 import { StoredMsg } from '../../../store/stored-msg.ts';
+import { isAheadOfReplica } from '../consumer-cluster.ts';
 import type { ConsumerContext } from '../consumer-context.ts';
-import type { LeaderContext } from './leader-context.ts';
+import type { LeaderContext, OrderGate } from './leader-context.ts';
 
 type ConsumerView = Pick<
   ConsumerContext,
   'stream' | 'settings' | 'state' | 'skipList' | 'count' | 'events' | 'hold' | 'changed'
 >;
-type LeaderView = Pick<LeaderContext, 'signalAfter'>;
+type LeaderView = Pick<LeaderContext, 'features' | 'signalAfter'>;
 
 /**
  * `end`: there is none. `full`: too much awaits acknowledgement. `cold`: it is being read, and the consumer is
- * held until then.
+ * held until then. `held`: one waits behind its key from now on; look again.
  */
-export type Found = 'ok' | 'end' | 'full' | 'cold';
+export type Found = 'ok' | 'end' | 'full' | 'cold' | 'held';
 
 /** How long until a read is tried again that failed. */
 const retryReadMs = 250;
@@ -32,6 +33,8 @@ export class MessageFinder {
   readonly msg = new StoredMsg();
   /** It was delivered before. */
   again = false;
+  /** It has its consumer sequence, and was never sent. */
+  isReleased = false;
 
   constructor(consumer: ConsumerView, leader: LeaderView) {
     this.consumer = consumer;
@@ -39,22 +42,59 @@ export class MessageFinder {
   }
 
   next(): Found {
-    const { state, settings, skipList } = this.consumer;
+    const { state, settings } = this.consumer;
+    this.isReleased = false;
     if (state.queue.size > 0) {
       const found = this.nextAgain();
       if (found !== 'end') return found;
     }
     const { maxAckPending } = settings;
-    if (maxAckPending > 0 && state.pending.count >= maxAckPending) return 'full';
+    const { order } = this.leader.features;
+    const sent = order === undefined ? state.pending.count : state.sentCount - order.deferredCount;
+    if (maxAckPending > 0 && sent >= maxAckPending) return 'full';
     this.again = false;
-    return skipList.first === 0 ? this.nextOfStream() : this.nextOfSkipList();
+    return order === undefined ? this.nextNew() : (this.nextReleased(order) ?? this.admit(order));
+  }
+
+  private nextNew(): Found {
+    return this.consumer.skipList.first === 0 ? this.nextOfStream() : this.nextOfSkipList();
+  }
+
+  private nextReleased(order: OrderGate): Found | undefined {
+    const { consumer } = this;
+    const { state, stream } = consumer;
+    for (let sequence = order.firstReleased(); sequence > 0; sequence = order.firstReleased()) {
+      const read = stream.store.read(sequence, this.msg);
+      if (read === 'cold') return this.warm(stream.store.warm(sequence));
+      this.isReleased = read === 'ok';
+      if (this.isReleased) return 'ok';
+      if (isAheadOfReplica(stream, sequence)) return 'end';
+      state.remove(sequence, true);
+      consumer.changed();
+    }
+    return undefined;
+  }
+
+  private admit(order: OrderGate): Found {
+    const found = this.nextNew();
+    const admitted = found === 'ok' ? order.admit(this.msg) : 'free';
+    if (admitted !== 'held') return admitted === 'free' ? found : 'end';
+    this.consumer.count.value--;
+    this.passed(this.msg.sequence);
+    this.consumer.changed();
+    return 'held';
   }
 
   private nextAgain(): Found {
     const { consumer } = this;
-    const { state, settings, events } = consumer;
-    const { store } = consumer.stream;
+    const { state, settings, events, stream } = consumer;
+    const { store } = stream;
+    const { order, deadLetters } = this.leader.features;
     for (let sequence = state.queue.first(); sequence > 0; sequence = state.queue.first()) {
+      if (deadLetters?.takesFailed(sequence) === true || order?.defers(sequence) === true) {
+        state.queue.delete(sequence);
+        continue;
+      }
       const deliveries = state.deliveriesWithNext(sequence, true);
       if (settings.maxDeliver > 0 && deliveries > settings.maxDeliver) {
         state.giveUp(sequence, deliveries - 1);
@@ -69,17 +109,11 @@ export class MessageFinder {
         return 'ok';
       }
       // What has not arrived yet stays pending, and comes due again.
-      if (!this.isAhead(sequence)) state.remove(sequence, true);
+      if (!isAheadOfReplica(stream, sequence)) state.remove(sequence, true);
       state.queue.delete(sequence);
       consumer.changed();
     }
     return 'end';
-  }
-
-  /** This server's replica of the stream does not reach so far. */
-  private isAhead(sequence: number): boolean {
-    const { replica, store } = this.consumer.stream;
-    return replica !== undefined && sequence > store.state().lastSequence;
   }
 
   private nextOfSkipList(): Found {
@@ -89,7 +123,7 @@ export class MessageFinder {
       const read = stream.store.read(sequence, this.msg);
       if (read === 'cold') return this.warm(stream.store.warm(sequence));
       if (read === 'ok') return 'ok';
-      if (this.isAhead(sequence)) return 'end';
+      if (isAheadOfReplica(stream, sequence)) return 'end';
       this.passed(sequence);
     }
     return this.nextOfStream();

@@ -51,7 +51,7 @@ type ConsumerView = Pick<
 >;
 type LeaderView = Pick<
   LeaderContext,
-  'log' | 'isServing' | 'signal' | 'signalAfter' | 'sendStatus'
+  'log' | 'isServing' | 'features' | 'signal' | 'signalAfter' | 'sendStatus'
 >;
 
 const defaultMaxWaiting = 512;
@@ -148,7 +148,8 @@ export class PullTarget {
   /** A request that does not wait: is there something for it? Else it was answered. */
   private takesAtOnce(reply: string, body: PullBody, nowMs: number): boolean {
     const { consumer } = this;
-    const there = consumer.count.reported + consumer.state.queue.size;
+    const released = this.leader.features.order?.releasedCount ?? 0;
+    const there = consumer.count.reported + consumer.state.queue.size + released;
     if (there === 0) {
       if (body.expiresNs !== 0) return true;
       this.status(reply, 404, 'No Messages');
@@ -255,8 +256,9 @@ export class PullTarget {
     if (consumer.settings.priority !== 'overflow') return true;
     const { minPending, minAckPending } = request;
     if (minPending <= 0 && minAckPending <= 0) return true;
-    if (minPending > 0 && minPending <= consumer.count.value) return true;
-    return minAckPending > 0 && minAckPending <= consumer.state.pending.count;
+    const { count, state } = consumer;
+    if (minPending > 0 && minPending <= count.value + state.pending.unsent) return true;
+    return minAckPending > 0 && minAckPending <= state.sentCount;
   }
 
   /** The head got its message: it goes behind the others, or ends. */

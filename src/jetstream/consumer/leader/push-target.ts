@@ -42,7 +42,7 @@ type ConsumerView = Pick<
 >;
 type LeaderView = Pick<
   LeaderContext,
-  'log' | 'ackWait' | 'life' | 'signal' | 'signalAfter' | 'sendStatus'
+  'log' | 'features' | 'ackWait' | 'life' | 'signal' | 'signalAfter' | 'sendStatus'
 >;
 
 const noPayload = Buffer.alloc(0);
@@ -296,7 +296,11 @@ export class PushTarget {
     }
     this.lastSentMs = nowMs;
     if (this.active) {
-      const header = heartbeatHeader(consumer, this.asked);
+      const header = heartbeatHeader(
+        consumer,
+        this.asked,
+        this.leader.features.order?.lastDelivery,
+      );
       this.leader.sendStatus(this.subject, header);
       const { policy, pending } = consumer.state;
       if (policy === 'flow_control' && pending.count > 0 && this.asked === '')

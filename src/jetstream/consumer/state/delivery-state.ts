@@ -12,9 +12,12 @@
  *
  * `redeliveries` counts repeated deliveries of a sequence. It is kept longer than the pending entry of a message that
  * reached max_deliver: such a message stays in an interest stream until it is removed.
+ *
+ * With order per key an entry may be _unsent_: it has its consumer sequence, and waits behind an earlier message with its key.
+ * It has no ack_wait, and does not count against max_ack_pending.
  */
 import type { AckPolicy } from '../../config/consumer-config.ts';
-import { PendingRing } from './pending-ring.ts';
+import { PendingRing, unsentStampMs } from './pending-ring.ts';
 import { RedeliveryQueue } from './redelivery-queue.ts';
 
 /** What `expire` does with entries that waited long enough. */
@@ -27,6 +30,18 @@ export interface ExpiryRules {
   readonly firstSequence: number;
   /** The message will not be delivered again. `deliveries`: how often it was. */
   onExceeded(sequence: number, deliveries: number): void;
+  /** The pending sequences that are not unsent, ascending; undefined: nobody keeps a list. */
+  sentSequences?(): Float64Array | undefined;
+  /** It is due. True: it stays pending, and is neither delivered again nor given up. */
+  keeps?(sequence: number): boolean;
+}
+
+/** Notified in the middle of a change: it must not change the state. */
+export interface StateListener {
+  /** The message is no longer pending, for whatever reason. Only of policy explicit. */
+  onFinished(sequence: number): void;
+  /** The consumer begins anew. */
+  onStart(): void;
 }
 
 /** nats-server fires the timer of pending messages this much late, to take bursts together. */
@@ -50,6 +65,7 @@ export class DeliveryState {
    */
   resetFloor = 0;
   private resetDelivery = 0;
+  listener: StateListener | undefined = undefined;
 
   constructor(policy: AckPolicy) {
     this.policy = policy;
@@ -58,6 +74,11 @@ export class DeliveryState {
   /** The consumer sequence of the next delivery. */
   get nextDelivery(): number {
     return this.deliveredConsumer + 1;
+  }
+
+  /** Messages that were sent and await their acknowledgement. */
+  get sentCount(): number {
+    return this.pending.count - this.pending.unsent;
   }
 
   /** Begins, or begins anew, before `sequence`. */
@@ -72,6 +93,7 @@ export class DeliveryState {
     this.floorConsumer = 0;
     this.resetFloor = sequence - 1;
     this.resetDelivery = 0;
+    this.listener?.onStart();
   }
 
   /** What was found on disk goes on from its floor. */
@@ -105,6 +127,22 @@ export class DeliveryState {
     const slot = deliveries > 1 ? this.pending.find(sequence) : -1;
     if (slot >= 0) this.pending.setStamp(slot, nowMs);
     else this.pending.add(sequence, delivery, nowMs);
+  }
+
+  /** The message gets its consumer sequence now, and goes out later. */
+  reserve(sequence: number): void {
+    this.deliver(sequence, 1, unsentStampMs);
+  }
+
+  /** An unsent message went out, for the first time. */
+  deliverReserved(sequence: number, nowMs: number): void {
+    this.pending.setStamp(this.pending.find(sequence), nowMs);
+  }
+
+  /** It was sent, and awaits its acknowledgement. */
+  isSent(sequence: number): boolean {
+    const slot = this.pending.find(sequence);
+    return slot >= 0 && !this.pending.isUnsent(slot);
   }
 
   /**
@@ -156,6 +194,7 @@ export class DeliveryState {
   private takeOffPending(slot: number): void {
     const { pending } = this;
     const isNext = pending.delivery(slot) === this.resetDelivery + 1;
+    this.listener?.onFinished(pending.sequence(slot));
     pending.remove(slot);
     if (pending.count === 0) {
       this.resetDelivery = this.deliveredConsumer;
@@ -183,11 +222,13 @@ export class DeliveryState {
     return true;
   }
 
-  /** Its time to be acknowledged runs from `ms`. False: it is not pending. */
+  /** Its time to be acknowledged runs from `ms`. False: it is not pending, or unsent. */
   touch(sequence: number, ms: number): boolean {
     const slot = this.pending.find(sequence);
-    if (slot < 0) return false;
-    this.pending.setStamp(slot, ms);
+    if (slot < 0 || this.pending.isUnsent(slot)) return false;
+    // The delay of a nak may lead anywhere, and o.dat has whole seconds.
+    const looksUnsent = ms >= unsentStampMs && ms < 2 * unsentStampMs;
+    this.pending.setStamp(slot, looksUnsent ? 0 : ms);
     return true;
   }
 
@@ -201,7 +242,7 @@ export class DeliveryState {
 
   /**
    * Queues for redelivery what waited too long. Returns the milliseconds until the next look; 0:
-   * nothing is pending.
+   * nothing awaits an acknowledgement.
    */
   expire(nowMs: number, rules: ExpiryRules): number {
     const { pending } = this;
@@ -209,8 +250,11 @@ export class DeliveryState {
     let next = backoffMs.length > 0 ? backoffMs.at(-1)! : ackWaitMs + ackWaitDelayMs;
     const expired: number[] = [];
     const over: number[] = [];
-    for (let slot = 0; slot < pending.slots; slot++) {
-      if (!pending.isLive(slot)) continue;
+    const sent = pending.unsent > 0 ? rules.sentSequences?.() : undefined;
+    const count = sent?.length ?? pending.slots;
+    for (let at = 0; at < count; at++) {
+      const slot = sent === undefined ? at : pending.find(sent[at]!);
+      if (!pending.isLive(slot) || pending.isUnsent(slot)) continue;
       const sequence = pending.sequence(slot);
       if (sequence < firstSequence || sequence <= this.floorStream) {
         over.push(sequence);
@@ -228,7 +272,7 @@ export class DeliveryState {
     }
     for (const sequence of over) this.ack(sequence);
     this.queueExpired(expired, nowMs, rules);
-    if (pending.count > 0) return Math.max(1, next);
+    if (this.sentCount > 0) return Math.max(1, next);
     this.queue.clear();
     return 0;
   }
@@ -237,7 +281,7 @@ export class DeliveryState {
   private queueExpired(expired: readonly number[], nowMs: number, rules: ExpiryRules): void {
     let shift = -1;
     for (const sequence of expired) {
-      if (this.exceeded(sequence, rules)) continue;
+      if (rules.keeps?.(sequence) === true || this.exceeded(sequence, rules)) continue;
       const slot = this.pending.find(sequence);
       const stamp = this.pending.stamp(slot);
       if (shift < 0) shift = nowMs - stamp;
@@ -261,8 +305,9 @@ export class DeliveryState {
   expireAll(nowMs: number, rules: ExpiryRules): void {
     const all: number[] = [];
     for (let slot = 0; slot < this.pending.slots; slot++) {
+      if (!this.pending.isLive(slot) || this.pending.isUnsent(slot)) continue;
       const sequence = this.pending.sequence(slot);
-      if (this.pending.isLive(slot) && !this.queue.has(sequence)) all.push(sequence);
+      if (!this.queue.has(sequence)) all.push(sequence);
     }
     this.queueExpired(all, nowMs, rules);
   }

@@ -12,6 +12,8 @@
 const smallest = 16;
 /** Rings above this are given back when nothing is pending. */
 const keptMax = 4096;
+/** The time of an entry that has its consumer sequence, and was never sent: 1970-01-01T00:00:01Z. It is stored like any other. */
+export const unsentStampMs = 1000;
 
 export class PendingRing {
   private seqs = new Float64Array(0);
@@ -23,6 +25,8 @@ export class PendingRing {
   private used = 0;
   /** Entries. */
   count = 0;
+  /** Those of them with `unsentStampMs`. */
+  unsent = 0;
 
   /** Slots to walk over; `isLive` tells which count. */
   get slots(): number {
@@ -47,7 +51,13 @@ export class PendingRing {
     return this.stamps[(this.head + slot) & this.mask]!;
   }
 
+  isUnsent(slot: number): boolean {
+    return this.unsent > 0 && this.stamp(slot) === unsentStampMs;
+  }
+
   setStamp(slot: number, ms: number): void {
+    if (this.isUnsent(slot)) this.unsent--;
+    if (ms === unsentStampMs) this.unsent++;
     this.stamps[(this.head + slot) & this.mask] = ms;
   }
 
@@ -84,10 +94,12 @@ export class PendingRing {
     this.deliveries[at] = delivery;
     this.stamps[at] = ms;
     this.count++;
+    if (ms === unsentStampMs) this.unsent++;
   }
 
   /** Takes an entry out. */
   remove(slot: number): void {
+    if (this.isUnsent(slot)) this.unsent--;
     this.deliveries[(this.head + slot) & this.mask] = 0;
     this.count--;
     if (this.count === 0) this.clear();
@@ -98,6 +110,7 @@ export class PendingRing {
     this.head = 0;
     this.used = 0;
     this.count = 0;
+    this.unsent = 0;
     if (this.seqs.length > keptMax) this.setArrays(0);
   }
 
@@ -145,6 +158,7 @@ export class PendingRing {
     }
     this.used = keep;
     this.count -= later.length;
+    this.unsent -= later.filter(([, , stamp]) => stamp === unsentStampMs).length;
     if (this.count === 0) this.clear();
     this.add(sequence, delivery, ms);
     for (const [seq, number, stamp] of later) this.add(seq, number, stamp);

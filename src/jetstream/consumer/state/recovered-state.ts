@@ -72,7 +72,7 @@ export function recoveredStart(
 }
 
 /** Sequences of what awaits its acknowledgement, ascending. */
-function livePending({ pending }: DeliveryState): number[] {
+export function livePending({ pending }: DeliveryState): number[] {
   const live: number[] = [];
   for (let slot = 0; slot < pending.slots; slot++) {
     if (pending.isLive(slot)) live.push(pending.sequence(slot));

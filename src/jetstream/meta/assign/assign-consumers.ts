@@ -15,6 +15,7 @@ import type { JsAccount } from '../../local/js-account.ts';
 import type { ClusterContext } from '../cluster-context.ts';
 import { isOffline, offlineError } from '../disposition.ts';
 import type { ConsumerAssignment, StreamAssignment } from '../group/assignment.ts';
+import { checkAddedFeatures } from '../place/needed-features.ts';
 import { assignedStream } from './assign-streams.ts';
 import { isSettled, unchangedResponse } from './unchanged.ts';
 
@@ -47,6 +48,7 @@ export function proposeConsumer(
   setConsumerLevel(requested.config);
   const config = checkRequest(cluster, account, stream, requested);
   if (known !== undefined && isOffline(cluster, known)) throw offlineError(known);
+  checkAddedFeatures(peers.table, stream.group, known?.config, config);
   if (
     maySkip &&
     known !== undefined &&
@@ -89,6 +91,7 @@ function checkRequest(
     known: (name) => meta.proposed.consumer(account.name, stream, name)?.config,
     neighbours: () => [...meta.proposed.consumers(account.name, stream)],
     hasInterest: (subject) => account.client.hasInterest(subject),
+    streams: () => account.configs(),
   });
 }
 

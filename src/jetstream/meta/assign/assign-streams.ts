@@ -15,6 +15,7 @@ import { checkAmongStreams, checkStreamUpdate, isSameConfig } from '../../local/
 import type { ClusterContext } from '../cluster-context.ts';
 import { isOffline, offlineError } from '../disposition.ts';
 import type { StreamAssignment } from '../group/assignment.ts';
+import { checkAddedFeatures } from '../place/needed-features.ts';
 import { isSettled, unchangedResponse } from './unchanged.ts';
 
 type ClusterView = Pick<ClusterContext, 'js' | 'self' | 'meta' | 'assets' | 'peers' | 'infos'>;
@@ -91,6 +92,7 @@ export function proposeStreamUpdate(
   if (config.num_replicas > known.config.num_replicas) checkNewStreamLimits(account, config);
   else limitsFor(account, config.num_replicas);
   checkCapacityToGrow(cluster, known, config);
+  checkAddedFeatures(cluster.peers.table, known.group, known.config, config);
   const group = cluster.peers.regroupStream(known, config, requester.client);
   cluster.meta.propose({ op: 'update', assignment: { ...known, ...requester, config, group } });
 }

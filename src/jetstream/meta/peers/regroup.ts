@@ -11,7 +11,8 @@ import {
   isReplicated,
   type StreamAssignment,
 } from '../group/assignment.ts';
-import { choosePeers } from '../place/choose-peers.ts';
+import { choosePeers, type PeerRequirements } from '../place/choose-peers.ts';
+import { neededFeatures } from '../place/needed-features.ts';
 import { loadsOfStream } from '../place/peer-loads.ts';
 import {
   among,
@@ -47,7 +48,7 @@ export function regroupStream(
   ) {
     if (isScaled || isRetained) throw apiError('JSStreamMoveAndScale');
     checkMovable(old);
-    const request = { count: config.num_replicas, config, haCost: haCostOf(planner, old, config) };
+    const request = requirementsOf(planner, old, config);
     return moved(
       planner,
       old,
@@ -85,6 +86,15 @@ function moved(
   return withOrigin(aimAt(planner, old.group, { ...to, move: true }), old);
 }
 
+function requirementsOf(
+  planner: Planner,
+  old: StreamAssignment,
+  config: StreamConfig,
+): Required<Pick<PeerRequirements, 'count' | 'config' | 'features' | 'haCost'>> {
+  const features = neededFeatures(config, planner.consumersOf(old));
+  return { count: config.num_replicas, config, features, haCost: haCostOf(planner, old, config) };
+}
+
 /** What a server gains with the stream and its consumers, beyond what it has of them. */
 function haCostOf(
   planner: Planner,
@@ -109,10 +119,10 @@ function scaled(
   const existing = (group.desired ?? group).peers;
   // Which of them stay is chosen by the group's leader, which knows who has what.
   if (count <= existing.length) return aimAt(planner, group, { peers: existing, scale_down: true });
-  const haCost = haCostOf(planner, old, config);
-  if (old.config.num_replicas <= 1) checkHaAssets(planner, existing, haCost);
+  const request = requirementsOf(planner, old, config);
+  if (old.config.num_replicas <= 1) checkHaAssets(planner, existing, request.haCost);
   const cluster = group.cluster || clustersFor(planner, config, client)[0]!;
-  const aim = chooseCluster(planner, [cluster], { count, config, existing, haCost });
+  const aim = chooseCluster(planner, [cluster], { ...request, existing });
   return aimAt(planner, namedFor(planner, old, aim.peers), aim);
 }
 
@@ -158,7 +168,7 @@ export function moveOff(
   const { peers: now, cluster = '' } = old.group;
   const tags = [...(old.config.placement?.tags ?? []), ...moreTags];
   const config = { ...old.config, placement: { tags } };
-  const request = { count: config.num_replicas, config, haCost: haCostOf(planner, old, config) };
+  const request = requirementsOf(planner, old, config);
   const refusals = new Refusals();
   const peers = choosePeers(
     planner,

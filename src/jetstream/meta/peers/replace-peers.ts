@@ -14,6 +14,7 @@ import type {
   StreamAssignment,
 } from '../group/assignment.ts';
 import { absence, choosePeers, majorityOf, type Topology } from '../place/choose-peers.ts';
+import { neededFeatures } from '../place/needed-features.ts';
 import {
   among,
   consumerReplicas,
@@ -54,14 +55,16 @@ export function isNeeded(planner: Planner, stream: StreamAssignment, peer: PeerI
 }
 
 /** As many as it should have, or as can be found. */
-function filledUp(planner: Planner, { group, config }: StreamAssignment, leaving: Peers): Peers {
+function filledUp(planner: Planner, stream: StreamAssignment, leaving: Peers): Peers {
+  const { group, config } = stream;
+  const features = neededFeatures(config, planner.consumersOf(stream));
   const { peers, cluster = '' } = group.desired ?? group;
   const existing = without(peers, leaving);
   const ignored = union(leaving, group.excluded ?? []);
   for (let count = config.num_replicas; count > existing.length; count--) {
     const chosen = choosePeers(
       planner,
-      { count, cluster, config, existing, ignored },
+      { count, cluster, config, features, existing, ignored },
       new Refusals(),
     );
     if (chosen !== undefined) return chosen;

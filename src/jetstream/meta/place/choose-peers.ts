@@ -1,8 +1,10 @@
 /** Which servers of one cluster get a stream. Pure: servers and their load in, a set or the reasons out. */
+import type { Feature } from '../../../base/features.ts';
 import { shuffled } from '../../../base/shuffled.ts';
 import type { Random } from '../../../platform/clock.ts';
 import type { PeerId } from '../../../raft/words.ts';
 import type { StreamConfig } from '../../config/stream-config.ts';
+import { lackOf } from './needed-features.ts';
 import { hasTag, type Peer } from './peer.ts';
 import type { Refusals } from './refusals.ts';
 
@@ -33,6 +35,8 @@ export interface PeerRequirements {
   readonly count: number;
   readonly cluster: string;
   readonly config: Pick<StreamConfig, 'placement' | 'storage' | 'max_bytes' | 'num_replicas'>;
+  /** What the stream and its consumers have switched on. */
+  readonly features?: readonly Feature[];
   /** Chosen already; they stay in front. */
   readonly existing?: readonly PeerId[];
   readonly ignored?: readonly PeerId[];
@@ -100,6 +104,8 @@ function fits(
     tag.startsWith('!') ? hasTag(peer, tag.slice(1)) : !hasTag(peer, tag),
   );
   if (unmet !== undefined) return refusals.addTag(unmet);
+  const lack = lackOf(peer, requirements.features ?? []);
+  if (lack !== undefined) return refusals.addLack(lack);
   if (max_bytes > 0n && max_bytes > peer.free[storage]) return refusals.add('insufficient storage');
   return (
     !exceedsHaAssets(topology, id, requirements.haCost?.(id) ?? 0) ||

@@ -1,4 +1,5 @@
 /** A server as placement sees it, and how that is read from its STATSZ. */
+import type { Feature } from '../../../base/features.ts';
 import { listOf, objectOf, parseObject, textOf } from '../../../base/foreign-json.ts';
 import type { StorageType } from '../../config/stream-config.ts';
 
@@ -10,6 +11,8 @@ export interface Peer {
   readonly tags: readonly string[];
   /** Bytes that are neither used nor reserved. Undefined: it does not run JetStream. */
   readonly free: Readonly<Record<StorageType, number>> | undefined;
+  /** What it can do beyond nats-server; left out for this server. */
+  readonly features?: readonly Feature[];
 }
 
 export interface ReportedPeer extends Peer {

@@ -4,6 +4,7 @@ import { nameHash } from '../../../base/name-hash.ts';
 import { shuffled } from '../../../base/shuffled.ts';
 import type { PeerId } from '../../../raft/words.ts';
 import type { ConsumerConfig } from '../../config/consumer-config.ts';
+import { featuresOf } from '../../config/feature-keys.ts';
 import type { StorageType, StreamConfig } from '../../config/stream-config.ts';
 import type { Requester } from '../../context/requester.ts';
 import { apiError } from '../../errors/error-table.ts';
@@ -102,7 +103,12 @@ export function placeStream(
   client: Requester['client'],
 ): AssignedGroup {
   const count = Math.max(1, config.num_replicas);
-  const requirements = { count, config, haCost: () => (count > 1 ? 1 : 0) };
+  const requirements = {
+    count,
+    config,
+    features: featuresOf(config),
+    haCost: () => (count > 1 ? 1 : 0),
+  };
   const group = {
     ...chooseCluster(planner, clustersFor(planner, config, client), requirements),
     store: config.storage,

@@ -13,6 +13,7 @@ const reasons = [
 
 export class Refusals {
   private readonly found = new Set<string>();
+  private readonly lacks = new Set<string>();
   private readonly tags = { 'not matched': new Set<string>(), excluded: new Set<string>() };
 
   /** Returns false, for who asks whether a server fits. */
@@ -28,10 +29,17 @@ export class Refusals {
     return false;
   }
 
+  /** See `lackOf`. */
+  addLack(lack: string): false {
+    this.lacks.add(lack);
+    return false;
+  }
+
   error(): ApiError {
     const parts = [
       'no suitable peers for placement',
       ...reasons.filter((one) => this.found.has(one)),
+      ...this.lacks,
     ];
     for (const [how, tags] of Object.entries(this.tags)) {
       if (tags.size > 0) parts.push(`tags ${how} ['${[...tags].join("', '")}']`);

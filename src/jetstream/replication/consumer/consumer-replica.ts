@@ -7,6 +7,7 @@
  * dissolved: clients notice nothing of either.
  */
 
+import type { Feature } from '../../../base/features.ts';
 import type { AppendEntry } from '../../../raft/append-entry.ts';
 import { type Entry, entryTypes } from '../../../raft/entry-list.ts';
 import { keepDamaged } from '../../../store/file/quarantine.ts';
@@ -27,6 +28,7 @@ import type { CheckExchange } from '../check/check-exchange.ts';
 import { ConsumerChecks } from '../check/consumer-checks.ts';
 import type { RaftGroup } from '../driver/raft-group.ts';
 import type { StateMachine } from '../driver/state-machine.ts';
+import { MemberFeatures } from '../member-features.ts';
 import type { Assigned, Replica, ReplicaParts } from '../replica.ts';
 import { ConsumerMachine } from './consumer-machine.ts';
 import { encodePosition } from './consumer-ops.ts';
@@ -59,6 +61,7 @@ export class ConsumerReplica implements Replica, StateMachine {
   private readonly parts: ConsumerReplicaParts;
   private readonly settings: LoggedSettings;
   private readonly machine: ConsumerMachine;
+  private readonly features: MemberFeatures;
   /** Of the term in which this member leads. */
   private log: RaftCommitLog | undefined;
   /** The cluster layer was told that it leads. */
@@ -69,6 +72,7 @@ export class ConsumerReplica implements Replica, StateMachine {
     this.parts = parts;
     this.settings = new LoggedSettings(consumer, parts.assigned);
     this.machine = new ConsumerMachine(consumer, this.settings);
+    this.features = new MemberFeatures(() => this.group.core, parts.hasFeature);
   }
 
   /** Rejects with the error of the disk, or when the consumer has ended meanwhile. */
@@ -118,6 +122,10 @@ export class ConsumerReplica implements Replica, StateMachine {
     );
   }
 
+  hasMemberWithout(feature: Feature, evenSilent: boolean): boolean {
+    return this.features.isLacking(feature, evenSilent);
+  }
+
   private get isOnlyMember(): boolean {
     const { peers } = this.group.core.members;
     return peers.length === 1 && peers[0] === this.parts.groups.self;
@@ -134,6 +142,9 @@ export class ConsumerReplica implements Replica, StateMachine {
     if (this.isOnlyMember) store?.flush().catch(() => {});
     else if (count > 0) store?.markDirty(writeWithinMs);
     this.log?.onApplied(count);
+    // Its settings, or its members, may be others.
+    if (this.log !== undefined && !entry.entries.areNormal)
+      this.features.watch(this.consumer, this.checks.label);
   }
 
   private applyOther({ type, data }: Entry, index: number): void {
@@ -147,6 +158,7 @@ export class ConsumerReplica implements Replica, StateMachine {
 
   onClosed(): void {
     this.checks?.close();
+    this.features.close();
   }
 
   encodeState(): Buffer | undefined {

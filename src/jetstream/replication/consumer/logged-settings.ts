@@ -1,7 +1,8 @@
 /**
  * The settings of a consumer on which its state depends, in order with its deliveries: the leader proposes them when its
  * term begins and when they change. Members give a message up by the `max_deliver` that the leader had. And one that
- * has not heard of other filters yet does not begin to lead with the old ones, which would pass over messages.
+ * has not heard of other filters yet does not begin to lead with the old ones, which would pass over messages; nor
+ * without an order or dead letters that its predecessor had.
  */
 import { countOf, parseObject } from '../../../base/foreign-json.ts';
 import { sameConsumerConfig } from '../../config/check-consumer-update.ts';
@@ -25,8 +26,14 @@ export class LoggedSettings {
   }
 
   private get json(): Buffer {
-    const { filters, maxDeliver } = this.consumer.settings;
-    return Buffer.from(JSON.stringify({ filters, max_deliver: Math.max(0, maxDeliver) }));
+    const { filters, maxDeliver, order, deadLetters } = this.consumer.settings;
+    const logged = {
+      filters,
+      max_deliver: Math.max(0, maxDeliver),
+      order: order?.source,
+      dead_letter: deadLetters,
+    };
+    return Buffer.from(JSON.stringify(logged));
   }
 
   /** A leader has had newer settings than this member has. */

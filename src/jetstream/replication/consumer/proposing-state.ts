@@ -38,6 +38,11 @@ export class ProposingState extends DeliveryState {
       this.proposer?.propose(encodeDelivered(this.deliveredConsumer, sequence, deliveries, nowMs));
   }
 
+  override deliverReserved(sequence: number, nowMs: number): void {
+    super.deliverReserved(sequence, nowMs);
+    this.proposePending(sequence, 1);
+  }
+
   override ack(sequence: number): boolean {
     const slot = this.pending.find(sequence);
     if (slot >= 0 || this.redeliveries.has(sequence)) {

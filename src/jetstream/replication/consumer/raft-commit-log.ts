@@ -139,6 +139,14 @@ export class RaftCommitLog implements CommitLog, Proposer {
     );
   }
 
+  onNumbered(): void {}
+
+  /** A delivery that is held back leaves behind all ops before its own. */
+  commitFinished(_sequences: readonly number[], done: (error?: Error) => void): void {
+    if (this.outlet === this.held) done();
+    else this.settled().then(() => done(), done);
+  }
+
   sendStatus(to: string, header: Buffer): void {
     this.held.sendStatus(to, header);
   }

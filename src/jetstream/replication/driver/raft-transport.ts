@@ -6,12 +6,14 @@
  * | `$NRG.V.<group>`, `$NRG.AE.<group>` | all members: requests for votes, append entries |
  * | `$NRG.P.<group>` | the leader: what a follower wants proposed |
  * | `$NRG.R.<us>.<group's number>` | answers to votes and append entries |
+ * | `$NRG.R.<us>.<number>-<round>` | answers to the heartbeat of a round (raft/read-rounds.ts) |
  * | `$NRG.CR.<us>.<number>.<catch-up>` | what a member lacks, from the leader |
  * | `$NRG.CP.<us>.<number>.<catch-up>` | how far that member is, to the leader |
  *
- * nats-server answers to whatever reply subject it is given, so the last three need one subscription each for all groups
+ * nats-server answers to whatever reply subject it is given, so these need one subscription each for all groups
  * of this server. Only the beginning of the last one means something to it.
  */
+import { countOf } from '../../../base/foreign-json.ts';
 import type { InternalClient } from '../../../deliver/internal-client.ts';
 import type { Random } from '../../../platform/clock.ts';
 import { decodeAppendEntry, encodeAppendEntry } from '../../../raft/append-entry.ts';
@@ -71,22 +73,25 @@ export class SubjectTransport implements RaftTransport {
 
   private on(subject: string, decode: (bytes: Buffer) => RaftMessage): void {
     this.subscribe(subject, decode, (heard) => {
-      const [, , , number, catchUp = '0'] = heard.split('.');
-      return { receive: this.groups.get(number as string), inbox: Number(catchUp) };
+      const [, , , number = '', catchUp = '0'] = heard.split('.');
+      const dash = number.indexOf('-');
+      if (dash < 0) return { receive: this.groups.get(number), inbox: Number(catchUp) };
+      const round = countOf(Number(number.slice(dash + 1)));
+      return { receive: this.groups.get(number.slice(0, dash)), inbox: Number(catchUp), round };
     });
   }
 
   private subscribe(
     subject: string,
     decode: (bytes: Buffer) => RaftMessage,
-    receiverOf: (heard: string) => { receive: Receive | undefined; inbox: number },
+    receiverOf: (heard: string) => { receive: Receive | undefined; inbox: number; round?: number },
   ): Subscription {
     return this.client.subscribe(
       subject,
       (heard, reply, _header, bytes) => {
-        const { receive, inbox } = receiverOf(heard);
+        const { receive, inbox, round } = receiverOf(heard);
         const message = receive && decodeIfPossible(bytes, decode);
-        if (message !== undefined) receive?.({ message, reply, inbox });
+        if (message !== undefined) receive?.({ message, reply, inbox, round });
       },
       '',
       scopes.others,
@@ -121,10 +126,10 @@ export class SubjectTransport implements RaftTransport {
     };
   }
 
-  private send(group: string, number: string, { to, message, inbox }: Outgoing): void {
+  private send(group: string, number: string, { to, message, inbox, round }: Outgoing): void {
     const kind = message.kind === 'voteRequest' ? 'V' : 'AE';
     const subject = to === targets.everyone ? `$NRG.${kind}.${group}` : to;
-    const reply = this.replyTo(message, number, inbox);
+    const reply = this.replyTo(message, round === undefined ? number : `${number}-${round}`, inbox);
     if (subject !== '') this.client.publish(subject, encode(message), { reply });
   }
 

@@ -6,6 +6,7 @@
  * the log and voting. It neither leads nor answers reads.
  */
 
+import type { Feature } from '../../../base/features.ts';
 import type { Timer } from '../../../platform/clock.ts';
 import type { AppendEntry } from '../../../raft/append-entry.ts';
 import { DeferredCommitter } from '../../../store/raft/deferred-committer.ts';
@@ -19,10 +20,12 @@ import type { CheckExchange } from '../check/check-exchange.ts';
 import { StreamChecks } from '../check/stream-checks.ts';
 import type { RaftGroup } from '../driver/raft-group.ts';
 import type { StateMachine } from '../driver/state-machine.ts';
+import { MemberFeatures } from '../member-features.ts';
 import type { Replica, ReplicaParts } from '../replica.ts';
 import { MessageFetch } from './fetch-messages.ts';
 import { type ConfigSource, OrderedConfig } from './ordered-config.ts';
 import { Proposals } from './proposals.ts';
+import { ReadBarrier } from './read-barrier.ts';
 import { ReplicatedStore } from './replicated-store.ts';
 import { MessageServer } from './serve-messages.ts';
 import { StoreRepair } from './store-repair.ts';
@@ -61,7 +64,10 @@ export class StreamReplica implements Replica, StateMachine {
   checks!: StreamChecks;
   private readonly repair: StoreRepair;
   private readonly part: StreamPart;
+  private readonly features: MemberFeatures;
   private server: MessageServer | undefined;
+  /** Of the term in which this member leads, from its first strong read on. */
+  private barrier: ReadBarrier | undefined;
   /** While the group has no leader. */
   private standIn: MessageServer | undefined;
   private fetching: MessageFetch | undefined;
@@ -77,8 +83,9 @@ export class StreamReplica implements Replica, StateMachine {
     this.store = new ReplicatedStore(stream);
     this.applier = new StreamApplier(this);
     this.repair = new StoreRepair(this);
+    this.features = new MemberFeatures(() => this.group.core, parts.hasFeature);
     this.part = {
-      onConfig: () => this.applier.onConfig(),
+      onConfig: () => this.onConfig(),
       onRemoved: (sequence, _subject, _size, reason) => this.onRemoved(sequence, reason),
       onMarkerDue: (subject) => void this.store.expiry.markersDue.add(subject),
       onSuspect: () => this.repair.onDamage(),
@@ -161,6 +168,15 @@ export class StreamReplica implements Replica, StateMachine {
     return this.server?.lagOf(peer) ?? 0;
   }
 
+  hasMemberWithout(feature: Feature, evenSilent: boolean): boolean {
+    return this.features.isLacking(feature, evenSilent);
+  }
+
+  private onConfig(): void {
+    this.applier.onConfig();
+    if (this.stream.leads) this.features.watch(this.stream, this.checks.label);
+  }
+
   // ---- the state machine ----
 
   apply(entry: AppendEntry): Promise<void> | undefined {
@@ -205,6 +221,11 @@ export class StreamReplica implements Replica, StateMachine {
   onClosed(): void {
     this.config?.close();
     this.checks?.close();
+    this.features.close();
+  }
+
+  onStep(): void {
+    this.barrier?.onStep();
   }
 
   onLeader(leads: boolean): void {
@@ -231,6 +252,7 @@ export class StreamReplica implements Replica, StateMachine {
     this.checks.onLeader(true);
     this.server = new MessageServer(stream, group, parts.system, parts.syncSubject);
     stream.setLeads(true);
+    this.features.watch(stream, this.checks.label);
     for (const subject of store.expiry.markersDue) stream.ingest.onMarkerDue(subject);
     stream.ingest.onCommitted();
     // Only a snapshot tells others of messages that are older than the group.
@@ -257,6 +279,9 @@ export class StreamReplica implements Replica, StateMachine {
     this.server = undefined;
     stream.setLeads(false);
     stream.ingest.abandon();
+    const { barrier } = this;
+    this.barrier = undefined;
+    barrier?.close();
     this.config.endChange();
     this.checks.onLeader(false);
     store.expiry.isProposed = false;
@@ -328,7 +353,13 @@ export class StreamReplica implements Replica, StateMachine {
     }
   }
 
-  // ---- reads on followers ----
+  // ---- reads ----
+
+  passBarrier(read: (isCurrent: boolean) => void): void {
+    const { stream, group } = this;
+    if (group.leads) (this.barrier ??= new ReadBarrier(stream.host, group)).pass(read);
+    else read(false);
+  }
 
   private joinReadsSoon(): void {
     const { stream, group } = this;

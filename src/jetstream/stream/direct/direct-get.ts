@@ -6,7 +6,8 @@
  *
  * Answers are messages to the reply subject with `Nats-Stream`, `Nats-Subject`, `Nats-Sequence` and
  * `Nats-Time-Stamp` behind the stored header, or a status without payload. Replicas share the queue
- * group. A mirror with mirror_direct answers for its origin as well.
+ * group. A mirror with mirror_direct answers for its origin as well. Of a stream with strong reads only the
+ * leader answers (strong-reads.ts).
  *
  * Requests are answered in the turn they came when nothing must be read from the disk; else each goes
  * on by itself once its block is there, at most `waitingMax` of them. So does one that asks for what was staged before
@@ -34,7 +35,7 @@ import {
 
 type StreamView = Pick<
   StreamContext,
-  'account' | 'host' | 'name' | 'config' | 'store' | 'replica' | 'closed'
+  'account' | 'host' | 'name' | 'config' | 'store' | 'replica' | 'leads' | 'strongReads' | 'closed'
 >;
 
 export const directGroup = '_sys_';
@@ -51,6 +52,7 @@ export const directStatus = {
   noResults: status('404 No Results'),
   /** As from nobody: the stream is not there any more. */
   gone: status('503'),
+  noMajority: status('503 No Majority'),
 };
 
 function status(text: string): Buffer {
@@ -71,9 +73,10 @@ export class DirectGet implements StreamPart {
     this.stream = stream;
   }
 
-  /** Who has led goes on answering. */
+  /** Who has led goes on answering, unless reads are strong. */
   onLeader(leads: boolean): void {
     if (leads) this.start();
+    else this.onConfig();
   }
 
   start(): void {
@@ -82,7 +85,8 @@ export class DirectGet implements StreamPart {
   }
 
   onConfig(): void {
-    const names = this.isStarted ? directNames(this.stream.config) : [];
+    const { config, leads, strongReads } = this.stream;
+    const names = this.isStarted && (leads || !strongReads.isOn) ? directNames(config) : [];
     if (names.join(' ') === this.listening) return;
     for (const sub of this.subs.splice(0)) this.stream.account.client.unsubscribe(sub);
     this.listening = names.join(' ');
@@ -116,9 +120,7 @@ export class DirectGet implements StreamPart {
     if (reply === '') return;
     const request = readRequest(header, payload);
     if (Buffer.isBuffer(request)) this.respond(reply, request);
-    else if (isAboutMany(request))
-      this.runDetached(() => new DirectBatch(this, request, reply).run());
-    else this.respondCaughtUp(request, reply);
+    else this.admit(request, reply);
   }
 
   private processSubject(
@@ -130,7 +132,24 @@ export class DirectGet implements StreamPart {
     if (reply === '') return;
     const request = readSubjectRequest(header, payload);
     if (Buffer.isBuffer(request)) this.respond(reply, request);
-    else this.respondCaughtUp({ ...request, lastBySubject: key }, reply);
+    else this.admit({ ...request, lastBySubject: key }, reply);
+  }
+
+  private admit(request: DirectGetRequest, reply: string): void {
+    const { strongReads } = this.stream;
+    if (!strongReads.isOn) {
+      this.read(request, reply);
+      return;
+    }
+    strongReads.pass((isCurrent) => {
+      if (isCurrent && !this.stream.closed) this.read(request, reply);
+      else this.respond(reply, directStatus.noMajority);
+    });
+  }
+
+  private read(request: DirectGetRequest, reply: string): void {
+    if (isAboutMany(request)) this.runDetached(() => new DirectBatch(this, request, reply).run());
+    else this.respondCaughtUp(request, reply);
   }
 
   private respondCaughtUp(request: DirectGetRequest, reply: string): void {

@@ -1,0 +1,132 @@
+/** The rules of the keys in feature-keys.ts. All throw ApiError: 10012 about consumers, 10052 about streams. */
+import { goQuote } from '../../base/go-quote.ts';
+import { isSubsetMatch } from '../../subject/match.ts';
+import type { ApiError } from '../errors/api-error.ts';
+import { apiError } from '../errors/error-table.ts';
+import type { ConsumerConfig } from './consumer-config.ts';
+import {
+  deadLetterKey,
+  deadLetterPrefix,
+  deadLettersOf,
+  type FeatureKey,
+  featurePrefix,
+  hasStrongReads,
+  lookAheadKey,
+  type Metadata,
+  orderKey,
+  orderOf,
+  readConsistencyKey,
+  valueIn,
+} from './feature-keys.ts';
+import type { StreamConfig } from './stream-config.ts';
+
+type Refuse = (text: string) => ApiError;
+
+const ofConsumer: Refuse = (text) => apiError('JSConsumerCreate', text);
+const ofStream: Refuse = (text) => apiError('JSStreamInvalidConfig', text);
+const shownMax = 80;
+
+const shown = (text: string): string => goQuote(text.slice(0, shownMax));
+
+function checkValues(metadata: Metadata, keys: readonly FeatureKey[], refuse: Refuse): void {
+  for (const [name, text] of metadata ?? []) {
+    if (!name.startsWith(featurePrefix)) continue;
+    const key = keys.find((one) => one.name === name);
+    if (key === undefined) {
+      const known = keys.map((one) => one.name).join(', ');
+      throw refuse(`metadata ${shown(name)} is unknown here; tnatsd has ${known}`);
+    }
+    if (text !== key.off && key.parse(text) === undefined) {
+      throw refuse(`metadata ${name} takes ${key.takes}, not ${shown(text)}`);
+    }
+  }
+}
+
+/** Clients that update without knowing of the metadata must not switch a promise off. */
+function checkKept(key: FeatureKey, old: Metadata, next: Metadata, refuse: Refuse): void {
+  if (next?.has(key.name) === true) return;
+  const was = shown(old?.get(key.name) ?? '');
+  throw refuse(
+    `the update lacks metadata ${key.name}: keep it at ${was}, or set it to "${key.off}"`,
+  );
+}
+
+// ---- consumers ----
+
+export function checkConsumerKeys({ metadata, ack_policy, replay_policy }: ConsumerConfig): void {
+  checkValues(metadata, [orderKey, lookAheadKey, deadLetterKey], ofConsumer);
+  for (const key of [orderKey, deadLetterKey] as readonly FeatureKey[]) {
+    if (valueIn(key, metadata) !== undefined && ack_policy !== 'explicit') {
+      throw ofConsumer(`metadata ${key.name} needs ack_policy "explicit", not "${ack_policy}"`);
+    }
+  }
+  if (valueIn(orderKey, metadata) !== undefined && replay_policy !== 'instant') {
+    throw ofConsumer(`metadata ${orderKey.name} needs replay_policy "instant"`);
+  }
+  if (metadata?.has(lookAheadKey.name) === true && !metadata.has(orderKey.name)) {
+    throw ofConsumer(`metadata ${lookAheadKey.name} needs ${orderKey.name}`);
+  }
+}
+
+export function checkConsumerKeysUpdate(old: ConsumerConfig, next: ConsumerConfig): void {
+  if (deadLettersOf(old) !== undefined)
+    checkKept(deadLetterKey, old.metadata, next.metadata, ofConsumer);
+  if (orderOf(old) === undefined) return;
+  checkKept(orderKey, old.metadata, next.metadata, ofConsumer);
+  const [was, now] = [old, next].map(({ metadata }) => metadata?.get(orderKey.name) ?? '');
+  if (now === was || now === orderKey.off) return;
+  throw ofConsumer(
+    `metadata ${orderKey.name} can not be updated from ${shown(was!)} to ${shown(now!)}: set it to "none" first`,
+  );
+}
+
+/** Whether a stream stores and acknowledges the dead letters of a consumer of another one. */
+export function takesDeadLetters(target: StreamConfig, stream: string, consumer: string): boolean {
+  const all = `${deadLetterPrefix(stream, consumer)}>`;
+  if (target.name === stream || target.no_ack === true) return false;
+  return (target.subjects ?? []).some((subject) => isSubsetMatch(all, subject));
+}
+
+/** Of a consumer that is to have dead letters from now on; `streams` are those of its account. */
+export function checkDeadLetterTarget(
+  stream: string,
+  { durable_name, name }: ConsumerConfig,
+  streams: Iterable<StreamConfig>,
+): void {
+  const consumer = durable_name ?? name ?? '*';
+  for (const target of streams) if (takesDeadLetters(target, stream, consumer)) return;
+  throw ofConsumer(
+    `metadata ${deadLetterKey.name} needs another stream that stores and acknowledges ` +
+      `${deadLetterPrefix(stream, consumer)}>: create one with the subject _DLQ.> first`,
+  );
+}
+
+// ---- streams ----
+
+export function checkStreamKeys({ metadata, mirror }: StreamConfig): void {
+  checkValues(metadata, [readConsistencyKey], ofStream);
+  if (mirror === undefined || valueIn(readConsistencyKey, metadata) === undefined) return;
+  throw ofStream(
+    `metadata ${readConsistencyKey.name} can not be "strong" on a mirror, which lags behind its origin: set it there`,
+  );
+}
+
+/** `old`: undefined for a new stream. `streams` are those of its account. */
+export function checkStrongReads(
+  old: StreamConfig | undefined,
+  next: StreamConfig,
+  streams: Iterable<StreamConfig>,
+): void {
+  if (old !== undefined && hasStrongReads(old)) {
+    checkKept(readConsistencyKey, old.metadata, next.metadata, ofStream);
+    return;
+  }
+  if (!hasStrongReads(next)) return;
+  for (const { name, mirror, mirror_direct } of streams) {
+    if (!mirror_direct || mirror?.name !== next.name || mirror.external !== undefined) continue;
+    throw ofStream(
+      `metadata ${readConsistencyKey.name} can not be "strong" while mirror ${name} answers direct gets for this stream: ` +
+        'delete the mirror, or update it while this stream has no allow_direct',
+    );
+  }
+}

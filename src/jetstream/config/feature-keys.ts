@@ -1,0 +1,118 @@
+/**
+ * What streams and consumers switch on by metadata under the prefix `tnatsd.`. nats-server stores these keys and ignores
+ * them, so a stored definition may have any value: one that is not understood switches nothing on.
+ */
+import type { Feature } from '../../base/features.ts';
+import type { ConsumerConfig } from './consumer-config.ts';
+import type { StreamConfig } from './stream-config.ts';
+
+export const featurePrefix = 'tnatsd.';
+
+export type Metadata = ReadonlyMap<string, string> | undefined;
+
+export interface FeatureKey<Value = unknown> {
+  readonly name: string;
+  /** The values, in words. */
+  readonly takes: string;
+  /** The value that switches its feature off; undefined: it only adjusts one. */
+  readonly off: string | undefined;
+  /** Undefined: the text is none of its values, or `off`. */
+  parse(text: string): Value | undefined;
+}
+
+/** Which part of a message is its key. Tokens count from 1. */
+export type KeySource =
+  | { readonly kind: 'subject' }
+  | { readonly kind: 'tokens'; readonly positions: readonly number[] }
+  | { readonly kind: 'header'; readonly name: string };
+
+export interface OrderSettings {
+  readonly source: KeySource;
+  /** How many messages may be held behind their keys. */
+  readonly lookAhead: number;
+}
+
+export type DeadLetterReason = 'max_deliver' | 'term';
+
+const lookAhead = { byDefault: 10_000, max: 1_000_000 } as const;
+const keyTokensMax = 32;
+
+export const orderKey: FeatureKey<KeySource> = {
+  name: 'tnatsd.order',
+  takes:
+    '"subject", "tokens:" with positions from 1 as in "tokens:2,3", "header:" with a name, or "none"',
+  off: 'none',
+  parse(text) {
+    if (text === 'subject') return { kind: 'subject' };
+    if (/^header:[!-9;-~]+$/.test(text)) return { kind: 'header', name: text.slice(7) };
+    if (!/^tokens:[1-9]\d{0,3}(,[1-9]\d{0,3})*$/.test(text)) return undefined;
+    const positions = text.slice(7).split(',').map(Number);
+    return positions.length <= keyTokensMax ? { kind: 'tokens', positions } : undefined;
+  },
+};
+
+export const lookAheadKey: FeatureKey<number> = {
+  name: 'tnatsd.order.look_ahead',
+  takes: `a whole number from 0 to ${lookAhead.max}`,
+  off: undefined,
+  parse: (text) => (/^\d+$/.test(text) && Number(text) <= lookAhead.max ? Number(text) : undefined),
+};
+
+export const deadLetterKey: FeatureKey<readonly DeadLetterReason[]> = {
+  name: 'tnatsd.dead_letter',
+  takes: '"max_deliver", "term", "all" or "none"',
+  off: 'none',
+  parse(text) {
+    if (text === 'all') return ['max_deliver', 'term'];
+    return text === 'max_deliver' || text === 'term' ? [text] : undefined;
+  },
+};
+
+export const readConsistencyKey: FeatureKey<'strong'> = {
+  name: 'tnatsd.read_consistency',
+  takes: '"strong" or "default"',
+  off: 'default',
+  parse: (text) => (text === 'strong' ? text : undefined),
+};
+
+export function valueIn<Value>(key: FeatureKey<Value>, metadata: Metadata): Value | undefined {
+  const text = metadata?.get(key.name);
+  return text === undefined ? undefined : key.parse(text);
+}
+
+export function orderOf(config: ConsumerConfig): OrderSettings | undefined {
+  const { metadata, ack_policy, replay_policy } = config;
+  const source = valueIn(orderKey, metadata);
+  if (source === undefined || ack_policy !== 'explicit' || replay_policy !== 'instant')
+    return undefined;
+  return { source, lookAhead: valueIn(lookAheadKey, metadata) ?? lookAhead.byDefault };
+}
+
+/** For which reasons a message becomes a dead letter; undefined: for none. */
+export function deadLettersOf(config: ConsumerConfig): readonly DeadLetterReason[] | undefined {
+  return config.ack_policy === 'explicit' ? valueIn(deadLetterKey, config.metadata) : undefined;
+}
+
+export function hasStrongReads({
+  metadata,
+  mirror,
+}: Pick<StreamConfig, 'metadata' | 'mirror'>): boolean {
+  return valueIn(readConsistencyKey, metadata) !== undefined && mirror === undefined;
+}
+
+/** Those that are switched on. */
+export function featuresOf(config: StreamConfig | ConsumerConfig): Feature[] {
+  if (!('ack_policy' in config)) return hasStrongReads(config) ? ['read_consistency'] : [];
+  const features: Feature[] = [];
+  if (orderOf(config) !== undefined) features.push('order');
+  if (deadLettersOf(config) !== undefined) features.push('dead_letter');
+  return features;
+}
+
+/** Fixed: who may make a consumer must not be able to write into any stream with it. */
+export const deadLetterRoot = '_DLQ.';
+
+/** What the subjects of a consumer's dead letters begin with. */
+export function deadLetterPrefix(stream: string, consumer: string): string {
+  return `${deadLetterRoot}${stream}.${consumer}.`;
+}

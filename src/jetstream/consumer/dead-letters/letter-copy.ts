@@ -1,0 +1,70 @@
+/** The copy of a message that is stored as a dead letter. Texts are latin1 of their bytes. */
+import { decimalOf, nanosWithin, secondsOf } from '../../../base/nanos.ts';
+import { rfc3339Of } from '../../../base/rfc3339.ts';
+import type { StoredMsg } from '../../../store/stored-msg.ts';
+import { wireSubject } from '../../../subject/tokens.ts';
+import { type DeadLetterReason, deadLetterPrefix } from '../../config/feature-keys.ts';
+
+export interface LetterFacts {
+  readonly reason: DeadLetterReason;
+  readonly deliveries: number;
+  /** See `detailOf`. */
+  readonly detail: string;
+}
+
+export interface LetterCopy {
+  readonly subject: string;
+  readonly header: Buffer;
+  /** A view of the stored message. */
+  readonly payload: Buffer;
+}
+
+const detailBytesMax = 1024;
+/** Those that would steer the target, or pass for the added ones. */
+const renamed = /^(nats-|dead-letter-)/i;
+
+/** The text of a `+TERM` as a header can have it: cut between characters, and without control characters. */
+export function detailOf(text: string): string {
+  const bytes = Buffer.alloc(detailBytesMax);
+  const size = bytes.write(text.slice(0, detailBytesMax).replace(/\p{Cc}/gu, ' '), 'utf8');
+  return bytes.toString('utf8', 0, size).trim();
+}
+
+/** `isOmitted`: with nothing of the message but where it is, and its size. */
+export function copyOf(
+  msg: StoredMsg,
+  names: { readonly stream: string; readonly consumer: string },
+  facts: LetterFacts,
+  isOmitted: boolean,
+): LetterCopy {
+  const [stream, consumer] = [wireSubject(names.stream), wireSubject(names.consumer)];
+  const { sequence, timeHi: hi, timeLo: lo } = msg;
+  const subject = msg.subject();
+  const lines = [
+    'NATS/1.0',
+    `Nats-Msg-Id: ${stream}.${consumer}.${sequence}.${decimalOf(hi, lo)}`,
+    `Dead-Letter-Stream: ${stream}`,
+    `Dead-Letter-Consumer: ${consumer}`,
+    `Dead-Letter-Subject: ${subject}`,
+    `Dead-Letter-Sequence: ${sequence}`,
+    `Dead-Letter-Time: ${rfc3339Of(secondsOf(hi, lo), nanosWithin(hi, lo))}`,
+    `Dead-Letter-Deliveries: ${facts.deliveries}`,
+    `Dead-Letter-Reason: ${facts.reason}`,
+    ...(facts.detail === '' ? [] : [`Dead-Letter-Detail: ${wireSubject(facts.detail)}`]),
+    ...(isOmitted ? [`Dead-Letter-Omitted: ${msg.headerSize + msg.payloadSize}`] : linesOf(msg)),
+  ];
+  return {
+    subject: deadLetterPrefix(stream, consumer) + subject,
+    header: Buffer.from(`${lines.join('\r\n')}\r\n\r\n`, 'latin1'),
+    payload: isOmitted ? Buffer.alloc(0) : msg.payload(),
+  };
+}
+
+/** Some readers take a lone CR or LF for the end of a line, and a line that begins with a blank for a part of the one before. */
+function linesOf(msg: StoredMsg): string[] {
+  const [, ...lines] = msg.header()?.latin1Slice().split('\r\n') ?? [];
+  return lines
+    .map((line) => line.replace(/[\r\n]/g, ' ').replace(/^[ \t]+/, ''))
+    .filter((line) => line !== '')
+    .map((line) => (renamed.test(line) ? `Original-${line}` : line));
+}

@@ -1,0 +1,25 @@
+/** What the stream that takes dead letters says to a copy. Whoever subscribes to its subjects can answer, too. */
+import { countOf, objectOf, parseObject, textOf } from '../../../base/foreign-json.ts';
+import { publishErrors } from '../../stream/publish-errors.ts';
+
+export type TargetResponse =
+  | { readonly kind: 'stored' }
+  | { readonly kind: 'refused' | 'tooLarge'; readonly error: string };
+
+const errorTextMax = 200;
+const sizeErrors = [publishErrors.tooLarge.errCode, publishErrors.headerTooLarge.errCode];
+
+/** Undefined: it is no PubAck of a stream that `isTarget`. A duplicate counts as stored. */
+export function decodeTargetResponse(
+  payload: Buffer,
+  isTarget: (stream: string) => boolean,
+): TargetResponse | undefined {
+  const { stream, seq, error } = parseObject(payload.toString('utf8')) ?? {};
+  if (typeof stream !== 'string' || !isTarget(stream)) return undefined;
+  if (error === undefined) return countOf(seq) > 0 ? { kind: 'stored' } : undefined;
+  const { err_code, description } = objectOf(error);
+  return {
+    kind: sizeErrors.includes(countOf(err_code)) ? 'tooLarge' : 'refused',
+    error: `stream ${stream} answers ${JSON.stringify(textOf(description).slice(0, errorTextMax))}`,
+  };
+}

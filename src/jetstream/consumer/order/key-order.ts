@@ -1,0 +1,227 @@
+/**
+ * Hot: order per key (`tnatsd.order`). No message is sent while an earlier one with its key is unfinished. Budget: 1.5 µs per
+ * message, its key and two changes for the journal. Guarded by the bench rows `js-order-*`.
+ *
+ * Every pending message stands in the line of its key (key-lines.ts), and only the first of a line is sent. A new message whose
+ * key is taken is _held_: it becomes an unsent entry of the state, so that the consumer can read on. It is _released_ when it has
+ * become the first of its line, which is when the end of its predecessor is committed (finished-messages.ts).
+ *
+ * Nothing of this is stored but the entries. So there is one of these for each time that a leader begins, the consumer is reset,
+ * or the key changes; and nothing is delivered until it has read the keys of what is pending (read-pending.ts).
+ */
+import { utf8FromLatin1 } from '../../../base/go-json.ts';
+import { DueHeap } from '../../../store/memory/due-heap.ts';
+import { StoredMsg } from '../../../store/stored-msg.ts';
+import type { KeySource } from '../../config/feature-keys.ts';
+import type { ConsumerContext } from '../consumer-context.ts';
+import type { LeaderContext, OrderGate } from '../leader/leader-context.ts';
+import { unsentStampMs } from '../state/pending-ring.ts';
+import { livePending } from '../state/recovered-state.ts';
+import { FinishedMessages } from './finished-messages.ts';
+import { KeyLines, type LineLength } from './key-lines.ts';
+import { hashKey, keyOf } from './message-key.ts';
+import { type PendingReader, readAgainMs, readPending } from './read-pending.ts';
+import { StallWarning } from './stall-warning.ts';
+
+type ConsumerView = Pick<
+  ConsumerContext,
+  'host' | 'stream' | 'label' | 'settings' | 'state' | 'replica' | 'hold' | 'changed'
+>;
+type LeaderView = Pick<LeaderContext, 'log' | 'signal'>;
+
+export interface BlockingKey extends LineLength {
+  /** Undefined: its first message is not in memory now. */
+  readonly key: string | undefined;
+}
+
+export class KeyOrder implements OrderGate, PendingReader {
+  /** Undefined: the order was switched off, and what it has held goes out. */
+  readonly source: KeySource | undefined;
+  /** The consumer sequence of what was sent last, which need not be the highest; 0: nothing was. */
+  lastDelivery = 0;
+  isClosed = false;
+  private readonly consumer: ConsumerView;
+  private readonly leader: LeaderView;
+  private readonly seed: number;
+  private readonly lines = new KeyLines();
+  private readonly released = new DueHeap();
+  /** Pending, and not held: the timer of acknowledgements looks at these only. */
+  private readonly sent = new Set<number>();
+  /** Sent while there was no order, due again, and not the first of their lines. */
+  private readonly deferred = new Set<number>();
+  private readonly finished: FinishedMessages;
+  private readonly warning: StallWarning;
+  private isLoaded = false;
+  /** Of the new message that was asked about last. */
+  private key = 0;
+  /** That message could neither be sent nor held. */
+  private wasRefused = false;
+
+  constructor(consumer: ConsumerView, leader: LeaderView) {
+    const { host, settings } = consumer;
+    this.consumer = consumer;
+    this.leader = leader;
+    this.source = settings.order?.source;
+    this.seed = host.random.below(2 ** 32);
+    this.finished = new FinishedMessages(host, leader, (sequences) => this.freeKeys(sequences));
+    this.warning = new StallWarning(consumer, () => this.blockingLine());
+  }
+
+  // ---- beginning and end ----
+
+  open(): void {
+    const { state } = this.consumer;
+    if (this.source === undefined) {
+      for (const sequence of livePending(state)) this.enter(sequence, true);
+    } else if (state.deliveredConsumer > 0) {
+      void this.load().finally(this.consumer.hold());
+      return;
+    }
+    this.isLoaded = true;
+  }
+
+  private async load(): Promise<void> {
+    const { timers } = this.consumer.host;
+    await readPending(this.consumer, this);
+    // What was finished before its key was read stands in no line.
+    while (!this.isClosed && !this.isLoaded) {
+      await this.leader.log.settled().then(
+        () => (this.isLoaded = true),
+        () => new Promise<void>((resolve) => timers.after(readAgainMs, resolve)),
+      );
+    }
+  }
+
+  onPending(msg: StoredMsg): void {
+    const key = hashKey(keyOf(msg, this.source!), this.seed);
+    this.enter(msg.sequence, this.lines.add(key, msg.sequence));
+  }
+
+  private enter(sequence: number, isFirst: boolean): void {
+    if (this.consumer.state.isSent(sequence)) this.sent.add(sequence);
+    else if (isFirst) this.released.add(0, sequence);
+  }
+
+  close(): void {
+    this.isClosed = true;
+    this.finished.close();
+    this.warning.close();
+  }
+
+  // ---- what is sent next ----
+
+  /** The released message with the lowest sequence; 0: there is none. */
+  firstReleased(): number {
+    const { released } = this;
+    const { pending } = this.consumer.state;
+    for (; released.size > 0; released.removeFirst()) {
+      const slot = pending.find(released.firstSequence);
+      if (slot >= 0 && pending.isUnsent(slot)) break;
+    }
+    return released.firstSequence;
+  }
+
+  /** Not less than there are. */
+  get releasedCount(): number {
+    return this.firstReleased() === 0 ? 0 : this.released.size;
+  }
+
+  /** They do not count against max_ack_pending: a held message before them could not be sent otherwise. */
+  get deferredCount(): number {
+    return this.deferred.size;
+  }
+
+  /** A message is due again. True: not now; it is queued again when its turn has come. */
+  defers(sequence: number): boolean {
+    if (this.source === undefined || this.lines.isFirst(sequence)) return false;
+    this.deferred.add(sequence);
+    return true;
+  }
+
+  /** What becomes of a new message. `held`: it is pending from now on. `stalled`: the consumer reads no further. */
+  admit(msg: StoredMsg): 'free' | 'held' | 'stalled' {
+    if (this.source === undefined) return 'free';
+    const { sequence } = msg;
+    this.key = hashKey(keyOf(msg, this.source), this.seed);
+    this.wasRefused = false;
+    if (!this.lines.isTaken(this.key)) return 'free';
+    if (!this.mayHold) {
+      this.wasRefused = true;
+      this.warning.onStalled();
+      return 'stalled';
+    }
+    this.lines.add(this.key, sequence);
+    this.consumer.state.reserve(sequence);
+    this.leader.log.onNumbered(sequence, 1, unsentStampMs);
+    return 'held';
+  }
+
+  /** A server without the feature takes a held message for one that was sent: with one delivery it would never send it. */
+  private get mayHold(): boolean {
+    const { state, settings, replica } = this.consumer;
+    if (state.pending.unsent >= (settings.order?.lookAhead ?? 0)) return false;
+    return replica?.hasMemberWithout('order', settings.maxDeliver === 1) !== true;
+  }
+
+  /** The new message that was `free`, or one that was due again, went out. */
+  onDelivered(sequence: number, deliveries: number, nowMs: number): void {
+    this.lastDelivery = this.consumer.state.deliveredConsumer;
+    this.sent.add(sequence);
+    if (this.source === undefined) return;
+    if (deliveries === 1) this.lines.add(this.key, sequence);
+    this.leader.log.onNumbered(sequence, deliveries, nowMs);
+  }
+
+  /** The first released message went out. */
+  onReleased(sequence: number, delivery: number): void {
+    this.lastDelivery = delivery;
+    this.sent.add(sequence);
+    this.released.removeFirst();
+  }
+
+  /** See `ExpiryRules`. */
+  sentSequences(): Float64Array | undefined {
+    return this.isLoaded ? Float64Array.from(this.sent).sort() : undefined;
+  }
+
+  // ---- what is finished ----
+
+  onFinished(sequence: number): void {
+    this.sent.delete(sequence);
+    if (this.deferred.size > 0) this.deferred.delete(sequence);
+    if (this.source !== undefined) this.finished.add(sequence);
+  }
+
+  private freeKeys(sequences: readonly number[]): void {
+    for (const sequence of sequences) {
+      const next = this.lines.remove(sequence);
+      if (next === 0) continue;
+      if (this.deferred.delete(next)) this.consumer.state.nak(next);
+      else if (!this.sent.has(next)) this.released.add(0, next);
+    }
+    this.leader.signal();
+  }
+
+  // ---- what operators see ----
+
+  /** The next message waits for its key, and cannot be held. */
+  get isStalled(): boolean {
+    return this.wasRefused && this.lines.isTaken(this.key) && !this.mayHold;
+  }
+
+  private blockingLine(): LineLength | undefined {
+    if (!this.isStalled) return undefined;
+    return this.lines.longest(1)[0] ?? { first: this.lines.firstOf(this.key), behind: 0 };
+  }
+
+  /** The keys behind which most messages are held, the worst first. */
+  blockingKeys(count: number): BlockingKey[] {
+    const { source } = this;
+    const { store } = this.consumer.stream;
+    const msg = new StoredMsg();
+    return this.lines.longest(count).map(({ first, behind }) => {
+      const isRead = source !== undefined && store.read(first, msg) === 'ok';
+      return { first, behind, key: isRead ? utf8FromLatin1(keyOf(msg, source)) : undefined };
+    });
+  }
+}

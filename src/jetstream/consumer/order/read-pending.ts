@@ -1,0 +1,37 @@
+/** Keys are not stored: a leader that begins reads the message of each pending entry. */
+import { StoredMsg } from '../../../store/stored-msg.ts';
+import { isAheadOfReplica } from '../consumer-cluster.ts';
+import type { ConsumerContext } from '../consumer-context.ts';
+import { livePending } from '../state/recovered-state.ts';
+
+type ConsumerView = Pick<ConsumerContext, 'host' | 'stream' | 'state' | 'changed'>;
+
+export interface PendingReader {
+  /** Nothing more is wanted. */
+  readonly isClosed: boolean;
+  onPending(msg: StoredMsg): void;
+}
+
+/** Messages read before the loop has its turn. */
+const pieceMsgs = 1024;
+export const readAgainMs = 100;
+
+/** In the order of their sequences. Waits for the disk and for a replica that is behind; what is gone is no longer pending. */
+export async function readPending(consumer: ConsumerView, reader: PendingReader): Promise<void> {
+  const { scheduler, timers } = consumer.host;
+  const pause = (): Promise<void> => new Promise((resolve) => timers.after(readAgainMs, resolve));
+  const sequences = livePending(consumer.state);
+  const msg = new StoredMsg();
+  for (let at = 0; at < sequences.length && !reader.isClosed; ) {
+    const sequence = sequences[at]!;
+    const { state, stream } = consumer;
+    const read = state.pending.find(sequence) < 0 ? 'finished' : stream.store.read(sequence, msg);
+    if (read === 'cold') await stream.store.warm(sequence).catch(pause);
+    else if (read === 'none' && isAheadOfReplica(stream, sequence)) await pause();
+    else {
+      if (read === 'ok') reader.onPending(msg);
+      else if (state.remove(sequence, true) > 0) consumer.changed();
+      if (++at % pieceMsgs === 0) await new Promise<void>((go) => scheduler.yieldThen(go));
+    }
+  }
+}

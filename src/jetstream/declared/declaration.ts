@@ -1,0 +1,35 @@
+/** The streams and consumers of a server's options, one by one. */
+import { globalAccountName } from '../../account/account.ts';
+import type { Definition, Options } from '../../options/types.ts';
+
+export interface Declaration {
+  readonly account: string;
+  readonly stream: string;
+  /** Undefined: it declares the stream. */
+  readonly consumer: string | undefined;
+  readonly config: Definition;
+}
+
+export function declarationsOf({ jetstream, accounts }: Options): Declaration[] {
+  const owners = [{ name: globalAccountName, declared: jetstream.declared }, ...accounts];
+  return owners.flatMap(({ name: account, declared = [] }) =>
+    declared.flatMap(({ name: stream, config, consumers }) => [
+      { account, stream, consumer: undefined, config },
+      ...consumers.map(({ name, config }) => ({ account, stream, consumer: name, config })),
+    ]),
+  );
+}
+
+/** In the order in which they are created: a mirror is checked against its origin, a consumer against all streams. */
+export function inStages(all: readonly Declaration[]): Declaration[][] {
+  const stageOf = ({ consumer, config }: Declaration): number =>
+    consumer === undefined ? Number(config.mirror !== undefined) : 2;
+  return [0, 1, 2].map((stage) => all.filter((one) => stageOf(one) === stage));
+}
+
+/** For the log. */
+export function labelOf({ account, stream, consumer }: Declaration): string {
+  return consumer === undefined
+    ? `stream '${account} > ${stream}'`
+    : `consumer '${account} > ${stream} > ${consumer}'`;
+}

@@ -1,0 +1,66 @@
+/** What only tnatsd has, in /metrics: order per key, dead letters, strong reads, declared streams. Nothing where they are off. */
+import type { Consumer } from '../jetstream/consumer/consumer.ts';
+import type { DeclaredStatus } from '../jetstream/context/declared-status.ts';
+import type { StrongReads } from '../jetstream/stream/direct/strong-reads.ts';
+import type { Labels, MetricsText } from './metrics-text.ts';
+
+export function addDeclared(
+  text: MetricsText,
+  declared: DeclaredStatus | undefined,
+  labels: Labels,
+): void {
+  const help = 'Declared streams and consumers, as found at the last start or reload';
+  for (const [state, count] of Object.entries(declared?.counts ?? {}))
+    text.add('tnatsd_declared_assets', 'gauge', help, count, [...labels, ['state', state]]);
+}
+
+export function addStrongReads(
+  text: MetricsText,
+  { isOn, counts }: StrongReads,
+  labels: Labels,
+): void {
+  if (!isOn) return;
+  const name = 'tnatsd_stream_strong_reads';
+  for (const result of ['passed', 'refused'] as const) {
+    const own: Labels = [...labels, ['result', result]];
+    text.add(`${name}_total`, 'counter', 'Strong reads on this server', counts[result], own);
+  }
+  text.add(
+    `${name}_waiting`,
+    'gauge',
+    'Strong reads that wait for a majority',
+    counts.waiting,
+    labels,
+  );
+}
+
+/** Only its leader has them. */
+export function addConsumerFeatures(
+  text: MetricsText,
+  { leader, state }: Consumer,
+  labels: Labels,
+): void {
+  const { order, deadLetters } = leader?.features ?? {};
+  const gauge = (name: string, help: string, value: number): void =>
+    text.add(`tnatsd_consumer_${name}`, 'gauge', help, value, labels);
+  if (order !== undefined) {
+    gauge('order_held', 'Messages that are held behind their keys', state.pending.unsent);
+    gauge(
+      'order_stalled',
+      'Whether it reads no further because no more can be held',
+      Number(order.isStalled),
+    );
+  }
+  if (deadLetters === undefined) return;
+  gauge('dead_letters_waiting', 'Dead letters that are not stored yet', deadLetters.waitingCount);
+  for (const [reason, count] of Object.entries(deadLetters.stored)) {
+    const own: Labels = [...labels, ['reason', reason]];
+    text.add(
+      'tnatsd_consumer_dead_letters_total',
+      'counter',
+      'Dead letters that this leader has stored',
+      count,
+      own,
+    );
+  }
+}

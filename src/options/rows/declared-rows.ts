@@ -1,0 +1,152 @@
+/**
+ * `streams`, `buckets` and `object_stores` of a block `jetstream`. Here only the form is checked; the rules are those of the API
+ * (jetstream/declared/). A bucket becomes the stream that the official clients make for it (ADR-8, ADR-20).
+ */
+import { goQuote } from '../../base/go-quote.ts';
+import type { ConfNode } from '../../conf/node.ts';
+import { ConfigError, type ParseContext } from '../read/parse-context.ts';
+import { asArray } from '../read/readers.ts';
+import type { DeclaredStream, Definition } from '../types.ts';
+import { count, duration, type Field, readDefinition, size, text } from './definition-fields.ts';
+import { asChildren, type OptionRow } from './option-row.ts';
+import { factsOf } from './row-makers.ts';
+import { sharedFields, streamFields } from './stream-fields.ts';
+
+type Declare = (definition: Definition, node: ConfNode) => DeclaredStream;
+
+const historyMax = 64n;
+const { republish, ...ofAllBuckets } = sharedFields;
+
+const objectStoreFields: Field[] = [
+  { ...text('bucket', 'Its name; required.'), keys: ['bucket', 'name'] },
+  duration('ttl', 'How long a value is kept.'),
+  ...Object.values(ofAllBuckets),
+];
+
+const bucketFields: Field[] = [
+  ...objectStoreFields,
+  count('history', `Values kept for each key, 1 to ${historyMax}; 1 if left out.`),
+  size('max_value_size', 'Largest value.'),
+  duration(
+    'limit_marker_ttl',
+    'Lifetime of the marker for a key that has expired; allows keys with a lifetime of their own.',
+  ),
+  republish,
+];
+
+function nameOf(name: unknown, node: ConfNode, what: string): string {
+  if (typeof name === 'string' && name !== '') return name;
+  throw new ConfigError(node, `a declared ${what} needs a name: add one, such as name: "orders"`);
+}
+
+function bucketNameOf(bucket: unknown, node: ConfNode): string {
+  const name = nameOf(bucket, node, 'bucket');
+  if (/^[\w-]+$/.test(name)) return name;
+  throw new ConfigError(
+    node,
+    `the name of a bucket takes letters, digits, _ and -, not ${goQuote(name)}`,
+  );
+}
+
+function declareStream({ consumers = [], ...config }: Definition, node: ConfNode): DeclaredStream {
+  const name = nameOf(config.name, node, 'stream');
+  const declared = (consumers as Definition[]).map((consumer) => ({
+    name: nameOf(consumer.durable_name, node, `consumer of stream ${name}`),
+    config: { ack_policy: 'explicit', ...consumer },
+  }));
+  const twice = declared.find(
+    (one, at) => declared.findIndex((other) => other.name === one.name) < at,
+  );
+  if (twice === undefined) return { name, config, consumers: declared };
+  throw new ConfigError(
+    node,
+    `consumer ${twice.name} of stream ${name} is declared twice: remove one`,
+  );
+}
+
+function bucketStream(name: string, subjects: string[], fields: Definition): DeclaredStream {
+  const fixed = { name, subjects, discard: 'new', allow_rollup_hdrs: true, allow_direct: true };
+  const entries = Object.entries({ ...fixed, ...fields }).filter(
+    ([, value]) => value !== undefined,
+  );
+  return { name, config: Object.fromEntries(entries), consumers: [] };
+}
+
+function declareBucket(definition: Definition, node: ConfNode): DeclaredStream {
+  const { bucket, ttl, history = 1n, max_value_size, limit_marker_ttl, ...shared } = definition;
+  const name = bucketNameOf(bucket, node);
+  const kept = history as bigint;
+  if (kept < 1n || kept > historyMax) {
+    throw new ConfigError(node, `history of bucket ${name} takes 1 to ${historyMax}, not ${kept}`);
+  }
+  return bucketStream(`KV_${name}`, [`$KV.${name}.>`], {
+    ...shared,
+    deny_delete: true,
+    max_age: ttl,
+    max_msgs_per_subject: kept,
+    max_msg_size: max_value_size,
+    allow_msg_ttl: limit_marker_ttl ? true : undefined,
+    subject_delete_marker_ttl: limit_marker_ttl,
+  });
+}
+
+function declareObjectStore(
+  { bucket, ttl, ...shared }: Definition,
+  node: ConfNode,
+): DeclaredStream {
+  const name = bucketNameOf(bucket, node);
+  return bucketStream(`OBJ_${name}`, [`$O.${name}.C.>`, `$O.${name}.M.>`], {
+    ...shared,
+    max_age: ttl,
+  });
+}
+
+/** The options of a program are read after its file, and win over it. */
+const readings = new WeakMap<DeclaredStream, ParseContext>();
+
+function add(
+  context: ParseContext,
+  node: ConfNode,
+  list: DeclaredStream[],
+  one: DeclaredStream,
+): void {
+  const at = list.findIndex(({ name }) => name === one.name);
+  if (at >= 0 && readings.get(list[at]!) === context) {
+    throw new ConfigError(node, `stream ${one.name} is declared twice: remove one`);
+  }
+  readings.set(one, context);
+  list[at < 0 ? list.length : at] = one;
+}
+
+/** The rows for `streams`, `buckets` and `object_stores`. */
+export function declaredRows<Target>(
+  listOf: (target: Target) => DeclaredStream[],
+): [streams: OptionRow<Target>, ...buckets: OptionRow<Target>[]] {
+  const row = (
+    key: string,
+    fields: Field[],
+    declare: Declare,
+    what: string,
+  ): OptionRow<Target> => ({
+    keys: [key],
+    shape: 'block array',
+    children: asChildren(fields),
+    ...factsOf({
+      shownBy: 'test/jetstream/declared.test.ts: streams, consumers and buckets are there',
+      doc: `[${what} that are created](DECLARED.md) where they are missing.`,
+    }),
+    read(context, node, target) {
+      context.guardItems(asArray(node).items, (item) => {
+        const before = context.errors.length;
+        const definition = readDefinition(context, item, fields);
+        if (context.errors.length === before)
+          add(context, item, listOf(target), declare(definition, item));
+      });
+    },
+  });
+  return [
+    row('streams', streamFields, declareStream, 'Streams and consumers'),
+    row('buckets', bucketFields, declareBucket, 'Key-value buckets'),
+    row('object_stores', objectStoreFields, declareObjectStore, 'Object stores'),
+  ];
+}

@@ -30,6 +30,7 @@ const variants = {
 /** The arms of a row of JetStream, out of those of the run. */
 export function jetStreamArms(row, arms) {
   const known = Object.fromEntries(arms.map((arm) => [arm.id, arm]));
+  if (row.against) return ownArms(row.against, known.tested);
   known.floor = { label: 'one fdatasync per round trip', floor: true };
   // In a cluster tnatsd always syncs.
   const third = row.flags.replicas ? 'always' : 'interval';
@@ -49,11 +50,17 @@ export function jetStreamArms(row, arms) {
   return [...made, ...others.map((arm) => ({ ...arm, config: storeConfig() }))];
 }
 
+/** A row of what nats-server does not have compares tnatsd with itself, under other flags. */
+function ownArms({ flags, share = 1 }, tested) {
+  const arm = { ...tested, config: storeConfig() };
+  return [{ ...arm, id: 'reference', label: `${tested.label} to compare`, flags, share }, arm];
+}
+
 /** At least so many times what the other arm does, in the same rounds. */
 const goal = (arm, over, least) => ({ arm, over, least });
 const asFast = [goal('tested', 'reference', 1), goal('interval', 'reference', 1)];
 
-const row = (name, title, load, flags, guess, more = {}) => ({
+export const row = (name, title, load, flags, guess, more = {}) => ({
   name,
   group: 'jetstream',
   title,

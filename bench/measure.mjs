@@ -151,7 +151,7 @@ async function measureOnce(context, row, pool, arm, work) {
       runGenerator(context, server, { ...row, load }, flags, stop),
     );
   }
-  const own = arm.share === undefined ? work : shareOf(work, arm.share);
+  const own = { ...(arm.share === undefined ? work : shareOf(work, arm.share)), ...arm.flags };
   const result = await pool.use(arm, (server) => runGenerator(context, server, row, own));
   const wrong = context.quick ? undefined : row.check?.(result);
   if (wrong) context.problems.push(`${row.name}, ${arm.label}: ${wrong}`);

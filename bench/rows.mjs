@@ -22,6 +22,7 @@
 //
 // Rows of JetStream (jetstream-rows.mjs) have arms of their own, `goals` between these arms instead of a
 // target, and may fix the amount of work (`work`, `quickWork`) instead of having it calibrated.
+import { featureRows } from './feature-rows.mjs';
 import { jetStreamRows, replicatedRows } from './jetstream-rows.mjs';
 import { mqttRows } from './mqtt-rows.mjs';
 
@@ -268,6 +269,7 @@ export const rows = [
   ...start,
   ...jetStreamRows,
   ...replicatedRows,
+  ...featureRows,
   ...mqttRows,
 ];
 

@@ -131,7 +131,7 @@ function tables(measured, arms) {
   const byArms = new Map();
   for (const one of measured) {
     const own = one.row.jetstream ? one.arms : arms;
-    const key = own.map(({ id }) => id).join(' ');
+    const key = own.map(({ label }) => label).join(' ');
     const table = byArms.get(key) ?? { arms: own, measured: [] };
     table.measured.push(one);
     byArms.set(key, table);
@@ -156,7 +156,7 @@ async function compare(options, chosen) {
     context.progress('');
     // The table comes last, and may never come.
     const times = summary.arms.tested?.ratio.median.toFixed(2);
-    console.error(`bench: ${row.name} done, ${times} × nats-server`);
+    console.error(`bench: ${row.name} done, ${times} × ${one.arms[0].label}`);
   }
   for (const table of tables(measured, context.arms))
     console.log(`\n${renderTable(table.measured, table.arms, !options.quick)}\n`);

@@ -360,9 +360,13 @@ func (l *load) askConcurrently(count int, operation func(n int) error) error {
 	return all
 }
 
-func (c *jsClient) createBucket() (bucket jetstream.KeyValue, err error) {
+func (c *jsClient) createBucket(strong bool) (bucket jetstream.KeyValue, err error) {
+	config := jetstream.KeyValueConfig{Bucket: "bench", Replicas: c.replicas}
+	if strong {
+		config.Metadata = map[string]string{"tnatsd.read_consistency": "strong"}
+	}
 	err = retry(func(ctx context.Context) error {
-		bucket, err = c.js.CreateKeyValue(ctx, jetstream.KeyValueConfig{Bucket: "bench", Replicas: c.replicas})
+		bucket, err = c.js.CreateKeyValue(ctx, config)
 		return err
 	})
 	if err != nil || c.replicas == 1 {
@@ -380,7 +384,7 @@ func runJsKv(get bool) func(*load) (result, error) {
 		}
 		ctx, cancel := background()
 		defer cancel()
-		bucket, err := c.createBucket()
+		bucket, err := c.createBucket(l.strong)
 		if err != nil {
 			return result{}, err
 		}

@@ -51,6 +51,10 @@ type load struct {
 	stored        int
 	batch         int
 	dir           string
+	order         bool
+	lookAhead     int
+	ackPending    int
+	strong        bool
 }
 
 var kinds = map[string]func(*load) (result, error){
@@ -74,6 +78,9 @@ var kinds = map[string]func(*load) (result, error){
 	"js-push":      runJsRead(readPush),
 	"js-work":      runJsAcknowledged(jetstream.WorkQueuePolicy),
 	"js-acked":     runJsAcknowledged(jetstream.LimitsPolicy),
+	"js-keyed":     runJsKeyed(false),
+	"js-held":      runJsKeyed(true),
+	"js-workers":   runJsWorkers,
 	"js-kv-put":    runJsKv(false),
 	"js-kv-get":    runJsKv(true),
 	"js-direct":    runJsDirect,
@@ -168,6 +175,10 @@ func parseFlags(args []string) *load {
 	f.IntVar(&l.stored, "stored", 100_000, "messages of the stream that is read")
 	f.IntVar(&l.batch, "batch", 100, "messages of an atomic batch; flow of a fast one")
 	f.StringVar(&l.dir, "dir", "", "folder of sync-floor")
+	f.BoolVar(&l.order, "order", false, "the consumer has order per key")
+	f.IntVar(&l.lookAhead, "look-ahead", 10_000, "messages that may wait behind their keys")
+	f.IntVar(&l.ackPending, "ack-pending", 5_000, "max_ack_pending of js-keyed, js-held and js-workers")
+	f.BoolVar(&l.strong, "strong", false, "the bucket has strong reads")
 	_ = f.Parse(args)
 	return l
 }

@@ -114,7 +114,7 @@ export class DeclaredAssets implements DeclaredStatus {
     this.found[fields.length === 0 ? 'present' : 'differs']++;
     if (fields.length === 0) return;
     this.js.host.logger.warn(
-      `JetStream ${labelOf(one)} differs from its declaration in ${fields.join(', ')}, and stays as it is: ` +
+      `JetStream ${labelOf(one)} does not match its declaration in ${fields.join(', ')}, and stays as it is: ` +
         'update it through the API, or change the declaration',
     );
   }

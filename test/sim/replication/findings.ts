@@ -9,6 +9,10 @@ export type Checker =
   | 'copies'
   | 'timers'
   | 'assets'
+  | 'order'
+  | 'dead letters'
+  | 'strong reads'
+  | 'declared'
   | 'heals';
 
 /** Of one checker: the rest mostly follows from them. */

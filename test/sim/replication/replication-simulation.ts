@@ -7,6 +7,7 @@ import { SimRandom } from '../../../src/platform/sim/sim-random.ts';
 import { type Absence, playAbsence } from './absence.ts';
 import { type FaultFamily, faults, type Scene } from './faults.ts';
 import { featureWorkloads } from './feature-workloads.ts';
+import { promiseWorkloads } from './promise-workloads.ts';
 import { Trial, type TrialResult, type TrialSetup } from './trial.ts';
 import { basicWorkloads, type WorkloadName } from './workloads.ts';
 
@@ -53,6 +54,11 @@ function withFeatures(plan: Plan, random: SimRandom): Plan {
     workloads: [...plan.workloads, ...names],
     drifts: Array.from({ length: plan.servers }, drift),
   };
+}
+
+function withPromises(plan: Plan, random: SimRandom): Plan {
+  const names = (Object.keys(promiseWorkloads) as WorkloadName[]).filter(() => random.chance(0.2));
+  return { ...plan, workloads: [...plan.workloads, ...names] };
 }
 
 /** Half of the clusters have machines that take their time. */
@@ -110,7 +116,11 @@ export function simulateReplication(
   const random = new SimRandom(seed).fork('plan');
   const late = new SimRandom(seed).fork('time');
   const features = new SimRandom(seed).fork('features');
-  const plan = { ...withFeatures(planOf(seed, random), features), costs: costsOf(late) };
+  const drawn = withFeatures(planOf(seed, random), features);
+  const plan = {
+    ...withPromises(drawn, new SimRandom(seed).fork('promises')),
+    costs: costsOf(late),
+  };
   return Trial.play({ ...plan, onLine }, async (trial) => {
     trial.tell(JSON.stringify(plan));
     await playRound(sceneOf(trial, random, plan), plan);

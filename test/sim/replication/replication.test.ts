@@ -1,9 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { eachSeed, firstSeed } from '../../../src/base/test-support/seeds.ts';
-import { Patches } from './patches.ts';
 import { simulateReplication } from './replication-simulation.ts';
-import { sabotages } from './sabotages.ts';
+import { assertNoticed, sabotages } from './sabotages.ts';
 import { scripts } from './scripts.ts';
 import type { TrialResult } from './trial.ts';
 
@@ -35,21 +34,7 @@ test('random clusters keep their promises, and a seed takes the same course agai
   assert.deepEqual(await simulateReplication(firstSeed), runs[0]);
 });
 
-/** Not every course of events brings a fault to light. */
-const sabotageSeeds = 10;
-
-for (const { checker, when, spoil, play } of sabotages) {
-  test(`the checker "${checker}" turns red when ${when}`, async (t) => {
-    const patches = new Patches();
-    t.after(() => patches.undo());
-    spoil(patches);
-    const others: string[] = [];
-    for (let seed = 1; seed <= sabotageSeeds; seed++) {
-      const { problems } = await play(seed);
-      const found = problems.find((problem) => problem.startsWith(`${checker}:`));
-      if (found !== undefined) return t.diagnostic(`seed ${seed}: ${found}`);
-      others.push(...problems);
-    }
-    assert.fail(`it stays green; others say: ${others.slice(0, 3).join('\n')}`);
-  });
+for (const sabotage of sabotages) {
+  const { checker, when } = sabotage;
+  test(`the checker "${checker}" turns red when ${when}`, (t) => assertNoticed(t, sabotage));
 }

@@ -1,5 +1,7 @@
 /** For each checker a safeguard to take out of the server, and a trial in which the checker must notice. */
 
+import assert from 'node:assert/strict';
+import type { TestContext } from 'node:test';
 import { MetaGroup } from '../../../src/jetstream/meta/group/meta-group.ts';
 import { ConsumerMachine } from '../../../src/jetstream/replication/consumer/consumer-machine.ts';
 import { consumerOps } from '../../../src/jetstream/replication/consumer/consumer-ops.ts';
@@ -12,15 +14,35 @@ import { StreamApplier } from '../../../src/jetstream/replication/stream/stream-
 import { RaftCore } from '../../../src/raft/raft-core.ts';
 import { RaftLog } from '../../../src/store/raft/raft-log.ts';
 import type { Checker } from './findings.ts';
-import type { Patches } from './patches.ts';
+import { Patches } from './patches.ts';
 import { type Script, script, scripts } from './scripts.ts';
 import type { Trial } from './trial.ts';
 
-interface Sabotage {
+export interface Sabotage {
   readonly checker: Checker;
   readonly when: string;
   readonly spoil: (patches: Patches) => void;
   readonly play: Script;
+}
+
+/** Not every course of events brings a fault to light. */
+const sabotageSeeds = 10;
+
+export async function assertNoticed(
+  t: TestContext,
+  { checker, spoil, play }: Sabotage,
+): Promise<void> {
+  const patches = new Patches();
+  t.after(() => patches.undo());
+  spoil(patches);
+  const others: string[] = [];
+  for (let seed = 1; seed <= sabotageSeeds; seed++) {
+    const { problems } = await play(seed);
+    const found = problems.find((problem) => problem.startsWith(`${checker}:`));
+    if (found !== undefined) return t.diagnostic(`seed ${seed}: ${found}`);
+    others.push(...problems);
+  }
+  assert.fail(`it stays green; others say: ${others.slice(0, 3).join('\n')}`);
 }
 
 const lostDisk = scripts['a lost disk elects nobody, and is filled again'];

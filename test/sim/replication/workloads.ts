@@ -1,6 +1,7 @@
 /** The uses of a cluster: each makes its streams, works on them in bursts, and knows what must be there in the end. */
 import { featureWorkloads } from './feature-workloads.ts';
 import type { Checker } from './findings.ts';
+import { promiseWorkloads } from './promise-workloads.ts';
 import { copiesOf } from './replicas.ts';
 import { type Held, idOf, replacedIn, StreamHistory } from './stream-history.ts';
 import type { Users } from './users.ts';
@@ -262,6 +263,6 @@ export const basicWorkloads = {
   assets,
 } as const;
 
-export const workloads = { ...basicWorkloads, ...featureWorkloads } as const;
+export const workloads = { ...basicWorkloads, ...featureWorkloads, ...promiseWorkloads } as const;
 
 export type WorkloadName = keyof typeof workloads;

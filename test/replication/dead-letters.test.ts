@@ -1,0 +1,306 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { headerEntries } from '../../src/deliver/message-header.ts';
+import { copiesInFlightMax } from '../../src/jetstream/consumer/dead-letters/copy-sender.ts';
+import { repliesMax } from '../../src/jetstream/consumer/dead-letters/dead-letters.ts';
+import type { Json } from './harness/js-client.ts';
+import { Jobs, onOneAndThree, sequencesOf } from './jobs.ts';
+
+const target = { subjects: ['_DLQ.>'] };
+const isFull = { ...target, max_msgs: 1, discard: 'new' };
+const withLetters = (value = 'all', more: object = {}) => ({
+  max_deliver: 2,
+  ack_wait: 2e9,
+  metadata: { 'tnatsd.dead_letter': value, ...more },
+});
+
+async function prepare(
+  jobs: Jobs,
+  consumer: object = withLetters(),
+  stream: object = target,
+): Promise<void> {
+  await jobs.stream('DLQ', stream);
+  if (stream === isFull) await jobs.client.store('_DLQ.filler');
+  await jobs.consumer(consumer);
+}
+
+interface Letter {
+  readonly subject: string;
+  readonly payload: string;
+  readonly headers: Record<string, string>;
+}
+
+/** After a moment. */
+async function lettersOf(jobs: Jobs, afterMs = 300): Promise<Letter[]> {
+  await jobs.cluster.sleep(afterMs);
+  const letters: Letter[] = [];
+  for (let seq = 1; ; ) {
+    const { message } = await jobs.client.tryApi('STREAM.MSG.GET.DLQ', {
+      seq,
+      next_by_subj: '_DLQ.JOBS.>',
+    });
+    if (message === undefined) return letters;
+    const headers = Object.fromEntries(headerEntries(Buffer.from(message.hdrs, 'base64')));
+    letters.push({ subject: message.subject, payload: atob(message.data ?? ''), headers });
+    seq = message.seq + 1;
+  }
+}
+
+const reasonsOf = (letters: readonly Letter[]): string[] =>
+  letters.map(
+    ({ headers }) => `${headers['Dead-Letter-Sequence']} ${headers['Dead-Letter-Reason']}`,
+  );
+const inSource = async (jobs: Jobs): Promise<number> =>
+  (await jobs.client.api('STREAM.INFO.JOBS')).state.messages;
+
+for (const retention of ['limits', 'interest', 'workqueue']) {
+  test(`${retention}: what fails for the last time, or is terminated, is stored and then let go`, (t) =>
+    onOneAndThree(
+      t,
+      async (jobs) => {
+        await prepare(jobs);
+        const advisories = jobs.client.collect('$JS.EVENT.ADVISORY.CONSUMER.*.JOBS.work');
+        await jobs.publish(['naked', 'silent', 'bad', 'good']);
+        const [naked, , bad, good] = await jobs.fetch();
+        jobs.say(good);
+        jobs.say(naked, '-NAK');
+        assert.equal((await jobs.client.request(bad!.reply, '+TERM no'))?.header, '');
+        assert.deepEqual(reasonsOf(await lettersOf(jobs, 0)), ['3 term']);
+        jobs.say((await jobs.fetch(1))[0], '-NAK {"delay":600000000000}');
+        assert.deepEqual(sequencesOf(await jobs.fetch(1, 5000)), [2]);
+        assert.deepEqual(reasonsOf(await lettersOf(jobs, 3000)), [
+          '3 term',
+          '1 max_deliver',
+          '2 max_deliver',
+        ]);
+        assert.deepEqual(await jobs.counts(), [0, 0]);
+        assert.equal(await inSource(jobs), retention === 'limits' ? 4 : 0);
+        const advised = advisories
+          .map(({ payload }): Json => JSON.parse(payload.toString()))
+          .filter(({ type }) => /terminated|max_deliver/.test(type))
+          .map(({ stream_seq, deliveries, reason }) => [stream_seq, deliveries, reason]);
+        assert.deepEqual(advised, [
+          [3, 1, 'no'],
+          [1, 2, undefined],
+          [2, 2, undefined],
+        ]);
+      },
+      { retention },
+    ));
+}
+
+test('a copy has the payload, the headers and the reason; nothing in it steers the target', async () => {
+  const jobs = await Jobs.start(1, { allow_rollup_hdrs: true });
+  await prepare(jobs, withLetters(), { ...target, allow_rollup_hdrs: true });
+  await jobs.client.store('_DLQ.JOBS.other', '', { headers: { Kept: 1 } });
+  const headers = {
+    'Nats-Msg-Id': 'one',
+    'Nats-Rollup': 'all',
+    'Nats-Expected-Stream': 'JOBS',
+    'dead-letter-reason': 'forged',
+    Own: 'a\nNats-TTL: 1s',
+  };
+  await jobs.client.store('jobs.eu.1', 'payload', { headers });
+  const { time } = (await jobs.client.api('STREAM.MSG.GET.JOBS', { seq: 1 })).message;
+  jobs.say((await jobs.fetch())[0], `+TERM bad\r\nNats-Rollup: all ${'é'.repeat(600)}`);
+  const [kept, letter] = await lettersOf(jobs);
+  assert.equal(kept?.subject, '_DLQ.JOBS.other');
+  const { 'Nats-Msg-Id': id, ...rest } = letter!.headers;
+  assert.match(id ?? '', new RegExp(`^JOBS\\.work\\.1\\.${Date.parse(time)}\\d{6}$`));
+  assert.deepEqual(
+    { ...letter, headers: rest },
+    {
+      subject: '_DLQ.JOBS.work.jobs.eu.1',
+      payload: 'payload',
+      headers: {
+        'Dead-Letter-Stream': 'JOBS',
+        'Dead-Letter-Consumer': 'work',
+        'Dead-Letter-Subject': 'jobs.eu.1',
+        'Dead-Letter-Sequence': '1',
+        'Dead-Letter-Time': time,
+        'Dead-Letter-Deliveries': '1',
+        'Dead-Letter-Reason': 'term',
+        'Dead-Letter-Detail': Buffer.from(`bad  Nats-Rollup: all ${'é'.repeat(501)}`).toString(
+          'latin1',
+        ),
+        'Original-Nats-Msg-Id': 'one',
+        'Original-Nats-Rollup': 'all',
+        'Original-Nats-Expected-Stream': 'JOBS',
+        'Original-dead-letter-reason': 'forged',
+        Own: 'a Nats-TTL: 1s',
+      },
+    },
+  );
+});
+
+test('"term" and "max_deliver" copy only for their reason', async () => {
+  for (const [value, expected] of [
+    ['term', '1 term'],
+    ['max_deliver', '2 max_deliver'],
+  ] as const) {
+    const jobs = await Jobs.start(1);
+    await prepare(jobs, { ...withLetters(value), max_deliver: 1 });
+    await jobs.publish(['a', 'b']);
+    const [a, b] = await jobs.fetch();
+    jobs.say(a, '+TERM');
+    jobs.say(b, '-NAK');
+    assert.deepEqual(await jobs.fetch(), []);
+    assert.deepEqual(reasonsOf(await lettersOf(jobs)), [expected]);
+    assert.deepEqual(await jobs.counts(), [0, 0]);
+  }
+});
+
+test('while the target is full or gone the message stays, keeps its key, and is tried more and more seldom', (t) =>
+  onOneAndThree(
+    t,
+    async (jobs) => {
+      await prepare(jobs, withLetters('all', { 'tnatsd.order': 'subject' }), isFull);
+      await jobs.publish(['a', 'a']);
+      const tries: number[] = [];
+      const end = jobs.client.subscribe('_DLQ.>', () => tries.push(jobs.cluster.time.nowMs()));
+      const answers = jobs.client.collect('answer');
+      jobs.client.publish((await jobs.fetch())[0]!.reply, '+TERM', {}, 'answer');
+      assert.deepEqual(await jobs.fetch(1, 100_000), []);
+      const gaps = tries.slice(1).map((ms, at) => Math.round((ms - tries[at]!) / 1000));
+      assert.deepEqual(gaps, [1, 2, 4, 8, 16, 30, 30]);
+      assert.equal(
+        jobs.warnings(/dead letter of sequence 1: stream DLQ answers "maximum messages/).length,
+        2,
+      );
+      end();
+      await jobs.client.api('STREAM.DELETE.DLQ');
+      assert.deepEqual(await jobs.fetch(1, 70_000), []);
+      const letters = (await jobs.leader()).consumer.leader?.features.deadLetters;
+      assert.deepEqual(
+        [letters?.waitingCount, letters?.firstWaiting, letters?.error],
+        [1, 1, 'no stream answers on _DLQ.JOBS.work.>'],
+      );
+      assert.deepEqual([await jobs.counts(), await inSource(jobs), answers.length], [[1, 1], 2, 0]);
+      await jobs.stream('DLQ', target);
+      assert.deepEqual(sequencesOf(await jobs.fetch(1, 40_000)), [2]);
+      assert.deepEqual(reasonsOf(await lettersOf(jobs)), ['1 term']);
+      assert.deepEqual([await inSource(jobs), answers.length], [1, 1]);
+    },
+    { retention: 'workqueue' },
+  ));
+
+test('a power cut at any moment loses no dead letter, and makes no second copy', async () => {
+  for (let afterMs = 0; afterMs < 12; afterMs += 0.5) {
+    const jobs = await Jobs.start(1, { retention: 'workqueue' });
+    await prepare(jobs, { ...withLetters(), max_deliver: 1 });
+    await jobs.publish(['a']);
+    const [job] = await jobs.fetch();
+    jobs.cluster.node('n1').disk.latencyMs = 1;
+    jobs.say(job, '-NAK');
+    await jobs.cluster.sleep(afterMs);
+    await jobs.powerCut();
+    assert.deepEqual(reasonsOf(await lettersOf(jobs, 5000)), ['1 max_deliver'], `${afterMs} ms`);
+    assert.equal(await inSource(jobs), 0);
+  }
+});
+
+test('the next leader stores the dead letter that its predecessor could not', async () => {
+  const jobs = await Jobs.start(3, { retention: 'workqueue' });
+  await prepare(jobs, { ...withLetters(), max_deliver: 1 }, isFull);
+  await jobs.publish(['a']);
+  jobs.say((await jobs.fetch())[0], '-NAK');
+  await jobs.cluster.sleep(500);
+  await (await jobs.leader()).node.kill();
+  await jobs.cluster.sleep(15_000);
+  await jobs.client.api('STREAM.PURGE.DLQ');
+  assert.deepEqual(await jobs.fetch(1, 35_000), []);
+  assert.deepEqual(reasonsOf(await lettersOf(jobs)), ['1 max_deliver']);
+  assert.equal(await inSource(jobs), 0);
+});
+
+test('a copy that is too large is stored without the message, unless that would be its end', async () => {
+  for (const retention of ['limits', 'workqueue']) {
+    const jobs = await Jobs.start(1, { retention });
+    await prepare(jobs, withLetters(), { ...target, max_msg_size: 1000 });
+    await jobs.client.store('jobs.large', 'x'.repeat(900));
+    await jobs.publish(['small']);
+    for (const job of await jobs.fetch()) jobs.say(job, '+TERM');
+    const sizes = async (afterMs?: number) =>
+      (await lettersOf(jobs, afterMs)).map(({ payload, headers }) => [
+        payload.length,
+        headers['Dead-Letter-Omitted'],
+      ]);
+    if (retention === 'limits') {
+      assert.deepEqual(await sizes(), [
+        [5, undefined],
+        [0, '900'],
+      ]);
+      assert.deepEqual([await jobs.counts(), await inSource(jobs)], [[0, 0], 2]);
+      continue;
+    }
+    assert.deepEqual([await sizes(), await jobs.counts()], [[[5, undefined]], [1, 0]]);
+    await jobs.stream('DLQ', target, 'UPDATE');
+    assert.deepEqual(await sizes(3000), [
+      [5, undefined],
+      [900, undefined],
+    ]);
+  }
+});
+
+test('a message of max_payload is stored whole', (t) =>
+  onOneAndThree(t, async (jobs) => {
+    await prepare(jobs);
+    await jobs.client.store('jobs.large', 'x'.repeat(1 << 20));
+    jobs.say((await jobs.fetch(1))[0], '+TERM');
+    assert.equal((await lettersOf(jobs, 1000))[0]?.payload.length, 1 << 20);
+  }));
+
+test('a late acknowledgement, a removal, or "none" ends a dead letter that waits', (t) =>
+  onOneAndThree(t, async (jobs) => {
+    await prepare(jobs, withLetters(), isFull);
+    await jobs.publish(['acked', 'removed', 'left']);
+    const sent = await jobs.fetch();
+    const answers = jobs.client.collect('answer');
+    for (const { reply } of [...sent, ...sent, ...sent, ...sent, ...sent])
+      jobs.client.publish(reply, '+TERM', {}, 'answer');
+    await jobs.cluster.sleep(100);
+    assert.deepEqual([await jobs.counts(), answers.length], [[3, 0], 0]);
+    await jobs.client.ack(sent[0]!);
+    await jobs.client.api('STREAM.MSG.DELETE.JOBS', { seq: 2 });
+    await jobs.cluster.sleep(100);
+    assert.deepEqual([await jobs.counts(), answers.length], [[1, 0], 2 * repliesMax]);
+    await jobs.consumer(withLetters('none'));
+    await jobs.client.api('STREAM.PURGE.DLQ');
+    assert.deepEqual(await lettersOf(jobs, 40_000), []);
+    assert.deepEqual([await jobs.counts(), answers.length], [[0, 0], 3 * repliesMax]);
+  }));
+
+test('a dead letter gets no dead letter', async () => {
+  const jobs = await Jobs.start(1, { subjects: ['_DLQ.OTHER.>'] });
+  await prepare(jobs, { ...withLetters(), max_deliver: 1 }, { subjects: ['_DLQ.JOBS.>'] });
+  for (const subject of ['_DLQ.OTHER.a', '_DLQ.OTHER.b']) await jobs.client.store(subject);
+  const [a, b] = await jobs.fetch();
+  jobs.say(a, '-NAK');
+  jobs.say(b, '+TERM');
+  assert.deepEqual([await lettersOf(jobs), await jobs.counts()], [[], [0, 0]]);
+});
+
+test('only the target confirms a copy, and a limited number and size is in flight', async () => {
+  for (const [size, expected] of [
+    [10, copiesInFlightMax.count],
+    [1_000_000, 8],
+  ] as const) {
+    const jobs = await Jobs.start(1, { storage: 'memory' });
+    await prepare(jobs);
+    await jobs.client.api('STREAM.DELETE.DLQ');
+    await jobs.stream('DLQ', { ...target, no_ack: true, storage: 'memory', max_msgs: 1 });
+    let copies = 0;
+    jobs.client.subscribe('_DLQ.>', ({ reply }) => {
+      copies++;
+      for (const forged of [{ stream: 'DLQ', seq: 1 }, 'ok', []])
+        jobs.client.publish(reply, forged);
+    });
+    for (let i = 0; i < expected + 2; i++) await jobs.client.store('jobs.a', 'x'.repeat(size));
+    for (const job of await jobs.fetch(100, 1000)) jobs.say(job, '+TERM');
+    await jobs.cluster.sleep(1000);
+    assert.equal(copies, expected);
+    await jobs.stream('DLQ', { ...target, storage: 'memory', max_msgs: 1, sealed: true }, 'UPDATE');
+    await jobs.cluster.sleep(7000);
+    assert.deepEqual(await jobs.counts(), [expected + 2, 0]);
+  }
+});

@@ -1,0 +1,67 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { SimJsCluster } from './harness/sim-js-cluster.ts';
+import type { SimJsNode } from './harness/sim-js-node.ts';
+
+function declare(node: SimJsNode, stream: string): void {
+  node.config = node.config.replace(
+    'A { jetstream: enabled',
+    `A { jetstream { streams: [${stream}] }`,
+  );
+}
+
+async function healthOf(cluster: SimJsCluster, node: SimJsNode): Promise<string> {
+  const client = cluster.client(node, 'SYS');
+  const { data } = await client.ask(
+    `$SYS.REQ.SERVER.${node.program?.server.identity.serverId}.HEALTHZ`,
+  );
+  client.close();
+  return data.error ?? data.status;
+}
+
+test('a cluster is healthy without a stream that needs one more server, and creates it when that has come', async () => {
+  const cluster = new SimJsCluster();
+  const one = cluster.node('n1');
+  declare(one, '{ name: S, replicas: 4, consumers: [{ name: C }] }');
+  await cluster.startAll();
+  await cluster.sleep(120_000);
+  assert.equal(await healthOf(cluster, one), 'ok');
+  const warnings = one.log.filter((line) => line.includes('cannot create'));
+  assert.equal(warnings.length, 1);
+  assert.match(warnings[0]!, /the declared stream 'A > S': no suitable peers for placement/);
+  await cluster.add().start();
+  await cluster.leaderOf('S', 'C');
+});
+
+test('/healthz waits for the first try', async () => {
+  const cluster = await SimJsCluster.start();
+  const node = cluster.others(await cluster.metaLeader())[0]!;
+  await node.stop();
+  declare(node, '{ name: S, replicas: 3 }');
+  for (const other of cluster.others(node)) other.disk.latencyMs = 100;
+  await node.start();
+  const seen = new Set<string>();
+  await cluster.until('health', async () => seen.add(await healthOf(cluster, node)).has('ok'));
+  assert.ok(seen.has('JetStream is creating the declared streams'), [...seen].join());
+  assert.ok((await cluster.client().api('STREAM.INFO.S')).config);
+});
+
+test('servers whose files disagree do not fight', async () => {
+  const cluster = new SimJsCluster();
+  for (const [index, node] of cluster.nodes.entries())
+    declare(node, `{ name: S, replicas: 3, max_msgs: ${index + 1} }`);
+  await cluster.form();
+  const { created, config } = await cluster.client().api('STREAM.INFO.S');
+  for (const node of cluster.nodes) {
+    await node.stop();
+    node.log.length = 0;
+    await node.start();
+    await cluster.sleep(20_000);
+  }
+  const info = await cluster.client().api('STREAM.INFO.S');
+  assert.deepEqual([info.created, info.config], [created, config]);
+  const warned = cluster.nodes.filter(({ log }) =>
+    log.some((line) => line.includes('does not match its declaration in max_msgs')),
+  );
+  assert.deepEqual(warned, cluster.others(cluster.nodes[config.max_msgs - 1]!));
+});

@@ -27,6 +27,9 @@ export const runbooks = [
   'docs/UPGRADE.md',
 ] as const;
 
+/** Theirs need the `nats` CLI and one server: features.interop.test.ts runs them. */
+export const featurePages = ['docs/ORDER.md', 'docs/DEAD-LETTERS.md', 'docs/STRONG-READS.md'];
+
 export const certificates = join(__PROJECT_ROOT__, 'test/fixtures/tls');
 
 /** A configuration of the manual, with certificates that exist. */

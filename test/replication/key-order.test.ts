@@ -179,8 +179,12 @@ test('a stuck key with 9,000 messages delays no other, and costs them neither th
   const patches = new Patches();
   t.after(() => patches.undo());
   const counted = { states: 0, slots: 0 };
-  patches.around(FileConsumerStore, 'collectState', (_, write) => void (counted.states++, write()));
-  patches.around(PendingRing, 'isLive', (_, isLive) => (counted.slots++, isLive()));
+  const count = (what: keyof typeof counted) => (_: unknown, original: () => unknown) => {
+    counted[what]++;
+    return original();
+  };
+  patches.around(FileConsumerStore, 'collectState', count('states'));
+  patches.around(PendingRing, 'isLive', count('slots'));
   const beganMs = jobs.cluster.time.nowMs();
   for (let i = 0; i < 20; i++) {
     await jobs.publish(['other']);

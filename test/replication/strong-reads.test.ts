@@ -137,7 +137,10 @@ test('reads share rounds; too many, and those of a leader that steps down, are r
   const patches = new Patches();
   t.after(() => patches.undo());
   let rounds = 0;
-  patches.around(RaftCore, 'beginRound', (_, begin) => (rounds++, begin()));
+  patches.around(RaftCore, 'beginRound', (_, begin) => {
+    rounds++;
+    return begin();
+  });
   const responses = client.collect('r');
   const read = async (count: number): Promise<void> => {
     for (let i = 0; i < count; i++) client.publish(`${direct}.jobs.k`, '', {}, 'r');

@@ -71,12 +71,16 @@ const ofClusters = [
   ...['$SYS.SERVER.*.STATSZ', '$SYS.SERVER.ACCOUNT.*.CONNS', '$JS.API.META.LEADER.STEPDOWN'],
 ];
 
+const ofFeatures = ['$JSC.DL.*', '$JSC.R.*', '$JS.ACK.*', '$JS.API.DIRECT.GET.*'];
+
 /** `reaches`: readers that the tour has to give real messages, or it would show little. */
 const runs: Record<keyof typeof tours, { seeds: number; reaches: readonly string[] }> = {
   server: { seeds: 20, reaches: ofEveryServer },
   cluster: { seeds: 12, reaches: [...ofEveryServer, ...ofClusters] },
   raft: { seeds: 3, reaches: ['$NRG.AE.*', '$NRG.V.*', '$NRG.R.*', '$NRG.CR.*'] },
   origins: { seeds: 4, reaches: ['$JSC.R.*', '$JS.M.*', '$JS.S.*'] },
+  features: { seeds: 10, reaches: ofFeatures },
+  replicatedFeatures: { seeds: 3, reaches: ofFeatures },
   callouts: { seeds: 8, reaches: ['$SYS._INBOX.*'] },
   resolvers: {
     seeds: 8,

@@ -263,6 +263,36 @@ async function jetStream(cluster: SimJsCluster, answers: string[]): Promise<void
   await operations(visitor, answers);
 }
 
+/** Order per key, dead letters, strong reads, and the requests for what is declared. */
+async function features(cluster: SimJsCluster, answers: string[]): Promise<void> {
+  const v = new Visitor(cluster, answers);
+  const node = cluster.node('n1');
+  const declared = `{ streams: [{ name: d, replicas: ${v.replicas}, max_age: "1h", metadata { a: b }, consumers: [{ name: c, backoff: ["1s"] }] }] }`;
+  node.config = node.config.replace('A { jetstream: enabled', `A { jetstream ${declared}`);
+  await node.reload();
+  await v.stream('letters', { subjects: ['_DLQ.>'], max_msg_size: 600 });
+  await v.stream('k', {
+    subjects: ['k.*'],
+    allow_direct: true,
+    metadata: { 'tnatsd.read_consistency': 'strong' },
+  });
+  const metadata = { 'tnatsd.order': 'header:Key', 'tnatsd.dead_letter': 'all' };
+  await v.consumer('k', 'c', { deliver_subject: 'keyed', max_deliver: 2, ack_wait: 1e9, metadata });
+  const verbs = ['+TERM why', '-NAK', '-NAK {"delay":1000}', '+ACK', '+WPI'];
+  let count = 0;
+  v.client.subscribe(
+    'keyed',
+    ({ reply }) => reply && v.client.publish(reply, verbs[count++ % verbs.length], {}, 'r'),
+  );
+  for (let i = 0; i < 12; i++) {
+    await v.ask('k.a', 'x'.repeat(40 * i), { Key: i % 3 });
+    await v.ask('k.a', '', { 'Nats-Expected-Last-Subject-Sequence': 0 });
+    await v.api('DIRECT.GET.k', { last_by_subj: 'k.a' });
+  }
+  await node.reload();
+  await cluster.sleep(3000);
+}
+
 /** Each reads one answer only: it takes many. */
 async function origins(cluster: SimJsCluster, answers: string[]): Promise<void> {
   const v = new Visitor(cluster, answers);
@@ -476,6 +506,8 @@ export const tours = {
   cluster: { accounts: ['A', 'SYS'], oneIn: 3, start: three, play: jetStream },
   raft: { accounts: ['SYS'], oneIn: 1, start: three, play: jetStream },
   origins: { accounts: [], oneIn: 1, start: alone(accounts), play: origins },
+  features: { accounts: ['A'], oneIn: 2, start: alone(accounts), play: features },
+  replicatedFeatures: { accounts: ['A'], oneIn: 3, start: three, play: features },
   callouts: { accounts: [], oneIn: 1, start: alone(callout), play: callouts },
   resolvers: { accounts: [], oneIn: 2, start: startOperated, play: resolvers },
 } satisfies Record<string, Tour>;

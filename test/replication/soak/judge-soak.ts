@@ -51,6 +51,7 @@ export async function judgeSoak(cluster: JsCluster, load: SoakLoad): Promise<voi
       return info?.num_pending === 0 && info.num_ack_pending === 0;
     });
   }
+  await load.promises?.judge(cluster);
   await load.end('reading');
   for (const history of [load.log, load.keys]) {
     await cluster.leaderOf(history.name);

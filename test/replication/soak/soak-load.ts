@@ -8,6 +8,7 @@ import { ConsumerHistory } from '../../sim/replication/consumer-history.ts';
 import { Findings } from '../../sim/replication/findings.ts';
 import { idOf, StreamHistory } from '../../sim/replication/stream-history.ts';
 import type { ProcessJsCluster } from '../harness/process-js-cluster.ts';
+import { PromiseLoad } from './promise-load.ts';
 
 const timeout = 2000;
 const bucket = 'KEYS';
@@ -23,6 +24,8 @@ export class SoakLoad {
   readonly consumers = [this.log, this.work].map(
     (stream) => new ConsumerHistory('C', stream, this.findings),
   );
+  /** Undefined where a server is no tnatsd. */
+  promises: PromiseLoad | undefined;
   private readonly random: SimRandom;
   private readonly connections: NatsConnection[] = [];
   private readonly loops = { writing: [] as Promise<void>[], reading: [] as Promise<void>[] };
@@ -37,6 +40,7 @@ export class SoakLoad {
     return Object.fromEntries([
       ...[this.log, this.work, this.keys].map(({ name, known }) => [name, known.size]),
       ...this.consumers.map(({ stream, deliveries }) => [`from ${stream.name}`, deliveries]),
+      ...Object.entries(this.promises?.counts ?? {}),
     ]);
   }
 
@@ -53,6 +57,9 @@ export class SoakLoad {
     }
     await admin.api('STREAM.CREATE.CHANGED', changed);
     admin.close();
+    if (cluster.nodes.every(({ kind }) => kind === 'tnatsd'))
+      this.promises = new PromiseLoad(this.random.fork('promises'), this.findings);
+    await this.promises?.declare(cluster);
     for (const { url } of cluster.nodes) await this.startOn(url);
   }
 
@@ -84,6 +91,7 @@ export class SoakLoad {
     this.repeat('writing', 3000, () => this.change(connection));
     for (const history of this.consumers)
       this.repeat('reading', 20, () => this.consume(js, history));
+    await this.promises?.startOn(js, (...loop) => this.repeat(...loop));
   }
 
   private repeat(kind: 'writing' | 'reading', pauseMs: number, work: () => Promise<unknown>): void {

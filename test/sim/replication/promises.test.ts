@@ -3,12 +3,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { eachSeed } from '../../../src/base/test-support/seeds.ts';
 import { CopySender } from '../../../src/jetstream/consumer/dead-letters/copy-sender.ts';
+import { copyOf } from '../../../src/jetstream/consumer/dead-letters/letter-copy.ts';
 import { LocalCommitLog } from '../../../src/jetstream/consumer/local-commit-log.ts';
 import { KeyOrder } from '../../../src/jetstream/consumer/order/key-order.ts';
 import { DeclaredAssets } from '../../../src/jetstream/declared/declared-assets.ts';
 import { PublishResponses } from '../../../src/jetstream/stream/publish-responses.ts';
 import { RaftCore } from '../../../src/raft/raft-core.ts';
-import { Patches } from './patches.ts';
+import type { Json } from '../../replication/harness/js-client.ts';
 import { copiesOf } from './replicas.ts';
 import { assertNoticed, type Sabotage } from './sabotages.ts';
 import { script } from './scripts.ts';
@@ -59,6 +60,17 @@ async function restarts(trial: Trial): Promise<void> {
   }
 }
 
+/** The copy leaves a moment after its message was let go. */
+function sendLater(sender: CopySender, _send: unknown, copy: Json): boolean {
+  const { host, account, stream, name } = sender['consumer'];
+  const names = { stream: stream.name, consumer: name };
+  const { subject, header, payload } = copyOf(sender['msg'], names, copy.facts, false);
+  const kept = Buffer.from(payload);
+  host.timers.after(200, () => account.publish(subject, kept, header));
+  sender['end'](copy, 'stored');
+  return true;
+}
+
 const alone = { num_replicas: 1 };
 
 const sabotages: readonly Sabotage[] = [
@@ -99,19 +111,7 @@ const sabotages: readonly Sabotage[] = [
     (stream): Sabotage => ({
       checker: 'dead letters',
       when: `a message of ${stream === alone ? 'one replica' : 'three replicas'} is let go before its copy is sent`,
-      spoil: (patches) =>
-        patches.around(CopySender, 'send', (sender, send, copy) => {
-          const { timers } = sender['consumer'].host;
-          const { account } = sender['consumer'];
-          const undo = new Patches();
-          undo.assign(account, {
-            publish: (...args) => (timers.after(200, () => account.publish(...args)), 1),
-          });
-          const isSent = send();
-          undo.undo();
-          sender['end'](copy, 'stored');
-          return isSent;
-        }),
+      spoil: (patches) => patches.around(CopySender, 'send', sendLater),
       play: script({ workloads: ['deadLetters'], stream }, powerCuts),
     }),
   ),

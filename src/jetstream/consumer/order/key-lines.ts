@@ -1,6 +1,6 @@
 /**
  * Hot: for each key that is taken, the line of its unfinished messages. Budget: one object for a key, 8 to 16 bytes for a
- * message behind the first; no step depends on the length of a line. Guarded by the bench rows `js-order-held-*`.
+ * message behind the first; no step depends on the length of a line. Guarded by the bench row `js-order-held`.
  *
  * A message that leaves from the middle of its line is only noted. It is passed over when its turn comes, or swept out when
  * there are many.

@@ -1,6 +1,6 @@
 /**
  * Hot: order per key (`tnatsd.order`). No message is sent while an earlier one with its key is unfinished. Budget: 1.5 µs per
- * message, its key and two changes for the journal. Guarded by the bench rows `js-order-*`.
+ * message, its key and two changes for the journal. Guarded by the bench group `js-features`.
  *
  * Every pending message stands in the line of its key (key-lines.ts), and only the first of a line is sent. A new message whose
  * key is taken is _held_: it becomes an unsent entry of the state, so that the consumer can read on. It is _released_ when it has

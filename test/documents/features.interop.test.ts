@@ -1,0 +1,20 @@
+/* The commands of the pages about order per key, dead letters and strong reads, with the real `nats` CLI. */
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { blocksOf, featurePages } from './blocks.ts';
+import { ensureTool, Site } from './runbook.ts';
+
+ensureTool('nats', 'github.com/nats-io/natscli/nats@v0.5.0');
+
+for (const page of featurePages) {
+  test(`the commands of ${page}`, async (t) => {
+    const site = new Site(t);
+    const machine = await site.addMachine();
+    writeFileSync(machine.configFile, machine.own('jetstream { store_dir: "/var/lib/nats" }'));
+    await machine.start();
+    site.env.NATS_URL = machine.own('nats://127.0.0.1:4222');
+    assert.equal(blocksOf(page, 'sh').length, 1);
+    await site.follow(page, 'nats', machine);
+  });
+}

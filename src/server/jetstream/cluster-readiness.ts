@@ -1,5 +1,4 @@
 /** What the servers of a cluster in one process still wait for. Imports only types: `tnatsd/testing` has a copy of it. */
-import { clusterOf } from '../../jetstream/meta/cluster-of.ts';
 import type { JetStreamCluster } from '../../jetstream/meta/jetstream-cluster.ts';
 import type { Server } from '../server.ts';
 
@@ -10,7 +9,7 @@ export function missingInCluster(servers: readonly Server[]): string | undefined
     return [...links.routeConnections()].length < toEach * (servers.length - 1);
   });
   if (lonely !== undefined) return `${lonely.serverName} lacks routes`;
-  const members = servers.flatMap(({ jetstream }) => clusterOf(jetstream?.current) ?? []);
+  const members = servers.flatMap(({ jetstream }) => jetstream?.cluster ?? []);
   return members.length === 0 ? undefined : missingInJetStream(members);
 }
 

@@ -5,6 +5,8 @@
 import type { Account } from '../../account/account.ts';
 import { friendlyBytes } from '../../base/friendly-bytes.ts';
 import type { JetStream } from '../../jetstream/local/jetstream.ts';
+import { clusterOf } from '../../jetstream/meta/cluster-of.ts';
+import type { JetStreamCluster } from '../../jetstream/meta/jetstream-cluster.ts';
 import type { Options } from '../../options/types.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { Server } from '../server.ts';
@@ -33,6 +35,11 @@ export class LateJetStream {
   /** Undefined while JetStream is off. */
   get current(): JetStream | undefined {
     return this.loaded?.current;
+  }
+
+  /** Undefined on a single server, too. */
+  get cluster(): JetStreamCluster | undefined {
+    return clusterOf(this.current);
   }
 
   /** Undefined where nobody has turned it on yet. */

@@ -45,6 +45,10 @@ const siblings: Record<string, Entries> = {
   mqtt: { port: '-1' },
   jetstream: { key: 'k' },
   'accounts.jetstream': {},
+  streams: { name: 'S' },
+  'streams.consumers': { durable_name: 'C' },
+  buckets: { bucket: 'B' },
+  object_stores: { bucket: 'B' },
   trusted: { key: createUser().getPublicKey() },
 };
 
@@ -86,7 +90,8 @@ export function configWith(path: string, value?: string): string {
 function wrapped(block: string, lines: string): string {
   if (block === '') return lines;
   if (block === 'accounts') return `{ A {\n${lines}\n}, ${exporter} }`;
-  return shapes.get(block) === 'block array' ? `[ {\n${lines}\n} ]` : `{\n${lines}\n}`;
+  const isList = shapes.get(block) === 'block array' || block === 'accounts.jetstream.streams';
+  return isList ? `[ {\n${lines}\n} ]` : `{\n${lines}\n}`;
 }
 
 /** Values with a form of their own. */
@@ -119,6 +124,7 @@ const values: Entries = {
   'imports.stream.subject': 'w',
   'imports.service.subject': 'w',
   'leafnodes.min_version': '"2.10.0"',
+  backoff: '["7s"]',
   rtt_thresholds: '["7ms"]',
   mode: 's2_best',
   'ocsp.mode': 'never',

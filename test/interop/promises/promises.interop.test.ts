@@ -19,7 +19,12 @@ const random = new SimRandom(firstSeed);
 let messages = 0;
 
 /** A route of the account may come later than the others. Resolves with the sequence. */
-function store(cluster: ProcessJsCluster, client: JsClient, subject: string, payload: string): Promise<number> {
+function store(
+  cluster: ProcessJsCluster,
+  client: JsClient,
+  subject: string,
+  payload: string,
+): Promise<number> {
   const options = { ...slowly, headers: { 'Nats-Msg-Id': ++messages } };
   return cluster.until(subject, async () => (await client.ask(subject, payload, options))?.seq);
 }

@@ -53,4 +53,7 @@ export const slowTests = [
   'replication/two-leaders.test.ts',
   'jetstream/follow-hub.test.ts',
   'replication/meta-churn.test.ts',
+  'replication/key-order.test.ts',
+  'replication/dead-letters.test.ts',
+  'sim/replication/promises.test.ts',
 ];

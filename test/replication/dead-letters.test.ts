@@ -250,6 +250,14 @@ test('a message of max_payload is stored whole', (t) =>
     assert.equal((await lettersOf(jobs, 1000))[0]?.payload.length, 1 << 20);
   }));
 
+test('a message whose subject has a wildcard is stored, too', (t) =>
+  onOneAndThree(t, async (jobs) => {
+    await prepare(jobs);
+    await jobs.publish(['*.a']);
+    jobs.say((await jobs.fetch(1))[0], '+TERM');
+    assert.equal((await lettersOf(jobs))[0]?.subject, '_DLQ.JOBS.work.jobs.*.a');
+  }));
+
 test('a late acknowledgement, a removal, or "none" ends a dead letter that waits', (t) =>
   onOneAndThree(t, async (jobs) => {
     await prepare(jobs, withLetters(), isFull);

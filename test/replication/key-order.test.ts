@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { PendingRing } from '../../src/jetstream/consumer/state/pending-ring.ts';
+import { ConsumerWorld } from '../../src/jetstream/test-support/consumer-world.ts';
 import { FileConsumerStore } from '../../src/store/consumer/file-consumer-store.ts';
 import { Patches } from '../sim/replication/patches.ts';
 import { type Job, Jobs, jobOf, onOneAndThree, sequencesOf } from './jobs.ts';
@@ -155,6 +156,23 @@ test('a plain acknowledgement, and the end at max_deliver, are on disk before th
       verb,
     );
   }
+});
+
+test('a released message that is acknowledged in the middle of its delivery frees its key', async () => {
+  const w = new ConsumerWorld();
+  await w.openStream({ subjects: ['a'] });
+  const consumer = await w.consumer({ metadata: new Map([['tnatsd.order', 'subject']]) });
+  await w.store('a', 'a', 'a', 'a');
+  w.pull(consumer, { batch: 2, no_wait: true });
+  await w.settle();
+  w.ack(w.messages()[0]);
+  w.client.subscribe('quick', (_subject, reply) => w.client.publish(reply, Buffer.alloc(0)));
+  w.pull(consumer, '', 'quick');
+  await w.settle(10);
+  w.pull(consumer, '10');
+  await w.settle(10);
+  assert.deepEqual(w.take(), ['a 3']);
+  assert.deepEqual([...consumer.leader!.features.order!.sentSequences()!], [3]);
 });
 
 test('while the disk fails a key stays taken', async () => {

@@ -26,7 +26,8 @@ export class ServerDeclarations {
     if (group === undefined) await assets.tryOnce();
     else {
       void assets.keepTrying(async () => {
-        if (group.isClosed) assets.close();
+        // Nothing would be waited for any more.
+        if (group.isClosed || group.error !== undefined) assets.close();
         return group.changes.until(() => group.isCurrent, leaderWaitMs);
       });
     }

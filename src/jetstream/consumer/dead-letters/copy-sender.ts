@@ -155,8 +155,9 @@ export class CopySender {
     inFlight.bytes += bytes;
     const silence = `no stream answers on ${deadLetterPrefix(stream.name, name)}>`;
     copy.timer = host.timers.after(responseMs, () => this.rest(copy, silence));
-    if (account.publish(subject, payload, header, `${this.inbox}${copy.sequence}`) === 0)
-      this.rest(copy, silence);
+    // Not by `account.publish`: a stored subject may have a token like a wildcard.
+    const reply = `${this.inbox}${copy.sequence}`;
+    if (account.client.publish(subject, payload, { header, reply }) === 0) this.rest(copy, silence);
     return true;
   }
 

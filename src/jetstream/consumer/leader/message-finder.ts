@@ -1,7 +1,7 @@
 /**
  * Hot: finds the next message of a consumer. First messages that must be delivered again. Then, while fewer than
- * max_ack_pending await an acknowledgement, those that order per key has released, and new ones: the last message of each subject, if the deliver policy wants
- * those first, and then the stream in order. Budget: no allocation.
+ * max_ack_pending await an acknowledgement, those that order per key has released, and new ones: the last message of
+ * each subject, if the deliver policy wants those first, and then the stream in order. Budget: no allocation.
  *
  * The same message is found again until `passed` is called.
  */

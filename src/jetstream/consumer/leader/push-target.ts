@@ -296,11 +296,8 @@ export class PushTarget {
     }
     this.lastSentMs = nowMs;
     if (this.active) {
-      const header = heartbeatHeader(
-        consumer,
-        this.asked,
-        this.leader.features.order?.lastDelivery,
-      );
+      const { order } = this.leader.features;
+      const header = heartbeatHeader(consumer, this.asked, order?.lastDelivery);
       this.leader.sendStatus(this.subject, header);
       const { policy, pending } = consumer.state;
       if (policy === 'flow_control' && pending.count > 0 && this.asked === '')

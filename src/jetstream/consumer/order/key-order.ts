@@ -64,7 +64,11 @@ export class KeyOrder implements OrderGate, PendingReader {
     this.source = settings.order?.source;
     this.seed = host.random.below(2 ** 32);
     this.finished = new FinishedMessages(host, leader, (sequences) => this.freeKeys(sequences));
-    this.warning = new StallWarning(consumer, () => this.blockingLine());
+    this.warning = new StallWarning(consumer, () => {
+      // Nobody notifies it when a member turns out to have the feature.
+      leader.signal();
+      return this.blockingLine();
+    });
   }
 
   // ---- beginning and end ----
@@ -172,11 +176,10 @@ export class KeyOrder implements OrderGate, PendingReader {
     this.leader.log.onNumbered(sequence, deliveries, nowMs);
   }
 
-  /** The first released message went out. */
+  /** A released message went out. A receiver inside the server may have finished it already. */
   onReleased(sequence: number, delivery: number): void {
     this.lastDelivery = delivery;
-    this.sent.add(sequence);
-    this.released.removeFirst();
+    if (this.consumer.state.isSent(sequence)) this.sent.add(sequence);
   }
 
   /** See `ExpiryRules`. */

@@ -136,7 +136,8 @@ export class DeliveryState {
 
   /** An unsent message went out, for the first time. */
   deliverReserved(sequence: number, nowMs: number): void {
-    this.pending.setStamp(this.pending.find(sequence), nowMs);
+    const slot = this.pending.find(sequence);
+    if (slot >= 0) this.pending.setStamp(slot, nowMs);
   }
 
   /** It was sent, and awaits its acknowledgement. */

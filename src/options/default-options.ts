@@ -159,6 +159,7 @@ export function emptyRemoteLeaf(): RemoteLeafOptions {
 
 export function emptyJetStream(): JetStreamOptions {
   return {
+    declared: [],
     enabled: false,
     strict: true,
     maxMemory: 0n,

@@ -176,7 +176,7 @@ const plays: Record<string, Play> = {
   },
   async info(open) {
     const nc = await open({ name: 'interop' });
-    assert.match(nc.info?.version ?? '', /^2\.15\.2/);
+    assert.match(nc.info?.version ?? '', /^2\.15\.[34]/);
     assert.equal(nc.info?.headers, true);
     assert.equal(nc.info?.max_payload, 1_048_576);
     assert.equal(nc.info?.client_ip, '127.0.0.1');

@@ -1,5 +1,4 @@
 /** What the servers of a cluster in one process still wait for. Imports only types: `tnatsd/testing` has a copy of it. */
-import { clusterOf } from '../../jetstream/meta/cluster-of.ts';
 import type { JetStreamCluster } from '../../jetstream/meta/jetstream-cluster.ts';
 import type { Server } from '../server.ts';
 
@@ -10,7 +9,7 @@ export function missingInCluster(servers: readonly Server[]): string | undefined
     return [...links.routeConnections()].length < toEach * (servers.length - 1);
   });
   if (lonely !== undefined) return `${lonely.serverName} lacks routes`;
-  const members = servers.flatMap(({ jetstream }) => clusterOf(jetstream?.current) ?? []);
+  const members = servers.flatMap(({ jetstream }) => jetstream?.cluster ?? []);
   return members.length === 0 ? undefined : missingInJetStream(members);
 }
 
@@ -23,6 +22,7 @@ function missingInJetStream(members: readonly JetStreamCluster[]): string | unde
     const isKnown = table.isOnline(self) && table.get(self)?.free !== undefined;
     if (!isKnown || !leader.meta.group.core.members.peers.includes(self))
       return `${serverName} has not joined`;
+    if (js.declared?.missing !== undefined) return `${serverName} lacks the ${js.declared.missing}`;
     for (const { name, isCurrent } of groups.all.values()) {
       const isLed = members.some((member) => member.groups.all.get(name)?.leads);
       if (!isLed || !isCurrent) return `${serverName} waits for a leader of ${name}`;

@@ -1,4 +1,5 @@
 /** A server as placement sees it, and how that is read from its STATSZ. */
+import type { Feature } from '../../../base/features.ts';
 import { listOf, objectOf, parseObject, textOf } from '../../../base/foreign-json.ts';
 import type { StorageType } from '../../config/stream-config.ts';
 
@@ -12,6 +13,8 @@ export interface Peer {
   readonly free: Readonly<Record<StorageType, number>> | undefined;
   /** What it may have in all. */
   readonly limits?: Readonly<Record<StorageType, number>>;
+  /** What it can do beyond nats-server; left out for this server. */
+  readonly features?: readonly Feature[];
 }
 
 export interface ReportedPeer extends Peer {

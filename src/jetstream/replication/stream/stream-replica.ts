@@ -6,6 +6,7 @@
  * the log and voting. It neither leads nor answers reads.
  */
 
+import type { Feature } from '../../../base/features.ts';
 import { hasFeatureFlag } from '../../../options/feature-flags.ts';
 import type { Timer } from '../../../platform/clock.ts';
 import type { AppendEntry } from '../../../raft/append-entry.ts';
@@ -21,10 +22,12 @@ import type { CheckExchange } from '../check/check-exchange.ts';
 import { StreamChecks } from '../check/stream-checks.ts';
 import type { RaftGroup } from '../driver/raft-group.ts';
 import type { StateMachine } from '../driver/state-machine.ts';
+import { MemberFeatures } from '../member-features.ts';
 import type { Replica, ReplicaParts } from '../replica.ts';
 import { MessageFetch } from './fetch-messages.ts';
 import { type ConfigSource, OrderedConfig } from './ordered-config.ts';
 import { Proposals } from './proposals.ts';
+import { ReadBarrier } from './read-barrier.ts';
 import { ReplicatedStore } from './replicated-store.ts';
 import { MessageServer } from './serve-messages.ts';
 import { StoreRepair } from './store-repair.ts';
@@ -68,7 +71,10 @@ export class StreamReplica implements Replica, StateMachine {
   checks!: StreamChecks;
   private readonly repair: StoreRepair;
   private readonly part: StreamPart;
+  private readonly features: MemberFeatures;
   private server: MessageServer | undefined;
+  /** Of the term in which this member leads, from its first strong read on. */
+  private barrier: ReadBarrier | undefined;
   /** While the group has no leader. */
   private standIn: MessageServer | undefined;
   private fetching: MessageFetch | undefined;
@@ -86,11 +92,9 @@ export class StreamReplica implements Replica, StateMachine {
     this.store = new ReplicatedStore(stream);
     this.applier = new StreamApplier(this);
     this.repair = new StoreRepair(this);
+    this.features = new MemberFeatures(() => this.group.core, parts.hasFeature);
     this.part = {
-      onConfig: () => {
-        this.applier.onConfig();
-        this.watchUnwanted();
-      },
+      onConfig: () => this.onConfig(),
       onRemoved: (sequence, _subject, _size, reason) => this.onRemoved(sequence, reason),
       onMarkerDue: (subject) => void this.store.expiry.markersDue.add(subject),
       onSuspect: () => this.repair.onDamage(),
@@ -177,6 +181,16 @@ export class StreamReplica implements Replica, StateMachine {
     return this.server?.lagOf(peer) ?? 0;
   }
 
+  hasMemberWithout(feature: Feature, evenSilent: boolean): boolean {
+    return this.features.isLacking(feature, evenSilent);
+  }
+
+  private onConfig(): void {
+    this.watchUnwanted();
+    this.applier.onConfig();
+    if (this.stream.leads) this.features.watch(this.stream, this.checks.label);
+  }
+
   // ---- the state machine ----
 
   apply(entry: AppendEntry): Promise<void> | undefined {
@@ -221,6 +235,11 @@ export class StreamReplica implements Replica, StateMachine {
   onClosed(): void {
     this.config?.close();
     this.checks?.close();
+    this.features.close();
+  }
+
+  onStep(): void {
+    this.barrier?.onStep();
   }
 
   onLeader(leads: boolean): void {
@@ -256,6 +275,7 @@ export class StreamReplica implements Replica, StateMachine {
     this.checks.onLeader(true);
     this.server = new MessageServer(stream, group, parts.system, parts.syncSubject);
     stream.setLeads(true);
+    this.features.watch(stream, this.checks.label);
     for (const subject of store.expiry.markersDue) stream.ingest.onMarkerDue(subject);
     stream.ingest.onCommitted();
     // Only a snapshot tells others of messages that are older than the group.
@@ -282,6 +302,9 @@ export class StreamReplica implements Replica, StateMachine {
     this.server = undefined;
     stream.setLeads(false);
     stream.ingest.abandon();
+    const { barrier } = this;
+    this.barrier = undefined;
+    barrier?.close();
     this.config.endChange();
     this.checks.onLeader(false);
     store.expiry.isProposed = false;
@@ -377,7 +400,13 @@ export class StreamReplica implements Replica, StateMachine {
     }
   }
 
-  // ---- reads on followers ----
+  // ---- reads ----
+
+  passBarrier(read: (isCurrent: boolean) => void): void {
+    const { stream, group } = this;
+    if (group.leads) (this.barrier ??= new ReadBarrier(stream.host, group)).pass(read);
+    else read(false);
+  }
 
   private joinReadsSoon(): void {
     const { stream, group } = this;

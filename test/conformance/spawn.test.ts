@@ -70,7 +70,7 @@ test('the log goes to standard error, standard output stays empty, lines are tho
   const stamp = String.raw`\[${server.pid}\] \d{4}/\d\d/\d\d \d\d:\d\d:\d\d\.\d{6} \[INF\] `;
   const lines = [
     'Starting nats-server',
-    '  Version:  2\\.15\\.2',
+    '  Version:  2\\.15\\.3',
     '  Git:      \\[not set\\]',
     '  Name:     N[A-Z2-7]{55}',
     '  ID:       N[A-Z2-7]{55}',

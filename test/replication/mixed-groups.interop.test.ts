@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ProcessJsCluster, type ProcessJsNode } from './harness/process-js-cluster.ts';
+import { untilStored } from './hub-stories.ts';
 import { addConsumer, addStream } from './meta-steps.ts';
 import { messagesOn } from './soak/judge-soak.ts';
 
@@ -75,3 +76,31 @@ test('under a nats-server, a replica follows interest and acknowledgements as th
     );
   }
 });
+
+for (const servers of [1, 3]) {
+  test(`a work queue keeps a message that was given up, over restarts as either server: ${servers}`, async (t) => {
+    const cluster = await ProcessJsCluster.prepare(t, Array(servers).fill('nats-server'));
+    const { nodes } = cluster;
+    if (servers === 1) nodes[0]!.config = nodes[0]!.config.replace(/^cluster \{[^}]*\}/m, '');
+    await Promise.all(nodes.map((node) => node.start()));
+    await cluster.ready();
+    await addStream(cluster.client(), 'S', { retention: 'workqueue', num_replicas: servers });
+    await addConsumer(cluster.client(), 'S', 'C', { max_deliver: 2, ack_wait: 3e8 });
+    for (const [round, next] of (['tnatsd', 'tnatsd', 'nats-server'] as const).entries()) {
+      const client = cluster.client();
+      const take = () => cluster.until('a delivery', async () => (await client.fetch('S', 'C'))[0]);
+      await untilStored(cluster, client, 'S', `poison ${round}`);
+      await take();
+      await take();
+      assert.deepEqual(await client.fetch('S', 'C'), []);
+      await untilStored(cluster, client, 'S', `good ${round}`);
+      assert.ok(await client.ack(await take()));
+      await Promise.all(nodes.map((node) => node.stop()));
+      await Promise.all(nodes.map((node) => node.start(next)));
+      await cluster.ready();
+      if (servers > 1) await cluster.leaderOf('S', 'C');
+      await cluster.sleep(1500);
+      assert.equal((await cluster.client().api('STREAM.INFO.S')).state.messages, round + 1, next);
+    }
+  });
+}

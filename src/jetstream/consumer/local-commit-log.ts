@@ -36,7 +36,12 @@ export class LocalCommitLog implements CommitLog {
 
   /** What the consumer's store is to write. */
   encodeState(): ConsumerState {
-    return encodedState(this.afterReset ?? this.state);
+    const state = encodedState(this.afterReset ?? this.state);
+    if (this.consumer.retention.active) return state;
+    // Such entries keep no message here, and tnatsd 0.5 cannot read them.
+    for (const sequence of state.redelivered.keys())
+      if (sequence <= state.ackFloorStream) state.redelivered.delete(sequence);
+    return state;
   }
 
   ack(sequence: number, reply: string): void {

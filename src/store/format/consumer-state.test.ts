@@ -113,7 +113,7 @@ test('o.dat: what is written is read, times to the second', () => {
   );
 });
 
-test('o.dat: what is at or below the floor is left out, but for consumer sequences', () => {
+test('o.dat: what is pending at or below the floor is left out, what was given up there is not', () => {
   const state = { ...untouchedConsumer(11), ackFloorConsumer: 5 };
   const entry = { consumerSequence: 6, timeMs: 5000 };
   // Delivered again after others that are acknowledged.
@@ -122,14 +122,20 @@ test('o.dat: what is at or below the floor is left out, but for consumer sequenc
     [11, entry],
     [12, early],
   ];
-  const kept = { pending: new Map(above), redelivered: new Map([[11, 1]]) };
+
   const pending = new Map([[9, entry], [10, entry], ...above]);
   const redelivered = new Map([
+    [3, 2],
     [10, 3],
     [11, 1],
   ]);
+  const kept = { pending: new Map(above), redelivered };
   const bytes = encodeConsumerState({ ...state, pending, redelivered }, 9000);
   assert.deepEqual(decodeConsumerState(bytes), { ...state, ...kept });
+  const behind = encodeConsumerState({ ...state, pending, redelivered }, 9000, 'behind');
+  assert.deepEqual(decodeConsumerState(behind), { ...state, ...kept });
+  const older = encodeConsumerState({ ...state, pending, redelivered: new Map([[11, 1]]) }, 9000);
+  assert.deepEqual(behind.subarray(0, older.length), older);
   assert.ok(
     bytes.includes(Buffer.from('ffffffffffffffffff01', 'hex')),
     'minus one is not as Go writes it',

@@ -25,6 +25,7 @@ export interface ConsumerState {
 }
 
 const magic = 22;
+const givenUpMagic = 0x47;
 const version = 2;
 
 /** The state of a consumer that delivered nothing, in a stream before `firstSequence`. */
@@ -42,9 +43,14 @@ export function untouchedConsumer(firstSequence = 1): ConsumerState {
 
 /**
  * Version 2. Messages that were delivered out of order may have a consumer sequence below the floor's; those of stream sequences at or
- * below it are left out: they are acknowledged.
+ * below it are left out: they are acknowledged. Redeliveries there are of messages that were given up, which their stream keeps.
+ * nats-server writes them modulo 2^64, which tnatsd 0.5 refuses; `behind` puts them after the end, where it looks for nothing.
  */
-export function encodeConsumerState(state: ConsumerState, nowMs: number): Buffer {
+export function encodeConsumerState(
+  state: ConsumerState,
+  nowMs: number,
+  givenUp: 'within' | 'behind' = 'within',
+): Buffer {
   const to = new ByteWriter(64 + 16 * state.pending.size);
   const { ackFloorConsumer: consumerFloor, ackFloorStream: floor } = state;
   to.u8(magic);
@@ -64,13 +70,30 @@ export function encodeConsumerState(state: ConsumerState, nowMs: number): Buffer
       to.varint(base - Math.floor(timeMs / 1000));
     }
   }
-  const redelivered = [...state.redelivered].filter(([sequence]) => sequence > floor);
-  to.uvarint(redelivered.length);
-  for (const [sequence, count] of redelivered) {
-    to.uvarint(sequence - floor);
-    to.uvarint(count);
+  const all = [...state.redelivered];
+  const behind = givenUp === 'behind' ? all.filter(([sequence]) => sequence <= floor) : [];
+  writeRedelivered(
+    to,
+    behind.length === 0 ? all : all.filter(([sequence]) => sequence > floor),
+    floor,
+  );
+  if (behind.length > 0) {
+    to.u8(givenUpMagic);
+    writeRedelivered(to, behind, floor);
   }
   return to.finish();
+}
+
+function writeRedelivered(
+  to: ByteWriter,
+  entries: readonly [number, number][],
+  floor: number,
+): void {
+  to.uvarint(entries.length);
+  for (const [sequence, count] of entries) {
+    to.difference(sequence - floor);
+    to.uvarint(count);
+  }
 }
 
 /** Versions 1 and 2. An empty file is an untouched consumer. Throws StoreFormatError. */
@@ -87,12 +110,14 @@ export function decodeConsumerState(bytes: Buffer): ConsumerState {
   state.deliveredStream = from.uvarint();
   if (read === 1) makeAbsolute(state);
   decodePending(from, state, read);
-  const redelivered = from.uvarint();
-  for (let n = 0; n < redelivered; n++) {
-    const sequence = from.uvarint() + state.ackFloorStream;
-    state.redelivered.set(sequence, from.uvarint());
-  }
+  readRedelivered(from, state);
+  if (from.left > 0 && from.u8() === givenUpMagic) readRedelivered(from, state);
   return state;
+}
+
+function readRedelivered(from: ByteReader, state: ConsumerState): void {
+  for (let left = from.uvarint(); left > 0; left--)
+    state.redelivered.set(from.difference(state.ackFloorStream), from.uvarint());
 }
 
 /** Version 1 wrote what was delivered relative to the floor. */

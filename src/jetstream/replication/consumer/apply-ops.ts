@@ -48,7 +48,7 @@ export function applyAcked(
 export function applySkip(state: DeliveryState, next: number): void {
   state.nextSequence = Math.max(state.nextSequence, next);
   state.deliveredStream = state.nextSequence - 1;
-  // o.dat forgets what was given up below its floor.
+  // tnatsd 0.5 forgets what was given up below its floor.
   if (state.pending.count > 0 || state.redeliveries.size > 0) return;
   state.floorStream = state.deliveredStream;
 }

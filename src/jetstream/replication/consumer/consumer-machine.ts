@@ -146,6 +146,10 @@ export class ConsumerMachine {
   }
 
   encodeState(): Buffer {
-    return encodeConsumerState(encodedState(this.consumer.committed), this.consumer.nowMs);
+    return encodeConsumerState(
+      encodedState(this.consumer.committed),
+      this.consumer.nowMs,
+      'behind',
+    );
   }
 }

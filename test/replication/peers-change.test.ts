@@ -267,3 +267,11 @@ test('a group elects without a removed peer that is wanted back at once', async 
   await leader.start();
   await assertWhole(cluster, 'S', 4);
 });
+
+test('a server that is down is removed by its name, also after a restart of the others', async () => {
+  const { cluster } = await started(3);
+  for (const node of cluster.nodes) await node.stop();
+  await Promise.all(['n1', 'n2'].map((name) => cluster.node(name).start()));
+  const leader = await cluster.metaLeader();
+  assert.ok((await cluster.client(leader, 'SYS').api('SERVER.REMOVE', { peer: 'n3' })).success);
+});

@@ -7,6 +7,8 @@ import { accountJwt, type Keys, makeTrust } from '../resolver/world.ts';
 import type { Json } from './harness/js-client.ts';
 import { ProcessJsCluster, type ProcessJsNode } from './harness/process-js-cluster.ts';
 
+import { placeStream } from './hub-stories.ts';
+
 type Kind = ProcessJsNode['kind'];
 
 function onBoth(name: string, play: (t: TestContext, kind: Kind) => Promise<void>): void {
@@ -250,7 +252,30 @@ onBoth(
     assert.deepEqual(JSON.parse(answer).error, {
       code: 500,
       err_code: 10_062,
-      description: 'restore failed: replicas > 1 not supported in non-clustered mode (10074)',
+      description:
+        'restore failed: error adding stream: replicas > 1 not supported in non-clustered mode (10074)',
     });
   },
 );
+
+onBoth('a reservation beyond 2^63 takes all of the largest limit', async (t, kind) => {
+  const most = 2n ** 63n - 1n;
+  const cluster = await ProcessJsCluster.prepare(t, [kind, kind, kind], {
+    jetstream: `max_file_store: ${most}`,
+  });
+  for (const node of cluster.nodes)
+    node.config = node.config.replace(
+      'A { jetstream: enabled',
+      `A { jetstream { max_file: ${most} }`,
+    );
+  await Promise.all(cluster.nodes.map((node) => node.start()));
+  await cluster.ready();
+  const client = cluster.client();
+  await placeStream(cluster, client, 'S', { num_replicas: 3, max_bytes: 4e18 });
+  const { error } = await client.tryApi('STREAM.CREATE.T', {
+    name: 'T',
+    num_replicas: 3,
+    max_bytes: 1,
+  });
+  assert.equal(error.err_code, 10_047);
+});

@@ -43,7 +43,9 @@ export function beginRestore(
     async open() {
       // Tools expect this refusal as the answer to a chunk.
       if (inCluster === undefined && config.num_replicas > 1)
-        throw new Error(`${apiError('JSStreamReplicasNotSupported').message} (10074)`);
+        throw new Error(
+          `error adding stream: ${apiError('JSStreamReplicasNotSupported').message} (10074)`,
+        );
       return StreamRestore.open(account, config, inCluster);
     },
     onEnd() {

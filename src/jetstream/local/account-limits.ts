@@ -11,10 +11,14 @@ import { apiError } from '../errors/error-table.ts';
 import type { JetStream } from './jetstream.ts';
 import type { JsAccount } from './js-account.ts';
 
+const int64Max = (1n << 63n) - 1n;
+
 /** What `max_bytes` of a stream counts: without tiers each replica counts. */
 export function reservationOf(tier: string, replicas: number, bytes: bigint): bigint {
   if (bytes <= 0n) return 0n;
-  return tier === '' && replicas > 1 ? bytes * BigInt(replicas) : bytes;
+  const counted = tier === '' && replicas > 1 ? bytes * BigInt(replicas) : bytes;
+  // So the largest limit is no limit for one stream.
+  return counted < int64Max ? counted : int64Max;
 }
 
 function isOfTier(tier: string, one: number, other: number): boolean {

@@ -6,21 +6,23 @@ import { goQuote } from '../base/go-quote.ts';
 import { printable } from '../client/quote-subject.ts';
 import { closeReasons } from '../connection/close-reason.ts';
 import type { Connection } from '../connection/connection.ts';
+import { sendFitting } from './channel.ts';
+import { sendConnack } from './farewell.ts';
 import { openMax } from './inbound/inbound-responses.ts';
 import { topicAliasMax } from './inbound/publisher.ts';
 import type { MqttAccount } from './mqtt-account.ts';
 import type { MqttClient } from './mqtt-client.ts';
-import { pause } from './mqtt-host.ts';
+import { isStrict, pause } from './mqtt-host.ts';
 import { never, SessionRecord } from './session/record.ts';
 import { Session } from './session/session.ts';
 import { jailMs, type Tenant } from './session/sessions.ts';
 import { bareWill, willMessage } from './session/will.ts';
-import { packetTypes, protocolError, Refusal, reasons } from './wire/codes.ts';
+import { packetTypes, protocolError, Refusal, reasons, unfit } from './wire/codes.ts';
 import { type Connect, describeConnect } from './wire/connect.ts';
 import type { Cursor } from './wire/cursor.ts';
-import { encodeByte, encodePacket } from './wire/encode.ts';
+import { encodeByte } from './wire/encode.ts';
 import { decodeOutcome } from './wire/outcome.ts';
-import { encodeProperties, type Properties } from './wire/properties.ts';
+import type { Properties } from './wire/properties.ts';
 
 /** Enhanced authentication: the server sends a nonce, the client `{"nkey" or "jwt", "sig"}` as in NATS's CONNECT. */
 const nkeyMethod = 'NATS-NKEY';
@@ -121,13 +123,10 @@ export class Handshake implements Tenant {
   private challenge(): void {
     const { connection } = this;
     connection.nonce = connection.host.random.bytes(16).toString('base64url');
-    const properties = encodeProperties({
-      authenticationMethod: nkeyMethod,
-      authenticationData: connection.nonce,
-    });
-    connection.send(
-      encodePacket(packetTypes.auth, encodeByte(reasons.continueAuthentication) + properties),
-    );
+    const properties = { authenticationMethod: nkeyMethod, authenticationData: connection.nonce };
+    const head = encodeByte(reasons.continueAuthentication);
+    if (!sendFitting(this.client, packetTypes.auth, properties, (rest) => head + rest))
+      throw unfit('AUTH');
   }
 
   private logIn(): void {
@@ -140,13 +139,16 @@ export class Handshake implements Tenant {
     const { client, connection, connect } = this;
     if (connect.will !== undefined) willMessage(client, connect.will, client.host.clock.nowMs());
     const account = client.service.accountOf(connection.account);
-    if (!client.v5 && account.sessions.isJailed(this.record.hash)) {
+    const { hash } = this.record;
+    if (!client.v5 && !isStrict(client.host.options, false) && account.sessions.isJailed(hash)) {
+      const holder = account.sessions.tenantOf(hash);
       await pause(client.host, jailMs);
-      return connection.close(closeReasons.duplicateClientId);
+      if (account.sessions.tenantOf(hash) === holder || connection.closed)
+        return connection.close(closeReasons.duplicateClientId);
     }
     account.sessions.claim(this);
     this.account = account;
-    await account.sessions.store.inOrder(this.record.hash, () => this.open(account));
+    await account.sessions.store.inOrder(hash, () => this.open(account));
   }
 
   private async open(account: MqttAccount): Promise<void> {
@@ -160,7 +162,9 @@ export class Handshake implements Tenant {
     if (resumed > 0) await account.withStreams(() => session.subscriptions.resume());
     if (client.closed) return;
     const properties = this.offers();
-    client.sendConnack(reasons.success, resumed > 0, properties);
+    // MQTT 3.1 has no Session Present.
+    const isPresent = resumed > 0 && connect.level > 3;
+    if (!sendConnack(client, reasons.success, isPresent, properties)) throw unfit('CONNACK');
     client.begin(session, properties.serverKeepAlive ?? connect.keepAliveSeconds);
     session.begin(connect.will);
     client.host.onConnected(connection);

@@ -18,9 +18,15 @@ import type { StreamHandler } from '../platform/network.ts';
 import type { Subscription } from '../subject/subscription.ts';
 import type { InboundMsg } from '../wire/inbound-msg.ts';
 import type { Channel } from './channel.ts';
-import { encodeDisconnect, reasonOfClose, refusingCode } from './farewell.ts';
+import {
+  type Farewell,
+  farewellOfClose,
+  farewellOfError,
+  refuse,
+  sendDisconnect,
+} from './farewell.ts';
 import { Handshake } from './handshake.ts';
-import { afterDelivery, type MqttHost } from './mqtt-host.ts';
+import { afterDelivery, connectTimeoutMs, type MqttHost } from './mqtt-host.ts';
 import type { MqttService } from './mqtt-service.ts';
 import { packetBytesMax } from './outbound/publish-writer.ts';
 import type { Session } from './session/session.ts';
@@ -32,15 +38,13 @@ import {
   packetName,
   packetTypes,
   protocolError,
-  Refusal,
   reasons,
   tooLarge,
 } from './wire/codes.ts';
-import { decodeConnect, decodeLevel } from './wire/connect.ts';
+import { decodeConnect, decodeProtocol } from './wire/connect.ts';
 import type { Cursor } from './wire/cursor.ts';
-import { encodeByte, encodePacket } from './wire/encode.ts';
 import { Framer, type PacketTarget } from './wire/framer.ts';
-import { encodeProperties, type Properties } from './wire/properties.ts';
+import { noProperties, type Properties } from './wire/properties.ts';
 
 /** Room for the fixed header, the longest topic and a packet identifier beside `max_payload`. */
 const publishOverhead = 65_544;
@@ -53,6 +57,7 @@ export class MqttClient implements AnyClient, Channel, Dialect, PacketTarget, St
   readonly login: Login;
   readonly silence: Silence;
   v5 = false;
+  limits: Readonly<Properties> = noProperties;
   awaitingAuth = true;
   suspended = false;
   traceIn = false;
@@ -66,7 +71,7 @@ export class MqttClient implements AnyClient, Channel, Dialect, PacketTarget, St
   session: Session | undefined = undefined;
   private waits = 0;
   /** What the client is told at the close, where `closeReason` says too little. */
-  private reason: number | undefined = undefined;
+  private farewell: Farewell | undefined = undefined;
 
   constructor(
     service: MqttService,
@@ -115,10 +120,7 @@ export class MqttClient implements AnyClient, Channel, Dialect, PacketTarget, St
   /** The connection may be read now. CONNECT has its time limit also where nobody needs to log in. */
   start(): void {
     const { connection } = this;
-    const { mqtt, authTimeoutSeconds } = this.host.options;
-    const limitMs = this.isSurplus
-      ? surplusMs
-      : (mqtt.authTimeoutSeconds || authTimeoutSeconds) * 1000;
+    const limitMs = this.isSurplus ? surplusMs : connectTimeoutMs(this.host.options);
     this.silence.watch(limitMs, () =>
       connection.close(
         this.isSurplus ? closeReasons.maxConnectionsExceeded : closeReasons.authenticationTimeout,
@@ -134,7 +136,7 @@ export class MqttClient implements AnyClient, Channel, Dialect, PacketTarget, St
     if (keepAliveSeconds === 0) return;
     this.silence.watch(keepAliveSeconds * 1500, () => {
       if (this.suspended) return;
-      this.reason = reasons.keepAliveTimeout;
+      this.farewell = { reason: reasons.keepAliveTimeout };
       this.connection.close(closeReasons.readError);
     });
   }
@@ -171,7 +173,8 @@ export class MqttClient implements AnyClient, Channel, Dialect, PacketTarget, St
     if (this.session === undefined) this.validateEarly(first, size);
     else if (size > publishOverhead && size > this.packetBytesMax)
       throw tooLarge(size, this.packetBytesMax);
-    if (first >> 4 !== packetTypes.publish) checkFixedHeader(first, length, this.v5);
+    if (first >> 4 !== packetTypes.publish)
+      checkFixedHeader(first, length, this.handshake?.connect.level ?? 0);
   }
 
   private validateEarly(first: number, size: number): void {
@@ -196,13 +199,14 @@ export class MqttClient implements AnyClient, Channel, Dialect, PacketTarget, St
   }
 
   private processConnect(cursor: Cursor): void {
-    const level = decodeLevel(cursor);
-    this.v5 = level >= 5 && level < 0x80;
+    const protocol = decodeProtocol(cursor);
+    this.v5 = protocol.level >= 5;
     if (this.isSurplus) {
       this.connection.close(closeReasons.maxConnectionsExceeded);
       return;
     }
-    this.handshake = new Handshake(this, decodeConnect(cursor, level));
+    this.handshake = new Handshake(this, decodeConnect(cursor, protocol));
+    this.limits = this.handshake.connect.properties;
     this.handshake.begin();
   }
 
@@ -236,16 +240,6 @@ export class MqttClient implements AnyClient, Channel, Dialect, PacketTarget, St
       subscription.setPermissions(this.connection);
   }
 
-  sendConnack(code: number, isPresent: boolean, properties: Properties): void {
-    const { connection } = this;
-    if (connection.trace) connection.traceOut('CONNACK', `sp=${isPresent} rc=${code}`);
-    const body =
-      encodeByte(isPresent ? 1 : 0) +
-      encodeByte(code) +
-      (this.v5 ? encodeProperties(properties) : '');
-    connection.send(encodePacket(packetTypes.connack, body));
-  }
-
   // ---- the end ----
 
   /** What came before the end of the stream is still processed: a DISCONNECT may be among it. */
@@ -261,14 +255,12 @@ export class MqttClient implements AnyClient, Channel, Dialect, PacketTarget, St
     const { connection } = this;
     if (this.closed) return;
     const isJetStream = error instanceof JsError;
-    if (isJetStream)
-      this.reason = error.isLimit && this.v5 ? reasons.quotaExceeded : reasons.unavailable;
-    else this.reason = error instanceof Refusal ? error.reason : reasons.unspecified;
+    this.farewell = farewellOfError(error, this.v5);
     connection.logError(
       `${isJetStream && this.session === undefined ? 'unable to connect: ' : ''}${errorText(error)}`,
     );
     const why =
-      this.reason === reasons.packetTooLarge
+      this.farewell.reason === reasons.packetTooLarge
         ? closeReasons.maxPayloadExceeded
         : closeReasons.protocolViolation;
     connection.doomed = true;
@@ -276,21 +268,23 @@ export class MqttClient implements AnyClient, Channel, Dialect, PacketTarget, St
   }
 
   onClosing(why: CloseReason): void {
-    const { connection, service, v5 } = this;
-    let reason = this.reason ?? reasonOfClose[why];
-    if (reason === undefined) return;
-    const isMoving = reason === reasons.shuttingDown && this.host.lameDuck;
-    const properties = {
-      serverReference: isMoving && !this.overWebSocket ? service.others.pick() : undefined,
-    };
-    if (isMoving) reason = reasons.useAnotherServer;
-    if (this.session === undefined) {
-      const isWrong =
-        v5 && why === closeReasons.authenticationViolation && connection.options.pass !== '';
-      const code = refusingCode(isWrong ? reasons.badCredentials : reason, v5);
-      if (code !== undefined) this.sendConnack(code, false, properties);
-    } else if (v5) connection.send(encodeDisconnect(reason, properties));
-    connection.outbound.flush();
+    const farewell = this.farewell ?? this.farewellOf(why);
+    if (farewell === undefined) return;
+    if (this.session === undefined) refuse(this, farewell);
+    else if (this.v5) sendDisconnect(this, farewell);
+    this.connection.outbound.flush();
+  }
+
+  private farewellOf(why: CloseReason): Farewell | undefined {
+    if (why === closeReasons.serverShutdown && this.host.lameDuck) {
+      const serverReference = this.overWebSocket ? undefined : this.service.others.pick();
+      return { reason: reasons.useAnotherServer, serverReference };
+    }
+    const isWrong =
+      why === closeReasons.authenticationViolation && this.connection.options.pass !== '';
+    return isWrong && this.v5 && this.session === undefined
+      ? { reason: reasons.badCredentials }
+      : farewellOfClose(why);
   }
 
   dropSubscriptions(): void {
@@ -302,9 +296,11 @@ export class MqttClient implements AnyClient, Channel, Dialect, PacketTarget, St
 /** How long a client that is one too many may take to say which version it speaks. */
 const surplusMs = 250;
 
-function checkFixedHeader(first: number, length: number, v5: boolean): void {
+function checkFixedHeader(first: number, length: number, level: number): void {
   const type = first >> 4;
-  if (type === 0 || first !== firstByteOf(type))
+  const v5 = level === 5;
+  // MQTT 3.1 sets DUP in any packet that it repeats.
+  if (type === 0 || (level === 3 ? first & ~8 : first) !== firstByteOf(type))
     throw malformed(`invalid fixed header flags ${first & 0xf} for ${packetName(type)}`);
   const isEmpty = type === packetTypes.pingreq || (!v5 && type === packetTypes.disconnect);
   const isShort = !v5 && type >= packetTypes.puback && type <= packetTypes.pubcomp;

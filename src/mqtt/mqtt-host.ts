@@ -1,6 +1,7 @@
 import type { Account } from '../account/account.ts';
 import type { ConnectionHost } from '../connection/connection-host.ts';
 import type { Deliverer } from '../deliver/deliver.ts';
+import { deviceTimeoutSeconds, isAlone } from '../options/baseline-options.ts';
 import type { Options } from '../options/types.ts';
 import type { Scheduler } from '../platform/clock.ts';
 
@@ -16,13 +17,6 @@ export interface MqttHost extends ConnectionHost {
   accountsWithStream(name: string): Account[];
 }
 
-/** No other server can be connected to this one. */
-export function isAlone({ cluster, gateway, leafNode }: Options): boolean {
-  return (
-    cluster.port === 0 && gateway.port === 0 && leafNode.port === 0 && leafNode.remotes.length === 0
-  );
-}
-
 /** A stream takes subjects of 65,535 bytes, and MQTT's have a prefix there. */
 export const storedSubjectBytesMax = 65_500;
 
@@ -35,6 +29,17 @@ export const maxAckPending = ({ mqtt }: Options): number => mqtt.maxAckPending |
 export const ackWaitNs = ({ mqtt }: Options): number => Number(mqtt.ackWaitNs) || 30e9;
 export const apiTimeoutMs = ({ mqtt }: Options): number =>
   Number(mqtt.jsApiTimeoutNs) / 1e6 || 5000;
+
+export const maxQueuedMessages = ({ mqtt }: Options): number =>
+  mqtt.maxQueuedMessages < 0 ? Number.POSITIVE_INFINITY : mqtt.maxQueuedMessages || 100_000;
+
+/** Does the standard count for this client where nats-server departs from it? */
+export const isStrict = ({ mqtt }: Options, v5: boolean): boolean => mqtt.strict ?? v5;
+
+export function connectTimeoutMs({ mqtt, inConfig, authTimeoutSeconds }: Options): number {
+  const general = inConfig.AuthTimeout === true ? authTimeoutSeconds : deviceTimeoutSeconds;
+  return (mqtt.authTimeoutSeconds || general) * 1000;
+}
 
 export function pause({ timers }: MqttHost, ms: number): Promise<void> {
   return new Promise((resolve) => timers.after(ms, resolve));

@@ -10,6 +10,8 @@ import type { CompressionOptions, Options, OptionUrl, TlsOptions } from './types
 const defaultHost = '0.0.0.0';
 const leafNodePort = 7422;
 const tlsTimeoutSeconds = 2;
+/** For the TLS handshake of an MQTT client, and again for its CONNECT: modems and small processors are slow. */
+export const deviceTimeoutSeconds = 15;
 
 /** Fills the defaults into `options`. */
 export function setBaselineOptions(options: Options): void {
@@ -112,11 +114,21 @@ function setGateway(options: Options): void {
   }
 }
 
-function setOtherListeners({ websocket, mqtt }: Options): void {
+function setOtherListeners(options: Options): void {
+  const { websocket, mqtt, inConfig, inCmdLine } = options;
   if (websocket.port !== 0) websocket.host ||= defaultHost;
   if (mqtt.port === 0) return;
   mqtt.host ||= defaultHost;
-  if (mqtt.tls !== undefined) mqtt.tls.timeoutSeconds ||= tlsTimeoutSeconds;
+  if (mqtt.tls !== undefined) mqtt.tls.timeoutSeconds ||= deviceTimeoutSeconds;
+  const isChosen = 'JetStream' in inConfig || 'JetStream' in inCmdLine;
+  if (isAlone(options) && !isChosen) options.jetstream.enabled = true;
+}
+
+/** No other server can be connected to this one. */
+export function isAlone({ cluster, gateway, leafNode }: Options): boolean {
+  return (
+    cluster.port === 0 && gateway.port === 0 && leafNode.port === 0 && leafNode.remotes.length === 0
+  );
 }
 
 function setJetStream({ jetstream }: Options): void {

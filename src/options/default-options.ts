@@ -240,6 +240,8 @@ export function emptyMqtt(): MqttOptions {
     downgradeQoS2Subscribe: false,
     sessionExpiryNs: 0n,
     maxKeepAliveNs: 0n,
+    strict: undefined,
+    maxQueuedMessages: 0,
     advertise: '',
   };
 }

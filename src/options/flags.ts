@@ -91,6 +91,14 @@ const serverFlags: FlagRow[] = [
     apply: int((options, value) => (options.httpsPort = value)),
   },
   {
+    names: ['mqtt'],
+    kind: 'int',
+    argument: 'port',
+    doc: 'Port for MQTT clients; on a single server it switches JetStream on',
+    listener: 'mqtt',
+    apply: int((options, value) => (options.mqtt.port = value)),
+  },
+  {
     names: ['c', 'config'],
     kind: 'string',
     argument: 'file',

@@ -239,6 +239,10 @@ export interface MqttOptions {
   sessionExpiryNs: bigint;
   /** For clients of MQTT 5; 0: their own counts. */
   maxKeepAliveNs: bigint;
+  /** The standard counts where nats-server departs from it; undefined: for MQTT 5. */
+  strict: boolean | undefined;
+  /** For a session or shared subscription whose client is away; 0: the default, negative: unlimited. */
+  maxQueuedMessages: number;
   advertise: string;
 }
 

@@ -41,6 +41,8 @@ const all: Required<Omit<ServerConfig, 'tls'>> = {
     downgradeQos2Subscribe: true,
     sessionExpiry: '1h',
     maxKeepAlive: '1m',
+    strict: true,
+    maxQueuedMessages: 1000,
   },
   websocket: {
     host: '127.0.0.2',

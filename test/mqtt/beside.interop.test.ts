@@ -97,7 +97,8 @@ describe('beside nats-server', { concurrency: 3 }, () => {
         await publisher.publish(topic, 'moved', 2);
         await second.getsOnly(`${topic}=moved q2`);
         await publisher.getsNothing();
-        await eventually('an id in jail', () => isJailed(here, there));
+        if ([one, other][here] === 'nats-server')
+          await eventually('an id in jail', () => isJailed(here, there));
       }
     });
 

@@ -98,13 +98,13 @@ scenarios('edges', {}, (it) => {
   );
 
   it.ours(
-    'MQTT 5 takes any client id, and keeps the QoS 2 messages of each apart',
+    'any client id is taken, and the QoS 2 messages of each are kept apart',
     { server: { top: leafnodes } },
     async (w) => {
       const ids = ['a b', 'a.b', 'a', '*', '>', 'a\r\nPING', 'x'.repeat(60_000)];
       const watcher = await w.subscriber('t', 2);
       for (const [i, id] of ids.entries()) {
-        const device = await w.connect({ ...kept(id), version: 5 });
+        const device = await w.connect(kept(id));
         device.post('t', `${i}`, 2);
         await device.next('pubrec');
         await device.drop();

@@ -42,7 +42,7 @@ scenarios('limits', { versions: [5] }, (it) => {
   });
 
   it.ours('topic, filter and client id may have 65,535 bytes', async (w) => {
-    for (const letter of ['t', '/', '.']) {
+    for (const letter of ['t', '/', '.', ' ']) {
       const topic = letter.repeat(65_535);
       const device = await w.subscriber(topic, 0, {
         clientId: `${letter.charCodeAt(0)}`.padEnd(65_535, 'c'),

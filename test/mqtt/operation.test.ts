@@ -13,7 +13,7 @@ const users = `${store}authorization { users: [${userLine('u')}] }\n`;
 
 const refusals = {
   'mqtt requires server name to be explicitly set': `${block()}cluster { name: C, listen: "127.0.0.1:-1" }`,
-  'mqtt requires JetStream to be enabled if running in standalone mode': block(),
+  'mqtt requires JetStream to be enabled if running in standalone mode': `${block()}jetstream: false`,
   'mqtt authentication username not compatible with presence of users/nkeys':
     users + block('authorization { user: a, password: b }'),
   'mqtt authentication token not compatible with presence of users/nkeys':

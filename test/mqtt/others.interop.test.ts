@@ -10,6 +10,7 @@ await sideBySide('other servers', () =>
     import('./connect.test.ts'),
     import('./delivery.test.ts'),
     import('./edges.test.ts'),
+    import('./first-day.test.ts'),
     import('./logins.test.ts'),
     import('./operation.test.ts'),
     import('./permissions.test.ts'),

@@ -61,13 +61,25 @@ scenarios('topics', {}, (it) => {
   });
 
   it('GHSA-qrcv-3558-gj4f: no blank or line break of a topic or filter reaches NATS', async (w) => {
-    await eachEnds('closed', named([...withBlanks, ...noText, 'a/+', '#', 'a#']), async (topic) =>
+    const unfit = w.isOurs ? [] : withBlanks;
+    for (const [i, topic] of w.isOurs ? withBlanks.entries() : []) {
+      const subject = `a/%${['20', '09', '0D', '0A', '0C', '7F'][i]}b`;
+      const heard = await w.watch(subject);
+      await w.retain(topic, 'x', 1);
+      await heard();
+      const { headers } = await w.stored('rmsgs', `rmsgs.${subject}`);
+      assert.ok(
+        headers.every((header) => /^Nmqtt-[^\r\n]+$/.test(header)),
+        `${headers}`,
+      );
+    }
+    await eachEnds('closed', named([...unfit, ...noText, 'a/+', '#', 'a#']), async (topic) =>
       (await w.connect()).send(raw(0x30, topic)).outcome(),
     );
     await eachEnds('closed', named(noText), async (filter) =>
       (await w.connect()).send(raw(0x82, 0, 1, filter, 0)).outcome(),
     );
-    const refused = [...withBlanks, 'a/#/b', '#/a'];
+    const refused = [...unfit, 'a/#/b', '#/a'];
     assert.deepEqual(await (await w.connect()).trySubscribe([...refused, 'ok'], 1), [
       ...refused.map(() => 0x80),
       1,
@@ -90,7 +102,6 @@ scenarios('topics', {}, (it) => {
       'j/>',
       '$MQTT',
       '$SYS/#',
-      '$share/g/t',
     ]);
     const [{ subscriptions_list_detail: list }] = (
       await w.monitor('/connz?subs=detail&mqtt_client=filters')
@@ -114,7 +125,6 @@ scenarios('topics', {}, (it) => {
       '$MQTT',
       '$SYS.>',
       '$SYS fwc',
-      '$share.g.t',
     ];
     assert.deepEqual(list.map(({ sid }: Json) => sid).sort(), sids.sort());
     for (const { sid, subject } of list) assert.equal(subject, sid.replace(' fwc', ''));

@@ -16,6 +16,7 @@ const expiring = (messageExpiryInterval: number) => ({
   retain: true,
   properties: { messageExpiryInterval },
 });
+const reserved = { properties: { responseTopic: '_GR_/x' } };
 const aliased = (topicAlias: number) => ({ properties: { topicAlias } });
 
 scenarios('MQTT 5 messages', { versions: [5] }, (it) => {
@@ -265,16 +266,13 @@ scenarios('MQTT 5 messages', { versions: [5] }, (it) => {
         properties: { requestProblemInformation: false },
       });
       assert.deepEqual(
-        await device.trySubscribe(
-          ['no', '$share/g/no', 'a/#/b', 'a b', 'a#', 'a+/b', 'ok', 'more'],
-          1,
-        ),
-        [0x87, 0x87, 0x8f, 0x8f, 0x8f, 0x8f, 1, 0x97],
+        await device.trySubscribe(['no', '$share/g/no', 'a/#/b', 'a#', 'a+/b', 'ok', 'more'], 1),
+        [0x87, 0x87, 0x8f, 0x8f, 0x8f, 1, 0x97],
       );
       for (const qos of [1, 2] as const) {
         const codes = [
           await device.publish('no', 'x', qos),
-          await device.publish('a b', 'x', qos),
+          await device.publish('ok', 'x', qos, reserved),
           await device.publish('ok', 'x'.repeat(30_000), qos),
         ];
         assert.deepEqual(codes, [0x87, 0x90, 0x97]);
@@ -287,7 +285,7 @@ scenarios('MQTT 5 messages', { versions: [5] }, (it) => {
       );
       await device.publish('no', 'x');
       for (const packet of device.history.slice(1)) assert.deepEqual(packet.properties, {});
-      device.post('a b', 'x');
+      device.post('ok', 'x', 0, reserved);
       assert.equal(await device.end(), 'disconnect 0x90, closed');
     },
   );

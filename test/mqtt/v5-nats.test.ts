@@ -167,7 +167,7 @@ scenarios('MQTT 5 and NATS', { versions: [5] }, (it) => {
   it.ours('a response topic cannot aim at subjects of the server', async (w) => {
     await eachEnds(
       '90',
-      named(['_GR_/x', '_R_/x', '$JS/ACK/x', '$MQTT/rmsgs/x', 'a b', 'a\r\nb']),
+      named(['_GR_/x', '_R_/x', '$JS/ACK/x', '$MQTT/rmsgs/x']),
       async (responseTopic) =>
         (
           await (await w.connect()).publish('t', 'x', 1, { properties: { responseTopic } })

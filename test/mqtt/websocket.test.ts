@@ -5,7 +5,8 @@ import { once } from 'node:events';
 import { WebSocket } from 'ws';
 import { RawClient } from '../conformance/spawned-server.ts';
 import { upgradeRequest } from '../fault/raw-websocket.ts';
-import { everyQos, raw } from './harness/packets.ts';
+import { eventually } from '../patience.ts';
+import { everyQos, firstPacket, raw } from './harness/packets.ts';
 import { eachEnds, named, scenarios } from './harness/scenarios.ts';
 import { overWebSocket } from './harness/websocket.ts';
 import type { World } from './harness/world.ts';
@@ -53,6 +54,26 @@ scenarios(
       ]);
       socket.send(raw(0));
       await w.broker.logs(/ - mid_ws:\d+ - .*"text"/);
+    });
+
+    it.ours('each packet from the server has a frame of its own', async (w) => {
+      const payloads = ['a', 'b'.repeat(9000), 'c'];
+      for (const [i, payload] of payloads.entries()) await w.retain(`r/${i}`, payload, 1);
+      for (const perMessageDeflate of [false, true]) {
+        const socket = new WebSocket(`ws://127.0.0.1:${w.broker.ports.websocket}/mqtt`, 'mqtt', {
+          perMessageDeflate,
+          headers: { 'User-Agent': 'Mozilla/5.0' },
+        });
+        w.t.after(() => socket.terminate());
+        const frames: Buffer[] = [];
+        await once(
+          socket.on('message', (frame: Buffer) => frames.push(frame)),
+          'open',
+        );
+        socket.send(Buffer.concat([w.hello(), raw(0x82, 0, 1, 'r/+', 0), raw(0xc0), raw(0xc0)]));
+        await eventually('all packets', () => Buffer.concat(frames).length >= 9037);
+        assert.deepEqual(frames.map(firstPacket), frames);
+      }
     });
 
     it('a close frame without DISCONNECT sends the will', async (w) => {

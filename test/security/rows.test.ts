@@ -303,7 +303,10 @@ const rows: Readonly<Record<string, Row>> = {
       'test/mqtt/topics.test.ts': [
         'GHSA-qrcv-3558-gj4f: no blank or line break of a topic or filter reaches NATS',
       ],
-      'test/mqtt/connect.test.ts': ['client ids that would break a subject are refused'],
+      'test/mqtt/connect.test.ts': ['client ids that are no text are refused'],
+      'test/mqtt/edges.test.ts': [
+        'any client id is taken, and the QoS 2 messages of each are kept apart',
+      ],
     },
     comesWith: ['routes and gateways'],
   },

@@ -23,11 +23,11 @@ export function setProperties(message: Message, properties: Readonly<Properties>
   if (responseTopic === undefined) return 0;
   if (/^$|[+#]/.test(responseTopic))
     throw protocolError('the response topic is empty or has a wildcard');
-  message.reply = subjectOfTopic(responseTopic) ?? '';
+  message.reply = subjectOfTopic(responseTopic);
   const reply = Span.of(message.reply);
   const isReserved =
     isReservedReply(reply.buffer, reply.start, reply.end) || reply.startsWith(prefixes.all);
-  return reply.length === 0 || isReserved ? reasons.badTopic : 0;
+  return isReserved ? reasons.badTopic : 0;
 }
 
 /** Its response topic is no reply subject any more. */

@@ -10,8 +10,15 @@ import { headerOf, line, plainHeaderSize } from '../message/headers.ts';
 import { Message } from '../message/message.ts';
 import { expiryLine, linesOfProperties } from '../message/property-lines.ts';
 import type { MqttAccount } from '../mqtt-account.ts';
-import { pause, subjectBytesMax } from '../mqtt-host.ts';
-import { malformed, packetTypes, protocolError, Refusal, reasons } from '../wire/codes.ts';
+import { isStrict, pause, subjectBytesMax } from '../mqtt-host.ts';
+import {
+  malformed,
+  packetTypes,
+  protocolError,
+  Refusal,
+  reasons,
+  reasonText,
+} from '../wire/codes.ts';
 import type { Cursor } from '../wire/cursor.ts';
 import { decodeProperties, noProperties, type Properties } from '../wire/properties.ts';
 import { Span } from '../wire/span.ts';
@@ -27,7 +34,7 @@ import {
 import { noAckLine, respondersOf } from './device-rights.ts';
 import { HeldMessages, heldLines } from './held-messages.ts';
 import { InboundResponses, type PendingAck } from './inbound-responses.ts';
-import { isRetained, type Router } from './router.ts';
+import { isRetained, type Router, showsRetain } from './router.ts';
 
 export const topicAliasMax = 64;
 const subscribeWait = { msMax: 200, everyMs: 1000 };
@@ -89,22 +96,18 @@ export class Publisher {
     if (connection.trace) this.trace(topic, flags, packetId);
     if (reason === 0) this.accept(current, packetId);
     else if (v5 && qos > 0) this.respondAtOnce(qos, packetId, reason);
-    else
-      throw new Refusal(
-        reason,
-        reason === reasons.badTopic ? badTopicText : 'the payload is not UTF-8, as its format says',
-      );
+    else throw new Refusal(reason, reasonText(reason));
   }
 
   /** A message that was admitted. `lines` are for its stored copy. */
   publish(message: Message, response: PendingAck, lines = ''): void {
     const { router } = this.account;
-    const { connection, v5 } = this.channel;
+    const { connection } = this.channel;
     if (isRetained(message)) router.retain(message, connection.options.user, response);
     this.imported = undefined;
     router.subscribing = undefined;
     this.retains = message.retain;
-    router.deliver(connection, message, v5);
+    router.deliver(connection, message, showsRetain(this.channel));
     this.retains = false;
     if (message.qos === 0) return;
     const subscribing = router.takeSubscribing();
@@ -151,7 +154,7 @@ export class Publisher {
   private checkFlags(flags: number, qos: number): void {
     const { v5, host } = this.channel;
     if (qos === 3) throw malformed('QoS=3 is invalid in MQTT');
-    if (v5 && qos === 0 && flags >= 8)
+    if (qos === 0 && flags >= 8 && (v5 || isStrict(host.options, v5)))
       throw malformed('a message with QoS 0 cannot have the DUP flag');
     if (qos === 2 && host.options.mqtt.rejectQoS2Publish) {
       throw new Refusal(reasons.unsupportedQos, 'QoS=2 is disabled for PUBLISH messages');
@@ -175,7 +178,7 @@ export class Publisher {
 
   /** Returns a reason code. */
   private complete(message: Message, topic: Span, properties: Readonly<Properties>): number {
-    if (!topicToSubject(topic, message.subject)) return reasons.badTopic;
+    topicToSubject(topic, message.subject);
     let reason = 0;
     if (properties !== noProperties) {
       reason = setProperties(message, properties);
@@ -234,6 +237,3 @@ export class Publisher {
     tracePayload(connection, buildMsg('', '', payload.bytes(), undefined), '<<-');
   }
 }
-
-const badTopicText =
-  'the topic has characters that are not supported (white space), is reserved, or is too long';

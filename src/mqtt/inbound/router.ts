@@ -4,7 +4,9 @@
  */
 
 import type { Connection } from '../../connection/connection.ts';
+import { isAlone } from '../../options/baseline-options.ts';
 import type { MatchResult } from '../../subject/match-result.ts';
+import type { Channel } from '../channel.ts';
 import { publishHeader, storedLines } from '../message/headers.ts';
 import type { Message } from '../message/message.ts';
 import { msgWriter } from '../message/msg-writer.ts';
@@ -23,6 +25,9 @@ const storedPrefix = Span.of(prefixes.messages);
 export const isRetained = (message: Message): boolean =>
   message.retain !== (sparkplugKind(message.subject) === 'birth');
 
+/** Subscribers on this server can ask the publisher for the retain flag; those on others need it in the header. */
+export const showsRetain = ({ v5, host }: Channel): boolean => v5 || !isAlone(host.options);
+
 export class Router {
   private readonly js: JsClient;
   private readonly retained: Retained;
@@ -35,15 +40,15 @@ export class Router {
     this.retained = retained;
   }
 
-  /** `showsRetain`: the header has the flag, which nats-server's has not. */
-  deliver(from: Connection | null, message: Message, showsRetain: boolean): void {
+  /** `withFlag`: the header has the retain flag, which nats-server's has not. */
+  deliver(from: Connection | null, message: Message, withFlag: boolean): void {
     const { account, host } = this.js;
     const { subject, reply, payload } = message;
     const way = from?.waysBack?.find(subject.text(), host.deliverer.nowMs) ?? '';
     const matched = this.match(subject);
     if (way === '' && !host.deliverer.reaches(matched)) return;
     const lines = message.lines + noAckLine(from?.permissions, reply);
-    const header = publishHeader(message, lines, showsRetain && message.retain);
+    const header = publishHeader(message, lines, withFlag && message.retain);
     msgWriter.begin(subject.length + reply.length + header.length + payload.length);
     const msg = msgWriter.span(subject).endSubject().text(reply).end(header, payload);
     if (way === '') host.deliverer.deliver(from, account, matched, msg);
@@ -78,15 +83,10 @@ export class Router {
   }
 
   /** It was permitted and mapped when its connection ended. */
-  publishWill(
-    from: Connection | null,
-    will: Message,
-    user: string,
-    showsRetain = true,
-  ): Promise<void> {
+  publishWill(from: Connection | null, will: Message, user: string): Promise<void> {
     return PendingAck.awaited((response) => {
       if (isRetained(will)) this.retain(will, user, response);
-      this.deliver(from, will, showsRetain);
+      this.deliver(from, will, true);
       if (will.qos > 0) this.store(will, '', response);
     }).catch(this.js.complain('store a will'));
   }

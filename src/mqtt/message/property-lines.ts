@@ -52,12 +52,22 @@ export const responseTopicLine = (subject: string): string => line('Nmqtt-Answer
 
 /** For a message that is published at `atMs`. */
 export function expiryLine(seconds: number | undefined, atMs: number): string {
-  return seconds === undefined ? '' : line('Nmqtt-Expiry', Math.floor(atMs) + seconds * 1000);
+  if (seconds === undefined) return '';
+  const expiry = line('Nmqtt-Expiry', Math.floor(atMs) + seconds * 1000);
+  return seconds === 0 ? expiry + line('Nmqtt-Instant', 1) : expiry;
+}
+
+/** In Unix milliseconds; NaN: never. */
+export const expiryMs = (lines: string): number => Number(lineValue(lines, 'Nmqtt-Expiry'));
+
+/** A message with an expiry of 0 may not wait at all: it is for who was connected, since `sinceMs`, when it was published. */
+export function isInstant(lines: string, sinceMs: number): boolean {
+  return lineValue(lines, 'Nmqtt-Instant') !== undefined && expiryMs(lines) >= Math.floor(sinceMs);
 }
 
 /** How long the message may still wait; 0: it has expired; undefined: for ever. */
 export function secondsLeft(lines: string, nowMs: number): number | undefined {
-  const leftMs = Number(lineValue(lines, 'Nmqtt-Expiry')) - nowMs;
+  const leftMs = expiryMs(lines) - nowMs;
   if (Number.isNaN(leftMs)) return undefined;
   return Math.min(Math.max(0, Math.ceil(leftMs / 1000)), 0xffff_ffff);
 }

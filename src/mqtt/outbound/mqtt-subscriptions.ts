@@ -9,6 +9,7 @@ import type { Filter, FilterPart } from '../session/filter.ts';
 import type { ConsumerConfig } from '../session/record.ts';
 import type { Span } from '../wire/span.ts';
 import type { InFlightMessage } from './in-flight-messages.ts';
+import { SubjectPattern } from './subject-pattern.ts';
 
 const everything: SubscriptionFilter = { denies: () => true, deniesBytes: () => true };
 const dollar = 0x24;
@@ -26,11 +27,14 @@ export class MqttSubscription {
   private denied: SubscriptionFilter | undefined;
   /** A filter that begins with a wildcard matches no topic that begins with `$`. */
   private readonly skipsDollar: boolean;
+  /** Where it listens on more than it matches. */
+  private readonly narrower: SubjectPattern | undefined;
 
   constructor(filter: Filter, part: FilterPart) {
     this.filter = filter;
     this.part = part;
-    this.skipsDollar = /^[*>](?:\.|$)/.test(part.subject);
+    this.skipsDollar = /^[*>](?:\.|$)/.test(part.pattern);
+    this.narrower = part.pattern === part.subject ? undefined : new SubjectPattern(part.pattern);
   }
 
   setPermissions({ permissions }: Connection): void {
@@ -40,8 +44,18 @@ export class MqttSubscription {
       : everything;
   }
 
-  wants({ buffer, start, end }: Span): boolean {
-    if (this.skipsDollar && buffer[start] === dollar) return false;
+  /** For a subject that matches what it listens on. */
+  wants(subject: Span): boolean {
+    return this.covers(subject) && this.mayRead(subject);
+  }
+
+  /** The same, whatever the permissions say. */
+  covers(subject: Span): boolean {
+    if (this.skipsDollar && subject.buffer[subject.start] === dollar) return false;
+    return this.narrower === undefined || this.narrower.matches(subject);
+  }
+
+  mayRead({ buffer, start, end }: Span): boolean {
     return this.denied === undefined || !this.denied.deniesBytes(buffer, start, end);
   }
 }

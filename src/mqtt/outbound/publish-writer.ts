@@ -7,7 +7,7 @@ import { earlyFlush } from '../../connection/outbound.ts';
 import { type Channel, describePublish } from '../channel.ts';
 import type { Message } from '../message/message.ts';
 import { nothing } from '../message/msg-writer.ts';
-import { propertiesOfLines, secondsLeft } from '../message/property-lines.ts';
+import { isInstant, propertiesOfLines, secondsLeft } from '../message/property-lines.ts';
 import { sparkplugKind, withTimestamp } from '../message/sparkplug.ts';
 import { encodeProperties, type Properties } from '../wire/properties.ts';
 import { Span } from '../wire/span.ts';
@@ -30,8 +30,8 @@ export class PublishWriter {
   private readonly aliasesMax: number;
   private readonly aliases: Map<string, number> | undefined;
 
-  /** `limits` are the properties of CONNECT. */
-  constructor(channel: Channel, limits: Readonly<Properties>) {
+  constructor(channel: Channel) {
+    const { limits } = channel;
     this.channel = channel;
     this.bytesMax = Math.min(limits.maximumPacketSize ?? packetBytesMax, packetBytesMax);
     this.aliasesMax = Math.min(limits.topicAliasMaximum ?? 0, aliasesMax);
@@ -43,7 +43,8 @@ export class PublishWriter {
     const { v5, host, connection } = this.channel;
     const { subject, lines, reply } = message;
     const expiry = lines === '' ? undefined : secondsLeft(lines, host.clock.nowMs());
-    if (expiry === 0 || !subjectToTopic(subject, topic, v5)) return false;
+    if (expiry === 0 && !isInstant(lines, packetId === 0 ? 0 : connection.startMs)) return false;
+    if (!subjectToTopic(subject, topic, v5)) return false;
     const kind = sparkplugKind(subject);
     const payload =
       kind === 'death' ? withTimestamp(message.payload, host.clock.nowMs()) : message.payload;

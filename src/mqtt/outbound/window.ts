@@ -14,7 +14,7 @@ import { nothing } from '../message/msg-writer.ts';
 import { afterDelivery, maxAckPending } from '../mqtt-host.ts';
 import type { JsClient } from '../stored/js-client.ts';
 import { prefixes, streams } from '../stored/names.ts';
-import type { Properties } from '../wire/properties.ts';
+import { packetName, packetTypes, protocolError } from '../wire/codes.ts';
 import { Span } from '../wire/span.ts';
 import type { InFlightMessage, InFlightMessages } from './in-flight-messages.ts';
 import type { MqttSubscription } from './mqtt-subscriptions.ts';
@@ -27,8 +27,6 @@ export interface WindowParts {
   readonly channel: Channel;
   readonly js: JsClient;
   readonly inFlightMessages: InFlightMessages;
-  /** The properties of CONNECT. */
-  readonly limits: Readonly<Properties>;
   /** The session outlives its connection. */
   readonly lasts: boolean;
 }
@@ -51,7 +49,7 @@ export class Window {
 
   constructor(parts: WindowParts) {
     this.parts = parts;
-    this.writer = new PublishWriter(parts.channel, parts.limits);
+    this.writer = new PublishWriter(parts.channel);
   }
 
   /** No more should be added by those who can wait. */
@@ -105,6 +103,17 @@ export class Window {
     );
   }
 
+  /** Throws a Refusal for an acknowledgement that does not belong to the exchange with its identifier. */
+  checkAck(type: number, packetId: number): void {
+    const inFlight = this.parts.inFlightMessages.byId.get(packetId);
+    const { puback, pubrec } = packetTypes;
+    const isWrong =
+      inFlight?.state === 'sent'
+        ? type !== (inFlight.qos === 1 ? puback : pubrec)
+        : type === puback && (inFlight?.state === 'received' || this.releases.has(packetId));
+    if (isWrong) throw protocolError(`unexpected ${packetName(type)} (pi=${packetId})`);
+  }
+
   /** The client has it. Not in the middle of a delivery. */
   acknowledge(inFlight: InFlightMessage): void {
     this.end(inFlight);
@@ -150,8 +159,11 @@ export class Window {
   }
 
   private makeWay(inFlight: InFlightMessage): boolean {
-    const { channel, limits, inFlightMessages, lasts } = this.parts;
-    const size = Math.min(limits.receiveMaximum ?? 0xffff, maxAckPending(channel.host.options));
+    const { channel, inFlightMessages, lasts } = this.parts;
+    const size = Math.min(
+      channel.limits.receiveMaximum ?? 0xffff,
+      maxAckPending(channel.host.options),
+    );
     return (
       this.openCount < size &&
       !channel.connection.outbound.crowded &&

@@ -3,18 +3,19 @@
 import { utf8FromLatin1 } from '../../base/go-json.ts';
 import { printable } from '../../client/quote-subject.ts';
 import { closeReasons } from '../../connection/close-reason.ts';
-import type { Channel } from '../channel.ts';
+import { type Channel, explanationOf, sendFitting } from '../channel.ts';
 import { Publisher } from '../inbound/publisher.ts';
 import type { MqttAccount } from '../mqtt-account.ts';
+import { isStrict } from '../mqtt-host.ts';
 import { Receiver } from '../outbound/receiver.ts';
 import { Replay } from '../outbound/replay.ts';
-import { packetName, packetTypes, protocolError, reasons } from '../wire/codes.ts';
+import { packetName, packetTypes, protocolError, reasons, unfit } from '../wire/codes.ts';
 import type { Connect, Will } from '../wire/connect.ts';
 import type { Cursor } from '../wire/cursor.ts';
 import { encodeByte, encodePacket, encodeUint16 } from '../wire/encode.ts';
 import { decodeOutcome } from '../wire/outcome.ts';
 import { decodeSubscribe, decodeUnsubscribe, type FilterRequest } from '../wire/subscribe.ts';
-import { subjectOfFilter } from '../wire/topic.ts';
+import { parseFilter } from './filter.ts';
 import { never, type SessionRecord } from './record.ts';
 import { Subscriptions } from './subscriptions.ts';
 import { permittedWill } from './will.ts';
@@ -27,6 +28,7 @@ export class Session {
   private readonly account: MqttAccount;
   private readonly record: SessionRecord;
   private readonly replay: Replay;
+  private readonly isBridge: boolean;
   private will: Will | undefined;
   /** As the client said it last; the record has what is stored. */
   private expirySeconds: number;
@@ -44,6 +46,7 @@ export class Session {
     this.channel = channel;
     this.account = account;
     this.record = record;
+    this.isBridge = connect.isBridge;
     this.expirySeconds = record.expirySeconds;
     this.publisher = new Publisher(channel, account, record.id);
     this.publisher.held.mayHaveMore = resumed > 0;
@@ -52,7 +55,6 @@ export class Session {
         channel,
         js,
         inFlightMessages,
-        limits: connect.properties,
         lasts: record.expirySeconds > 0,
       },
       record.hash,
@@ -81,7 +83,9 @@ export class Session {
       this.processAck(type, cursor);
     else if (type === packetTypes.pingreq) this.processPing();
     else if (type === packetTypes.subscribe)
-      channel.waitFor(this.subscribe(cursor.packetId(), decodeSubscribe(cursor, channel.v5)));
+      channel.waitFor(
+        this.subscribe(cursor.packetId(), decodeSubscribe(cursor, channel.v5, this.isBridge)),
+      );
     else if (type === packetTypes.unsubscribe)
       channel.waitFor(this.unsubscribe(cursor.packetId(), decodeUnsubscribe(cursor, channel.v5)));
     else if (type === packetTypes.disconnect) this.processDisconnect(cursor);
@@ -112,15 +116,15 @@ export class Session {
   async leaveWill(): Promise<void> {
     const { channel, will } = this;
     const { connection, v5 } = channel;
-    if (will === undefined || (!v5 && connection.closeReason === closeReasons.duplicateClientId))
-      return;
+    const isTakenOver = connection.closeReason === closeReasons.duplicateClientId;
+    if (will === undefined || (isTakenOver && !v5 && !isStrict(channel.host.options, v5))) return;
     const delayMs = Math.min(will.properties.willDelay ?? 0, this.expirySeconds) * 1000;
     const dueMs = Math.floor(channel.host.clock.nowMs()) + delayMs;
     const message = permittedWill(channel, will, dueMs);
     const { user } = connection.options;
     if (message === undefined) return;
     if (delayMs > 0) this.record.will = { message, user, dueMs };
-    else await this.account.router.publishWill(connection, message, user, v5);
+    else await this.account.router.publishWill(connection, message, user);
   }
 
   private processAck(type: number, cursor: Cursor): void {
@@ -128,6 +132,7 @@ export class Session {
     const packetId = cursor.packetId();
     const reason = cursor.isAtEnd ? reasons.success : decodeOutcome(type, cursor).reason;
     if (connection.trace) connection.traceIn(packetName(type), `pi=${packetId}`);
+    if (type !== packetTypes.pubrel) this.receiver.window.checkAck(type, packetId);
     if (type === packetTypes.puback) this.receiver.processPubAck(packetId);
     else if (type === packetTypes.pubrec) this.receiver.releases.processPubRec(packetId, reason);
     else if (type === packetTypes.pubrel) this.publisher.held.processPubRel(packetId);
@@ -199,14 +204,14 @@ export class Session {
   }
 
   private sendCodes(type: number, packetId: number, codes: number[]): void {
-    const { connection, v5 } = this.channel;
+    const { channel } = this;
+    const { connection } = channel;
     if (connection.trace) connection.traceOut(packetName(type), `pi=${packetId}`);
-    connection.send(
-      encodePacket(
-        type,
-        encodeUint16(packetId) + (v5 ? '\0' : '') + codes.map(encodeByte).join(''),
-      ),
-    );
+    const failure = codes.find((code) => code >= reasons.unspecified);
+    const bodyOf = (properties: string): string =>
+      encodeUint16(packetId) + properties + codes.map(encodeByte).join('');
+    if (!sendFitting(channel, type, explanationOf(channel, failure), bodyOf))
+      throw unfit(packetName(type));
   }
 
   private traceFilters(
@@ -215,7 +220,7 @@ export class Session {
     filters: [text: string, more: string][],
   ): void {
     const list = filters
-      .map(([text, more]) => `${text} (${subjectOfFilter(text) ?? ''})${more}`)
+      .map(([text, more]) => `${text} (${parseFilter(text, this.channel)?.subject ?? ''})${more}`)
       .join(', ');
     this.channel.connection.traceIn(
       operation,

@@ -24,7 +24,7 @@ export interface Tenant {
   readonly hasInbox: boolean;
 }
 
-/** After a takeover, an id that comes again within this time is held as long, and closed. */
+/** An id that comes again so soon after a takeover is held as long, and closed if the other connection is still there. */
 export const jailMs = 1000;
 const openTriesMax = 3;
 
@@ -47,7 +47,15 @@ export class Sessions {
     return this.tenants.get(hash)?.hasInbox === true;
   }
 
+  tenantOf(hash: string): Tenant | undefined {
+    return this.tenants.get(hash);
+  }
+
   isJailed(hash: string): boolean {
+    return this.tenants.has(hash) && this.wasJustTakenOver(hash);
+  }
+
+  private wasJustTakenOver(hash: string): boolean {
     const sinceMs = this.takeovers.get(hash);
     return sinceMs !== undefined && this.store.js.host.clock.monotonicMs() - sinceMs < jailMs;
   }
@@ -135,7 +143,7 @@ export class Sessions {
     this.takeoverCount++;
     takeovers.delete(record.hash);
     for (const hash of takeovers.keys()) {
-      if (this.isJailed(hash)) break;
+      if (this.wasJustTakenOver(hash)) break;
       takeovers.delete(hash);
     }
     takeovers.set(record.hash, this.store.js.host.clock.monotonicMs());

@@ -98,7 +98,7 @@ export class Subscriptions {
   async unsubscribe(texts: readonly string[]): Promise<number[]> {
     const removed: Filter[] = [];
     const codes = texts.map((text) => {
-      const name = parseFilter(text, this.channel.v5);
+      const name = parseFilter(text, this.channel);
       const filter = name && this.record.filters.get(keyOf(name));
       if (filter === undefined)
         return name === undefined ? reasons.badFilter : reasons.noSubscription;
@@ -113,8 +113,8 @@ export class Subscriptions {
 
   /** Enters the filter into the record, or returns why not. */
   private begin({ text, options, sendRetained }: FilterRequest): Change | number {
-    const { connection, host, v5 } = this.channel;
-    const name = parseFilter(text, v5);
+    const { connection, host } = this.channel;
+    const name = parseFilter(text, this.channel);
     if (name === undefined || keyOf(name).length > subjectBytesMax(host.options)) {
       connection.logError(`invalid topic ${quoteSubject(text)}`);
       return reasons.badFilter;

@@ -4,8 +4,8 @@
  * something due writes the record first, so only one of them acts.
  */
 
+import { isAlone } from '../../options/baseline-options.ts';
 import type { Timer } from '../../platform/clock.ts';
-import { isAlone } from '../mqtt-host.ts';
 import { errorCodes, JsError, tolerate } from '../stored/js-error.ts';
 import { sessionSubject, streams } from '../stored/names.ts';
 import { decodeRecord, never, type SessionRecord } from './record.ts';

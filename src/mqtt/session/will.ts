@@ -24,7 +24,7 @@ export function bareWill(
   if (qos === 2 && host.options.mqtt.rejectQoS2Publish) {
     throw new Refusal(reasons.unsupportedQos, 'server does not accept QoS2 for Will messages');
   }
-  const message = Message.of(subjectOfTopic(topic) ?? '', payload, {
+  const message = Message.of(subjectOfTopic(topic), payload, {
     qos,
     retain,
     reply: '',
@@ -34,14 +34,14 @@ export function bareWill(
   if (reason !== 0)
     throw new Refusal(reason, 'the Will has an invalid response topic or payload format');
   if (message.subject.length === 0 || isTooLong(message, subjectBytesMax(host.options))) {
-    throw new Refusal(reasons.badTopic, 'the Will topic is empty, too long, or has white space');
+    throw new Refusal(reasons.badTopic, 'the Will topic is empty or too long');
   }
   return message;
 }
 
 /** As it is to be published at `dueMs`, for a client that has logged in. Throws a Refusal for one that is too large. */
 export function willMessage(channel: Channel, will: Will, dueMs: number): Message {
-  const { connection, v5 } = channel;
+  const { connection } = channel;
   const message = bareWill(channel, will);
   const { reply, payload, retain } = message;
   message.lines =
@@ -50,7 +50,7 @@ export function willMessage(channel: Channel, will: Will, dueMs: number): Messag
   if (reply !== '' && respondersOf(connection.permissions, reply) !== 'everybody') {
     withdrawReply(message);
   }
-  const header = publishHeader(message, message.lines, v5 && retain);
+  const header = publishHeader(message, message.lines, retain);
   checkSize(connection, header.length + payload.length);
   return message;
 }

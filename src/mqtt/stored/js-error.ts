@@ -1,10 +1,13 @@
 export const errorCodes = {
   unavailable: 10008,
   consumerNotFound: 10014,
+  tooManyConsumers: 10026,
   noMessage: 10037,
+  notEnabledForAccount: 10039,
   streamExists: 10058,
   streamNotFound: 10059,
   wrongLastSequence: 10071,
+  notEnabled: 10076,
   wrongLastSequenceInFlight: 10164,
 } as const;
 
@@ -29,6 +32,10 @@ export class JsError extends Error {
   /** JetStream has not answered, has no leader, or lacks a stream that the next connection makes. */
   get isPassing(): boolean {
     return [0, errorCodes.unavailable, errorCodes.streamNotFound].includes(this.code);
+  }
+
+  get isDisabled(): boolean {
+    return this.code === errorCodes.notEnabled || this.code === errorCodes.notEnabledForAccount;
   }
 
   /** A limit of the stream, the account or the server is reached. */

@@ -2,7 +2,6 @@
 
 import { nameHash } from '../../base/name-hash.ts';
 import { wireSubject } from '../../subject/tokens.ts';
-import { isPlainClientId } from '../wire/connect.ts';
 
 export const streams = {
   sessions: '$MQTT_sess',
@@ -30,7 +29,7 @@ export function sessionSubject(domain: string, rest: string): string {
 
 export function heldSubject(clientId: string, packetId: number | '*'): string {
   const id = wireSubject(clientId);
-  // Two tokens, so that it is no other client's id.
-  const name = isPlainClientId(id) && id.length <= 2048 ? id : `hash.${nameHash(clientId)}`;
+  // An id that is no token gets two, so that it is no other client's id.
+  const name = /^[^ \t\r\n\f.*>]{1,2048}$/.test(id) ? id : `hash.${nameHash(clientId)}`;
   return `${prefixes.held}${name}.${packetId}`;
 }

@@ -6,7 +6,7 @@ import { workTurns } from '../../platform/work-turns.ts';
 import { hasWildcard, wireSubject } from '../../subject/tokens.ts';
 import { isSendable, line, lineValue, storedLines, storedMessage } from '../message/headers.ts';
 import type { Message } from '../message/message.ts';
-import { secondsLeft } from '../message/property-lines.ts';
+import { percentEncoded, secondsLeft } from '../message/property-lines.ts';
 import { Span } from '../wire/span.ts';
 import { topicOfSubject } from '../wire/topic.ts';
 import type { JsClient, Loaded } from './js-client.ts';
@@ -44,7 +44,7 @@ export class Retained {
     const subject = message.subject.text();
     const removes = message.payload.length === 0;
     const lines =
-      line('Nmqtt-RTopic', topicOfSubject(subject) ?? '') +
+      line('Nmqtt-RTopic', topicOfSubject(subject)?.replace(/[\r\n]/g, percentEncoded) ?? '') +
       line('Nmqtt-RFlags', `${removes ? '-' : ''}${message.flags | 1}`) +
       line('Nmqtt-ROrigin', js.host.serverHash) +
       (/^[^\r\n]+$/.test(user) ? line('Nmqtt-RSource', wireSubject(user)) : '') +

@@ -62,7 +62,29 @@ export const reasons = {
   maximumConnectTime: 0xa0,
 } as const;
 
-/** The connection cannot go on. The message is for the log, `reason` for the client. */
+const reasonTexts: Partial<Record<number, string>> = {
+  [reasons.badCredentials]: 'wrong user name or password',
+  [reasons.notAuthorized]: 'not authorized',
+  [reasons.unavailable]: 'JetStream is not available',
+  [reasons.shuttingDown]: 'the server is shutting down',
+  [reasons.keepAliveTimeout]: 'nothing came within one and a half times the keep-alive',
+  [reasons.takenOver]: 'another connection has the same client ID',
+  [reasons.badFilter]: 'the topic filter is invalid or too long',
+  [reasons.badTopic]: 'the topic or response topic is reserved or too long',
+  [reasons.unknownPacketId]: 'no exchange has this packet identifier',
+  [reasons.packetTooLarge]: 'the packet is too large',
+  [reasons.quotaExceeded]: 'a limit of the server or the account is reached',
+  [reasons.administrativeAction]: 'closed by an administrator',
+  [reasons.badPayloadFormat]: 'the payload is not UTF-8, as its format says',
+  [reasons.useAnotherServer]: 'the server is in lame duck mode',
+  [reasons.maximumConnectTime]: 'the credentials have expired',
+};
+
+/** The reason string for the code of a failure. */
+export const reasonText = (reason: number): string =>
+  reasonTexts[reason] ?? 'the log of the server has the cause';
+
+/** The connection cannot go on. The message is for the log, and for a client of MQTT 5. */
 export class Refusal extends Error {
   readonly reason: number;
 
@@ -78,4 +100,8 @@ export const protocolError = (what: string): Refusal => new Refusal(reasons.prot
 
 export function tooLarge(size: number, max: number): Refusal {
   return new Refusal(reasons.packetTooLarge, `maximum payload exceeded: ${size} vs ${max}`);
+}
+
+export function unfit(packet: string): Refusal {
+  return new Refusal(reasons.packetTooLarge, `${packet} exceeds the client's Maximum Packet Size`);
 }

@@ -1,4 +1,4 @@
-/** Reads CONNECT, of 3.1.1 and of 5. What is wrong is thrown as a Refusal. */
+/** Reads CONNECT, of 3.1, 3.1.1 and 5. What is wrong is thrown as a Refusal. */
 
 import { formatDuration, millisecond } from '../../base/duration.ts';
 import { utf8FromLatin1 } from '../../base/go-json.ts';
@@ -16,7 +16,14 @@ export interface Will {
   readonly properties: Readonly<Properties>;
 }
 
-export interface Connect {
+export interface Protocol {
+  /** 3: MQTT 3.1, 4: 3.1.1; 0: none that goes with the name. */
+  readonly level: number;
+  /** It has set the highest bit of the level, as mosquitto's bridges do: it wants no echo, and the retain flag. */
+  readonly isBridge: boolean;
+}
+
+export interface Connect extends Protocol {
   /** Empty: the server chooses. */
   readonly clientId: string;
   readonly cleanStart: boolean;
@@ -38,20 +45,21 @@ const flagBits = {
 };
 
 /** The beginning of the packet, which says in which form the rest is read and refused. */
-export function decodeLevel(cursor: Cursor): number {
+export function decodeProtocol(cursor: Cursor): Protocol {
   const name = cursor.binary('protocol name');
-  if (name === 'MQIsdp') throw malformed('older protocol "MQIsdp" not supported');
-  if (name !== 'MQTT') {
+  if (name !== 'MQTT' && name !== 'MQIsdp') {
     throw malformed(
       `expected connect packet with protocol name "MQTT", got ${goQuote(name.slice(0, 32))}`,
     );
   }
-  return cursor.byte('protocol level');
+  const byte = cursor.byte('protocol level');
+  const level = byte & 0x7f;
+  return { level: (name === 'MQIsdp') === (level === 3) ? level : 0, isBridge: byte >= 0x80 };
 }
 
-export function decodeConnect(cursor: Cursor, level: number): Connect {
-  if (level !== 4 && level !== 5) {
-    throw new Refusal(reasons.unsupportedVersion, `unacceptable protocol version of ${level}`);
+export function decodeConnect(cursor: Cursor, { level, isBridge }: Protocol): Connect {
+  if (level < 3 || level > 5) {
+    throw new Refusal(reasons.unsupportedVersion, 'unacceptable protocol version');
   }
   const v5 = level === 5;
   const flags = cursor.byte('flags');
@@ -67,10 +75,22 @@ export function decodeConnect(cursor: Cursor, level: number): Connect {
   }
   const clientId = decodeClientId(cursor, v5, cleanStart);
   const will = flags & flagBits.will ? decodeWill(cursor, flags, v5) : undefined;
-  const user = flags & flagBits.user ? decodeUser(cursor, v5) : '';
-  const password = flags & flagBits.password ? utf8FromLatin1(cursor.binary('password')) : '';
+  // MQTT 3.1 may announce credentials and leave them out.
+  const has = (flag: number): boolean => (flags & flag) !== 0 && (level > 3 || !cursor.isAtEnd);
+  const user = has(flagBits.user) ? decodeUser(cursor, v5) : '';
+  const password = has(flagBits.password) ? utf8FromLatin1(cursor.binary('password')) : '';
   cursor.expectEnd();
-  return { clientId, cleanStart, keepAliveSeconds, properties, will, user, password };
+  return {
+    level,
+    isBridge,
+    clientId,
+    cleanStart,
+    keepAliveSeconds,
+    properties,
+    will,
+    user,
+    password,
+  };
 }
 
 function checkFlags(flags: number, v5: boolean): void {
@@ -93,18 +113,8 @@ function decodeClientId(cursor: Cursor, v5: boolean, cleanStart: boolean): strin
       'when client ID is empty, clean session flag must be set to 1',
     );
   }
-  if (!v5 && !isPlainClientId(id)) {
-    throw new Refusal(
-      reasons.badClientId,
-      'invalid client ID: it must be UTF-8 without white space, ".", "*" and ">"',
-    );
-  }
+  if (!isMqttString(id)) throw new Refusal(reasons.badClientId, 'the client ID is not UTF-8');
   return utf8FromLatin1(id);
-}
-
-/** One that nats-server takes: it can be a token of a subject. `id` is the latin1 text of its bytes. */
-export function isPlainClientId(id: string): boolean {
-  return isMqttString(id) && !/[ \t\r\n\f.*>]/.test(id);
 }
 
 function decodeWill(cursor: Cursor, flags: number, v5: boolean): Will {
@@ -117,9 +127,7 @@ function decodeWill(cursor: Cursor, flags: number, v5: boolean): Will {
 
 function decodeUser(cursor: Cursor, v5: boolean): string {
   const user = v5 ? cursor.string('user name') : cursor.binary('user name');
-  if (!v5 && (user === '' || !isMqttString(user))) {
-    throw new Refusal(reasons.badCredentials, 'the user name is empty, or not UTF-8');
-  }
+  if (!isMqttString(user)) throw new Refusal(reasons.badCredentials, 'the user name is not UTF-8');
   return utf8FromLatin1(user);
 }
 

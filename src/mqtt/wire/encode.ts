@@ -17,3 +17,14 @@ export function encodeVarint(value: number): string {
 export function encodePacket(type: number, body: string): string {
   return encodeByte(firstByteOf(type)) + encodeVarint(body.length) + body;
 }
+
+/** Of a whole packet of this server's making that begins at `start`. */
+export function packetEnd(buffer: Buffer, start: number): number {
+  let at = start + 1;
+  let length = 0;
+  for (let shift = 0, byte = 0x80; byte >= 0x80; shift += 7) {
+    byte = buffer[at++]!;
+    length |= (byte & 0x7f) << shift;
+  }
+  return at + length;
+}

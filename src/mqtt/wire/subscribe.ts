@@ -24,18 +24,20 @@ export interface FilterRequest {
 export const sharePrefix = '$share/';
 
 /** What follows the packet identifier. */
-export function decodeSubscribe(cursor: Cursor, v5: boolean): FilterRequest[] {
+export function decodeSubscribe(cursor: Cursor, v5: boolean, isBridge: boolean): FilterRequest[] {
   const subscriptionId = v5 ? (decodeProperties(cursor, 'subscribe').subscriptionId ?? 0) : 0;
   return decodeFilters(cursor, (text) => {
     const bits = cursor.byte('QoS');
     if (bits > (v5 ? 0x3f : 2))
       throw malformed(`subscribe QoS value must be 0, 1 or 2, got ${bits}`);
-    const [qos, noLocal, retainAsPublished] = [bits & 3, (bits & 4) !== 0, (bits & 8) !== 0];
+    const qos = bits & 3;
+    const isShared = text.startsWith(sharePrefix);
+    const noLocal = (bits & 4) !== 0 || (isBridge && !isShared);
+    const retainAsPublished = (bits & 8) !== 0 || isBridge;
     const sendRetained = retainHandlings[bits >> 4];
     if (qos === 3 || sendRetained === undefined)
       throw protocolError('QoS and retain handling must be 0, 1 or 2');
-    if (noLocal && text.startsWith(sharePrefix))
-      throw protocolError('a shared subscription cannot have No Local');
+    if (noLocal && isShared) throw protocolError('a shared subscription cannot have No Local');
     return { text, options: { qos, noLocal, retainAsPublished, subscriptionId }, sendRetained };
   });
 }

@@ -1,6 +1,7 @@
 /**
  * Hot: topics and subjects, by nats-server's rules: `/` becomes `.`, an empty level becomes the token `/`, and a `.`
- * becomes `//`. Results lie in memory that the next call uses again.
+ * becomes `//`. Those rules never leave a single `/` within a token, so one can begin an escape: a byte that no subject
+ * may have becomes `/%` and two hex digits. Results lie in memory that the next call uses again.
  */
 
 import { malformed, Refusal, reasons } from './codes.ts';
@@ -9,16 +10,25 @@ import { allocateBytes, Span } from './span.ts';
 
 const slash = 0x2f;
 const dot = 0x2e;
+const percent = 0x25;
 
 /** What a byte may mean for a topic; these are bits. */
-const blank = 1;
+const escaped = 1;
 const wildcard = 2;
 const beyondAscii = 4;
 const oddities = new Uint8Array(256).fill(beyondAscii, 0x80).fill(beyondAscii, 0, 1);
-for (const byte of Buffer.from(' \t\r\n\f\x7f')) oddities[byte] = blank;
+const escapes = new Map(
+  [...Buffer.from(' \t\r\n\f\x7f')].map((byte) => [
+    byte,
+    `/%${byte.toString(16).toUpperCase().padStart(2, '0')}`,
+  ]),
+);
+const escapedBytes = new Map([...escapes].map(([byte, text]) => [text, byte]));
+const escapeLength = 4;
+for (const byte of escapes.keys()) oddities[byte] = escaped;
 for (const byte of Buffer.from('+#')) oddities[byte] = wildcard;
 
-const subjectMax = 2 * fieldMax + 1;
+const subjectMax = escapeLength * fieldMax;
 const subjectSpace = allocateBytes(subjectMax);
 const topicSpace = allocateBytes(subjectMax);
 /** For the functions on strings, which may be called while a message lies in the others. */
@@ -33,7 +43,8 @@ function convert(topic: Span, into: Span, space = subjectSpace): number {
   let levelStart = 0;
   for (let i = topic.start; i < end; i++) {
     const byte = buffer[i]!;
-    met |= oddities[byte]!;
+    const oddity = oddities[byte]!;
+    met |= oddity;
     if (byte === slash) {
       if (at === levelStart) out[at++] = slash;
       out[at++] = dot;
@@ -41,36 +52,41 @@ function convert(topic: Span, into: Span, space = subjectSpace): number {
     } else if (byte === dot) {
       out[at++] = slash;
       out[at++] = slash;
-    } else out[at++] = byte;
+    } else if (oddity === escaped) at += out.latin1Write(escapes.get(byte)!, at);
+    else out[at++] = byte;
   }
   if (at === levelStart) out[at++] = slash;
   into.set(space, 0, at);
   return met;
 }
 
-/** Of a PUBLISH. False: MQTT allows the topic, but no subject can stand for it. Throws where MQTT forbids it. */
-export function topicToSubject(topic: Span, into: Span, space = subjectSpace): boolean {
+/** Of a PUBLISH. Throws where MQTT forbids the topic. */
+export function topicToSubject(topic: Span, into: Span, space = subjectSpace): void {
   const met = convert(topic, into, space);
-  if (met === 0) return true;
+  if (met <= escaped) return;
   if (!isMqttString(topic.text())) throw malformed('invalid utf8 or null character in topic');
   if (met & wildcard)
     throw new Refusal(reasons.badTopic, "wildcards not allowed in publish's topic");
-  return (met & blank) === 0;
 }
 
-/** The same for a string; undefined instead of false. */
-export function subjectOfTopic(topic: string): string | undefined {
+/** The same for a string; empty for an empty one. */
+export function subjectOfTopic(topic: string): string {
   const subject = new Span();
-  return topic !== '' && topicToSubject(Span.of(topic), subject, textSpace)
-    ? subject.text()
-    : undefined;
+  if (topic !== '') topicToSubject(Span.of(topic), subject, textSpace);
+  return subject.text();
 }
 
-/** Undefined: it has characters that subjects cannot have. The wildcards of NATS stay wildcards. */
-export function subjectOfFilter(filter: string): string | undefined {
-  const subject = new Span();
-  if (convert(Span.of(filter), subject, textSpace) & blank) return undefined;
-  return subject.text().replaceAll('+', '*').replaceAll('#', '>');
+/** In a filter, the tokens for levels that are `*` or `>` and no wildcards. */
+export const literalTokens: Readonly<Record<string, string>> = { '*': '/%2A', '>': '/%3E' };
+
+/** Unless `strictly`, the wildcards of NATS stay wildcards. */
+export function subjectOfFilter(filter: string, strictly: boolean): string {
+  const span = new Span();
+  convert(Span.of(filter), span, textSpace);
+  const subject = strictly
+    ? span.text().replace(/(?<=^|\.)[*>](?=\.|$)/g, (token) => literalTokens[token]!)
+    : span.text();
+  return subject.replaceAll('+', '*').replaceAll('#', '>');
 }
 
 /** False: there is no topic for it. `strictly`: neither is one with wildcards or broken UTF-8. */
@@ -92,6 +108,11 @@ export function subjectToTopic(
     else if (i + 1 < end && buffer[i + 1] === slash) {
       out[at++] = dot;
       i++;
+    } else if (i + escapeLength <= end && buffer[i + 1] === percent) {
+      const meant = escapedBytes.get(buffer.latin1Slice(i, i + escapeLength));
+      if (meant === undefined) continue;
+      out[at++] = meant;
+      i += escapeLength - 1;
     }
   }
   into.set(space, 0, at);

@@ -16,8 +16,9 @@ const textOf = (...pieces: string[]) =>
 
 test('every topic comes back from its subject', () => {
   fc.assert(
-    fc.property(textOf('/', '.', 'a', 'ü', '$').filter(Boolean), (topic) => {
-      const subject = subjectOfTopic(topic)!;
+    fc.property(textOf(...'/.aü$ \t\r\n\f\x7f%', '%20').filter(Boolean), (topic) => {
+      const subject = subjectOfTopic(topic);
+      assert.doesNotMatch(subject, /[ \t\r\n\f\x7f]/);
       assert.ok(isInsertableSubject(subject));
       assert.equal(topicOfSubject(subject), topic);
     }),

@@ -55,6 +55,7 @@ const reloadableMqtt = [
   'consumerInactiveThresholdNs',
   'sessionExpiryNs',
   'maxKeepAliveNs',
+  'maxQueuedMessages',
   'advertise',
 ] as const;
 

@@ -242,6 +242,7 @@ export function readTopAuthorization(
   options.proxyRequired = read.proxyRequired;
   options.authorization = read.token;
   options.authTimeoutSeconds = read.timeoutSeconds;
+  if (read.timeoutSeconds !== 0) options.inConfig.AuthTimeout = true;
   options.authCallout = read.callout;
   options.defaultPermissions = read.defaultPermissions;
   if ((read.user !== '' || read.password !== '') && read.token !== '') {

@@ -496,6 +496,7 @@ export const jetstreamRows: Row[] = [
 /** Reads `jetstream` in all its forms. */
 export function readJetStream(context: ParseContext, node: ConfNode, options: Options): void {
   const { value } = node;
+  options.inConfig.JetStream = true;
   if (typeof value === 'boolean') options.jetstream.enabled = value;
   else if (typeof value === 'string') options.jetstream.enabled = isEnabled(node, value);
   else if (isConfMap(value)) {

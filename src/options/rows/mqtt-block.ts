@@ -117,6 +117,26 @@ export const mqttRows: OptionRow<MqttOptions>[] = [
       mqtt.maxKeepAliveNs = ns;
     },
   ),
+  intRow(
+    ['max_queued_messages'],
+    {
+      doc: 'Most messages that wait for an absent device; the oldest go first. -1: no limit. Only in tnatsd.',
+      byDefault: '100000',
+    },
+    (mqtt, value) => {
+      mqtt.maxQueuedMessages = value;
+    },
+  ),
+  boolRow(
+    ['strict'],
+    {
+      doc: 'Follow the standard where nats-server does not. Only in tnatsd.',
+      byDefault: 'for MQTT 5 only',
+    },
+    (mqtt, value) => {
+      mqtt.strict = value;
+    },
+  ),
   stringRow(
     ['advertise'],
     {

@@ -72,9 +72,10 @@ export const topologyRows: OptionRow<Options>[] = [
     shape: 'block',
     children: asChildren(mqttRows),
     ...factsOf({
-      doc: 'Clients that speak MQTT 3.1.1 or 5.',
+      doc: 'Clients that speak MQTT 3.1, 3.1.1 or 5.',
       byDefault: 'off',
       reload: 'partly',
+      flags: ['mqtt'],
       fields: ['mqtt'],
       shownBy: 'test/embed/mqtt.test.ts: mqtt: devices and NATS clients hear each other',
     }),

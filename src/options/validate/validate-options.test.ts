@@ -58,7 +58,10 @@ const refused: [file: string, message: string][] = [
     `cluster { port: -1, accounts: [A, A] }`,
     'found duplicate account name "A" in pinned accounts list ["A" "A" "$SYS"]',
   ],
-  [`mqtt { port: -1 }`, `mqtt requires JetStream to be enabled if running in standalone mode`],
+  [
+    `jetstream: false, mqtt { port: -1 }`,
+    `mqtt requires JetStream to be enabled if running in standalone mode`,
+  ],
   [`mqtt { port: -1 }\ncluster { port: -1 }`, `mqtt requires server name to be explicitly set`],
   [
     `server_name: m\nmqtt { port: -1, no_auth_user: x }`,

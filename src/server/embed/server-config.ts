@@ -39,7 +39,7 @@ export interface TlsConfig {
   curvePreferences?: string[];
 }
 
-/** Clients that speak MQTT 3.1.1 or 5. Needs `jetstream`. Durations are texts such as `30s`. */
+/** Clients that speak MQTT 3.1, 3.1.1 or 5. On a single server it switches `jetstream` on. Durations are texts such as `30s`. */
 export interface MqttConfig {
   host?: string;
   /** -1 picks a free port. */
@@ -59,6 +59,8 @@ export interface MqttConfig {
   downgradeQos2Subscribe?: boolean;
   sessionExpiry?: string;
   maxKeepAlive?: string;
+  strict?: boolean;
+  maxQueuedMessages?: number;
 }
 
 /** Clients over WebSocket. Needs `tls`, or `noTls: true`. */

@@ -8,6 +8,7 @@ import type { Accepted } from '../../connection/server-network.ts';
 import type { MqttNumbers } from '../../monitor/mqtt-metrics.ts';
 import { MqttClient } from '../../mqtt/mqtt-client.ts';
 import { MqttService } from '../../mqtt/mqtt-service.ts';
+import { packetEnd } from '../../mqtt/wire/encode.ts';
 import type { Options } from '../../options/types.ts';
 import type { Server } from '../server.ts';
 import { listenError } from './listen-error.ts';
@@ -18,6 +19,8 @@ const surplusMax = 64;
 
 export class MqttListener {
   readonly service: MqttService;
+  /** Paho's C client stalls when two packets share a WebSocket frame. */
+  readonly packetEnd = packetEnd;
   private readonly server: Server;
   private readonly context: ClientContext;
   private readonly negotiations: Negotiations;

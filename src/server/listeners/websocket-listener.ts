@@ -217,7 +217,9 @@ export class WebSocketListener {
         : host.clientOf.get(connection)?.awaitingAuth === true,
     );
     const area = host.network.readBuffer;
-    const stream = new WebSocketStream(below, area, this.scheduler, upgraded.settings, owner);
+    const packetEnd = upgraded.kind === 'mqtt' ? host.mqtt?.packetEnd : undefined;
+    const settings = { ...upgraded.settings, packetEnd };
+    const stream = new WebSocketStream(below, area, this.scheduler, settings, owner);
     const prepare = (connection: Connection): void => {
       owner.attach(connection);
       connection.tls = tls;

@@ -16,6 +16,7 @@ import {
   encodeFrames,
   encodeMasked,
   framedCopyMax,
+  framePackets,
   returnFrameBuffer,
   takeFrameBuffer,
 } from './frame-writer.ts';
@@ -31,6 +32,8 @@ export interface WebSocketSettings {
   readonly wholeCompressed: boolean;
   /** This side masks what it sends, as clients do: gives a key for each frame. */
   readonly maskKey?: (() => number) | undefined;
+  /** Writes consist of whole packets, each of which gets a frame: says where the one at `start` ends. */
+  readonly packetEnd?: ((buffer: Buffer, start: number) => number) | undefined;
 }
 
 /** Pongs gathered for one write, in bytes. */
@@ -54,7 +57,11 @@ export class FrameSender {
 
   /** As Stream.write. */
   write(buffer: Buffer, start: number, end: number): boolean {
-    const { compression, browser, wholeCompressed } = this.settings;
+    const { compression, browser, wholeCompressed, packetEnd } = this.settings;
+    if (packetEnd !== undefined) {
+      const frames = framePackets(buffer.subarray(start, end), packetEnd, compression);
+      return this.below.write(frames, 0, frames.length);
+    }
     if (compression && end - start > compressionThreshold) {
       const deflated = deflateMessage(buffer.subarray(start, end));
       return this.writeFrames(deflated, 0, deflated.length, browser && !wholeCompressed, true);

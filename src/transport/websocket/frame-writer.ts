@@ -5,6 +5,7 @@
  * websocket.
  */
 import { allocate, arenaOffset } from '../../base/arena.ts';
+import { compressionThreshold, deflateMessage } from './deflate.ts';
 import { compressedBit, finalBit, opcodes } from './frame-reader.ts';
 import { unmaskInto } from './unmask.ts';
 
@@ -100,4 +101,22 @@ export function encodeFrames(
     at += until - from;
   }
   return at;
+}
+
+/** One frame for each packet, all in memory of their own. */
+export function framePackets(
+  packets: Buffer,
+  packetEnd: (buffer: Buffer, start: number) => number,
+  compression: boolean,
+): Buffer {
+  const pieces: Buffer[] = [];
+  for (let at = 0; at < packets.length; ) {
+    const packet = packets.subarray(at, packetEnd(packets, at));
+    const isCompressed = compression && packet.length > compressionThreshold;
+    const payload = isCompressed ? deflateMessage(packet) : packet;
+    const b0 = finalBit | opcodes.binary | (isCompressed ? compressedBit : 0);
+    pieces.push(createHeader(b0, payload.length), payload);
+    at += packet.length;
+  }
+  return Buffer.concat(pieces);
 }

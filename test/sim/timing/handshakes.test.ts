@@ -27,6 +27,7 @@ const limits: Limit[] = [
   ...(['client', 'mqtt', 'route', 'gateway', 'leafnode'] as const).map((door) => ({
     door,
     ...login,
+    ...(door === 'mqtt' && { defaultMs: 15_000 }),
   })),
   {
     door: 'websocket',
@@ -100,7 +101,14 @@ test('a client is told that its time is over', async () => {
 test('a device has its time for CONNECT also where nobody needs to log in', async () => {
   const server = await LoneServer.start(opened('mqtt'));
   const silent = server.dial('mqtt');
-  await server.run(5000);
+  await server.run(20_000);
+  assert.equal(silent.end, '15000 Authentication Timeout');
+});
+
+test('a timeout at the top level holds for devices too', async () => {
+  const server = await LoneServer.start(guarded(2), opened('mqtt'));
+  const silent = server.dial('mqtt');
+  await server.run(20_000);
   assert.equal(silent.end, '2000 Authentication Timeout');
 });
 

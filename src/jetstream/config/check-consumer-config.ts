@@ -7,6 +7,7 @@ import { goQuote } from '../../base/go-quote.ts';
 import { isSubsetMatch } from '../../subject/match.ts';
 import { isLiteral } from '../../subject/tokens.ts';
 import { isValidSubject } from '../../subject/validate.ts';
+import { widestFilters } from '../../subject/widest-filters.ts';
 import type { ApiError } from '../errors/api-error.ts';
 import { apiError } from '../errors/error-table.ts';
 import {
@@ -167,6 +168,8 @@ function checkFilters(config: ConsumerConfig): void {
   if (filter_subject && !isValidSubject(filter_subject)) throw invalidConfig('invalid subject');
   if (filter_subjects.includes('')) throw apiError('JSConsumerEmptyFilter');
   const filters = filtersOfConfig(config);
+  // The loop, which finds the first error, compares each with each.
+  if (filters.every(isValidSubject) && widestFilters(filters).length === filters.length) return;
   for (const [outer, filter] of filters.entries()) {
     if (!isValidSubject(filter)) throw invalidConfig('invalid subject');
     const overlaps = filters.some(

@@ -3,6 +3,7 @@
 export const slowTests = [
   'conformance/replay-rest.test.ts',
   'conformance/jetstream/replay-rest.test.ts',
+  'mqtt/across-servers.test.ts',
   'fuzz/forged/forged.test.ts',
   'replication/reconcile.test.ts',
   'auth-matrix/matrix.test.ts',
@@ -38,6 +39,7 @@ export const slowTests = [
   'replication/meta-life.test.ts',
   'documents/examples.test.ts',
   'mqtt/v5-cluster.test.ts',
+  'mqtt/many-filters.test.ts',
   'fault/websocket.test.ts',
   'orders.test.ts',
   'replication/many-groups.test.ts',

@@ -8,6 +8,11 @@ const metrics = {
     'QoS 1 and 2 messages that connected clients have not acknowledged',
   ],
   retained_messages: ['gauge', 'retained messages in the accounts that use MQTT on this server'],
+  dropped_messages_total: ['counter', 'messages that were dropped for max_queued_messages'],
+  expired_messages_total: [
+    'counter',
+    'stored messages that were removed when their expiry had passed',
+  ],
   takeovers_total: [
     'counter',
     'connections that were closed because their client id connected again',

@@ -3,9 +3,11 @@
 import { decodeUserClaims } from '../auth/jwt/token.ts';
 import { parseObject, textOf } from '../base/foreign-json.ts';
 import { goQuote } from '../base/go-quote.ts';
+import { nameHash } from '../base/name-hash.ts';
 import { printable } from '../client/quote-subject.ts';
 import { closeReasons } from '../connection/close-reason.ts';
 import type { Connection } from '../connection/connection.ts';
+import { isAlone } from '../options/baseline-options.ts';
 import { sendFitting } from './channel.ts';
 import { sendConnack } from './farewell.ts';
 import { openMax } from './inbound/inbound-responses.ts';
@@ -53,6 +55,11 @@ export class Handshake implements Tenant {
 
   get hasInbox(): boolean {
     return this.connect.properties.requestResponseInformation === 1;
+  }
+
+  get user(): string {
+    const name = this.connection.user?.name ?? '';
+    return name && nameHash(name);
   }
 
   /** Throws a Refusal. */
@@ -103,7 +110,7 @@ export class Handshake implements Tenant {
     if (account === undefined) return;
     const { sessions, js } = account;
     const { id, hash } = this.record;
-    this.session?.receiver.subscriptions.closeAll();
+    this.session?.stopDeliveries();
     sessions.release(this);
     // A step of its own: when all clients go at once, their wills come before the slower rest.
     sessions.store
@@ -111,7 +118,7 @@ export class Handshake implements Tenant {
       .catch(js.complain('publish a will'));
     sessions.store
       .inOrder(hash, async () => {
-        if (this.session !== undefined) await this.session.end(this.evicted);
+        if (this.session !== undefined) await this.session.end();
         else if (account.wasReady) sessions.sweeper.lookAfter(jailMs, id, hash);
       })
       .catch((error: unknown) => {
@@ -141,10 +148,14 @@ export class Handshake implements Tenant {
     const account = client.service.accountOf(connection.account);
     const { hash } = this.record;
     if (!client.v5 && !isStrict(client.host.options, false) && account.sessions.isJailed(hash)) {
-      const holder = account.sessions.tenantOf(hash);
+      const holder = account.sessions.tenants.get(hash);
       await pause(client.host, jailMs);
-      if (account.sessions.tenantOf(hash) === holder || connection.closed)
+      if (account.sessions.tenants.get(hash) === holder || connection.closed)
         return connection.close(closeReasons.duplicateClientId);
+    }
+    if (!isAlone(client.host.options)) {
+      await account.withStreams(() => account.recall.fetch(hash));
+      if (connection.closed) return;
     }
     account.sessions.claim(this);
     this.account = account;
@@ -157,9 +168,9 @@ export class Handshake implements Tenant {
     const resumed = await account.withStreams(() =>
       account.sessions.open(this, connect.cleanStart),
     );
-    const session = new Session(client, account, this.record, connect, resumed);
+    const session = new Session(client, account, this, resumed);
     this.session = session;
-    if (resumed > 0) await account.withStreams(() => session.subscriptions.resume());
+    if (resumed > 0) await account.withStreams(() => session.resume());
     if (client.closed) return;
     const properties = this.offers();
     // MQTT 3.1 has no Session Present.

@@ -1,13 +1,21 @@
 import type { Account } from '../account/account.ts';
 import { goQuote } from '../base/go-quote.ts';
 import { Router } from './inbound/router.ts';
+import { expiryMs } from './message/property-lines.ts';
 import type { MqttHost } from './mqtt-host.ts';
+import type { OtherServers } from './other-servers.ts';
+import { BrokerTopics } from './outbound/broker-topics.ts';
 import { ParkedMessages } from './outbound/parked-messages.ts';
+import { SharedHolds } from './outbound/shared-holds.ts';
+import { QueueLimit } from './session/queue-limit.ts';
+import { Recall } from './session/recall.ts';
 import { SessionStore } from './session/session-store.ts';
 import { Sessions } from './session/sessions.ts';
+import { Expiries } from './stored/expiries.ts';
 import { JsClient } from './stored/js-client.ts';
 import { errorCodes, tolerate } from './stored/js-error.ts';
 import { Retained } from './stored/retained.ts';
+import { StateSharers } from './stored/state-sharers.ts';
 import { ensureStreams, replicasOf } from './stored/streams.ts';
 
 /** What the MQTT clients of one account share on this server. */
@@ -17,16 +25,36 @@ export class MqttAccount {
   readonly router: Router;
   readonly sessions: Sessions;
   readonly parked = new ParkedMessages();
+  readonly recall: Recall;
+  readonly holds: SharedHolds;
+  readonly queueLimit: QueueLimit;
+  readonly expiries: Expiries;
+  readonly brokerTopics: BrokerTopics;
   /** Its streams were found or made. */
   wasReady = false;
   private retainedSince = '';
   private preparing: Promise<void> | undefined;
 
-  constructor(host: MqttHost, account: Account) {
-    this.js = new JsClient(host, account);
-    this.retained = new Retained(this.js);
-    this.router = new Router(this.js, this.retained);
-    this.sessions = new Sessions(new SessionStore(this.js, this.router));
+  /** `startMs`: of the server, on the monotonic clock. */
+  constructor(host: MqttHost, account: Account, others: OtherServers, startMs: number) {
+    const js = new JsClient(host, account);
+    this.js = js;
+    this.retained = new Retained(js);
+    this.expiries = new Expiries(js, this.retained);
+    this.router = new Router(js, this.retained, ({ lines }) => {
+      this.queueLimit.onStored();
+      if (lines !== '' && !Number.isNaN(expiryMs(lines))) this.expiries.onStored();
+    });
+    this.sessions = new Sessions(new SessionStore(js, this.router, new StateSharers(js, others)));
+    this.recall = new Recall(this.sessions, this.parked);
+    this.holds = new SharedHolds(js, this.sessions.store.shares);
+    this.queueLimit = new QueueLimit(this.sessions);
+    const facts = {
+      connections: () => [...this.sessions.tenants.values()].map(({ connection }) => connection),
+      retainedCount: () => this.retained.index.subjects.size,
+      droppedCount: () => this.queueLimit.droppedCount,
+    };
+    this.brokerTopics = new BrokerTopics(js, facts, startMs);
   }
 
   /** Runs `work` when the streams are there; once more if somebody has deleted one. */
@@ -56,8 +84,9 @@ export class MqttAccount {
   }
 
   close(): void {
-    this.js.close();
-    this.sessions.sweeper.close();
+    const { js, sessions, holds, queueLimit, expiries, brokerTopics } = this;
+    for (const part of [js, sessions.sweeper, holds, queueLimit, expiries, brokerTopics])
+      part.close();
   }
 
   private async prepare(): Promise<void> {
@@ -65,12 +94,18 @@ export class MqttAccount {
     const domain = js.askedDomain === '' ? '' : ` in domain ${goQuote(js.askedDomain)}`;
     const text = `Creating MQTT streams/consumers with replicas ${replicasOf(js)} for account ${goQuote(js.account.name)}${domain}`;
     if (!this.wasReady && js.host.mayLog(text)) js.host.logger.notice(text);
-    const { lastSession, retainedSince } = await ensureStreams(js);
-    if (retainedSince !== this.retainedSince) this.retained.index.distrust();
+    const { lastSession, lastRetained, retainedSince, hasMessages } = await ensureStreams(js);
+    if (retainedSince !== this.retainedSince) {
+      this.retained.index.distrust();
+      this.retained.index.readThrough = lastRetained;
+    }
     this.retainedSince = retainedSince;
     await this.retained.index.current();
     js.doubtsStreams = false;
     this.wasReady = true;
     this.sessions.sweeper.restart(lastSession);
+    if (!hasMessages) return;
+    this.expiries.onStored();
+    this.queueLimit.lookSoon();
   }
 }

@@ -236,8 +236,7 @@ export class MqttClient implements AnyClient, Channel, Dialect, PacketTarget, St
   }
 
   dropForbidden(): void {
-    for (const subscription of this.session?.receiver.subscriptions.all() ?? [])
-      subscription.setPermissions(this.connection);
+    this.session?.subscriptions.setPermissions();
   }
 
   // ---- the end ----

@@ -13,6 +13,8 @@ export interface MqttHost extends ConnectionHost {
   readonly lameDuck: boolean;
   /** This server and those that it has routes to. */
   readonly clusterSize: number;
+  /** The ids of the servers that it has routes to. */
+  readonly peerIds: ReadonlySet<string>;
   /** The accounts for which this server has a stream of that name. */
   accountsWithStream(name: string): Account[];
 }
@@ -43,6 +45,18 @@ export function connectTimeoutMs({ mqtt, inConfig, authTimeoutSeconds }: Options
 
 export function pause({ timers }: MqttHost, ms: number): Promise<void> {
   return new Promise((resolve) => timers.after(ms, resolve));
+}
+
+/** Undefined: `work` is not done after `ms`. It goes on, and its failure is ignored then. */
+export function within<T>(
+  { timers }: MqttHost,
+  ms: number,
+  work: Promise<T>,
+): Promise<T | undefined> {
+  return new Promise((resolve, reject) => {
+    const timer = timers.after(ms, () => resolve(undefined));
+    void work.then(resolve, reject).finally(() => timer.clear());
+  });
 }
 
 /** Runs `action` when the delivery in progress is over, and its consumer has noted it. */

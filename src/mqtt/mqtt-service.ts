@@ -17,10 +17,12 @@ export class MqttService {
   /** A client that has not logged in has sent so much. */
   readonly onStrangerBytes: (count: number) => void;
   readonly accounts = new Map<object, MqttAccount>();
+  private readonly startMs: number;
   private timer: Timer | undefined;
 
   constructor(host: MqttHost, onStrangerBytes: (count: number) => void) {
     this.host = host;
+    this.startMs = host.clock.monotonicMs();
     this.onStrangerBytes = onStrangerBytes;
     this.nuid = new Nuid(host.random);
     this.others = new OtherServers(host);
@@ -40,7 +42,8 @@ export class MqttService {
   }
 
   accountOf(account: Account): MqttAccount {
-    const found = this.accounts.get(account) ?? new MqttAccount(this.host, account);
+    const found =
+      this.accounts.get(account) ?? new MqttAccount(this.host, account, this.others, this.startMs);
     this.accounts.set(account, found);
     return found;
   }

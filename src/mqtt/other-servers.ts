@@ -1,16 +1,21 @@
 import { joinHostPort } from '../base/go-url.ts';
 import { connectionKinds } from '../connection/kinds.ts';
 import { InternalClient } from '../deliver/internal-client.ts';
-import type { MqttHost } from './mqtt-host.ts';
+import { type MqttHost, pause } from './mqtt-host.ts';
 
 const question = '$SYS.MQTT.ADDRESS';
+/** Who answers knows consumers with several filters. */
+const formQuestion = '$SYS.MQTT.TNATSD.FORM';
+const formAsking = { times: 10, pauseMs: 50 };
 const anyHost = /^(?:0\.0\.0\.0|\[::\]):(\d+)$/;
 
-/** Where MQTT 5 clients can go in lame duck mode. The servers of the cluster are asked in the system account. */
+/** What the other servers of the cluster are, and where clients can go in lame duck mode. They are asked in the system account. */
 export class OtherServers {
   private readonly host: MqttHost;
   private readonly client: InternalClient;
   private readonly addresses: string[] = [];
+  /** By the id of a server that was asked: whether it has answered. */
+  private readonly answered = new Map<string, boolean>();
 
   constructor(host: MqttHost) {
     this.host = host;
@@ -21,6 +26,31 @@ export class OtherServers {
       if (reply !== '' && !host.lameDuck)
         this.client.publish(reply, Buffer.from(advertise || joinHostPort(name, port)));
     });
+    this.client.subscribe(formQuestion, (_subject, reply) => {
+      if (reply.startsWith(formQuestion)) this.client.publish(reply, Buffer.alloc(0));
+    });
+    this.client.subscribe(this.formReply, (_subject, _reply, _header, _payload, from) => {
+      if (from?.kind === connectionKinds.route) this.answered.set(from.link!.remoteId, true);
+    });
+  }
+
+  private get formReply(): string {
+    return `${formQuestion}.${this.host.serverHash}`;
+  }
+
+  /** Does each store sessions as this one does? A new one gets a moment to say so. */
+  async areAllAlike(): Promise<boolean> {
+    const { host, answered } = this;
+    const ids = host.peerIds;
+    for (const id of answered.keys()) if (!ids.has(id)) answered.delete(id);
+    for (let i = 0; i < formAsking.times; i++) {
+      if ([...ids].every((id) => answered.get(id))) return true;
+      this.client.publish(formQuestion, Buffer.alloc(0), { reply: this.formReply });
+      if ([...ids].every((id) => answered.has(id))) return false;
+      await pause(host, formAsking.pauseMs);
+    }
+    for (const id of ids) if (!answered.has(id)) answered.set(id, false);
+    return [...ids].every((id) => answered.get(id));
   }
 
   ask(): void {

@@ -284,6 +284,7 @@ describe('jetstream', () => {
         maxHaAssets: 2,
         maxRequestBatch: 3,
         defaultMaxConsumers: 4,
+        defaultMaxConsumersSet: true,
         duplicatesNs: 5n * second,
         maxBatchInflightPerStream: 6,
         maxBatchInflightTotal: 7,

@@ -176,6 +176,7 @@ export function emptyJetStream(): JetStreamOptions {
       maxBatchSize: 0,
       maxBatchTimeoutNs: 0n,
       defaultMaxConsumers: 0,
+      defaultMaxConsumersSet: false,
     },
     tpm: undefined,
     maxCatchup: 0n,

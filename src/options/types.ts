@@ -269,6 +269,7 @@ export interface JetStreamOptions {
     maxBatchSize: number;
     maxBatchTimeoutNs: bigint;
     defaultMaxConsumers: number;
+    defaultMaxConsumersSet: boolean;
   };
   tpm: { keysFile: string; keyPassword: string; srkPassword: string; pcr: number } | undefined;
   maxCatchup: bigint;

@@ -539,7 +539,11 @@ export class Server implements ClusterHost, ClientListenerHost {
   }
 
   get clusterSize(): number {
-    return 1 + new Set([...this.links.routeConnections()].map(({ link }) => link?.remoteId)).size;
+    return 1 + this.peerIds.size;
+  }
+
+  get peerIds(): ReadonlySet<string> {
+    return new Set([...this.links.routeConnections()].map(({ link }) => link?.remoteId ?? ''));
   }
 
   hasJetStream(account: Account): boolean {

@@ -184,11 +184,17 @@ scenarios('delivery', {}, (it) => {
     }
   });
 
-  it('the windows of a session add up to 65,535 at most', {
+  it('the windows of a session may add up to more than 65,535', {
     server: { mqtt: 'max_ack_pending: 20000' },
   }, async (w) => {
     const device = await w.connect();
-    assert.deepEqual(await device.trySubscribe(['a/#', 'b/#', 'c', 'd'], 1), [1, 0x80, 1, 0x80]);
+    const beyond = w.isOurs ? 1 : 0x80;
+    assert.deepEqual(await device.trySubscribe(['a/#', 'b/#', 'c', 'd'], 1), [
+      1,
+      beyond,
+      1,
+      beyond,
+    ]);
     await device.subscribe('d', 0);
     await device.unsubscribe('a/#');
     await device.subscribe('b/#', 1);
@@ -220,8 +226,13 @@ scenarios('delivery', {}, (it) => {
   it('a filter beyond the limits of the account fails alone', {
     account: 'jetstream { max_consumers: 1 }',
   }, async (w) => {
+    await w.subscriber('other', 1);
     const device = await w.connect();
-    assert.deepEqual(await device.trySubscribe(['a', 'b'], 1), [1, 0x80]);
+    const filters = [
+      { topic: 'a', qos: 0 },
+      { topic: 'b', qos: 1 },
+    ] as const;
+    assert.deepEqual(await device.subscribeAll([...filters]), [0, 0x80]);
     for (const topic of ['b', 'a']) await device.publish(topic, 'x');
     await device.getsOnly('a=x q0');
   });

@@ -33,10 +33,11 @@ scenarios('limits', { versions: [5] }, (it) => {
     await w.holds('qos2in', 0);
   });
 
-  it.ours('the filters of a session have 512 KiB', async (w) => {
+  it.ours('the filters of a session have 4 MiB', async (w) => {
     const device = await w.connect();
-    const filters = [...'abcdefgh'].map((name) => name.repeat(65_536 - 32));
-    assert.deepEqual(await device.trySubscribe([...filters, 'z']), [...filters.map(() => 0), 0x97]);
+    const filters = Array.from({ length: 64 }, (_, i) => `${i}`.padEnd(65_536 - 32, 'f'));
+    for (const filter of filters) await device.subscribe(filter);
+    assert.deepEqual(await device.trySubscribe(['z']), [0x97]);
     await device.unsubscribe(filters[0]!);
     await device.subscribe('z');
   });
@@ -74,6 +75,7 @@ scenarios('limits', { versions: [5] }, (it) => {
       await w.retain('t'.repeat(65_501), 'x', 1),
     ];
     assert.deepEqual(codes, [0, 0x90]);
+    await w.holds('rmsgs', 1);
   });
 
   it.ours('there are 64 topic aliases in each direction', async (w) => {

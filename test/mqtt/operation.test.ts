@@ -159,14 +159,14 @@ scenarios('operation', { top: 'trace: true, debug: true, ping_interval: "1s"' },
       mqtt_client: 'shown',
       account: w.account,
       authorized_user: w.account,
-      subscriptions: 4,
+      subscriptions: w.isOurs ? 3 : 4,
       in_msgs: 1,
       rtt: '0s',
     });
 
     assert.deepEqual(
       shown.subscriptions_list_detail.map(({ sid }: Json) => sid.replace(/\w{22}$/, '…')).sort(),
-      ['$MQTT.sub.…', '$MQTT.sub.…', 'w fwc', 'w.>'],
+      [...Array(w.isOurs ? 1 : 2).fill('$MQTT.sub.…'), 'w fwc', 'w.>'],
     );
   });
 
@@ -187,6 +187,8 @@ scenarios('operation', { top: 'trace: true, debug: true, ping_interval: "1s"' },
           connections_v5: 1,
           unacknowledged_messages: 2,
           retained_messages: 5,
+          dropped_messages_total: 0,
+          expired_messages_total: 0,
           takeovers_total: 4,
         },
       );

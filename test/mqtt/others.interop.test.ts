@@ -12,6 +12,7 @@ await sideBySide('other servers', () =>
     import('./edges.test.ts'),
     import('./first-day.test.ts'),
     import('./logins.test.ts'),
+    import('./many-filters.test.ts'),
     import('./operation.test.ts'),
     import('./permissions.test.ts'),
     import('./records.test.ts'),

@@ -42,7 +42,7 @@ scenarios('permissions', {}, (it) => {
     for (const topic of ['no', 'ok/a/b', 'ok/a'])
       for (const qos of [0, 2] as const) await w.publish(topic, 'x', qos);
     await device.getsOnly('ok/a=x q0', 'ok/a=x q2');
-    await w.consumers(3);
+    await w.consumers(w.isOurs ? 1 : 3);
   });
 
   it('a deny rule for the delivery subjects leaves only QoS 0', {
@@ -76,6 +76,39 @@ scenarios('permissions', {}, (it) => {
     await w.publish('t/open', 'x', 1);
     await (await w.connect({ ...kept('s'), ...w.limited })).getsOnly('t/open=x q1');
   });
+
+  it.ours(
+    'what that user may not read stays for the owner of the session',
+    { permissions: 'subscribe: { allow: "t.*", deny: "t.secret" }' },
+    async (w) => {
+      await (await (await w.subscriber('t/+', 1, kept('s'))).subscribe('other', 2)).leave();
+      for (const topic of ['t/secret', 'other', 't/open']) await w.publish(topic, 'x', 1);
+      const stranger = await w.subscriber('t/+', 1, { ...kept('s'), ...w.limited });
+      await stranger.getsOnly('t/open=x q1');
+      await stranger.leave();
+      await (await w.connect(kept('s'))).getsOnly('t/secret=x q1 dup', 'other=x q1 dup');
+    },
+  );
+
+  it.ours(
+    'what a member of a shared subscription may not read goes to one who may, else nowhere',
+    { permissions: 'subscribe: { deny: "t.secret" }' },
+    async (w) => {
+      const limited = await w.subscriber('$share/g/t/+', 1, w.limited);
+      await w.publish('t/secret', 'for nobody', 1);
+      await w.holds('msgs', 0);
+      await limited.leave();
+      const [texts, hello] = [[...'abcdefghijkl'], kept('reader')];
+      const reader = await w.subscriber('$share/g/t/+', 1, hello);
+      const other = await w.subscriber('$share/g/t/+', 1, w.limited);
+      for (const text of texts) await w.publish('t/secret', text, 1);
+      await reader.getsOnly(...texts.map((text) => `t/secret=${text} q1`));
+      await reader.leave();
+      await w.publish('t/secret', 'later', 1);
+      await other.getsNothing();
+      await (await w.connect(hello)).gets('t/secret=later q1');
+    },
+  );
 
   it('GHSA-4g68-3pwx-5vfj: no filter reaches the subjects of the server', async (w) => {
     const device = await w.connect();

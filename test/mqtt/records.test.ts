@@ -71,7 +71,7 @@ scenarios('records', {}, (it) => {
     assert.equal(reader.headers_only ?? false, w.isOurs);
     assert.match(
       `${reader.name} ${reader.deliver_subject}`,
-      /^\$MQTT_rmsgs_\w{22} \$MQTT\.sub\.\w{22}$/,
+      new RegExp(`^\\$MQTT_rmsgs_${w.isOurs ? 'tnatsd_' : ''}\\w{22} \\$MQTT\\.sub\\.\\w{22}$`),
     );
     assert.deepEqual(
       [reader.durable_name, reader.deliver_policy, reader.ack_policy, reader.inactive_threshold],
@@ -90,16 +90,23 @@ scenarios('records', {}, (it) => {
     assert.deepEqual((await w.nats.api('STREAM.INFO.$MQTT_msgs')).config, config);
   });
 
-  it('a session record names filters and consumers', async (w) => {
+  it('beside nats-server a session record names a consumer for each filter', {
+    server: { top: 'leafnodes { listen: "127.0.0.1:-1" }' },
+  }, async (w) => {
     const device = await w.connect(kept('s'));
     const hash = hashOf('s');
-    assert.deepEqual(await w.record('s'), { origin, id: 's' });
+    assert.deepEqual(
+      { ...(await w.record('s')), v5: undefined },
+      { origin, id: 's', v5: undefined },
+    );
+    if (w.isOurs) await w.pretendNatsServer();
     await device.subscribeAll([
       { topic: 't/a', qos: 2 },
       { topic: 'u/#', qos: 1 },
       { topic: 'z', qos: 0 },
     ]);
-    const { cons, pubrel, ...rest } = await w.record('s');
+    const { cons, pubrel, v5, ...rest } = await w.record('s');
+    assert.deepEqual(v5, w.isOurs ? { owner: hashOf(w.account), recall: true } : undefined);
     assert.deepEqual(rest, { origin, id: 's', subs: { 't.a': 2, 'u.>': 1, z: 0 } });
     assert.deepEqual(pubrel, {
       ...durable,
@@ -123,6 +130,25 @@ scenarios('records', {}, (it) => {
     await device.unsubscribe('u/#', 'z');
     await w.consumers(1);
     assert.deepEqual((await w.record('s')).subs, { 't.a': 2 });
+  });
+
+  it.ours('otherwise it names one for all, in a way that nats-server can use', async (w) => {
+    const device = await w.subscriber('u/#', 1, kept('s'));
+    await device.trySubscribe(['u/a', 't'], 1);
+    const [{ durable_name, deliver_subject, filter_subjects }] = await w.consumers(1);
+    const names = { durable_name, deliver_subject };
+    assert.deepEqual(filter_subjects, ['$MQTT.msgs.u.>', '$MQTT.msgs.u', '$MQTT.msgs.t']);
+    assert.deepEqual((await w.record('s')).cons, {
+      'u.>': { ...durable, ...names },
+      'u fwc': names,
+      'u.a': names,
+      t: names,
+    });
+    await device.unsubscribe('u/#', 't');
+    assert.deepEqual((await w.record('s')).cons, {
+      'u.a': { ...durable, ...names, filter_subject: '$MQTT.msgs.u.a' },
+    });
+    assert.equal((await w.consumers(1))[0].filter_subject, '$MQTT.msgs.u.a');
   });
 
   it('a record is written on a condition, with a reply that other servers see', async (w) => {

@@ -266,7 +266,10 @@ scenarios('MQTT 5 messages', { versions: [5] }, (it) => {
         properties: { requestProblemInformation: false },
       });
       assert.deepEqual(
-        await device.trySubscribe(['no', '$share/g/no', 'a/#/b', 'a#', 'a+/b', 'ok', 'more'], 1),
+        await device.trySubscribe(
+          ['no', '$share/g/no', 'a/#/b', 'a#', 'a+/b', 'ok', '$share/g/more'],
+          1,
+        ),
         [0x87, 0x87, 0x8f, 0x8f, 0x8f, 1, 0x97],
       );
       for (const qos of [1, 2] as const) {

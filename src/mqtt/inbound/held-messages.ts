@@ -2,8 +2,11 @@
  * QoS 2 from a client. The message is stored in `$MQTT_qos2in` before PUBREC, and published at PUBREL. That stream
  * refuses a second message under the same packet identifier, and the published copy has the held one's sequence as
  * its `Nats-Msg-Id`. So whatever the client repeats, also after a crash, sessions get the message once.
+ *
+ * Streams of other domains store the same subjects (stored/other-domains.ts). So both copies name their domain.
  */
 
+import { wireSubject } from '../../subject/tokens.ts';
 import type { Channel } from '../channel.ts';
 import {
   isSendable,
@@ -14,6 +17,8 @@ import {
   storedMessage,
 } from '../message/headers.ts';
 import type { Message } from '../message/message.ts';
+import { percentEncoded } from '../message/property-lines.ts';
+import { pause } from '../mqtt-host.ts';
 import type { JsClient } from '../stored/js-client.ts';
 import { JsError } from '../stored/js-error.ts';
 import { heldSubject, streams } from '../stored/names.ts';
@@ -24,6 +29,7 @@ import type { Publisher } from './publisher.ts';
 
 /** Beyond this, messages are read from the stream again when they are released. */
 const keptBytesMax = 4 * 1024 * 1024;
+const storing = { triesMax: 8, pauseMs: 25 };
 
 interface Held {
   /** 0 while it is being stored. */
@@ -101,21 +107,45 @@ export class HeldMessages {
     try {
       // The identifier was used again before its PUBCOMP.
       if (this.releasing.has(packetId)) await this.releasing.get(packetId);
-      held.sequence = await this.js.put(
-        heldSubject(this.clientId, packetId),
-        lines,
-        message.payload,
-      );
-    } catch (error) {
-      this.open.delete(packetId);
-      this.mayHaveMore = true;
-      if (error instanceof JsError && error.message.includes('maximum messages per subject'))
-        return;
-      throw error;
+      held.sequence = await this.storeOnce(heldSubject(this.clientId, packetId), lines, message);
+    } finally {
+      if (held.sequence === 0) {
+        this.open.delete(packetId);
+        this.mayHaveMore = true;
+      }
     }
-    if (this.keptBytes + message.weight > keptBytesMax) return;
+    if (held.sequence === 0 || this.keptBytes + message.weight > keptBytesMax) return;
     held.message = message;
     this.keptBytes += message.weight;
+  }
+
+  /** Resolves with its sequence; 0: the stream has the one that the client sent first. */
+  private async storeOnce(subject: string, lines: string, { payload }: Message): Promise<number> {
+    const { js } = this;
+    const domainLine = this.domain === '' ? '' : line('Nmqtt-Domain', this.domain);
+    for (let tries = 1; ; tries++) {
+      try {
+        return await js.put(subject, lines + domainLine, payload);
+      } catch (error) {
+        const isTaken = error instanceof JsError && error.message.includes('messages per subject');
+        if (!isTaken) throw error;
+      }
+      const there = await js.loadLast(streams.held, subject);
+      if (there !== undefined && !this.isOfOtherDomain(there.lines)) return 0;
+      if (tries === storing.triesMax)
+        throw new JsError('another domain holds the packet identifier');
+      // Without one here, the stream of another domain has refused before ours could answer.
+      if (there === undefined) await pause(js.host, storing.pauseMs * tries);
+      else await js.remove(streams.held, there.sequence);
+    }
+  }
+
+  private get domain(): string {
+    return percentEncoded(wireSubject(this.js.streamDomain ?? ''));
+  }
+
+  private isOfOtherDomain(lines: string): boolean {
+    return (lineValue(lines, 'Nmqtt-Domain') ?? this.domain) !== this.domain;
   }
 
   private async releaseStored(response: PendingAck): Promise<void> {
@@ -135,9 +165,9 @@ export class HeldMessages {
   }
 
   private release(message: Message | undefined, sequence: number, response: PendingAck): void {
+    const id = this.domain === '' ? `q2-${sequence}` : `q2-${this.domain}-${sequence}`;
     const released = PendingAck.awaited((stored) => {
-      if (message !== undefined)
-        this.publisher.publish(message, stored, line('Nats-Msg-Id', `q2-${sequence}`));
+      if (message !== undefined) this.publisher.publish(message, stored, line('Nats-Msg-Id', id));
     }).then(() => this.js.remove(streams.held, sequence));
     const onFailure = (): void => {
       this.mayHaveMore = true;

@@ -12,7 +12,6 @@ import type { Message } from '../message/message.ts';
 import { msgWriter } from '../message/msg-writer.ts';
 import { certificatePrefix, sparkplugKind } from '../message/sparkplug.ts';
 import type { JsClient } from '../stored/js-client.ts';
-import { JsError } from '../stored/js-error.ts';
 import { prefixes } from '../stored/names.ts';
 import type { Retained } from '../stored/retained.ts';
 import { Span } from '../wire/span.ts';
@@ -31,11 +30,13 @@ export const showsRetain = ({ v5, host }: Channel): boolean => v5 || !isAlone(ho
 export class Router {
   private readonly js: JsClient;
   private readonly retained: Retained;
+  private readonly onStore: (message: Message) => void;
   private lastMatched: MatchResult | null = null;
   /** Set during a delivery: a subscription wants the message, and its consumer is made when this ends. */
   subscribing: Promise<unknown> | undefined = undefined;
 
-  constructor(js: JsClient, retained: Retained) {
+  constructor(js: JsClient, retained: Retained, onStore: (message: Message) => void) {
+    this.onStore = onStore;
     this.js = js;
     this.retained = retained;
   }
@@ -65,9 +66,10 @@ export class Router {
   store(message: Message, lines: string, response: PendingAck): void {
     const header = publishHeader(message, lines + storedLines(message), message.retain);
     this.js.store(storedPrefix, message.subject, header, message.payload, response.waiter());
+    this.onStore(message);
   }
 
-  /** For a message that `isRetained`. A limit is only logged, as in nats-server; after other failures the client repeats. */
+  /** For a message that `isRetained`. With QoS 0 a failure is only logged. */
   retain(message: Message, user: string, response: PendingAck): void {
     const { js } = this;
     const kept = message.retain
@@ -76,7 +78,7 @@ export class Router {
     if (kept !== message && kept.payload.length > 0) js.tell(kept.subject.text(), kept.payload);
     const isPromised = message.qos > 0;
     const onFailure = (error: unknown): void => {
-      if (isPromised && !(error instanceof JsError && error.isLimit)) throw error;
+      if (isPromised) throw error;
       js.complain('store retained message')(error);
     };
     response.waitFor(this.retained.store(kept, user).catch(onFailure));

@@ -83,6 +83,9 @@ export function storedMessage(subject: string, lines: string, payload: Buffer | 
     lines,
   });
   readLines(lines, message);
-  message.lines = lines.replace(/^(?:Nmqtt-(?:Pub|Subject|Mapped|R\w+)|Nats-[\w-]+):.*\r\n/gm, '');
+  message.lines = lines.replace(
+    /^(?:Nmqtt-(?:Pub|Subject|Mapped|Domain|R\w+)|Nats-[\w-]+):.*\r\n/gm,
+    '',
+  );
   return message;
 }

@@ -15,13 +15,17 @@ const computedFrom = 0x8000;
 export class InFlightMessage {
   /** `received`: PUBREC has come. `absent`: it was sent on an earlier connection and is expected from its consumer. */
   state: 'waiting' | 'sent' | 'received' | 'absent' | 'done' = 'waiting';
-  /** Empty for what no consumer delivers: QoS 0 and retained messages. */
+  /** Empty for what no consumer delivers: QoS 0, retained messages, and the copies for further filters. */
   readonly consumer: string;
   readonly sequence: number;
   subscription: MqttSubscription | undefined = undefined;
-  /** Of its tap, while it is absent. */
+  /** Of its subscription, while it is absent. */
   sid = '';
   ackSubject = '';
+  /** How often its consumer has delivered it. */
+  deliveries = 0;
+  /** Of a message that its member of a shared subscription has begun: where `$MQTT_sess` has it. */
+  begunSequence = 0;
   packetId = 0;
   qos = 0;
   retain = false;
@@ -40,7 +44,7 @@ export class InFlightMessage {
 export class InFlightMessages {
   readonly byId = new Map<number, InFlightMessage>();
   private readonly byConsumer = new Map<string, Map<number, InFlightMessage>>();
-  private lastId = 0;
+  lastId = 0;
 
   get isUnused(): boolean {
     return this.lastId === 0 && this.byId.size === 0;
@@ -54,6 +58,12 @@ export class InFlightMessages {
     return [...(this.byConsumer.get(consumer)?.values() ?? [])];
   }
 
+  /** Those with a consumer or an identifier. */
+  all(): Set<InFlightMessage> {
+    const ofConsumers = [...this.byConsumer.keys()].flatMap((consumer) => this.of(consumer));
+    return new Set([...this.byId.values(), ...ofConsumers]);
+  }
+
   add(consumer: string, sequence: number): InFlightMessage {
     const inFlight = new InFlightMessage(consumer, sequence);
     const known = this.byConsumer.get(consumer);
@@ -64,7 +74,7 @@ export class InFlightMessages {
 
   remove(inFlight: InFlightMessage): void {
     inFlight.state = 'done';
-    this.byId.delete(inFlight.packetId);
+    if (this.byId.get(inFlight.packetId) === inFlight) this.byId.delete(inFlight.packetId);
     this.byConsumer.get(inFlight.consumer)?.delete(inFlight.sequence);
   }
 
@@ -98,10 +108,8 @@ export class InFlightMessages {
   /** The connection has ended: only what has an identifier stays. Returns about the bytes that this takes. */
   park(): number {
     let weight = 1024;
-    for (const inFlightMessages of this.byConsumer.values()) {
-      for (const inFlight of inFlightMessages.values())
-        if (inFlight.packetId === 0) this.remove(inFlight);
-    }
+    for (const inFlight of this.all())
+      if (inFlight.packetId === 0 || inFlight.begunSequence > 0) this.remove(inFlight);
     for (const inFlight of this.byId.values()) {
       const message = inFlight.consumer === '' ? inFlight.message : undefined;
       inFlight.sid = inFlight.subscription?.part.sid ?? inFlight.sid;

@@ -1,4 +1,4 @@
-/** The NATS subscriptions of one MQTT client: for each part of a filter one on its subject, and one for its consumer. */
+/** The NATS subscriptions of one MQTT client: one on the subject of each part of a filter, and one for each consumer. */
 
 import { addShadows } from '../../account/shadow-subscriptions.ts';
 import { clientMaySubscribe } from '../../auth/permissions.ts';
@@ -6,8 +6,9 @@ import { ClientSubscriptions } from '../../client/subscriptions.ts';
 import type { Connection } from '../../connection/connection.ts';
 import { Subscription, type SubscriptionFilter } from '../../subject/subscription.ts';
 import type { Filter, FilterPart } from '../session/filter.ts';
-import type { ConsumerConfig } from '../session/record.ts';
+import type { ConsumerConfig } from '../stored/consumer-requests.ts';
 import type { Span } from '../wire/span.ts';
+import { ConsumerSubscriptions } from './consumer-subscriptions.ts';
 import type { InFlightMessage } from './in-flight-messages.ts';
 import { SubjectPattern } from './subject-pattern.ts';
 
@@ -18,9 +19,7 @@ const dollar = 0x24;
 export class MqttSubscription {
   filter: Filter;
   readonly part: FilterPart;
-  /** Its name; empty without one. */
-  consumer = '';
-  deliverSubject = '';
+  consumer: ConsumerSubscriptions | undefined = undefined;
   /** What has come before SUBACK and the retained messages are out. */
   held: InFlightMessage[] | null = null;
   closed = false;
@@ -63,8 +62,9 @@ export class MqttSubscription {
 export class MqttSubscriptions {
   private readonly connection: Connection;
   private readonly subscriptions: ClientSubscriptions;
-  /** By the sids of both their subscriptions. */
   private readonly bySid = new Map<string, MqttSubscription>();
+  /** By their deliver subjects. */
+  private consumers: Map<string, ConsumerSubscriptions> | undefined = undefined;
 
   constructor(connection: Connection) {
     this.connection = connection;
@@ -75,8 +75,16 @@ export class MqttSubscriptions {
     return this.bySid.get(sid);
   }
 
-  all(): Set<MqttSubscription> {
-    return new Set(this.bySid.values());
+  all(): Iterable<MqttSubscription> {
+    return this.bySid.values();
+  }
+
+  consumerOn(deliverSubject: string): ConsumerSubscriptions | undefined {
+    return this.consumers?.get(deliverSubject);
+  }
+
+  hasConsumer(name: string): boolean {
+    return [...(this.consumers?.values() ?? [])].some((consumer) => consumer.name === name);
   }
 
   /** Opens it, or gives it the options of `filter`. */
@@ -90,22 +98,30 @@ export class MqttSubscriptions {
     return subscription;
   }
 
-  attach(subscription: MqttSubscription, { durable_name, deliver_subject }: ConsumerConfig): void {
-    subscription.consumer = durable_name;
-    subscription.deliverSubject = deliver_subject;
-    this.bySid.set(deliver_subject, subscription);
-    this.listen(deliver_subject, subscription.part.group, deliver_subject);
+  /** `since`: see `SessionConsumer.parts`. */
+  attach(subscription: MqttSubscription, config: ConsumerConfig, since: number): void {
+    const { durable_name, deliver_subject: subject } = config;
+    if (subscription.consumer !== undefined) return;
+    const consumer = this.consumerOn(subject) ?? new ConsumerSubscriptions(durable_name, subject);
+    (this.consumers ??= new Map()).set(subject, consumer);
+    subscription.consumer = consumer;
+    consumer.add(subscription, since);
+    this.listen(subject, subscription.part.group, subject);
   }
 
   detach(subscription: MqttSubscription): void {
-    this.unlisten(subscription.deliverSubject);
-    subscription.consumer = '';
-    subscription.deliverSubject = '';
+    const { consumer } = subscription;
+    subscription.consumer = undefined;
+    consumer?.remove(subscription);
+    if (consumer?.size !== 0) return;
+    this.consumers?.delete(consumer.deliverSubject);
+    this.unlisten(consumer.deliverSubject);
   }
 
   close(subscription: MqttSubscription): void {
     subscription.closed = true;
     this.detach(subscription);
+    this.bySid.delete(subscription.part.sid);
     this.unlisten(subscription.part.sid);
   }
 
@@ -125,7 +141,6 @@ export class MqttSubscriptions {
 
   private unlisten(sid: string): void {
     const sub = this.connection.subs.get(sid);
-    this.bySid.delete(sid);
     if (sub !== undefined) this.subscriptions.unsubscribe(sub);
   }
 }

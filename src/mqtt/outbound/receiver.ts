@@ -5,24 +5,23 @@
  */
 
 import type { Connection } from '../../connection/connection.ts';
-import { AckSubject } from '../../jetstream/consumer/leader/ack-subject.ts';
 import type { Subscription } from '../../subject/subscription.ts';
 import type { InboundMsg } from '../../wire/inbound-msg.ts';
 import type { Router } from '../inbound/router.ts';
-import { lineValue, readInbound, storedReply } from '../message/headers.ts';
+import { readInbound } from '../message/headers.ts';
 import { Message } from '../message/message.ts';
-import { afterDelivery } from '../mqtt-host.ts';
+import { needsConsumer } from '../session/filter.ts';
 import { isClient } from '../stored/js-client.ts';
-import { prefixes } from '../stored/names.ts';
 import { Span } from '../wire/span.ts';
+import type { ConsumerSubscriptions } from './consumer-subscriptions.ts';
 import { InFlightMessage } from './in-flight-messages.ts';
 import { type MqttSubscription, MqttSubscriptions } from './mqtt-subscriptions.ts';
 import { Releases } from './releases.ts';
+import { deliverStored } from './stored-deliveries.ts';
 import { Window, type WindowParts } from './window.ts';
 
 /** The message that is being delivered. */
 const current = new Message();
-const ack = new AckSubject();
 
 export class Receiver {
   readonly subscriptions: MqttSubscriptions;
@@ -34,6 +33,7 @@ export class Receiver {
   private readonly hash: string;
   private lastSub: Subscription | null = null;
   private lastSubscription: MqttSubscription | undefined = undefined;
+  private lastConsumer: ConsumerSubscriptions | undefined = undefined;
 
   constructor(parts: WindowParts, hash: string, router: Router) {
     this.router = router;
@@ -48,13 +48,13 @@ export class Receiver {
     if (sub !== this.lastSub) {
       this.lastSub = sub;
       this.lastSubscription = this.subscriptions.find(sub.sid);
+      this.lastConsumer = this.subscriptions.consumerOn(sub.sid);
     }
-    const subscription = this.lastSubscription;
-    if (subscription !== undefined && sub.sid === subscription.part.sid)
-      return this.deliverLive(from, sub, subscription, msg);
+    const { lastSubscription, lastConsumer } = this;
+    if (lastSubscription !== undefined) return this.deliverLive(from, sub, lastSubscription, msg);
     if (isClient(from) || sub.imported !== null) return false;
-    if (subscription === undefined) this.releases.deliver(msg);
-    else this.deliverStored(subscription, msg);
+    if (lastConsumer === undefined) this.releases.deliver(msg);
+    else deliverStored(this.window, this.hash, lastConsumer, msg);
     return true;
   }
 
@@ -63,56 +63,61 @@ export class Receiver {
     if (inFlight?.qos === 1) this.window.acknowledge(inFlight);
   }
 
-  deliverRetained(
-    subscription: MqttSubscription,
-    message: Message,
-    inFlight = new InFlightMessage(),
-  ): void {
-    inFlight.subscription = subscription;
-    inFlight.qos ||= Math.min(message.qos, subscription.filter.qos);
-    inFlight.retain = true;
-    this.window.offer(inFlight, message);
+  deliverRetained(subscription: MqttSubscription, message: Message): void {
+    const qos = Math.min(message.qos, subscription.filter.qos);
+    this.window.offer(
+      Object.assign(new InFlightMessage(), { subscription, qos, retain: true }),
+      message,
+    );
   }
 
-  /** Retained messages that the last connection did not acknowledge. The consumers repeat all others. */
-  repeatRetained(): void {
+  /** With QoS 0. False: the client does not get it. */
+  deliverPlain(subscription: MqttSubscription, message: Message, retain: boolean): boolean {
+    const { window } = this;
+    const { held, filter } = subscription;
+    if (held === null && window.unpassable === 0)
+      return window.writer.write(message, retain ? 1 : 0, 0, filter.subscriptionId);
+    const inFlight = Object.assign(new InFlightMessage(), { subscription, retain });
+    if (held === null) window.offer(inFlight, message);
+    else window.holdBack(held, inFlight, message);
+    return true;
+  }
+
+  /** What the last connection did not acknowledge, and no consumer repeats. */
+  repeatKept(): void {
     const { inFlightMessages } = this.window.parts;
-    for (const inFlight of [...inFlightMessages.byId.values()].filter(
-      ({ consumer }) => consumer === '',
-    )) {
+    for (const inFlight of [...inFlightMessages.byId.values()]) {
+      if (inFlight.consumer !== '') continue;
       const { message } = inFlight;
-      const subscription = this.subscriptions.find(inFlight.sid);
+      inFlight.subscription = this.subscriptions.find(inFlight.sid);
       inFlight.message = undefined;
       inFlight.isRepeat = true;
-      if (message === undefined || subscription === undefined) inFlightMessages.remove(inFlight);
-      else this.deliverRetained(subscription, message, inFlight);
+      if (inFlight.subscription === undefined) inFlightMessages.remove(inFlight);
+      else if (inFlight.begunSequence > 0) this.window.enqueue(inFlight);
+      else if (message === undefined) inFlightMessages.remove(inFlight);
+      else this.window.offer(inFlight, message);
     }
+    this.window.advance();
   }
 
-  /** The subscription's consumer delivers here no more. With MQTT 5, exchanges that have begun are finished. */
+  /** No consumer serves the subscription any more. With MQTT 5, and where it is shared, exchanges that have begun are finished. */
   detach(subscription: MqttSubscription): void {
     const { window } = this;
-    const { inFlightMessages, channel } = window.parts;
-    const { consumer } = subscription;
+    const { inFlightMessages, channel, declines } = window.parts;
+    const { consumer, part } = subscription;
+    if (consumer === undefined) return;
     this.subscriptions.detach(subscription);
-    for (const inFlight of inFlightMessages.of(consumer)) {
-      if (inFlight.state === 'received' || (inFlight.state === 'sent' && channel.v5)) continue;
-      if (subscription.part.group === '') window.end(inFlight);
-      else window.drop(inFlight, true);
+    const finishes = channel.v5 || part.group !== '';
+    for (const inFlight of inFlightMessages.of(consumer.name)) {
+      const { state } = inFlight;
+      if (inFlight.subscription !== subscription && (consumer.size > 0 || state !== 'absent'))
+        continue;
+      if (state === 'received' || (state === 'sent' && finishes)) continue;
+      window.end(inFlight);
+      declines.giveBack(inFlight);
     }
-    inFlightMessages.forget(consumer);
+    if (consumer.size === 0) inFlightMessages.forget(consumer.name);
     window.advance();
-  }
-
-  /** After the connection has ended: other members get what it had of shared subscriptions, but no begun QoS 2. */
-  giveBackShared(): void {
-    const { inFlightMessages, lasts } = this.window.parts;
-    for (const { consumer, part } of this.subscriptions.all()) {
-      for (const inFlight of part.group === '' ? [] : inFlightMessages.of(consumer)) {
-        const isBound = inFlight.qos === 2 && inFlight.state !== 'waiting';
-        if (!isBound || !lasts) this.window.drop(inFlight, !isBound);
-      }
-    }
   }
 
   private deliverLive(
@@ -127,7 +132,7 @@ export class Receiver {
     if (msg.toEnd > msg.toStart || (filter.noLocal && from === connection)) return false;
     readInbound(msg, current);
     // The stored copy of an imported message is in the other account.
-    if (current.qos > 0 && subscription.consumer !== '' && imported === null) {
+    if (current.qos > 0 && needsConsumer(filter) && imported === null) {
       if (subscription.held !== null && this.subscribing !== undefined)
         this.router.subscribing = this.subscribing;
       return filter.group !== '';
@@ -137,50 +142,6 @@ export class Receiver {
     if (!subscription.wants(current.subject)) return false;
     current.reply = v5 && msg.hasReply ? msg.reply() : '';
     const retain = filter.retainAsPublished && (current.retain || from?.dialect?.retains === true);
-    if (subscription.held === null)
-      return this.window.writer.write(current, retain ? 1 : 0, 0, filter.subscriptionId);
-    this.window.holdBack(
-      subscription.held,
-      Object.assign(new InFlightMessage(), { subscription, retain }),
-      current,
-    );
-    return true;
-  }
-
-  private deliverStored(subscription: MqttSubscription, msg: InboundMsg): void {
-    const { window } = this;
-    const { inFlightMessages, channel } = window.parts;
-    if (!ack.parse(msg.buffer, msg.replyStart, msg.replyEnd)) return;
-    readInbound(msg, current);
-    current.subject.set(
-      msg,
-      Math.min(msg.subjectStart + prefixes.messages.length, msg.subjectEnd),
-      msg.subjectEnd,
-    );
-    current.reply = storedReply(current.lines);
-    const known = inFlightMessages.find(subscription.consumer, ack.sequence);
-    const inFlight = known ?? inFlightMessages.add(subscription.consumer, ack.sequence);
-    inFlight.ackSubject = msg.reply();
-    if (known === undefined || known.state === 'absent') {
-      inFlight.isRepeat =
-        known !== undefined || (ack.deliveries > 1 && subscription.part.group === '');
-      this.begin(subscription, inFlight);
-    } else if (known.state === 'sent' && !channel.v5 && !channel.connection.outbound.crowded) {
-      // After `ack_wait`. MQTT 5 repeats nothing on the same connection.
-      known.isRepeat = true;
-      if (!window.write(known, current)) afterDelivery(() => window.acknowledge(known));
-    }
-  }
-
-  private begin(subscription: MqttSubscription, inFlight: InFlightMessage): void {
-    const { filter } = subscription;
-    inFlight.subscription = subscription;
-    inFlight.qos ||= Math.min(current.qos, filter.qos);
-    inFlight.retain = filter.retainAsPublished && current.retain;
-    const isOwn = filter.noLocal && lineValue(current.lines, 'Nmqtt-Client') === this.hash;
-    if (current.qos === 0 || isOwn || !subscription.wants(current.subject))
-      this.window.drop(inFlight);
-    else if (subscription.held === null) this.window.offer(inFlight, current);
-    else this.window.holdBack(subscription.held, inFlight, current);
+    return this.deliverPlain(subscription, current, retain);
   }
 }

@@ -2,6 +2,7 @@
  * QoS 2 to a client, from its PUBREC on. A mark with the packet identifier is stored in `$MQTT_out`, as nats-server
  * does it, and the session's consumer delivers it until PUBCOMP. After PUBREL the client takes the message for a new
  * one if it comes again. So the mark also names the message's acknowledgement, and that is stored before PUBREL.
+ * If the store is full, the exchange goes on without a mark: it is what makes room.
  */
 
 import { AckSubject } from '../../jetstream/consumer/leader/ack-subject.ts';
@@ -10,7 +11,8 @@ import { sendAck } from '../channel.ts';
 import { isSendable, line, lineValue } from '../message/headers.ts';
 import { nothing } from '../message/msg-writer.ts';
 import { afterDelivery } from '../mqtt-host.ts';
-import { prefixes } from '../stored/names.ts';
+import { tolerateLimit } from '../stored/js-error.ts';
+import { prefixes, streams } from '../stored/names.ts';
 import { packetTypes, reasons } from '../wire/codes.ts';
 import type { InFlightMessage } from './in-flight-messages.ts';
 import type { MqttSubscriptions } from './mqtt-subscriptions.ts';
@@ -49,7 +51,7 @@ export class Releases {
     const release = window.releases.get(packetId);
     if (!release?.isSent) return;
     window.releases.delete(packetId);
-    window.parts.js.tell(release.ackSubject);
+    if (release.ackSubject !== '') window.parts.js.tell(release.ackSubject);
     if (release.inFlight !== undefined) window.end(release.inFlight);
     window.advance();
   }
@@ -72,9 +74,15 @@ export class Releases {
     this.window.forgetMessage(inFlight);
     const lines =
       line('Nmqtt-PubRel', packetId) + (ackSubject === '' ? '' : line('Nmqtt-Ack', ackSubject));
-    js.put(prefixes.releases + this.hash, lines, nothing).catch((error: unknown) =>
-      channel.fail(error),
-    );
+    js.put(prefixes.releases + this.hash, lines, nothing)
+      .catch(tolerateLimit)
+      .then(
+        (sequence) => {
+          if (sequence === undefined && !channel.connection.closed)
+            this.release(packetId, { ackSubject: '', sequence: 0 }, ackSubject);
+        },
+        (error: unknown) => channel.fail(error),
+      );
   }
 
   private onMark(header: string, ackSubject: string, sequence: number): void {
@@ -98,7 +106,8 @@ export class Releases {
     const { js, channel, inFlightMessages, lasts } = this.window.parts;
     const named = this.inFlightOf(messageAck);
     const holder = inFlightMessages.byId.get(packetId);
-    const inFlight = named ?? (holder?.state === 'received' ? holder : undefined);
+    const isHolders = holder?.state === 'received' || holder?.begunSequence;
+    const inFlight = named ?? (isHolders ? holder : undefined);
     const release = { ...mark, inFlight, isSent: false };
     this.window.releases.set(packetId, release);
     if (inFlight !== undefined) inFlight.state = 'received';
@@ -109,8 +118,9 @@ export class Releases {
       sendAck(channel, packetTypes.pubrel, packetId);
     };
     const onFailure = (error: unknown): void =>
-      this.inFlightOf(messageAck) === undefined ? send() : channel.fail(error);
-    this.last = Promise.all([waits ? js.acknowledge(messageAck) : undefined, this.last]).then(
+      waits && this.inFlightOf(messageAck) === undefined ? send() : channel.fail(error);
+    const removal = inFlight?.begunSequence && js.remove(streams.sessions, inFlight.begunSequence);
+    this.last = Promise.all([waits ? js.acknowledge(messageAck) : removal, this.last]).then(
       send,
       onFailure,
     );
@@ -129,11 +139,7 @@ export class Releases {
     const consumer = tokens[tokens.length === 9 ? 3 : 5]!;
     const { inFlightMessages } = this.window.parts;
     const known = inFlightMessages.find(consumer, ack.sequence);
-    if (
-      known !== undefined ||
-      ![...this.subscriptions.all()].some((subscription) => subscription.consumer === consumer)
-    )
-      return known;
+    if (known !== undefined || !this.subscriptions.hasConsumer(consumer)) return known;
     return Object.assign(inFlightMessages.add(consumer, ack.sequence), { ackSubject });
   }
 }

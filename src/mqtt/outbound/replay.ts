@@ -3,63 +3,72 @@
  * goes at the pace of the client, one SUBSCRIBE after the other.
  */
 
-import { pause } from '../mqtt-host.ts';
+import { pause, within } from '../mqtt-host.ts';
 import type { Retained } from '../stored/retained.ts';
 import { Span } from '../wire/span.ts';
+import type { BrokerTopics } from './broker-topics.ts';
 import type { MqttSubscription } from './mqtt-subscriptions.ts';
 import type { Receiver } from './receiver.ts';
 
 const lookAgainMs = 5;
+/** So long the client's next packets wait for its retained messages. */
+const precedenceMs = 500;
 
 export class Replay {
   private readonly receiver: Receiver;
   private readonly retained: Retained;
+  private readonly brokerTopics: BrokerTopics;
   private readonly due = new Set<MqttSubscription>();
   private isRunning = false;
 
-  constructor(receiver: Receiver, retained: Retained) {
+  constructor(receiver: Receiver, retained: Retained, brokerTopics: BrokerTopics) {
     this.receiver = receiver;
     this.retained = retained;
+    this.brokerTopics = brokerTopics;
   }
 
-  /** Resolves when all is sent, or the client has to read and acknowledge first. */
-  send(subscriptions: readonly MqttSubscription[]): Promise<void> {
+  /** Resolves when all is sent, the client has to read and acknowledge first, or it takes long. */
+  async send(subscriptions: readonly MqttSubscription[]): Promise<void> {
+    const { channel } = this.receiver.window.parts;
     for (const subscription of subscriptions) this.due.add(subscription);
-    if (this.isRunning) return Promise.resolve();
-    return new Promise((resolve) => {
-      this.run(resolve).then(resolve, (error: unknown) =>
-        this.receiver.window.parts.channel.fail(error),
-      );
+    if (this.isRunning || this.due.size === 0) return;
+    const sending = new Promise<void>((resolve) => {
+      this.run(resolve).then(resolve, (error: unknown) => channel.fail(error));
     });
+    await within(channel.host, precedenceMs, sending);
   }
 
   private async run(onWaiting: () => void): Promise<void> {
+    const { window } = this.receiver;
     this.isRunning = true;
-    for (const subscription of this.due) {
-      this.due.delete(subscription);
-      await this.sendTo(subscription, onWaiting);
-      if (this.receiver.window.parts.channel.connection.closed) return;
-      this.receiver.window.open(subscription);
+    while (this.due.size > 0) {
+      const subscriptions = [...this.due];
+      this.due.clear();
+      await this.retained.catchUp();
+      for (const subscription of subscriptions) {
+        await this.sendTo(subscription, onWaiting);
+        if (window.parts.channel.connection.closed) return;
+        window.open(subscription);
+      }
     }
     this.isRunning = false;
   }
 
   private async sendTo(subscription: MqttSubscription, onWaiting: () => void): Promise<void> {
-    const { window } = this.receiver;
-    const { connection, host } = window.parts.channel;
+    const { receiver } = this;
+    const { connection, host } = receiver.window.parts.channel;
     const wants = (subject: string): boolean => subscription.wants(Span.of(subject));
     for await (const { message } of this.retained.matching(subscription.part.subject, wants)) {
-      while (window.isBusy && !connection.closed && !subscription.closed) {
+      while (receiver.window.isBusy && !connection.closed && !subscription.closed) {
         onWaiting();
         await pause(host, lookAgainMs);
       }
       if (connection.closed || subscription.closed) return;
-      if (
-        Math.min(message.qos, subscription.filter.qos) === 2 &&
-        host.options.mqtt.rejectQoS2Publish
-      )
-        continue;
-      this.receiver.deliverRetained(subscription, message);
+      const qos = Math.min(message.qos, subscription.filter.qos);
+      if (qos < 2 || !host.options.mqtt.rejectQoS2Publish)
+        receiver.deliverRetained(subscription, message);
     }
+    for (const message of await this.brokerTopics.currentFor(subscription))
+      receiver.deliverRetained(subscription, message);
   }
 }

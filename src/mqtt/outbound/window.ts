@@ -3,33 +3,40 @@
  * Their number is limited by the consumers' `max_ack_pending`. Above `keptBytesMax` only their sequences are kept, and
  * they are read from the stream when it is their turn.
  *
+ * QoS 0 needs no place, and passes those that wait. But it passes no retained message, whose state would then be the
+ * last that the client gets, and none of its own kind.
+ *
  * `offer` runs in the middle of deliveries, so acknowledgements to JetStream that it causes are put off.
  */
 
 import { workTurns } from '../../platform/work-turns.ts';
 import type { Channel } from '../channel.ts';
-import { storedMessage } from '../message/headers.ts';
+import { lineValue, storedMessage } from '../message/headers.ts';
 import type { Message } from '../message/message.ts';
-import { nothing } from '../message/msg-writer.ts';
-import { afterDelivery, maxAckPending } from '../mqtt-host.ts';
+import { maxAckPending } from '../mqtt-host.ts';
 import type { JsClient } from '../stored/js-client.ts';
 import { prefixes, streams } from '../stored/names.ts';
 import { packetName, packetTypes, protocolError } from '../wire/codes.ts';
-import { Span } from '../wire/span.ts';
+import type { Declines } from './declines.ts';
 import type { InFlightMessage, InFlightMessages } from './in-flight-messages.ts';
 import type { MqttSubscription } from './mqtt-subscriptions.ts';
 import { PublishWriter } from './publish-writer.ts';
+import type { SharedHolds } from './shared-holds.ts';
 
 const keptBytesMax = 4 * 1024 * 1024;
-const nak = Span.of('-NAK');
 
 export interface WindowParts {
   readonly channel: Channel;
   readonly js: JsClient;
   readonly inFlightMessages: InFlightMessages;
+  readonly declines: Declines;
+  readonly holds: SharedHolds;
   /** The session outlives its connection. */
   readonly lasts: boolean;
 }
+
+const isUnpassable = ({ qos, consumer, retain, begunSequence }: InFlightMessage): boolean =>
+  consumer === '' && begunSequence === 0 && (qos === 0 || retain);
 
 export class Window {
   readonly parts: WindowParts;
@@ -42,6 +49,8 @@ export class Window {
   private waiting: InFlightMessage[] = [];
   /** Of `waiting`: the first that still waits. */
   private head = 0;
+  /** Of `waiting`: how many QoS 0 must not pass. */
+  unpassable = 0;
   /** Sent, and not acknowledged. */
   openCount = 0;
   private keptBytes = 0;
@@ -58,49 +67,58 @@ export class Window {
     return awaitsClient || this.parts.channel.connection.outbound.crowded;
   }
 
+  /** Copies for further filters are left out. */
+  get isOverfull(): boolean {
+    return this.keptBytes > keptBytesMax;
+  }
+
   /** Sends the message, or keeps a copy. */
   offer(inFlight: InFlightMessage, message: Message): void {
     inFlight.state = 'waiting';
     const isNext =
-      inFlight.qos === 0 || (this.head === this.waiting.length && this.makeWay(inFlight));
+      inFlight.qos === 0
+        ? this.unpassable === 0
+        : this.head === this.waiting.length && this.makeWay(inFlight);
     if (!isNext || (inFlight.consumer === '' && inFlight.qos > 0)) this.keep(inFlight, message);
     if (isNext) this.send(inFlight, message);
-    else this.waiting.push(inFlight);
+    else this.enqueue(inFlight);
+  }
+
+  /** Behind those that wait. One without its message is read from its stream. */
+  enqueue(inFlight: InFlightMessage): void {
+    this.waiting.push(inFlight);
+    if (isUnpassable(inFlight)) this.unpassable++;
   }
 
   /** Until `open`. */
   holdBack(held: InFlightMessage[], inFlight: InFlightMessage, message: Message): void {
-    const { connection } = this.parts.channel;
     inFlight.state = 'waiting';
     this.keep(inFlight, message);
     held.push(inFlight);
-    if (this.keptBytes > keptBytesMax + connection.outbound.maxPending)
-      connection.onPendingExceeded(this.keptBytes);
   }
 
   /** What was held back for the subscription goes on. */
   open(subscription: MqttSubscription): void {
-    const held = subscription.held ?? [];
+    for (const inFlight of subscription.held ?? []) this.enqueue(inFlight);
     subscription.held = null;
-    for (const inFlight of held) {
-      if (inFlight.consumer === '') this.send(inFlight, inFlight.message);
-      else this.waiting.push(inFlight);
-    }
     this.advance();
   }
 
-  /** Writes the packet; for one that was sent, again. False: the client is not to have it. */
+  /** Writes the packet; for one that was sent, again. False: the client is not to have it, and it is ended. */
   write(inFlight: InFlightMessage, message: Message): boolean {
-    const { subscription, qos, retain, isRepeat, packetId } = inFlight;
-    if (subscription !== undefined && (subscription.closed || !subscription.wants(message.subject)))
-      return false;
+    const { declines } = this.parts;
+    const { qos, retain, isRepeat, packetId } = inFlight;
+    const subscription = inFlight.subscription!;
     const flags = (isRepeat && qos > 0 ? 8 : 0) | (qos << 1) | (retain ? 1 : 0);
-    return this.writer.write(
-      message,
-      flags,
-      qos === 0 ? 0 : packetId,
-      subscription?.filter.subscriptionId ?? 0,
-    );
+    const { subscriptionId } = subscription.filter;
+    if (subscription.closed) declines.giveBack(inFlight);
+    else if (!subscription.mayRead(message.subject))
+      declines.onForbidden(inFlight, subscription.part, message.subject.text());
+    else if (this.writer.write(message, flags, qos === 0 ? 0 : packetId, subscriptionId))
+      return true;
+    else declines.onUnfit(inFlight);
+    this.end(inFlight);
+    return false;
   }
 
   /** Throws a Refusal for an acknowledgement that does not belong to the exchange with its identifier. */
@@ -117,22 +135,24 @@ export class Window {
   /** The client has it. Not in the middle of a delivery. */
   acknowledge(inFlight: InFlightMessage): void {
     this.end(inFlight);
-    if (inFlight.ackSubject !== '') this.parts.js.acks.send(inFlight.consumer, inFlight.ackSubject);
+    const { js } = this.parts;
+    if (inFlight.ackSubject !== '') js.acks.send(inFlight.consumer, inFlight.ackSubject);
+    else if (inFlight.begunSequence > 0)
+      js.remove(streams.sessions, inFlight.begunSequence).catch(js.complain('remove a message'));
     this.advance();
   }
 
-  /** It is done with, without the client. `forOthers`: another member of its shared subscription is to get it. */
-  drop(inFlight: InFlightMessage, forOthers = false): void {
-    const { js } = this.parts;
+  /** It is done with, without the client. */
+  drop(inFlight: InFlightMessage): void {
     this.end(inFlight);
-    if (inFlight.ackSubject !== '')
-      afterDelivery(() => js.tell(inFlight.ackSubject, forOthers ? nak : nothing));
+    this.parts.declines.discard(inFlight.ackSubject);
   }
 
   /** Frees its place and its identifier; JetStream is not told. */
   end(inFlight: InFlightMessage): void {
     if (inFlight.state === 'done') return;
     if (inFlight.isOpen) this.openCount--;
+    if (inFlight.subscription?.part.group) this.parts.holds.remove(inFlight);
     this.forgetMessage(inFlight);
     this.parts.inFlightMessages.remove(inFlight);
   }
@@ -147,8 +167,10 @@ export class Window {
     const { outbound } = this.parts.channel.connection;
     while (this.head < this.waiting.length && !this.isLoading && !outbound.closed) {
       const inFlight = this.waiting[this.head]!;
-      if (inFlight.state !== 'waiting') this.head++;
-      else if (!this.makeWay(inFlight)) break;
+      if (inFlight.state !== 'waiting') {
+        this.head++;
+        if (isUnpassable(inFlight)) this.unpassable--;
+      } else if (inFlight.qos > 0 && !this.makeWay(inFlight)) break;
       else if (inFlight.message === undefined)
         this.load(inFlight).catch((error) => this.parts.channel.fail(error));
       else this.send(inFlight, inFlight.message);
@@ -172,13 +194,17 @@ export class Window {
   }
 
   private keep(inFlight: InFlightMessage, message: Message): void {
-    if (inFlight.consumer !== '' && this.keptBytes > keptBytesMax) return;
+    const { connection } = this.parts.channel;
+    if (inFlight.consumer !== '' && this.isOverfull) return;
     inFlight.message = message.copy();
     this.keptBytes += message.weight;
+    if (this.keptBytes > keptBytesMax + connection.outbound.maxPending)
+      connection.onPendingExceeded(this.keptBytes);
   }
 
   private send(inFlight: InFlightMessage, message: Message | undefined): void {
-    if (message === undefined || !this.write(inFlight, message) || inFlight.qos === 0) {
+    if (message !== undefined && !this.write(inFlight, message)) return;
+    if (message === undefined || inFlight.qos === 0) {
       this.drop(inFlight);
       return;
     }
@@ -192,12 +218,18 @@ export class Window {
     const { js, channel } = this.parts;
     this.isLoading = true;
     await workTurns(js.host.scheduler).next();
-    const found = await js.load(streams.messages, { seq: inFlight.sequence });
+    const { sequence, begunSequence } = inFlight;
+    const stream = begunSequence > 0 ? streams.sessions : streams.messages;
+    const found = await js.load(stream, { seq: begunSequence || sequence });
     this.isLoading = false;
     if (channel.connection.closed) return;
-    const message =
-      found &&
-      storedMessage(found.subject.slice(prefixes.messages.length), found.lines, found.payload);
+    const subject =
+      begunSequence > 0
+        ? lineValue(found?.lines ?? '', 'Nmqtt-Subject')
+        : found?.subject.slice(prefixes.messages.length);
+    const message = found && storedMessage(subject ?? '', found.lines, found.payload);
+    if (begunSequence > 0)
+      inFlight.retain = message?.retain === true && inFlight.subscription!.filter.retainAsPublished;
     if (inFlight.state === 'waiting') this.send(inFlight, message);
     this.advance();
   }

@@ -1,206 +1,172 @@
 /**
- * The consumers of sessions, in nats-server's form. A consumer is named in the stored record before it is made, and
- * deleted before it leaves the record. So a crash leaves none that nobody knows; a missing one is made at the next
- * connection.
+ * The consumers of sessions. All filters of a session share one, which keeps their messages in order; but where a
+ * nats-server may get the session, each new filter part has its own (stored/state-sharers.ts).
  *
- * A shared subscription has one consumer for all members. Each member has a mark in `$MQTT_sess`, and who removes the
- * last mark deletes the consumer.
+ * A filter is in the stored record before its consumer has it, and leaves the consumer before it leaves the record. So a
+ * crash leaves none that nobody knows, and what is missing is made at the next connection.
  */
 
 import { mapConcurrently } from '../../base/concurrently.ts';
-import { countOf, type Json } from '../../base/foreign-json.ts';
-import { utf8FromLatin1 } from '../../base/go-json.ts';
-import { nameHash } from '../../base/name-hash.ts';
-import { nothing } from '../message/msg-writer.ts';
-import { ackWaitNs, maxAckPending, pause } from '../mqtt-host.ts';
+import { countOf, type Json, listOf, objectOf } from '../../base/foreign-json.ts';
+import type { ConsumerRequests } from '../stored/consumer-requests.ts';
 import type { JsClient } from '../stored/js-client.ts';
-import { errorCodes, JsError, tolerate } from '../stored/js-error.ts';
-import { prefixes, sessionSubject, streams } from '../stored/names.ts';
-import { type Filter, type FilterPart, keyOf, needsConsumer, partsOf } from './filter.ts';
-import { type ConsumerConfig, decodeConsumer, type SessionRecord } from './record.ts';
-
-/** The subscription of the last connection may take a moment to leave the consumer's server. */
-const redirect = { triesMax: 5, pauseMs: 20 };
-
-const shareName = ({ sid }: FilterPart): string => nameHash(sid) + nameHash(`${sid} `);
-
-export class SessionConsumers {
-  private readonly js: JsClient;
-
-  constructor(js: JsClient) {
-    this.js = js;
-  }
-
-  configOf(record: SessionRecord, part: FilterPart): ConsumerConfig | undefined {
-    return part.group === '' ? record.consumers.get(part.sid) : this.sharedConfig(part);
-  }
-
-  /** Enters into the record what the filter needs and has not; returns that. */
-  plan(record: SessionRecord, filter: Filter): ConsumerConfig[] {
-    const { hash } = record;
-    const planned: ConsumerConfig[] = [];
-    if (filter.qos === 2 && record.releases === undefined) {
-      record.releases = this.config(
-        `$MQTT_PUBREL_${hash}`,
-        prefixes.releases + hash,
-        prefixes.releaseDeliveries + hash,
-      );
-      planned.push(record.releases);
-    }
-    for (const { sid, subject } of filter.qos > 0 && filter.group === '' ? partsOf(filter) : []) {
-      if (record.consumers.has(sid)) continue;
-      const config = this.config(
-        `${hash}_${this.js.nuid.next()}`,
-        prefixes.messages + subject,
-        this.inbox(),
-      );
-      record.consumers.set(sid, config);
-      planned.push(config);
-    }
-    return planned;
-  }
-
-  /** Makes what `plan` returned, and joins a shared subscription. */
-  async make(record: SessionRecord, filter: Filter, planned: ConsumerConfig[]): Promise<void> {
-    for (const config of planned) {
-      await this.create(config).catch((error: unknown) => {
-        if (config === record.releases) record.releases = undefined;
-        throw error;
-      });
-    }
-    for (const part of filter.group === '' ? [] : partsOf(filter)) {
-      await this.js.put(this.markOf(part, record.hash), '', nothing);
-      await this.ensure(this.sharedConfig(part));
-    }
-  }
-
-  /** Deletes the consumers of the filter, unless the record still needs them. */
-  async trim(record: SessionRecord, filter: Filter): Promise<void> {
-    const current = record.filters.get(keyOf(filter));
-    if (current !== undefined && needsConsumer(current)) return;
-    for (const part of partsOf(filter)) {
-      if (part.group === '') await this.delete(record.consumers.get(part.sid));
-      else await this.leaveShare(part, record.hash);
-      record.consumers.delete(part.sid);
-    }
-  }
-
-  async deleteAll({ filters, consumers, releases, hash }: SessionRecord): Promise<void> {
-    const shared = [...filters.values()].filter(({ group }) => group !== '').flatMap(partsOf);
-    for (const part of shared) await this.leaveShare(part, hash);
-    await mapConcurrently([...consumers.values(), releases], requestsAtOnce, (config) =>
-      this.delete(config),
-    );
-  }
-
-  /** Before a client listens to a stored session again: all its consumers exist, and deliver what is pending first. */
-  async resume(record: SessionRecord): Promise<void> {
-    const { filters, consumers, hash } = record;
-    for (const filter of filters.values())
-      await this.make(record, filter, this.plan(record, filter));
-    await mapConcurrently([...consumers], requestsAtOnce, async ([sid, config]) => {
-      consumers.set(sid, await this.restart(config, hash, this.inbox()));
-    });
-    if (record.releases === undefined) return;
-    // nats-server listens on this subject, whatever the record says.
-    const fixed = prefixes.releaseDeliveries + hash;
-    const restarted = await this.restart(record.releases, hash, this.inbox());
-    record.releases = { ...restarted, deliver_subject: fixed };
-    if (restarted.deliver_subject !== fixed) await this.create(record.releases);
-  }
-
-  /** A consumer that gets another deliver subject sends what is pending at once, and not after `ack_wait`. */
-  private async restart(
-    known: ConsumerConfig,
-    hash: string,
-    inbox: string,
-  ): Promise<ConsumerConfig> {
-    const info = await this.ensure(known);
-    const actual = decodeConsumer(info.config, hash) ?? known;
-    for (let tries = 0; countOf(info.num_ack_pending) > 0 && tries < redirect.triesMax; tries++) {
-      try {
-        await this.create({ ...actual, deliver_subject: inbox });
-        return { ...known, deliver_subject: inbox };
-      } catch (error) {
-        // Without an answer nobody knows where it delivers.
-        if (!(error instanceof JsError) || error.code === 0) throw error;
-        await pause(this.js.host, redirect.pauseMs);
-      }
-    }
-    return { ...known, deliver_subject: actual.deliver_subject };
-  }
-
-  private async leaveShare(part: FilterPart, hash: string): Promise<void> {
-    const { js } = this;
-    const hasMembers = async (): Promise<boolean> =>
-      (await js.loadNext(streams.sessions, this.markOf(part, '*'))) !== undefined;
-    await js.purge(streams.sessions, this.markOf(part, hash));
-    if (await hasMembers()) return;
-    await this.delete(this.sharedConfig(part));
-    if (await hasMembers()) await this.ensure(this.sharedConfig(part));
-  }
-
-  private markOf(part: FilterPart, hash: string): string {
-    return sessionSubject(this.js.domain, `share.${shareName(part)}.${hash}`);
-  }
-
-  private inbox(): string {
-    return prefixes.deliveries + this.js.nuid.next();
-  }
-
-  private sharedConfig(part: FilterPart): ConsumerConfig {
-    const name = shareName(part);
-    const config = this.config(
-      `$MQTT_SHARE_${name}`,
-      prefixes.messages + part.subject,
-      prefixes.deliveries + name,
-    );
-    return { ...config, deliver_group: part.group };
-  }
-
-  private config(name: string, filter: string, deliverSubject: string): ConsumerConfig {
-    const { options } = this.js.host;
-    return {
-      durable_name: name,
-      deliver_policy: 'new',
-      ack_policy: 'explicit',
-      ack_wait: ackWaitNs(options),
-      filter_subject: utf8FromLatin1(filter),
-      replay_policy: 'instant',
-      max_ack_pending: maxAckPending(options),
-      deliver_subject: deliverSubject,
-      inactive_threshold: Number(options.mqtt.consumerInactiveThresholdNs) || undefined,
-      num_replicas: 0,
-      mem_storage: options.mqtt.consumerMemoryStorage || undefined,
-    };
-  }
-
-  private async ensure(config: ConsumerConfig): Promise<Json> {
-    const info = await this.js
-      .api('CONSUMER.INFO', namesOf(config))
-      .catch(tolerate(errorCodes.consumerNotFound));
-    return info ?? (await this.create(config));
-  }
-
-  private create(config: ConsumerConfig): Promise<Json> {
-    return this.js.api('CONSUMER.DURABLE.CREATE', namesOf(config), {
-      stream_name: streamOf(config),
-      config,
-    });
-  }
-
-  private async delete(config: ConsumerConfig | undefined): Promise<void> {
-    if (config === undefined) return;
-    await this.js
-      .api('CONSUMER.DELETE', namesOf(config))
-      .catch(tolerate(errorCodes.consumerNotFound, errorCodes.streamNotFound));
-  }
-}
+import { prefixes, streams } from '../stored/names.ts';
+import type { StateSharers } from '../stored/state-sharers.ts';
+import { type Filter, keyOf, partsOf } from './filter.ts';
+import type { SessionRecord } from './record.ts';
+import { decodeConsumer, isComplete, SessionConsumer } from './session-consumer.ts';
 
 const requestsAtOnce = 8;
 
-function streamOf({ durable_name: name }: ConsumerConfig): string {
-  return name.startsWith('$MQTT_PUBREL_') ? streams.releases : streams.messages;
+const ownSidsOf = (filter: Filter): string[] =>
+  filter.qos > 0 && filter.group === '' ? partsOf(filter).map(({ sid }) => sid) : [];
+
+export class SessionConsumers {
+  private readonly js: JsClient;
+  private readonly requests: ConsumerRequests;
+  private readonly sharers: StateSharers;
+
+  constructor(js: JsClient, requests: ConsumerRequests, sharers: StateSharers) {
+    this.js = js;
+    this.requests = requests;
+    this.sharers = sharers;
+  }
+
+  /** Enters into the record what the filters need and have not. False: that was nothing. */
+  async plan(record: SessionRecord, filters: readonly Filter[]): Promise<boolean> {
+    const { consumers, hash, releases } = record;
+    if (filters.some(({ qos }) => qos === 2)) this.releasesOf(record);
+    const sids = filters.flatMap(ownSidsOf).filter((sid) => !consumers.has(sid));
+    if (sids.length === 0) return releases !== record.releases;
+    const mayJoin = consumers.size + sids.length > 1 && (await this.sharers.areAllAlike());
+    const since = mayJoin && consumers.size > 0 ? await this.lastSequence() : 0;
+    for (const sid of new Set(sids)) {
+      const [first] = mayJoin ? consumers.values() : [];
+      const consumer = first ?? this.newConsumer(`${hash}_${this.js.nuid.next()}`);
+      consumer.parts.set(sid, since);
+      consumer.applied = undefined;
+      consumers.set(sid, consumer);
+    }
+    return true;
+  }
+
+  /** Gives JetStream what was planned for the filter. */
+  async make(record: SessionRecord, filter: Filter): Promise<void> {
+    if (filter.qos === 2) {
+      await this.apply(this.releasesOf(record)).catch((error: unknown) => {
+        record.releases = undefined;
+        throw error;
+      });
+    }
+    for (const sid of ownSidsOf(filter)) await this.apply(record.consumers.get(sid)!);
+  }
+
+  /** Takes the filters from their consumers, unless the record still needs them there. */
+  async trim(record: SessionRecord, filters: readonly Filter[]): Promise<void> {
+    const leaving = new Map<SessionConsumer, Set<string>>();
+    for (const filter of filters.filter((one) => !record.filters.get(keyOf(one))?.qos)) {
+      for (const { sid } of partsOf(filter)) {
+        const consumer = record.consumers.get(sid);
+        if (consumer !== undefined)
+          leaving.set(consumer, (leaving.get(consumer) ?? new Set()).add(sid));
+      }
+    }
+    for (const [consumer, sids] of leaving) {
+      if (sids.size === consumer.parts.size) await this.requests.delete(consumer.config);
+      for (const sid of sids) {
+        consumer.parts.delete(sid);
+        record.consumers.delete(sid);
+      }
+      consumer.applied = undefined;
+      if (consumer.parts.size > 0) await this.apply(consumer);
+    }
+  }
+
+  async deleteAll({ consumers, releases }: SessionRecord): Promise<void> {
+    const all = [...new Set(consumers.values()), ...(releases === undefined ? [] : [releases])];
+    await mapConcurrently(all, requestsAtOnce, ({ config }) => this.requests.delete(config));
+  }
+
+  /**
+   * Before a client listens to a stored session again: all its consumers exist, and deliver what is pending first.
+   * True: the record has changed.
+   */
+  async resume(record: SessionRecord): Promise<boolean> {
+    const { hash } = record;
+    const isPlanned = await this.plan(record, [...record.filters.values()]);
+    const changes = await mapConcurrently(
+      [...new Set(record.consumers.values())],
+      requestsAtOnce,
+      (consumer) => this.restart(consumer, hash),
+    );
+    const { releases } = record;
+    if (releases !== undefined) {
+      // nats-server listens on this subject, whatever the record says.
+      const fixed = prefixes.releaseDeliveries + hash;
+      await this.restart(releases, hash);
+      if (releases.config.deliver_subject !== fixed) {
+        releases.config = { ...releases.config, deliver_subject: fixed };
+        await this.requests.put(releases.config);
+      }
+    }
+    return isPlanned || changes.includes(true);
+  }
+
+  private async restart(consumer: SessionConsumer, hash: string): Promise<boolean> {
+    const { requests } = this;
+    const { durable_name, deliver_subject } = consumer.config;
+    if (!isComplete(consumer.config) && consumer.parts.size > 0)
+      consumer.config = requests.newConfig(durable_name, deliver_subject);
+    const info = await requests.info(consumer.config);
+    if (info === undefined) {
+      // It begins with new messages, and the stream may be a new one too.
+      for (const sid of consumer.parts.keys()) consumer.parts.set(sid, 0);
+      consumer.applied = undefined;
+      await this.apply(consumer);
+      return true;
+    }
+    const actual = decodeConsumer(info.config, hash) ?? consumer.config;
+    const inbox = requests.newInbox();
+    const isRedirected =
+      countOf(info.num_ack_pending) > 0 &&
+      (await requests.redirect(consumer.completed(actual), inbox));
+    const now = isRedirected ? inbox : actual.deliver_subject;
+    consumer.config = { ...consumer.config, deliver_subject: now };
+    if (!isRedirected && !hasFilters(objectOf(info.config), consumer.filters))
+      await requests.put(consumer.completed(actual));
+    consumer.applied = Promise.resolve();
+    return now !== deliver_subject;
+  }
+
+  private apply(consumer: SessionConsumer): Promise<unknown> {
+    return (consumer.applied ??= this.requests.put(consumer.completed()).then(() => {}));
+  }
+
+  private releasesOf(record: SessionRecord): SessionConsumer {
+    const { hash } = record;
+    return (record.releases ??= new SessionConsumer(
+      this.requests.newConfig(
+        `$MQTT_PUBREL_${hash}`,
+        prefixes.releaseDeliveries + hash,
+        prefixes.releases + hash,
+      ),
+    ));
+  }
+
+  private newConsumer(name: string): SessionConsumer {
+    return new SessionConsumer(this.requests.newConfig(name, this.requests.newInbox()));
+  }
+
+  /** 0 if there are no messages. */
+  private async lastSequence(): Promise<number> {
+    const { messages, last_seq } = await this.js.stateOf(streams.messages);
+    return countOf(messages) === 0 ? 0 : countOf(last_seq);
+  }
 }
 
-const namesOf = (config: ConsumerConfig): string => `${streamOf(config)}.${config.durable_name}`;
+function hasFilters({ filter_subject, filter_subjects }: Json, wanted: string[]): boolean {
+  const actual = new Set(filter_subject === undefined ? listOf(filter_subjects) : [filter_subject]);
+  return (
+    wanted.length === 0 || (actual.size === wanted.length && wanted.every((one) => actual.has(one)))
+  );
+}

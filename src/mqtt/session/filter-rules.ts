@@ -6,23 +6,13 @@ import { printable, quoteSubject } from '../../client/quote-subject.ts';
 import { tokenCount } from '../../subject/tokens.ts';
 import { protocolErrors } from '../../wire/protocol-errors.ts';
 import type { Channel } from '../channel.ts';
-import { maxAckPending } from '../mqtt-host.ts';
+import type { JsClient } from '../stored/js-client.ts';
 import { prefixes } from '../stored/names.ts';
-import {
-  type Filter,
-  type FilterPart,
-  isInternal,
-  keyOf,
-  needsConsumer,
-  partsOf,
-} from './filter.ts';
+import { type Filter, isInternal, keyOf, needsConsumer, partsOf } from './filter.ts';
 import type { SessionRecord } from './record.ts';
-import type { Sessions } from './sessions.ts';
 
-/** What the filters may take in the record, which is one message. */
-const bytesMax = 512 * 1024;
-/** All consumers of a session together may have as many messages pending as there are packet identifiers. */
-const pendingMax = 0xffff;
+/** What the filters may take in the record, which is one message. One that goes to another domain has to fit `max_payload`. */
+const bytesMax = { here: 4 * 1024 * 1024, elsewhere: 512 * 1024 };
 
 const consumersOf = (filter?: Filter): number =>
   filter && needsConsumer(filter) ? partsOf(filter).length : 0;
@@ -31,16 +21,20 @@ const subsOf = (filter?: Filter): number =>
 const bytesOf = (filter?: Filter): number =>
   filter ? keyOf(filter).length + 32 + 320 * consumersOf(filter) : 0;
 
+/** The hash in `_INBOX/<hash>/…`. */
+export const inboxOwnerOf = (subject: string): string | undefined =>
+  subject.startsWith('_INBOX.') ? subject.split('.', 2)[1] : undefined;
+
 export class FilterRules {
   private readonly channel: Channel;
-  private readonly sessions: Sessions;
   private readonly record: SessionRecord;
   private bytes = 0;
-  private consumers = 0;
+  private readonly bytesMax: number;
 
-  constructor(channel: Channel, sessions: Sessions, record: SessionRecord) {
+  constructor(channel: Channel, js: JsClient, record: SessionRecord) {
     this.channel = channel;
-    this.sessions = sessions;
+    const isElsewhere = js.domain !== js.host.options.jetstream.domain;
+    this.bytesMax = isElsewhere ? bytesMax.elsewhere : bytesMax.here;
     this.record = record;
     for (const filter of record.filters.values()) this.count(filter, undefined);
   }
@@ -48,7 +42,6 @@ export class FilterRules {
   /** `filter` has taken the place of `before`. */
   count(filter: Filter | undefined, before: Filter | undefined): void {
     this.bytes += bytesOf(filter) - bytesOf(before);
-    this.consumers += consumersOf(filter) - consumersOf(before);
   }
 
   granted(qos: number): number {
@@ -58,13 +51,15 @@ export class FilterRules {
     return 1;
   }
 
-  isPermitted(filter: Filter): boolean {
+  /** `inboxes`: the hashes of other clients that have one. */
+  isPermitted(filter: Filter, inboxes: ReadonlySet<string>): boolean {
     const { connection, host } = this.channel;
     const tokensMax = host.options.maxSubTokens || Number.POSITIVE_INFINITY;
     const refused = partsOf(filter).find(
       (part) =>
         isInternal(part) ||
-        this.isClosedTo(part, filter) ||
+        inboxes.has(inboxOwnerOf(part.subject) ?? '') ||
+        this.deniesDeliveries(filter) ||
         tokenCount(part.subject) > tokensMax ||
         !clientMaySubscribe(connection.permissions, part.subject, part.group),
     );
@@ -75,13 +70,11 @@ export class FilterRules {
     return false;
   }
 
-  /** The inbox of another client; or the subjects on which consumers deliver, which only a deny rule closes. */
-  private isClosedTo({ subject }: FilterPart, filter: Filter): boolean {
+  /** Only a deny rule closes the subjects on which consumers deliver. */
+  private deniesDeliveries(filter: Filter): boolean {
     const { hash } = this.record;
     const isDenied = (prefix: string): boolean =>
       this.channel.connection.permissions?.deniesSubscribe(prefix + hash) === true;
-    const owner = subject.startsWith('_INBOX.') ? subject.split('.', 2)[1]! : hash;
-    if (owner !== hash && this.sessions.hasInbox(owner)) return true;
     return (
       (needsConsumer(filter) && isDenied(prefixes.deliveries)) ||
       (filter.qos === 2 && isDenied(prefixes.releaseDeliveries))
@@ -98,21 +91,10 @@ export class FilterRules {
   }
 
   private exceeded(filter: Filter, before: Filter | undefined): string | undefined {
-    const {
-      connection: { maxSubs, subs },
-      host,
-    } = this.channel;
+    const { maxSubs, subs } = this.channel.connection;
     if (maxSubs >= 0 && subs.size + subsOf(filter) - subsOf(before) > maxSubs)
       return protocolErrors.maxSubscriptions.text;
-    if (this.bytes + bytesOf(filter) - bytesOf(before) > bytesMax)
-      return `the filters of a session may have ${bytesMax} bytes together: use wildcards`;
-    const added = consumersOf(filter) - consumersOf(before);
-    const releases = filter.qos === 2 || this.record.releases !== undefined ? 1 : 0;
-    if (
-      added <= 0 ||
-      (this.consumers + added + releases) * maxAckPending(host.options) <= pendingMax
-    )
-      return undefined;
-    return `max_ack_pending for all consumers of the session would exceed the limit of ${pendingMax}: lower it`;
+    if (this.bytes + bytesOf(filter) - bytesOf(before) <= this.bytesMax) return undefined;
+    return `the filters of a session may have ${this.bytesMax} bytes together: use wildcards`;
   }
 }

@@ -74,3 +74,7 @@ export function parseFilter(text: string, { v5, host }: Channel): FilterName | u
   const filter = { subject: subjectOfFilter(rest, strictly), group: percentEncoded(name) };
   return isUsable(filter) ? filter : undefined;
 }
+
+export function sharedPartsOf(filters: Iterable<Filter>): FilterPart[] {
+  return [...filters].filter(({ group }) => group !== '').flatMap(partsOf);
+}

@@ -4,7 +4,6 @@
  */
 
 import {
-  bytesOf,
   countOf,
   type Json,
   listOf,
@@ -12,18 +11,14 @@ import {
   parseObject,
   textOf,
 } from '../../base/foreign-json.ts';
-import { goJson, utf8FromLatin1 } from '../../base/go-json.ts';
+import { encodeString, goJson, JsonText, utf8FromLatin1 } from '../../base/go-json.ts';
 import { nameHash } from '../../base/name-hash.ts';
 import { wireSubject } from '../../subject/tokens.ts';
-import { isSendable, pubLine, storedLines, storedMessage } from '../message/headers.ts';
+import { isSendable } from '../message/headers.ts';
 import type { Message } from '../message/message.ts';
-import { prefixes } from '../stored/names.ts';
-import { type Filter, isInternal, isUsable, keyOf } from './filter.ts';
-
-export interface ConsumerConfig extends Json {
-  readonly durable_name: string;
-  readonly deliver_subject: string;
-}
+import { decodeMessage, encodeMessage } from '../message/message-json.ts';
+import { type Filter, isInternal, isUsable, keyOf, needsConsumer } from './filter.ts';
+import { decodeConsumer, isComplete, SessionConsumer } from './session-consumer.ts';
 
 export interface DelayedWill {
   readonly message: Message;
@@ -33,6 +28,9 @@ export interface DelayedWill {
 
 /** The session expiry that MQTT 5 has for it. */
 export const never = 0xffff_ffff;
+
+/** With more filters, the record of a clean session has only those with consumers: nobody will resume it. */
+export const fewFilters = 64;
 
 export class SessionRecord {
   readonly id: string;
@@ -46,11 +44,19 @@ export class SessionRecord {
   /** When its connection ended; 0 while it is connected, or where the time does not matter. */
   leftMs = 0;
   will: DelayedWill | undefined;
+  /** The hash of the user who began it; empty: there are no users. */
+  owner = '';
+  /** Its origin gives it up when another server asks; see recall.ts. */
+  mayBeRecalled = false;
+  /** Its client has asked for Response Information. */
+  hasInbox = false;
+  /** The store was full, and has an older state or none. */
+  isUnsaved = false;
   readonly filters = new Map<string, Filter>();
-  /** By the sid of their filter part. Those of shared subscriptions belong to no session. */
-  readonly consumers = new Map<string, ConsumerConfig>();
+  /** By the sids of their filter parts. Those of shared subscriptions belong to no session. */
+  readonly consumers = new Map<string, SessionConsumer>();
   /** The consumer of its PUBRELs. */
-  releases: ConsumerConfig | undefined;
+  releases: SessionConsumer | undefined;
 
   constructor(id: string) {
     this.id = id;
@@ -69,22 +75,31 @@ const isPlain = (filter: Filter): boolean =>
   !filter.retainAsPublished &&
   filter.subscriptionId === 0;
 
-/** With sorted keys and left out when empty, as Go has it. */
-function membersOf(entries: (readonly [string, unknown])[]): Json | undefined {
+/** Left out when empty, as Go has it. Its text is made here, because sessions may have thousands of filters. */
+function membersOf(entries: (readonly [string, unknown])[]): JsonText | undefined {
   if (entries.length === 0) return undefined;
-  entries.sort(([a], [b]) => (a < b ? -1 : 1));
-  return Object.fromEntries(entries.map(([key, value]) => [utf8FromLatin1(key), value]));
+  const members = entries.map(
+    ([key, value]) => `${encodeString(utf8FromLatin1(key))}:${goJson(value)}`,
+  );
+  return new JsonText(`{${members.join(',')}}`);
 }
 
 export function encodeRecord(record: SessionRecord): Buffer {
   const { origin, id, expirySeconds, leftMs, will } = record;
-  const filters = [...record.filters.values()];
+  const all = [...record.filters.values()];
+  const filters = expirySeconds > 0 || all.length <= fewFilters ? all : all.filter(needsConsumer);
   const special = filters.filter((filter) => !isPlain(filter)).map(encodeFilter);
+  const consumers = [...record.consumers];
+  const since = consumers.map(([sid, { parts }]) => [sid, parts.get(sid)] as const);
   const v5 = {
     expiry: expirySeconds === 0 || expirySeconds === never ? undefined : expirySeconds,
     left: leftMs || undefined,
     subs: special.length === 0 ? undefined : special,
-    will: will && encodeWill(will),
+    will: will && { ...encodeMessage(will.message), user: will.user, due: will.dueMs },
+    since: membersOf(since.filter(([, sequence]) => sequence)),
+    owner: (expirySeconds > 0 && consumers.length > 0 && record.owner) || undefined,
+    recall: record.mayBeRecalled || undefined,
+    inbox: record.hasInbox || undefined,
   };
   const json = {
     origin,
@@ -93,8 +108,8 @@ export function encodeRecord(record: SessionRecord): Buffer {
     subs: membersOf(
       filters.filter(({ group }) => group === '').map(({ subject, qos }) => [subject, qos]),
     ),
-    cons: membersOf([...record.consumers]),
-    pubrel: record.releases,
+    cons: membersOf(consumers.map(([sid, consumer]) => [sid, consumer.entryFor(sid)])),
+    pubrel: record.releases?.config,
     v5: Object.values(v5).some((value) => value !== undefined) ? v5 : undefined,
   };
   return Buffer.from(goJson(json));
@@ -111,31 +126,32 @@ export function decodeRecord(payload: Buffer, sequence: number): SessionRecord |
   record.expirySeconds = json.clean === true ? 0 : Math.min(countOf(v5.expiry) || never, never);
   record.leftMs = countOf(v5.left);
   record.will = decodeWill(objectOf(v5.will));
+  record.owner = textOf(v5.owner);
+  record.mayBeRecalled = v5.recall === true;
+  record.hasInbox = v5.inbox === true;
   const plain = Object.entries(objectOf(json.subs)).map(([subject, qos]) => ({ subject, qos }));
   for (const filter of [...plain, ...listOf(v5.subs).map(objectOf)].map(decodeFilter)) {
     if (isUsable(filter) && !isInternal(filter)) record.filters.set(keyOf(filter), filter);
   }
-  for (const [sid, value] of Object.entries(objectOf(json.cons))) {
-    const config = decodeConsumer(value, record.hash);
-    if (config !== undefined) record.consumers.set(wireSubject(sid), config);
-  }
-  record.releases = decodeConsumer(json.pubrel, record.hash);
+  decodeConsumers(objectOf(json.cons), objectOf(v5.since), record);
+  const releases = decodeConsumer(json.pubrel, record.hash);
+  record.releases = releases && new SessionConsumer(releases);
   return record;
 }
 
-/** Undefined unless it is a consumer of the session with that hash. */
-export function decodeConsumer(value: unknown, hash: string): ConsumerConfig | undefined {
-  const flat = Object.entries(objectOf(value)).filter(([, member]) => typeof member !== 'object');
-  const config: Json = Object.fromEntries(flat);
-  const name = textOf(config.durable_name);
-  const isOwn = /^[\w$]{1,64}$/.test(name) && name.includes(hash);
-  return isOwn && isDeliverSubject(textOf(config.deliver_subject))
-    ? (config as ConsumerConfig)
-    : undefined;
+function decodeConsumers(entries: Json, since: Json, into: SessionRecord): void {
+  const byName = new Map<string, SessionConsumer>();
+  for (const [key, value] of Object.entries(entries)) {
+    const sid = wireSubject(key);
+    const config = decodeConsumer(value, into.hash);
+    if (config === undefined || !isSendable(sid.replace(/ fwc$/, ''))) continue;
+    const consumer = byName.get(config.durable_name) ?? new SessionConsumer(config);
+    if (isComplete(config)) consumer.config = config;
+    consumer.parts.set(sid, countOf(since[key]));
+    byName.set(config.durable_name, consumer);
+    into.consumers.set(sid, consumer);
+  }
 }
-
-const isDeliverSubject = (subject: string): boolean =>
-  /^\$MQTT\.(?:sub|deliver\.pubrel)\.\w{1,64}$/.test(subject);
 
 function encodeFilter({
   subject,
@@ -166,15 +182,7 @@ function decodeFilter(json: Json): Filter {
   };
 }
 
-function encodeWill({ message, user, dueMs }: DelayedWill): Json {
-  const subject = utf8FromLatin1(message.subject.text());
-  const lines = utf8FromLatin1(pubLine(message, true) + storedLines(message));
-  return { subject, lines, data: message.payload.bytes().toString('base64'), user, due: dueMs };
-}
-
 function decodeWill(json: Json): DelayedWill | undefined {
-  const subject = wireSubject(textOf(json.subject));
-  if (!isSendable(subject) || subject.startsWith(prefixes.all)) return undefined;
-  const message = storedMessage(subject, wireSubject(textOf(json.lines)), bytesOf(json.data));
-  return { message, user: textOf(json.user), dueMs: countOf(json.due) };
+  const message = decodeMessage(json);
+  return message && { message, user: textOf(json.user), dueMs: countOf(json.due) };
 }

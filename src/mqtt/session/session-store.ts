@@ -5,33 +5,45 @@
 
 import { FewAtATime } from '../../base/few-at-a-time.ts';
 import { goQuote } from '../../base/go-quote.ts';
+import { isAlone } from '../../options/baseline-options.ts';
 import type { Router } from '../inbound/router.ts';
 import { line } from '../message/headers.ts';
+import { ConsumerRequests } from '../stored/consumer-requests.ts';
 import type { JsClient } from '../stored/js-client.ts';
 import { errorCodes } from '../stored/js-error.ts';
 import { heldSubject, sessionSubject, streams } from '../stored/names.ts';
+import type { StateSharers } from '../stored/state-sharers.ts';
 import { Refusal, reasons } from '../wire/codes.ts';
 import { Span } from '../wire/span.ts';
 import { SessionConsumers } from './consumers.ts';
+import { sharedPartsOf } from './filter.ts';
 import { decodeRecord, encodeRecord, SessionRecord } from './record.ts';
+import { Shares } from './shares.ts';
 
 /** Queues at work: when all devices come at once, JetStream's queue of requests must not run over. */
 const workingMax = 256;
 
 /** Another server has written the record meanwhile. */
-export const conflicts = [errorCodes.wrongLastSequence, errorCodes.wrongLastSequenceInFlight];
+export const conflicts: number[] = [
+  errorCodes.wrongLastSequence,
+  errorCodes.wrongLastSequenceInFlight,
+];
 
 export class SessionStore {
   readonly js: JsClient;
+  readonly requests: ConsumerRequests;
   readonly consumers: SessionConsumers;
+  readonly shares: Shares;
   private readonly router: Router;
   private readonly queues = new Map<string, Promise<void>>();
   private readonly working = new FewAtATime(workingMax);
 
-  constructor(js: JsClient, router: Router) {
+  constructor(js: JsClient, router: Router, sharers: StateSharers) {
     this.js = js;
     this.router = router;
-    this.consumers = new SessionConsumers(js);
+    this.requests = new ConsumerRequests(js);
+    this.consumers = new SessionConsumers(js, this.requests, sharers);
+    this.shares = new Shares(js, this.requests);
   }
 
   inOrder<T>(hash: string, work: () => Promise<T>): Promise<T> {
@@ -42,6 +54,11 @@ export class SessionStore {
     const last = result.then(leave, leave);
     this.queues.set(hash, last);
     return result;
+  }
+
+  /** Nothing of the session is under way or waits. */
+  isIdle(hash: string): boolean {
+    return !this.queues.has(hash);
   }
 
   async settled(): Promise<void> {
@@ -58,28 +75,38 @@ export class SessionStore {
     return record;
   }
 
+  /** Of whichever id has this hash. */
+  async peek(hash: string): Promise<SessionRecord | undefined> {
+    const loaded = await this.js.loadLast(streams.sessions, sessionSubject(this.js.domain, hash));
+    return loaded && decodeRecord(loaded.payload, loaded.sequence);
+  }
+
   /** Every server hears the answer, and closes its own client of that id. */
   async save(record: SessionRecord): Promise<void> {
     const { js } = this;
     record.origin = js.host.serverHash;
+    record.mayBeRecalled = !isAlone(js.host.options);
     const subject = sessionSubject(js.domain, record.hash);
     const expected = line('Nats-Expected-Last-Subject-Sequence', record.sequence);
     const payload = Span.of(encodeRecord(record));
     record.sequence = await js.patiently(() =>
       js.put(subject, expected, payload, `SP.${record.hash}`),
     );
+    record.isUnsaved = false;
   }
 
   /** Ends all that belongs to a session but its record. `mayHold`: QoS 2 messages of its client may wait for PUBREL. */
   async clear(record: SessionRecord, mayHold = true): Promise<void> {
     await this.publishWill(record);
+    for (const part of sharedPartsOf(record.filters.values()))
+      await this.shares.leave(part, record.hash);
     await this.consumers.deleteAll(record);
     if (mayHold) await this.js.purge(streams.held, heldSubject(record.id, '*'));
   }
 
   async discard(record: SessionRecord, mayHold = true): Promise<void> {
     await this.clear(record, mayHold);
-    await this.js.remove(streams.sessions, record.sequence);
+    if (record.sequence > 0) await this.js.remove(streams.sessions, record.sequence);
   }
 
   async publishWill(record: SessionRecord): Promise<void> {

@@ -1,34 +1,41 @@
 /** A session while it is connected: the packets after CONNACK, and what the end of the connection means for it. */
 
-import { utf8FromLatin1 } from '../../base/go-json.ts';
-import { printable } from '../../client/quote-subject.ts';
 import { closeReasons } from '../../connection/close-reason.ts';
-import { type Channel, explanationOf, sendFitting } from '../channel.ts';
+import { isAlone } from '../../options/baseline-options.ts';
+import type { Channel } from '../channel.ts';
 import { Publisher } from '../inbound/publisher.ts';
 import type { MqttAccount } from '../mqtt-account.ts';
-import { isStrict } from '../mqtt-host.ts';
+import { isStrict, within } from '../mqtt-host.ts';
+import { Declines } from '../outbound/declines.ts';
 import { Receiver } from '../outbound/receiver.ts';
 import { Replay } from '../outbound/replay.ts';
-import { packetName, packetTypes, protocolError, reasons, unfit } from '../wire/codes.ts';
+import { giveBackShared, takeBegunShared } from '../outbound/shared-messages.ts';
+import { packetName, packetTypes, protocolError, reasons } from '../wire/codes.ts';
 import type { Connect, Will } from '../wire/connect.ts';
 import type { Cursor } from '../wire/cursor.ts';
-import { encodeByte, encodePacket, encodeUint16 } from '../wire/encode.ts';
+import { encodePacket } from '../wire/encode.ts';
 import { decodeOutcome } from '../wire/outcome.ts';
-import { decodeSubscribe, decodeUnsubscribe, type FilterRequest } from '../wire/subscribe.ts';
-import { parseFilter } from './filter.ts';
+import type { FilterRequest } from '../wire/subscribe.ts';
 import { never, type SessionRecord } from './record.ts';
+import type { Tenant } from './sessions.ts';
+import { SubscribePackets, type SubscribeTarget } from './subscribe-packets.ts';
 import { Subscriptions } from './subscriptions.ts';
 import { permittedWill } from './will.ts';
 
-export class Session {
+/** A will waits so long for the record, which tells whether its client is back on another server. */
+const willCheckMs = 1000;
+
+export class Session implements SubscribeTarget {
   readonly publisher: Publisher;
   readonly receiver: Receiver;
   readonly subscriptions: Subscriptions;
   private readonly channel: Channel;
   private readonly account: MqttAccount;
+  private readonly tenant: Tenant;
   private readonly record: SessionRecord;
   private readonly replay: Replay;
-  private readonly isBridge: boolean;
+  private readonly subscribePackets: SubscribePackets;
+  private hasBegun = false;
   private will: Will | undefined;
   /** As the client said it last; the record has what is stored. */
   private expirySeconds: number;
@@ -37,57 +44,67 @@ export class Session {
   constructor(
     channel: Channel,
     account: MqttAccount,
-    record: SessionRecord,
-    connect: Connect,
+    tenant: Tenant & { connect: Connect },
     resumed: number,
   ) {
-    const { js, parked, sessions, retained } = account;
+    const { js, parked, sessions, retained, holds, router } = account;
+    const { record, connect } = tenant;
     const inFlightMessages = parked.take(record.hash, resumed);
+    const declines = new Declines(channel, js, sessions.store.shares, record.owner === tenant.user);
+    const lasts = record.expirySeconds > 0;
     this.channel = channel;
     this.account = account;
+    this.tenant = tenant;
     this.record = record;
-    this.isBridge = connect.isBridge;
     this.expirySeconds = record.expirySeconds;
     this.publisher = new Publisher(channel, account, record.id);
     this.publisher.held.mayHaveMore = resumed > 0;
     this.receiver = new Receiver(
-      {
-        channel,
-        js,
-        inFlightMessages,
-        lasts: record.expirySeconds > 0,
-      },
+      { channel, js, inFlightMessages, declines, holds, lasts },
       record.hash,
-      account.router,
+      router,
     );
     this.subscriptions = new Subscriptions(channel, sessions, record, this.receiver);
-    this.replay = new Replay(this.receiver, retained);
+    this.replay = new Replay(this.receiver, retained, account.brokerTopics);
+    this.subscribePackets = new SubscribePackets(channel, this, connect.isBridge);
+  }
+
+  /** Of a stored session, before CONNACK. */
+  async resume(): Promise<void> {
+    const { inFlightMessages } = this.receiver.window.parts;
+    await this.subscriptions.resume();
+    await takeBegunShared(inFlightMessages, this.account.sessions.store.shares, this.record);
   }
 
   /** CONNACK is out. */
   begin(will: Will | undefined): void {
-    const { record } = this;
+    const { record, receiver } = this;
+    const { brokerTopics } = this.account;
     this.will = will;
+    this.hasBegun = true;
     if ([...record.filters.values()].some(({ noLocal }) => noLocal))
       this.publisher.markAs(record.hash);
     this.subscriptions.listenToAll();
-    this.receiver.repeatRetained();
+    receiver.repeatKept();
+    brokerTopics.onConnected();
+    brokerTopics.watch(receiver, receiver.subscriptions.all());
+  }
+
+  /** The connection has ended. */
+  stopDeliveries(): void {
+    this.receiver.subscriptions.closeAll();
+    if (this.hasBegun) this.account.brokerTopics.onEnded(this.receiver, this.channel.connection);
   }
 
   /** Throws a Refusal. */
   processPacket(first: number, cursor: Cursor): void {
-    const { channel } = this;
     const type = first >> 4;
     if (type === packetTypes.publish) this.publisher.processPublish(first & 0xf, cursor);
     else if (type >= packetTypes.puback && type <= packetTypes.pubcomp)
       this.processAck(type, cursor);
     else if (type === packetTypes.pingreq) this.processPing();
-    else if (type === packetTypes.subscribe)
-      channel.waitFor(
-        this.subscribe(cursor.packetId(), decodeSubscribe(cursor, channel.v5, this.isBridge)),
-      );
-    else if (type === packetTypes.unsubscribe)
-      channel.waitFor(this.unsubscribe(cursor.packetId(), decodeUnsubscribe(cursor, channel.v5)));
+    else if (type === packetTypes.subscribe) this.subscribePackets.processSubscribe(cursor);
+    else if (type === packetTypes.unsubscribe) this.subscribePackets.processUnsubscribe(cursor);
     else if (type === packetTypes.disconnect) this.processDisconnect(cursor);
     else
       throw protocolError(
@@ -97,16 +114,18 @@ export class Session {
       );
   }
 
-  /** In the session's queue, after the connection has ended. `evicted`: another server has the session. */
-  async end(evicted: boolean): Promise<void> {
+  /** In the session's queue, after the connection has ended. */
+  async end(): Promise<void> {
     const { account, record, publisher, receiver } = this;
-    receiver.giveBackShared();
-
-    await publisher.responses.settled();
-    if (evicted) return;
     const isUnchanged =
-      record.expirySeconds === never && this.expirySeconds === never && record.will === undefined;
+      record.expirySeconds === never &&
+      this.expirySeconds === never &&
+      record.will === undefined &&
+      !record.isUnsaved;
     record.expirySeconds = this.expirySeconds;
+    await giveBackShared(receiver.window, account.sessions.store.shares, record);
+    await publisher.responses.settled();
+    if (this.tenant.evicted) return;
     if (!isUnchanged) await account.sessions.leave(record, !publisher.held.isEmpty);
     if (record.expirySeconds > 0)
       account.parked.park(record.hash, record.sequence, receiver.window.parts.inFlightMessages);
@@ -122,9 +141,21 @@ export class Session {
     const dueMs = Math.floor(channel.host.clock.nowMs()) + delayMs;
     const message = permittedWill(channel, will, dueMs);
     const { user } = connection.options;
-    if (message === undefined) return;
+    if (message === undefined || (await this.hasMoved())) return;
     if (delayMs > 0) this.record.will = { message, user, dueMs };
     else await this.account.router.publishWill(connection, message, user);
+  }
+
+  /** Its client is connected to another server, and may have said that it is back: a will would be too late. */
+  private async hasMoved(): Promise<boolean> {
+    const { record, tenant } = this;
+    const { host } = this.channel;
+    if (tenant.evicted || isAlone(host.options) || host.shuttingDown) return tenant.evicted;
+    const peeking = this.account.sessions.store.peek(record.hash).catch(() => undefined);
+    const stored = await within(host, willCheckMs, peeking);
+    return (
+      stored !== undefined && stored.sequence > record.sequence && stored.origin !== host.serverHash
+    );
   }
 
   private processAck(type: number, cursor: Cursor): void {
@@ -160,71 +191,30 @@ export class Session {
     connection.close(closeReasons.clientClosed);
   }
 
-  private async subscribe(packetId: number, requests: FilterRequest[]): Promise<void> {
-    const { connection, v5 } = this.channel;
+  async subscribe(
+    requests: FilterRequest[],
+    acknowledge: (codes: number[]) => void,
+  ): Promise<void> {
+    const { account, receiver } = this;
     const { hash } = this.record;
-    if (connection.trace)
-      this.traceFilters(
-        'SUBSCRIBE',
-        packetId,
-        requests.map(({ text, options }) => [text, ` QoS=${options.qos}`]),
-      );
     if (requests.some(({ options }) => options.noLocal)) this.publisher.markAs(hash);
-    const subscribing = this.account.sessions.store.inOrder(hash, () =>
+    const subscribing = account.sessions.store.inOrder(hash, () =>
       this.subscriptions.subscribe(requests),
     );
-    this.receiver.subscribing = subscribing;
+    receiver.subscribing = subscribing;
     const { codes, subscriptions } = await subscribing;
-    this.receiver.subscribing = undefined;
-    if (connection.closed) return;
-    this.sendCodes(
-      packetTypes.suback,
-      packetId,
-      v5 ? codes : codes.map((code) => Math.min(code, reasons.unspecified)),
-    );
+    receiver.subscribing = undefined;
+    if (this.channel.connection.closed) return;
+    acknowledge(codes);
+    account.brokerTopics.watch(receiver, subscriptions.keys());
     for (const [subscription, replays] of subscriptions)
-      if (!replays) this.receiver.window.open(subscription);
-    await this.replay.send(
-      [...subscriptions.keys()].filter((subscription) => subscriptions.get(subscription)),
-    );
+      if (!replays) receiver.window.open(subscription);
+    await this.replay.send([...subscriptions.keys()].filter((one) => subscriptions.get(one)));
   }
 
-  private async unsubscribe(packetId: number, texts: string[]): Promise<void> {
-    const { connection, v5 } = this.channel;
-    if (connection.trace)
-      this.traceFilters(
-        'UNSUBSCRIBE',
-        packetId,
-        texts.map((text) => [text, '']),
-      );
-    const codes = await this.account.sessions.store.inOrder(this.record.hash, () =>
+  unsubscribe(texts: string[]): Promise<number[]> {
+    return this.account.sessions.store.inOrder(this.record.hash, () =>
       this.subscriptions.unsubscribe(texts),
-    );
-    this.sendCodes(packetTypes.unsuback, packetId, v5 ? codes : []);
-  }
-
-  private sendCodes(type: number, packetId: number, codes: number[]): void {
-    const { channel } = this;
-    const { connection } = channel;
-    if (connection.trace) connection.traceOut(packetName(type), `pi=${packetId}`);
-    const failure = codes.find((code) => code >= reasons.unspecified);
-    const bodyOf = (properties: string): string =>
-      encodeUint16(packetId) + properties + codes.map(encodeByte).join('');
-    if (!sendFitting(channel, type, explanationOf(channel, failure), bodyOf))
-      throw unfit(packetName(type));
-  }
-
-  private traceFilters(
-    operation: string,
-    packetId: number,
-    filters: [text: string, more: string][],
-  ): void {
-    const list = filters
-      .map(([text, more]) => `${text} (${parseFilter(text, this.channel)?.subject ?? ''})${more}`)
-      .join(', ');
-    this.channel.connection.traceIn(
-      operation,
-      `[${printable(utf8FromLatin1(list))}] pi=${packetId}`,
     );
   }
 }

@@ -1,15 +1,18 @@
 /**
  * Which connection has which session of an account. A client id is connected once: a new connection ends the old one,
- * on this server by `claim`, on others by the answer to its stored record, which all servers hear.
+ * on this server by `claim`, on another tnatsd by recall.ts, and otherwise by the answer to its stored record, which all
+ * servers hear. A full store refuses no connection: those who can empty it must get in.
  */
 
 import { countOf, parseObject, textOf } from '../../base/foreign-json.ts';
 import { goQuote } from '../../base/go-quote.ts';
 import { closeReasons } from '../../connection/close-reason.ts';
 import type { Connection } from '../../connection/connection.ts';
+import { isAlone } from '../../options/baseline-options.ts';
 import type { InboundMsg } from '../../wire/inbound-msg.ts';
 import { pause } from '../mqtt-host.ts';
-import { tolerate } from '../stored/js-error.ts';
+import { JsError, tolerate } from '../stored/js-error.ts';
+import { streams } from '../stored/names.ts';
 import { SessionRecord } from './record.ts';
 import { collision, conflicts, type SessionStore } from './session-store.ts';
 import { Sweeper } from './sweeper.ts';
@@ -22,6 +25,8 @@ export interface Tenant {
   evicted: boolean;
   /** It has asked for Response Information. */
   readonly hasInbox: boolean;
+  /** The hash of its user's name; empty without one. */
+  readonly user: string;
 }
 
 /** An id that comes again so soon after a takeover is held as long, and closed if the other connection is still there. */
@@ -33,22 +38,22 @@ export class Sessions {
   readonly sweeper: Sweeper;
   takeoverCount = 0;
   /** By the hash of the id. */
-  private readonly tenants = new Map<string, Tenant>();
+  readonly tenants = new Map<string, Tenant>();
   /** When they were taken over; the oldest first. */
   private readonly takeovers = new Map<string, number>();
 
   constructor(store: SessionStore) {
     this.store = store;
-    this.sweeper = new Sweeper(store, (hash) => this.tenants.has(hash));
+    this.sweeper = new Sweeper(store, (hash) => this.tenants.get(hash)?.record);
     store.js.listen('$MQTT.JSA.*.SP.*.*', (msg) => this.onSaved(msg));
   }
 
-  hasInbox(hash: string): boolean {
-    return this.tenants.get(hash)?.hasInbox === true;
-  }
-
-  tenantOf(hash: string): Tenant | undefined {
-    return this.tenants.get(hash);
+  /** Is it the hash of a client that has asked for Response Information, here or on another server? */
+  async hasInbox(hash: string): Promise<boolean> {
+    const tenant = this.tenants.get(hash);
+    if (tenant !== undefined || isAlone(this.store.js.host.options))
+      return tenant?.hasInbox === true;
+    return /^[0-9A-Za-z]{8}$/.test(hash) && (await this.store.peek(hash))?.hasInbox === true;
   }
 
   isJailed(hash: string): boolean {
@@ -93,7 +98,28 @@ export class Sessions {
     const { store, sweeper } = this;
     if (record.expirySeconds === 0) return await store.discard(record, mayHold);
     record.leftMs = Math.floor(store.js.host.clock.nowMs());
-    await store.save(record).then(() => sweeper.watch(record), tolerate(...conflicts));
+    const isSaved = await this.saveWhenPossible(record).catch(tolerate(...conflicts));
+    if (isSaved) sweeper.watch(record);
+  }
+
+  /** False: the store is full, and the record is saved later. */
+  async saveWhenPossible(record: SessionRecord): Promise<boolean> {
+    try {
+      await this.store.save(record);
+      return true;
+    } catch (error) {
+      if (!(error instanceof JsError && error.isLimit)) throw error;
+      this.store.js.complain('store a session')(error);
+      this.sweeper.saveLater(record);
+      return false;
+    }
+  }
+
+  /** Closes the connection of a session that another server asks for. */
+  giveUp(tenant: Tenant): void {
+    const text = `Closing because a remote connection has started with the same client ID: ${goQuote(tenant.record.id)}`;
+    this.store.js.host.logger.warn(`${tenant.connection.label} - ${text}`);
+    this.turnOut(tenant);
   }
 
   private async openOnce(tenant: Tenant, cleanStart: boolean): Promise<number> {
@@ -108,9 +134,15 @@ export class Sessions {
     const sequence = found?.sequence ?? 0;
     const record = resumes ? found : new SessionRecord(id);
     Object.assign(record, { sequence, expirySeconds, leftMs: 0, will: undefined });
-    await store.save(record);
+    record.owner ||= tenant.user;
+    record.hasInbox = tenant.hasInbox;
+    const isSaved = await this.saveWhenPossible(record);
+    if (isSaved) this.sweeper.forget(hash);
+    else if (!resumes && sequence > 0) {
+      await store.js.remove(streams.sessions, sequence);
+      record.sequence = 0;
+    }
     tenant.record = record;
-    this.sweeper.forget(hash);
     return resumes ? sequence : 0;
   }
 
@@ -126,16 +158,10 @@ export class Sessions {
     if (tenant === undefined) return;
     // In the session's queue, where the sequence of its own record is known.
     void this.store.inOrder(hash, async () => {
-      if (sequence >= tenant.record.sequence && !tenant.connection.closed) this.evict(tenant);
+      if (sequence < tenant.record.sequence || tenant.connection.closed) return;
+      tenant.evicted = true;
+      this.giveUp(tenant);
     });
-  }
-
-  /** Another server has the session now. */
-  private evict(tenant: Tenant): void {
-    const text = `Closing because a remote connection has started with the same client ID: ${goQuote(tenant.record.id)}`;
-    this.store.js.host.logger.warn(`${tenant.connection.label} - ${text}`);
-    tenant.evicted = true;
-    this.turnOut(tenant);
   }
 
   private turnOut({ record, connection }: Tenant): void {

@@ -13,19 +13,23 @@ import type { Receiver } from '../outbound/receiver.ts';
 import { JsError } from '../stored/js-error.ts';
 import { reasons } from '../wire/codes.ts';
 import type { FilterRequest } from '../wire/subscribe.ts';
-import { type Filter, keyOf, needsConsumer, parseFilter, partsOf } from './filter.ts';
-import { FilterRules } from './filter-rules.ts';
-import { type ConsumerConfig, encodeRecord, type SessionRecord } from './record.ts';
-import type { SessionStore } from './session-store.ts';
+import {
+  type Filter,
+  type FilterName,
+  keyOf,
+  needsConsumer,
+  parseFilter,
+  partsOf,
+  sharedPartsOf,
+} from './filter.ts';
+import { FilterRules, inboxOwnerOf } from './filter-rules.ts';
+import { fewFilters, type SessionRecord } from './record.ts';
+import { conflicts, type SessionStore } from './session-store.ts';
 import type { Sessions } from './sessions.ts';
-
-/** With more filters, the record of a clean session is written only for its consumers: nobody will resume it. */
-const fewFilters = 64;
 
 interface Change {
   readonly filter: Filter;
   readonly before: Filter | undefined;
-  readonly planned: ConsumerConfig[];
   readonly replays: boolean;
   code: number;
 }
@@ -39,13 +43,15 @@ export interface Subscribed {
 export class Subscriptions {
   private readonly channel: Channel;
   private readonly rules: FilterRules;
+  private readonly sessions: Sessions;
   private readonly store: SessionStore;
   private readonly record: SessionRecord;
   private readonly receiver: Receiver;
 
   constructor(channel: Channel, sessions: Sessions, record: SessionRecord, receiver: Receiver) {
     this.channel = channel;
-    this.rules = new FilterRules(channel, sessions, record);
+    this.rules = new FilterRules(channel, sessions.store.js, record);
+    this.sessions = sessions;
     this.store = sessions.store;
     this.record = record;
     this.receiver = receiver;
@@ -54,9 +60,20 @@ export class Subscriptions {
   /** Prepares those of a stored session; `listenToAll` begins their deliveries. */
   async resume(): Promise<void> {
     const { record, store } = this;
-    const before = encodeRecord(record);
-    await store.consumers.resume(record);
-    if (!before.equals(encodeRecord(record))) await store.save(record);
+    const hasChanged = await store.consumers.resume(record);
+    await this.join(record.filters.values());
+    if (hasChanged) await this.sessions.saveWhenPossible(record);
+  }
+
+  /** After a reload. */
+  setPermissions(): void {
+    const { record, store, channel } = this;
+    for (const subscription of this.receiver.subscriptions.all())
+      subscription.setPermissions(channel.connection);
+    if (sharedPartsOf(record.filters.values()).length === 0) return;
+    store
+      .inOrder(record.hash, () => this.join(record.filters.values()))
+      .catch(store.js.complain('store the permissions of a member'));
   }
 
   listenToAll(): void {
@@ -65,14 +82,11 @@ export class Subscriptions {
   }
 
   async subscribe(requests: readonly FilterRequest[]): Promise<Subscribed> {
-    const results = requests.map((request) => this.begin(request));
+    const names = requests.map(({ text }) => parseFilter(text, this.channel));
+    const inboxes = await this.inboxesAmong(names);
+    const results = requests.map((request, i) => this.begin(request, names[i], inboxes));
     const changes = results.filter((result) => typeof result !== 'number');
-    await this.save(
-      changes
-        .filter(({ filter, before }) => !isDeepStrictEqual(filter, before))
-        .map(({ filter }) => filter),
-    );
-    for (const change of changes) await this.make(change);
+    await this.carryOut(changes.filter(({ filter, before }) => !isDeepStrictEqual(filter, before)));
     const subscriptions = new Map<MqttSubscription, boolean>();
     for (const { filter, replays, code } of changes) {
       for (const subscription of this.follow(filter))
@@ -111,44 +125,79 @@ export class Subscriptions {
     return codes;
   }
 
+  /** The hashes of other clients whose inboxes the filters name. */
+  private async inboxesAmong(names: (FilterName | undefined)[]): Promise<Set<string>> {
+    const owners = new Set(names.flatMap((name) => inboxOwnerOf(name?.subject ?? '') ?? []));
+    for (const owner of owners)
+      if (owner === this.record.hash || !(await this.sessions.hasInbox(owner)))
+        owners.delete(owner);
+    return owners;
+  }
+
   /** Enters the filter into the record, or returns why not. */
-  private begin({ text, options, sendRetained }: FilterRequest): Change | number {
+  private begin(
+    { text, options, sendRetained }: FilterRequest,
+    name: FilterName | undefined,
+    inboxes: ReadonlySet<string>,
+  ): Change | number {
     const { connection, host } = this.channel;
-    const name = parseFilter(text, this.channel);
     if (name === undefined || keyOf(name).length > subjectBytesMax(host.options)) {
       connection.logError(`invalid topic ${quoteSubject(text)}`);
       return reasons.badFilter;
     }
     const filter = { ...name, ...options, qos: this.rules.granted(options.qos) };
     const before = this.record.filters.get(keyOf(filter));
-    if (!this.rules.isPermitted(filter)) return reasons.notAuthorized;
+    if (!this.rules.isPermitted(filter, inboxes)) return reasons.notAuthorized;
     if (!this.rules.hasCapacity(filter, before)) return reasons.quotaExceeded;
     this.enter(keyOf(filter), filter);
-    const planned = this.store.consumers.plan(this.record, filter);
     // A new one listens first: other servers know of it when the record is stored. Others change without a gap.
     if (before === undefined) this.follow(filter);
     const replays =
       filter.group === '' &&
       (sendRetained === 'always' || (sendRetained === 'ifNew' && before === undefined));
-    return { filter, before, planned, replays, code: filter.qos };
+    return { filter, before, replays, code: filter.qos };
   }
 
-  /** What JetStream refuses is taken back. If it does not answer, the connection fails and the client asks again. */
-  private async make(change: Change): Promise<void> {
-    const { filter, before, planned } = change;
-    try {
-      await this.store.consumers.make(this.record, filter, [
-        ...planned,
-        ...this.store.consumers.plan(this.record, filter),
-      ]);
-    } catch (error) {
-      if (!(error instanceof JsError) || error.isPassing) throw error;
-      this.channel.connection.logError(
-        `Unable to add JetStream consumer for subscription on ${quoteSubject(filter.subject)}: ${errorText(error)}`,
-      );
-      change.code = error.isLimit ? reasons.quotaExceeded : reasons.unspecified;
-      this.enter(keyOf(filter), before);
+  private async carryOut(changes: Change[]): Promise<void> {
+    const { record, store } = this;
+    const filters = changes.map(({ filter }) => filter);
+    await store.consumers.plan(record, filters);
+    // A consumer that is there delivers for a new filter as soon as it has it.
+    for (const { filter, before } of changes)
+      if (before === undefined && needsConsumer(filter)) this.follow(filter);
+    if (this.needsSaving(filters)) {
+      await store.save(record).catch((error: unknown) => {
+        for (const change of changes.toReversed())
+          if (record.expirySeconds > 0 || needsConsumer(change.filter) || !isLimit(error))
+            this.takeBack(change, error);
+      });
     }
+    for (const change of changes.filter(({ code }) => code < reasons.unspecified)) {
+      const { filter } = change;
+      if (!needsConsumer(filter) || !record.filters.has(keyOf(filter))) continue;
+      await store.consumers
+        .make(record, filter)
+        .then(() => this.join([filter]))
+        .catch((error: unknown) => this.takeBack(change, error));
+    }
+  }
+
+  /** For what JetStream refuses. If it does not answer, the connection fails and the client asks again. */
+  private takeBack(change: Change, error: unknown): void {
+    const { filter, before } = change;
+    if (!(error instanceof JsError) || error.isPassing || conflicts.includes(error.code))
+      throw error;
+    this.channel.connection.logError(
+      `Unable to add JetStream consumer for subscription on ${quoteSubject(filter.subject)}: ${errorText(error)}`,
+    );
+    change.code = error.isLimit ? reasons.quotaExceeded : reasons.unspecified;
+    this.enter(keyOf(filter), before);
+  }
+
+  private async join(filters: Iterable<Filter>): Promise<void> {
+    const { permissions } = this.channel.connection;
+    for (const part of sharedPartsOf(filters))
+      await this.store.shares.join(part, this.record.hash, permissions);
   }
 
   private enter(key: string, filter: Filter | undefined): void {
@@ -182,29 +231,36 @@ export class Subscriptions {
     const { receiver } = this;
     return partsOf(filter).map((part) => {
       const subscription = receiver.subscriptions.open(filter, part);
-      const config = needsConsumer(filter)
-        ? this.store.consumers.configOf(this.record, part)
-        : undefined;
-      if (config === undefined) receiver.detach(subscription);
-      else receiver.subscriptions.attach(subscription, config);
+      const own = this.record.consumers.get(part.sid);
+      const config = part.group === '' ? own?.config : this.store.shares.configOf(part);
+      if (!needsConsumer(filter)) receiver.detach(subscription);
+      else if (config !== undefined)
+        receiver.subscriptions.attach(subscription, config, own?.parts.get(part.sid) ?? 0);
       return subscription;
     });
   }
 
   private listenToReleases(): void {
-    const subject = this.record.releases?.deliver_subject;
+    const subject = this.record.releases?.config.deliver_subject;
     if (subject !== undefined) this.receiver.subscriptions.listen(subject, '', subject);
   }
 
   private async trim(filters: Filter[]): Promise<void> {
-    for (const filter of filters) await this.store.consumers.trim(this.record, filter);
-    await this.save(filters);
+    const { record, store } = this;
+    if (filters.length === 0) return;
+    await store.consumers.trim(record, filters);
+    const gone = filters.filter((filter) => !record.filters.has(keyOf(filter)));
+    for (const part of sharedPartsOf(gone)) await store.shares.leave(part, record.hash);
+    if (this.needsSaving(filters)) await this.sessions.saveWhenPossible(record);
   }
 
-  private async save(changed: Filter[]): Promise<void> {
-    const { record } = this;
-    const isNeeded =
-      record.expirySeconds > 0 || record.filters.size <= fewFilters || changed.some(needsConsumer);
-    if (changed.length > 0 && isNeeded) await this.store.save(record);
+  private needsSaving(changed: Filter[]): boolean {
+    const { expirySeconds, filters } = this.record;
+    return (
+      changed.length > 0 &&
+      (expirySeconds > 0 || filters.size <= fewFilters || changed.some(needsConsumer))
+    );
   }
 }
+
+const isLimit = (error: unknown): boolean => error instanceof JsError && error.isLimit;

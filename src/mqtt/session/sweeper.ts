@@ -1,12 +1,13 @@
 /**
  * What is due for sessions without a connection: delayed wills, expiry, and what a crash of this server has left
  * connected. Every server reads the stored records at its start, and later those that other servers write. Who finds
- * something due writes the record first, so only one of them acts.
+ * something due writes the record first, so only one of them acts. It also writes the records of connected sessions that
+ * a full store has refused.
  */
 
 import { isAlone } from '../../options/baseline-options.ts';
 import type { Timer } from '../../platform/clock.ts';
-import { errorCodes, JsError, tolerate } from '../stored/js-error.ts';
+import { errorCodes, JsError, tolerate, tolerateLimit } from '../stored/js-error.ts';
 import { sessionSubject, streams } from '../stored/names.ts';
 import { decodeRecord, never, type SessionRecord } from './record.ts';
 import { conflicts, type SessionStore } from './session-store.ts';
@@ -19,16 +20,16 @@ const sleepMaxMs = 86_400_000;
 
 export class Sweeper {
   private readonly store: SessionStore;
-  private readonly isConnected: (hash: string) => boolean;
+  private readonly connected: (hash: string) => SessionRecord | undefined;
   /** By the hash of the session. */
   private readonly timers = new Map<string, Timer>();
   private scanTimer: Timer | undefined;
   private scanned = 0;
   private written = 0;
 
-  constructor(store: SessionStore, isConnected: (hash: string) => boolean) {
+  constructor(store: SessionStore, connected: (hash: string) => SessionRecord | undefined) {
     this.store = store;
-    this.isConnected = isConnected;
+    this.connected = connected;
   }
 
   /** There are records up to this sequence that it has not seen. */
@@ -77,7 +78,7 @@ export class Sweeper {
       );
       this.scanned = next?.sequence ?? through;
       const record = next && decodeRecord(next.payload, next.sequence);
-      if (record !== undefined && !this.isConnected(record.hash)) this.watch(record);
+      if (record !== undefined && this.connected(record.hash) === undefined) this.watch(record);
     }
   }
 
@@ -88,6 +89,12 @@ export class Sweeper {
     const isOwn = origin === serverHash || isAlone(options);
     if (isOwn && leftMs === 0 && expirySeconds !== never) return 0;
     return Math.min(endMs, will?.dueMs ?? endMs) + (isOwn ? 0 : graceMs);
+  }
+
+  /** For a record that a full store has refused. */
+  saveLater(record: SessionRecord): void {
+    record.isUnsaved = true;
+    this.lookAfter(againMs, record.id, record.hash);
   }
 
   /** Looks at the record of this session then. */
@@ -113,14 +120,18 @@ export class Sweeper {
 
   private async sweep(id: string, hash: string): Promise<void> {
     const { store } = this;
-    const record = this.isConnected(hash) ? undefined : await store.load(id, hash);
+    const connected = this.connected(hash);
+    if (connected?.isUnsaved) await store.save(connected);
+    const record = connected !== undefined ? undefined : await store.load(id, hash);
     if (record === undefined) return;
     const nowMs = Math.floor(store.js.host.clock.nowMs());
     if (this.dueMs(record) <= nowMs) {
       const { will } = record;
       record.will = undefined;
       record.leftMs ||= nowMs;
-      await store.save(record);
+      const saving = store.save(record);
+      // A session that ends makes room.
+      await (record.endMs <= nowMs ? saving.catch(tolerateLimit) : saving);
       record.will = will;
       if (record.endMs <= nowMs) return await store.discard(record);
       await store.publishWill(record);

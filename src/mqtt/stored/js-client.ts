@@ -14,6 +14,7 @@ import { Nuid } from '../../base/nuid.ts';
 import type { Connection } from '../../connection/connection.ts';
 import { connectionKinds } from '../../connection/kinds.ts';
 import { InternalClient } from '../../deliver/internal-client.ts';
+import { isAlone } from '../../options/baseline-options.ts';
 import { workTurns } from '../../platform/work-turns.ts';
 import type { Subscription } from '../../subject/subscription.ts';
 import { wireSubject } from '../../subject/tokens.ts';
@@ -24,6 +25,7 @@ import { apiTimeoutMs, type MqttHost, pause } from '../mqtt-host.ts';
 import { Span } from '../wire/span.ts';
 import { AckSender } from './ack-sender.ts';
 import { errorCodes, JsError, tolerate } from './js-error.ts';
+import { isOfOtherDomain } from './other-domains.ts';
 import { decodeReply, Replies, type Waiter } from './replies.ts';
 
 /** Only servers speak for JetStream. */
@@ -41,6 +43,8 @@ const kinds = {
   'CONSUMER.CREATE': 'CC',
   'CONSUMER.DURABLE.CREATE': 'CC',
   'CONSUMER.INFO': 'CL',
+  'CONSUMER.LIST': 'CL',
+  'CONSUMER.NAMES': 'CL',
   'CONSUMER.DELETE': 'CD',
 } as const;
 
@@ -65,6 +69,8 @@ export class JsClient {
   readonly askedDomain: string;
   /** That answers. */
   readonly domain: string;
+  /** In which the streams have said that they are; undefined before. */
+  streamDomain: string | undefined = undefined;
   /** Something suggests that a stream is missing. */
   doubtsStreams = true;
   closed = false;
@@ -89,19 +95,22 @@ export class JsClient {
     this.life = `${this.nuid.next().slice(0, 6)}_`;
     this.storeReply = Span.of(this.replyPrefix('MS'));
     const token = new Span();
+    const mayMeetDomains = !isAlone(host.options);
     this.listen(`$MQTT.JSA.${host.serverHash}.>`, (msg) => {
       let start = msg.subjectEnd;
       while (msg.buffer[start - 1] !== 0x2e) start--;
-      if (token.set(msg, start, msg.subjectEnd).startsWith(this.life)) this.replies.process(msg);
+      if (!token.set(msg, start, msg.subjectEnd).startsWith(this.life)) return;
+      if (!mayMeetDomains || !isOfOtherDomain(this, msg)) this.replies.process(msg);
     });
   }
 
   /** `take` gets what servers send there, in the middle of its delivery: it must not publish. */
-  listen(subject: string, take: (msg: InboundMsg) => void): Subscription {
-    return this.client.subscribeSink(subject, (from, msg) => {
+  listen(subject: string, take: (msg: InboundMsg) => void, queue = ''): Subscription {
+    const sink = (from: Connection | null, msg: InboundMsg): boolean => {
       if (!isClient(from)) take(msg);
       return true;
-    });
+    };
+    return this.client.subscribeSink(subject, sink, queue);
   }
 
   unlisten(sub: Subscription): void {
@@ -153,6 +162,11 @@ export class JsClient {
   /** Resolves when the acknowledgement is stored. */
   async acknowledge(subject: string): Promise<void> {
     await this.patiently(() => this.request('MA', subject, nothing, nothing));
+  }
+
+  /** Asks another server. Rejects at once if nobody listens. */
+  ask(subject: string, body: object): Promise<Json> {
+    return this.request('RC', subject, nothing, Span.of(Buffer.from(goJson(body))));
   }
 
   /** `names`: the stream, or stream and consumer. */
@@ -213,6 +227,11 @@ export class JsClient {
     }
   }
 
+  /** Its `state`. */
+  async stateOf(stream: string): Promise<Json> {
+    return objectOf((await this.api('STREAM.INFO', stream)).state);
+  }
+
   async purge(stream: string, filter: string): Promise<void> {
     await this.api('STREAM.PURGE', stream, { filter: utf8FromLatin1(filter) });
   }
@@ -220,9 +239,13 @@ export class JsClient {
   /** For `catch`, where no client can be told. */
   complain(what: string): (error: unknown) => void {
     return (error) => {
-      const text = `MQTT of account ${goQuote(this.account.name)}: unable to ${what}: ${errorText(error)}`;
-      if (!this.closed && this.host.mayLog(text)) this.host.logger.warn(text);
+      this.warn(`unable to ${what}: ${errorText(error)}`);
     };
+  }
+
+  warn(what: string): void {
+    const text = `MQTT of account ${goQuote(this.account.name)}: ${what}`;
+    if (!this.closed && this.host.mayLog(text)) this.host.logger.warn(text);
   }
 
   private replyPrefix(kind: string): string {
@@ -233,7 +256,8 @@ export class JsClient {
     if (this.closed) return Promise.reject(new JsError('the server is shutting down'));
     return new Promise((resolve, reject) => {
       const onFailure = (error: JsError): void => {
-        if (error.code === 0 || error.code === errorCodes.streamNotFound) this.doubtsStreams = true;
+        const isMissing = error.code === 0 || error.code === errorCodes.streamNotFound;
+        if (isMissing && kind !== 'RC') this.doubtsStreams = true;
         reject(error);
       };
       const onReply = (body: Span): void => {

@@ -19,6 +19,12 @@ export function tolerate(...codes: number[]): (error: unknown) => undefined {
   };
 }
 
+/** For `catch`: a limit that is reached becomes undefined. */
+export function tolerateLimit(error: unknown): undefined {
+  if (!(error instanceof JsError && error.isLimit)) throw error;
+  return undefined;
+}
+
 export class JsError extends Error {
   /** JetStream's `err_code`; 0 when it did not answer. */
   readonly code: number;

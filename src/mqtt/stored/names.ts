@@ -23,6 +23,9 @@ export const prefixes = {
   releaseDeliveries: '$MQTT.deliver.pubrel.',
 } as const;
 
+/** Of the names of this server's consumers of retained messages; see state-sharers.ts. */
+export const retainedReaderPrefix = `${streams.retained}_tnatsd_`;
+
 export function sessionSubject(domain: string, rest: string): string {
   return `$MQTT.sess.${domain === '' ? '' : `${wireSubject(domain)}.`}${rest}`;
 }

@@ -9,16 +9,27 @@ import type { Subscription } from '../../subject/subscription.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import type { InboundMsg } from '../../wire/inbound-msg.ts';
 import { lineValue } from '../message/headers.ts';
-import { pause } from '../mqtt-host.ts';
+import { expiryMs } from '../message/property-lines.ts';
+import { pause, within } from '../mqtt-host.ts';
 import type { JsClient } from './js-client.ts';
-import { prefixes, streams } from './names.ts';
+import { prefixes, retainedReaderPrefix, streams } from './names.ts';
 import { SubjectTree } from './subject-tree.ts';
 
 const heartbeatMs = 2000;
 const silenceMs = 2.5 * heartbeatMs;
+/** The last message of the stream may have been removed before the consumer came to it. */
+const catchUpMs = 500;
 
 export class RetainedIndex {
   subjects = new SubjectTree();
+  /** In the middle of a delivery. `dueMs` is NaN for a message that does not expire. */
+  onExpiry: (subject: string, sequence: number, dueMs: number) => void = () => {};
+  /** Of the stream: it knows all messages up to there. */
+  readThrough = 0;
+  private onRead: (() => void) | undefined;
+  private catchingUp: Promise<void> = Promise.resolve();
+  /** Behind `catchingUp`, and not yet begun. */
+  private nextCatchUp: Promise<void> | undefined;
   private readonly js: JsClient;
   private readonly ack = new AckSubject();
   private consumer: { name: string; sub: Subscription } | undefined;
@@ -46,6 +57,24 @@ export class RetainedIndex {
     await this.following;
   }
 
+  /** Resolves when it knows what other servers have stored until now. Callers at the same time share a request. */
+  catchUp(): Promise<void> {
+    const begin = (): Promise<void> => {
+      this.nextCatchUp = undefined;
+      return this.readToEnd();
+    };
+    this.nextCatchUp ??= this.catchingUp = this.catchingUp.then(begin, begin);
+    return this.nextCatchUp;
+  }
+
+  private async readToEnd(): Promise<void> {
+    const last = countOf((await this.js.stateOf(streams.retained)).last_seq);
+    while (this.readThrough < last) {
+      const read = new Promise<boolean>((resolve) => (this.onRead = () => resolve(true)));
+      if (!(await within(this.js.host, catchUpMs, read))) this.readThrough = last;
+    }
+  }
+
   /** The stream was made anew. */
   distrust(): void {
     this.heardMs = Number.NEGATIVE_INFINITY;
@@ -68,7 +97,7 @@ export class RetainedIndex {
   private async follow(): Promise<void> {
     const { js } = this;
     void this.leave();
-    const name = `${streams.retained}_${js.nuid.next()}`;
+    const name = retainedReaderPrefix + js.nuid.next();
     const sub = js.listen(prefixes.deliveries + js.nuid.next(), (msg) => this.process(msg));
     this.consumer = { name, sub };
     // The stream may be a new one, whose sequences begin again.
@@ -108,7 +137,11 @@ export class RetainedIndex {
     if (!isMessage) return;
     this.deliveries++;
     const subject = msg.subject().slice(prefixes.retained.length);
-    if (lineValue(header, 'Nats-Msg-Size') === '0') subjects.remove(subject, ack.sequence);
-    else subjects.add(subject, ack.sequence);
+    const size = Number(lineValue(header, 'Nats-Msg-Size'));
+    if (size === 0) subjects.remove(subject, ack.sequence);
+    else subjects.add(subject, ack.sequence, header.length + (size || 0));
+    this.onExpiry(subject, ack.sequence, expiryMs(header));
+    this.readThrough = Math.max(this.readThrough, ack.sequence);
+    this.onRead?.();
   }
 }

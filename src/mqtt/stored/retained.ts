@@ -1,7 +1,9 @@
 /** The retained messages of an account, in nats-server's form. Memory holds their subjects; the stream has the rest. */
 
+import { FewAtATime } from '../../base/few-at-a-time.ts';
 import { bytesOf, countOf, parseObject, textOf } from '../../base/foreign-json.ts';
 import { goJson, utf8FromLatin1 } from '../../base/go-json.ts';
+import { isAlone } from '../../options/baseline-options.ts';
 import { workTurns } from '../../platform/work-turns.ts';
 import { hasWildcard, wireSubject } from '../../subject/tokens.ts';
 import { isSendable, line, lineValue, storedLines, storedMessage } from '../message/headers.ts';
@@ -10,6 +12,7 @@ import { percentEncoded, secondsLeft } from '../message/property-lines.ts';
 import { Span } from '../wire/span.ts';
 import { topicOfSubject } from '../wire/topic.ts';
 import type { JsClient, Loaded } from './js-client.ts';
+import { JsError } from './js-error.ts';
 import { prefixes, streams } from './names.ts';
 import { RecentlyLoaded } from './recently-loaded.ts';
 import { RetainedIndex } from './retained-index.ts';
@@ -23,12 +26,25 @@ export interface RetainedMessage {
   readonly user: string;
 }
 
-const loadedAtOnce = 32;
+interface Load {
+  readonly bytes: number;
+  readonly found: Promise<RetainedMessage | undefined>;
+  isDone: boolean;
+}
+
+/** What one subscription has asked for and not got: enough for a link with long round trips. */
+const ahead = { countMax: 1024, bytesMax: 1024 * 1024 };
+/** Of all subscriptions together: JetStream drops requests when they are too many. */
+const fetchingMax = 2048;
+const loadsPerTurn = 32;
+/** A stream takes 64 KiB of headers. Servers make the topic from the subject, and do without this one. */
+const topicLineMax = 16 * 1024;
 
 export class Retained {
   readonly index: RetainedIndex;
   private readonly js: JsClient;
   private readonly recent: RecentlyLoaded<RetainedMessage>;
+  private readonly fetching = new FewAtATime(fetchingMax);
   /** The stream answers in order: when the last is stored, all are. */
   private lastStore: Promise<unknown> | undefined;
 
@@ -43,39 +59,74 @@ export class Retained {
     const { js } = this;
     const subject = message.subject.text();
     const removes = message.payload.length === 0;
+    const topic = subject.length > topicLineMax ? '' : (topicOfSubject(subject) ?? '');
     const lines =
-      line('Nmqtt-RTopic', topicOfSubject(subject)?.replace(/[\r\n]/g, percentEncoded) ?? '') +
+      line('Nmqtt-RTopic', topic.replace(/[\r\n]/g, percentEncoded)) +
       line('Nmqtt-RFlags', `${removes ? '-' : ''}${message.flags | 1}`) +
       line('Nmqtt-ROrigin', js.host.serverHash) +
       (/^[^\r\n]+$/.test(user) ? line('Nmqtt-RSource', wireSubject(user)) : '') +
       storedLines(message);
     const known = removes ? this.index.subjects.sequenceOf(subject) : 0;
-    const stored = js
-      .put(prefixes.retained + subject, lines, message.payload)
-      .then(async (sequence) => {
+    const bytes = lines.length + message.payload.length;
+    const stored = js.put(prefixes.retained + subject, lines, message.payload).then(
+      async (sequence) => {
         if (removes) await this.remove(subject, sequence, known);
-        else this.index.subjects.add(subject, sequence);
-      });
+        else this.index.subjects.add(subject, sequence, bytes);
+      },
+      async (error: unknown) => {
+        // A full store takes no marker, but can be emptied.
+        if (!(removes && error instanceof JsError && error.isLimit)) throw error;
+        if (known > 0) await this.remove(subject, known, known);
+      },
+    );
     this.lastStore = stored.catch(() => {});
     return stored;
   }
 
-  /** Those that match and are wanted, loaded a few at a time. */
+  /** Resolves when `matching` finds all that was published before. */
+  async catchUp(): Promise<void> {
+    await this.lastStore;
+    await this.index.current();
+    if (!isAlone(this.js.host.options)) await this.index.catchUp();
+  }
+
+  /** Those that match and are wanted. */
   async *matching(
     filter: string,
     wants: (subject: string) => boolean,
   ): AsyncGenerator<RetainedMessage, void> {
-    await this.lastStore;
-    await this.index.current();
-    for (const batch of inBatches(this.index.subjects.matching(filter))) {
-      const loads = batch.filter(([subject]) => wants(subject)).map((entry) => this.load(...entry));
-      for (const found of await Promise.all(loads)) if (found !== undefined) yield found;
-      if (batch.length === loadedAtOnce) await workTurns(this.js.host.scheduler).next();
+    const { subjects } = this.index;
+    const loads: Load[] = [];
+    let bytes = 0;
+    let count = 0;
+    for (const [subject, sequence] of subjects.matching(filter)) {
+      if (++count % loadsPerTurn === 0) await workTurns(this.js.host.scheduler).next();
+      if (!wants(subject)) continue;
+      loads.push(this.beginLoad(subject, sequence));
+      bytes += loads.at(-1)!.bytes;
+      while (loads[0]?.isDone || loads.length >= ahead.countMax || bytes >= ahead.bytesMax) {
+        bytes -= loads[0]!.bytes;
+        const found = await loads.shift()!.found;
+        if (found !== undefined) yield found;
+      }
     }
+    for (const load of loads) {
+      const found = await load.found;
+      if (found !== undefined) yield found;
+    }
+  }
+
+  private beginLoad(subject: string, sequence: number): Load {
+    const bytes = subject.length + this.index.subjects.bytesOf(subject);
+    const load = { bytes, found: this.load(subject, sequence), isDone: false };
+    const onDone = (): boolean => (load.isDone = true);
+    load.found.then(onDone, onDone);
+    return load;
   }
 
   /** Removes what this server stored for users who may not publish it any more. */
   async removeForbidden(mayPublish: (user: string, subject: string) => boolean): Promise<void> {
+    await this.catchUp();
     for await (const { message, sequence, origin, user } of this.matching('>', () => true)) {
       const subject = message.subject.text();
       if (origin !== this.js.host.serverHash || user === '' || mayPublish(user, subject)) continue;
@@ -104,22 +155,19 @@ export class Retained {
     return found;
   }
 
-  private async load(subject: string, sequence: number): Promise<RetainedMessage | undefined> {
+  /** Removes it if it has expired. */
+  async load(subject: string, sequence: number): Promise<RetainedMessage | undefined> {
     const { js } = this;
     const recent = this.recent.get(sequence);
     const found =
-      recent?.message.subject.text() === subject ? recent : await this.fetch(subject, sequence);
+      recent?.message.subject.text() === subject
+        ? recent
+        : await this.fetching.run(() => this.fetch(subject, sequence));
     if (found === undefined) this.index.subjects.remove(subject, sequence);
     else if (secondsLeft(found.message.lines, js.host.clock.nowMs()) !== 0) return found;
     else await this.remove(subject, found.sequence, found.sequence);
     return undefined;
   }
-}
-
-function* inBatches<T>(items: Iterable<T>): Generator<T[], void> {
-  const batch: T[] = [];
-  for (const item of items) if (batch.push(item) === loadedAtOnce) yield batch.splice(0);
-  yield batch;
 }
 
 /** Without the header of flags it is in the older form, JSON. */

@@ -19,13 +19,20 @@ import type { JsClient } from './js-client.ts';
 import { errorCodes, tolerate } from './js-error.ts';
 import { prefixes, sessionSubject, streams } from './names.ts';
 
-/** Resolves with the last sequence of the sessions, and when the stream of retained messages was made. */
-export async function ensureStreams(
-  js: JsClient,
-): Promise<{ lastSession: number; retainedSince: string }> {
+export interface FoundStreams {
+  /** The last sequences. */
+  readonly lastSession: number;
+  readonly lastRetained: number;
+  /** When the stream of retained messages was made. */
+  readonly retainedSince: string;
+  /** Of QoS 1 and 2. */
+  readonly hasMessages: boolean;
+}
+
+export async function ensureStreams(js: JsClient): Promise<FoundStreams> {
   const one = { max_msgs_per_subject: 1 };
   const interest = { retention: 'interest' };
-  const [sessions, retained] = await Promise.all([
+  const [sessions, retained, messages] = await Promise.all([
     ensureStream(js, streams.sessions, utf8FromLatin1(sessionSubject(js.domain, '>')), one),
     ensureStream(js, streams.retained, `${prefixes.retained}>`, one),
     ensureStream(js, streams.messages, `${prefixes.messages}>`, interest),
@@ -36,12 +43,32 @@ export async function ensureStreams(
       discard_new_per_subject: true,
     }),
   ]);
+  js.streamDomain = textOf(sessions.domain);
   await convertSessions(js);
   await convertRetained(js, objectOf(retained.config));
   return {
     lastSession: countOf(objectOf(sessions.state).last_seq),
+    lastRetained: countOf(objectOf(retained.state).last_seq),
     retainedSince: textOf(retained.created),
+    hasMessages: countOf(objectOf(messages.state).messages) > 0,
   };
+}
+
+const consumersMax = 1_000_000;
+
+/**
+ * For a stream that takes no more consumers. If that is only for the server's default of 1,000, it gets a limit of its
+ * own. False: somebody has chosen the limit.
+ */
+export async function allowMoreConsumers(js: JsClient, name: string): Promise<boolean> {
+  if (js.host.options.jetstream.limits.defaultMaxConsumersSet) return false;
+  const config = objectOf((await js.api('STREAM.INFO', name)).config);
+  if (countOf(config.max_consumers) > 0) return config.max_consumers === consumersMax;
+  const wider = { ...config, max_consumers: consumersMax };
+  const updated = await js
+    .api('STREAM.UPDATE', name, wider)
+    .catch(tolerate(errorCodes.tooManyConsumers));
+  return updated !== undefined;
 }
 
 /** Without `stream_replicas`: one for each configured route, three at most. A name may stand for several servers. */
@@ -71,8 +98,8 @@ async function ensureStream(
     num_replicas: replicasOf(js),
     ...rest,
   };
-  const made = await js.api('STREAM.CREATE', name, config).catch(tolerate(errorCodes.streamExists));
-  return made ?? (await js.api('STREAM.INFO', name));
+  await js.api('STREAM.CREATE', name, config).catch(tolerate(errorCodes.streamExists));
+  return await js.api('STREAM.INFO', name);
 }
 
 const purposes: Record<string, string> = {

@@ -6,6 +6,8 @@ import { isWildcardToken, splitTokens } from '../../subject/tokens.ts';
 interface TreeNode {
   /** 0: no subject ends here. */
   sequence: number;
+  /** Of its message. */
+  bytes: number;
   children: Map<string, TreeNode> | undefined;
 }
 
@@ -21,25 +23,35 @@ function keysOf(subject: string): string[] {
 
 export class SubjectTree {
   size = 0;
-  private readonly root: TreeNode = { sequence: 0, children: undefined };
+  private readonly root: TreeNode = { sequence: 0, bytes: 0, children: undefined };
 
   /** 0: it is not there. */
   sequenceOf(subject: string): number {
+    return this.find(subject)?.sequence ?? 0;
+  }
+
+  bytesOf(subject: string): number {
+    return this.find(subject)?.bytes ?? 0;
+  }
+
+  private find(subject: string): TreeNode | undefined {
     let node: TreeNode | undefined = this.root;
     for (const key of keysOf(subject)) node = node?.children?.get(key);
-    return node?.sequence ?? 0;
+    return node;
   }
 
   /** The higher sequence stays. */
-  add(subject: string, sequence: number): void {
+  add(subject: string, sequence: number, bytes = 0): void {
     let node = this.root;
     for (const key of keysOf(subject)) {
       const children = (node.children ??= new Map<string, TreeNode>());
-      node = children.get(key) ?? { sequence: 0, children: undefined };
+      node = children.get(key) ?? { sequence: 0, bytes: 0, children: undefined };
       children.set(key, node);
     }
     if (node.sequence === 0) this.size++;
-    node.sequence = Math.max(node.sequence, sequence);
+    if (sequence < node.sequence) return;
+    node.sequence = sequence;
+    node.bytes = bytes;
   }
 
   /** Unless its sequence is above `through`. Returns the sequence that it had, 0 if nothing was removed. */

@@ -14,6 +14,8 @@ export function isMqttString(text: string): boolean {
 /** Hot: what is left of a packet. Reading past its end throws a Refusal that names the field. */
 export class Cursor {
   readonly rest = new Span();
+  /** The first byte of the next packet, if that has come too; else 0. */
+  following = 0;
 
   get isAtEnd(): boolean {
     return this.rest.start === this.rest.end;

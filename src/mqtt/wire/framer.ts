@@ -81,6 +81,7 @@ export class Framer {
       if (body + length > end) break;
       at = body + length;
       cursor.rest.set(bytes, body, at);
+      cursor.following = at < end ? buffer[at]! : 0;
       target.processPacket(first, cursor);
     }
     return at;

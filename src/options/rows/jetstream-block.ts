@@ -129,6 +129,12 @@ const batchRows: OptionRow<Limits>[] = [
   },
 ];
 
+const defaultMaxConsumersRow = limit(
+  'default_max_consumers',
+  'defaultMaxConsumers',
+  'Most consumers per stream; -1 for no limit. The streams of MQTT have it only if it is set.',
+);
+
 const limitsRows: OptionRow<Limits>[] = [
   limit('max_ack_pending', 'maxAckPending', 'Most unacknowledged messages per consumer.'),
   limit(
@@ -139,12 +145,12 @@ const limitsRows: OptionRow<Limits>[] = [
   ),
   limit('max_request_batch', 'maxRequestBatch', 'Largest batch of a pull request.'),
   {
-    ...limit(
-      'default_max_consumers',
-      'defaultMaxConsumers',
-      'Most consumers per stream; -1 for no limit.',
-    ),
+    ...defaultMaxConsumersRow,
     byDefault: '1000',
+    read: (context, node, limits, key) => {
+      defaultMaxConsumersRow.read(context, node, limits, key);
+      limits.defaultMaxConsumersSet = limits.defaultMaxConsumers !== 0;
+    },
   },
   limitDuration('duplicate_window', 'duplicatesNs', 'Longest window for duplicates.'),
   {

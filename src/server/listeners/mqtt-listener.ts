@@ -100,6 +100,8 @@ export class MqttListener {
         clients.map(({ session }) => session!.receiver.window.openCount),
       ),
       retained_messages: sum(accounts.map(({ retained }) => retained.index.subjects.size)),
+      dropped_messages_total: sum(accounts.map(({ queueLimit }) => queueLimit.droppedCount)),
+      expired_messages_total: sum(accounts.map(({ expiries }) => expiries.removedCount)),
       takeovers_total: sum(accounts.map(({ sessions }) => sessions.takeoverCount)),
     };
   }

@@ -35,6 +35,8 @@ export class Broker {
   readonly ports = { mqtt: 0, websocket: 0 };
   /** Not of mosquitto. */
   target!: Target;
+  /** The other servers of its cluster. */
+  private peers: Broker[] = [];
   private readonly folder: string;
 
   private constructor(t: Cleanup, kind: BrokerKind, setup: BrokerSetup) {
@@ -49,6 +51,27 @@ export class Broker {
     Object.assign(broker.ports, { mqtt: await freePort(), websocket: await freePort() });
     await (kind === 'mosquitto' ? broker.startMosquitto(t) : broker.startAs(kind));
     return broker;
+  }
+
+  /** The first of three tnatsd; resolves when they have a meta leader. */
+  static async startCluster(t: Cleanup, setup: BrokerSetup): Promise<Broker> {
+    const ports = [await freePort(), await freePort(), await freePort()];
+    const routes = ports.map((port) => `"nats://127.0.0.1:${port}"`);
+    const start = (name: string, i: number) =>
+      Broker.start(t, 'tnatsd', {
+        ...setup,
+        name,
+        top: `${setup.top ?? ''}\ncluster { name: C, listen: "127.0.0.1:${ports[i]}", routes: [${routes}] }`,
+      });
+    const [first, ...peers] = await Promise.all(['alpha', 'beta', 'gamma'].map(start));
+    first!.peers = peers;
+    for (const one of [first!, ...peers]) await one.logs(/metadata leader/);
+    return first!;
+  }
+
+  /** The servers of a cluster take turns. */
+  portFor(turn: number): number {
+    return (this.peers[turn % (this.peers.length + 1)] ?? this).ports.mqtt;
   }
 
   private get text(): string {

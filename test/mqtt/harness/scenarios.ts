@@ -2,7 +2,8 @@
  * Registers scenarios as tests. Those of a suite run side by side on one server, each in an account of its own.
  *
  * They are played on tnatsd, or on what MQTT_SERVER names: nats-server plays those of MQTT 3.1.1, mosquitto those of
- * MQTT 5. So the expectations themselves are tested (test/mqtt/others.interop.test.ts).
+ * MQTT 5. So the expectations themselves are tested (test/mqtt/others.interop.test.ts). With MQTT_CLUSTER, those that
+ * need no server of their own are played on three tnatsd, each connection on the next one (across-servers.test.ts).
  */
 import assert from 'node:assert/strict';
 import { after, describe, test } from 'node:test';
@@ -38,6 +39,7 @@ const spoken: Record<BrokerKind, Version[]> = {
   mosquitto: [5],
 };
 const scenariosAtOnce = 8;
+const isClustered = (): boolean => process.env.MQTT_CLUSTER !== undefined;
 
 function playedOn(): BrokerKind[] {
   const kinds = (process.env.MQTT_SERVER ?? 'tnatsd').split(',');
@@ -69,7 +71,8 @@ function loginsOf(list: readonly Scenario[]): string {
 function collect(kind: BrokerKind, versions: Version[], define: (it: It) => void): Scenario[] {
   const list: Scenario[] = [];
   const register: Register = (name, ...rest) => {
-    const [needs, play] = rest.length === 1 ? [{}, rest[0]] : rest;
+    const [needs, play]: [Needs, Play] = rest.length === 1 ? [{}, rest[0]] : rest;
+    if (needs.server !== undefined && isClustered()) return;
     for (const version of versions.filter((one) => spoken[kind].includes(one))) {
       const title = versions.length > 1 ? `${name} (level ${version})` : name;
       list.push({ ...needs, title, play, version, accountName: `a${list.length}` });
@@ -88,10 +91,11 @@ function playAll(kind: BrokerKind, list: readonly Scenario[], setup: BrokerSetup
   const brokerFor = (t: Cleanup, one: Scenario): Promise<Broker> => {
     if (one.server || kind === 'mosquitto')
       return Broker.start(t, kind, { logins: loginsOf([one]), ...one.server });
-    return (shared ??= Broker.start({ after: (step) => atEnd.push(step) }, kind, {
-      logins: loginsOf(list),
-      ...setup,
-    }));
+    const ofSuite: Cleanup = { after: (step) => atEnd.push(step) };
+    const whole = { logins: loginsOf(list), ...setup };
+    return (shared ??= isClustered()
+      ? Broker.startCluster(ofSuite, whole)
+      : Broker.start(ofSuite, kind, whole));
   };
   for (const one of list) {
     const account = one.server?.logins === undefined ? one.accountName : '';
@@ -104,11 +108,15 @@ function playAll(kind: BrokerKind, list: readonly Scenario[], setup: BrokerSetup
 let addSuite = (suite: () => void): void => suite();
 
 /** The suites of the files that `load` imports run some at a time. */
-export async function sideBySide(name: string, load: () => Promise<unknown>): Promise<void> {
+export async function sideBySide(
+  name: string,
+  load: () => Promise<unknown>,
+  concurrency = 3,
+): Promise<void> {
   const suites: (() => void)[] = [];
   addSuite = (suite) => void suites.push(suite);
   await load();
-  describe(name, { concurrency: 3 }, () => {
+  describe(name, { concurrency }, () => {
     for (const suite of suites) suite();
   });
 }

@@ -25,6 +25,7 @@ export class World {
   readonly version: Version;
   /** Also the name of its user, who may do everything. Empty: devices give no credentials. */
   readonly account: string;
+  private dialCount = 0;
   private admin: JsClient | undefined;
   private publisher: Promise<Device> | undefined;
 
@@ -44,7 +45,10 @@ export class World {
     return as(`${this.account}-limited`);
   }
 
-  dial(socket: Duplex = tcp(this.broker.ports.mqtt), version = this.version): Device {
+  dial(
+    socket: Duplex = tcp(this.broker.portFor(this.dialCount++)),
+    version = this.version,
+  ): Device {
     this.t.after(() => void socket.destroy());
     return new Device(socket, version);
   }
@@ -138,6 +142,12 @@ export class World {
 
   async record(clientId: string): Promise<Json> {
     return JSON.parse((await this.stored('sess', `sess.${hashOf(clientId)}`)).body);
+  }
+
+  /** Leaves what a nats-server has that uses the streams. */
+  async pretendNatsServer(): Promise<void> {
+    const config = { name: '$MQTT_rmsgs_other', ack_policy: 'none', inactive_threshold: 300e9 };
+    await this.nats.api('CONSUMER.CREATE.$MQTT_rmsgs', { stream_name: '$MQTT_rmsgs', config });
   }
 
   /** Waits until a stream has so many messages. */

@@ -1,0 +1,64 @@
+/** Hot: the subscriptions of a client that one consumer serves. Guarded by the bench rows of QoS 1. */
+
+import { hasWildcard } from '../../subject/tokens.ts';
+import type { Span } from '../wire/span.ts';
+import type { MqttSubscription } from './mqtt-subscriptions.ts';
+import { SubjectPattern } from './subject-pattern.ts';
+
+interface Entry {
+  readonly subscription: MqttSubscription;
+  readonly pattern: SubjectPattern;
+  /** Messages up to this sequence are older than the subscription. */
+  readonly since: number;
+}
+
+/** So many are compared one by one; further ones without wildcards are looked up. */
+const comparedMax = 4;
+const found: MqttSubscription[] = [];
+
+export class ConsumerSubscriptions {
+  readonly name: string;
+  readonly deliverSubject: string;
+  size = 0;
+  private compared: Entry[] = [];
+  private bySubject: Map<string, Entry[]> | undefined = undefined;
+
+  constructor(name: string, deliverSubject: string) {
+    this.name = name;
+    this.deliverSubject = deliverSubject;
+  }
+
+  add(subscription: MqttSubscription, since: number): void {
+    const { subject, pattern } = subscription.part;
+    const entry = { subscription, pattern: new SubjectPattern(pattern), since };
+    if (++this.size <= comparedMax || hasWildcard(subject)) this.compared.push(entry);
+    else
+      (this.bySubject ??= new Map()).set(subject, [...(this.bySubject.get(subject) ?? []), entry]);
+  }
+
+  remove(subscription: MqttSubscription): void {
+    const { subject } = subscription.part;
+    const isOther = (entry: Entry): boolean => entry.subscription !== subscription;
+    const others = this.bySubject?.get(subject)?.filter(isOther) ?? [];
+    if (others.length === 0) this.bySubject?.delete(subject);
+    else this.bySubject?.set(subject, others);
+    this.compared = this.compared.filter(isOther);
+    this.size--;
+  }
+
+  /** Those for which a stored message is, whatever the permissions say. The list is valid until the next call. */
+  matching(subject: Span, sequence: number): MqttSubscription[] {
+    if (found.length > 0) found.length = 0;
+    collect(this.compared, subject, sequence);
+    const named = this.bySubject?.get(subject.text());
+    if (named !== undefined) collect(named, subject, sequence);
+    return found;
+  }
+}
+
+function collect(entries: readonly Entry[], subject: Span, sequence: number): void {
+  for (const { subscription, pattern, since } of entries) {
+    if (sequence > since && pattern.matches(subject) && subscription.covers(subject))
+      found.push(subscription);
+  }
+}

@@ -1,0 +1,92 @@
+/**
+ * What becomes of a stored message that this client does not get. To acknowledge it is to destroy it, so that is done only
+ * if it is for nobody else: no other member of its shared subscription, and not the user whose session this is.
+ * All of it may be called in the middle of a delivery.
+ */
+
+import { RecentMap } from '../../base/recent-map.ts';
+import type { Channel } from '../channel.ts';
+import { nothing } from '../message/msg-writer.ts';
+import { afterDelivery } from '../mqtt-host.ts';
+import type { FilterPart } from '../session/filter.ts';
+import type { Shares } from '../session/shares.ts';
+import type { JsClient } from '../stored/js-client.ts';
+import { Span } from '../wire/span.ts';
+import type { InFlightMessage } from './in-flight-messages.ts';
+
+const nak = Span.of('-NAK');
+/** Nanoseconds. */
+const nakLater = Span.of('-NAK {"delay":1000000000}');
+/** A consumer picks members by lot. After so many deliveries, none that would take the message seems to be connected. */
+const promptDeliveriesMax = 32;
+const verdicts = { max: 256, trustedMs: 1000 };
+
+export class Declines {
+  private readonly channel: Channel;
+  private readonly js: JsClient;
+  private readonly shares: Shares;
+  private readonly isOwner: boolean;
+  /** By sid and subject: whether any member may read it. */
+  private readers: RecentMap<string, Promise<boolean>> | undefined;
+  private hasWarned = false;
+
+  /** `isOwner`: the client has logged in as the user who began the session. */
+  constructor(channel: Channel, js: JsClient, shares: Shares, isOwner: boolean) {
+    this.channel = channel;
+    this.js = js;
+    this.shares = shares;
+    this.isOwner = isOwner;
+  }
+
+  discard(ackSubject: string): void {
+    this.respond(ackSubject, nothing);
+  }
+
+  /** Its subscription or connection has ended. */
+  giveBack({ ackSubject, subscription }: InFlightMessage): void {
+    this.respond(ackSubject, subscription?.part.group ? nak : nothing);
+  }
+
+  /** It has expired, or is too large for this client; perhaps not for another member. */
+  onUnfit(inFlight: InFlightMessage): void {
+    if (inFlight.deliveries < promptDeliveriesMax) this.giveBack(inFlight);
+    else this.discard(inFlight.ackSubject);
+  }
+
+  onForbidden(
+    { ackSubject, deliveries }: InFlightMessage,
+    part: FilterPart,
+    subject: string,
+  ): void {
+    if (ackSubject === '') return;
+    if (part.group !== '') {
+      const again = deliveries < promptDeliveriesMax ? nak : nakLater;
+      this.hasReader(part, subject).then(
+        (isThere) => this.respond(ackSubject, isThere ? again : nothing),
+        this.js.complain('read the members of a shared subscription'),
+      );
+    } else if (this.isOwner) this.discard(ackSubject);
+    else if (!this.hasWarned) {
+      this.hasWarned = true;
+      const { host, connection } = this.channel;
+      host.logger.warn(
+        `${connection.label} - The session is another user's: messages that this one may not read are kept for it, until a clean start`,
+      );
+    }
+  }
+
+  private hasReader(part: FilterPart, subject: string): Promise<boolean> {
+    const key = `${part.sid} ${subject}`;
+    const nowMs = this.channel.host.clock.monotonicMs();
+    const readers = (this.readers ??= new RecentMap(verdicts.trustedMs, verdicts.max));
+    const known = readers.get(key, nowMs);
+    if (known !== undefined) return known;
+    const isThere = this.shares.hasReader(part, subject);
+    readers.set(key, isThere, nowMs);
+    return isThere;
+  }
+
+  private respond(ackSubject: string, payload: Span): void {
+    if (ackSubject !== '') afterDelivery(() => this.js.tell(ackSubject, payload));
+  }
+}

@@ -1,0 +1,80 @@
+/**
+ * A session moves between two tnatsd as it changes connections on one. Before the new server opens it, it asks the one
+ * that wrote the record. That closes its connection, publishes or stores the will, ends the session there, and answers
+ * with the packet identifiers in flight. If it does not answer in time, the new server goes on without it.
+ */
+
+import { FewAtATime } from '../../base/few-at-a-time.ts';
+import { countOf, type Json, parseObject, textOf } from '../../base/foreign-json.ts';
+import { goJson } from '../../base/go-json.ts';
+import { RecentMap } from '../../base/recent-map.ts';
+import type { InboundMsg } from '../../wire/inbound-msg.ts';
+import { afterDelivery, within } from '../mqtt-host.ts';
+import { decodeInFlight, encodeInFlight } from '../outbound/in-flight-json.ts';
+import type { ParkedMessages } from '../outbound/parked-messages.ts';
+import { Span } from '../wire/span.ts';
+import type { Sessions } from './sessions.ts';
+
+const prefix = '$MQTT.recall.';
+const patienceMs = 2000;
+/** A server that has not answered is not asked for so long. */
+const shunnedMs = 5000;
+const shunnedMax = 256;
+const fetchingMax = 256;
+
+export class Recall {
+  private readonly sessions: Sessions;
+  private readonly parked: ParkedMessages;
+  /** Not the places of the sessions' queues: two servers that wait for each other could take all of those. */
+  private readonly fetching = new FewAtATime(fetchingMax);
+  /** By the hash of the server. */
+  private readonly shunned = new RecentMap<string, true>(shunnedMs, shunnedMax);
+
+  constructor(sessions: Sessions, parked: ParkedMessages) {
+    const { js } = sessions.store;
+    this.sessions = sessions;
+    this.parked = parked;
+    js.listen(prefix + js.host.serverHash, (msg) => this.onRequest(msg));
+  }
+
+  /** Resolves when no other server has the session any more, as far as that can be known. */
+  async fetch(hash: string): Promise<void> {
+    if (!this.sessions.tenants.has(hash)) await this.fetching.run(() => this.ask(hash));
+  }
+
+  private async ask(hash: string): Promise<void> {
+    const { store } = this.sessions;
+    const { host } = store.js;
+    const record = await store.peek(hash);
+    if (!record?.mayBeRecalled || record.origin === host.serverHash) return;
+    const { origin } = record;
+    if (!/^\w{8}$/.test(origin) || this.shunned.get(origin, host.clock.monotonicMs())) return;
+    const asking = store.js.ask(prefix + origin, { hash }).catch((): Json => ({}));
+    const response = await within(host, patienceMs, asking);
+    if (response === undefined) this.shunned.set(origin, true, host.clock.monotonicMs());
+    else if (countOf(response.sequence) > 0)
+      this.parked.park(hash, countOf(response.sequence), decodeInFlight(response));
+  }
+
+  private onRequest(msg: InboundMsg): void {
+    const reply = msg.reply();
+    const hash = textOf(parseObject(msg.payload().toString())?.hash);
+    if (/^\$MQTT\.JSA\.\w+\.RC\.\w+$/.test(reply)) afterDelivery(() => this.giveUp(hash, reply));
+  }
+
+  private giveUp(hash: string, reply: string): void {
+    const { sessions } = this;
+    const { store } = sessions;
+    const tenant = sessions.tenants.get(hash);
+    if (tenant !== undefined) sessions.giveUp(tenant);
+    const respond = async (): Promise<void> => {
+      const found = this.parked.remove(hash);
+      const response = found && {
+        sequence: found.sequence,
+        ...encodeInFlight(found.inFlightMessages),
+      };
+      store.js.tell(reply, Span.of(Buffer.from(goJson(response ?? {}))));
+    };
+    void (store.isIdle(hash) ? respond() : store.inOrder(hash, respond));
+  }
+}

@@ -77,6 +77,9 @@ export class Consumer implements ConsumerContext {
   private readonly localLog: LocalCommitLog;
   private ownLeader: ConsumerLeader | undefined = undefined;
   private holds = 0;
+  /** The stream tells of a message once for each filter that matches it. */
+  private lastStored = 0;
+  private lastRemoved = 0;
 
   constructor(parts: ConsumerParts) {
     this.host = parts.stream.host;
@@ -198,12 +201,16 @@ export class Consumer implements ConsumerContext {
 
   /** Hot. A message that matches was stored. */
   onStored(sequence: number): void {
+    if (sequence === this.lastStored && this.settings.filters.length > 1) return;
+    this.lastStored = sequence;
     this.count.onStored(sequence);
     this.ownLeader?.onStored();
   }
 
   /** Hot. A message that matches is gone; `quietly`: purged, not lost. */
   onRemoved(sequence: number, quietly: boolean): void {
+    if (sequence === this.lastRemoved && this.settings.filters.length > 1) return;
+    this.lastRemoved = sequence;
     if (this.skipList.isToCome(sequence, this.state.nextSequence)) this.count.value--;
     this.ownLeader?.onRemoved(sequence, quietly);
   }

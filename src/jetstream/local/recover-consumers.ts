@@ -37,7 +37,7 @@ const definitionShape: GoShape = {
 };
 
 /** Consumers that are opened at a time. */
-const parallel = 16;
+const parallel = 64;
 
 interface Definition {
   readonly name: string;

@@ -169,8 +169,11 @@ async function recoverState(
   onDamage: ConsumerStoreOptions['onDamage'],
 ): Promise<ConsumerState | undefined> {
   const { disk, committer } = files.parts;
+  const unfinished = `${files.directory}/${storeNames.consumerState}${unfinishedSuffix}`;
+  // To ask costs much less than an unlink that fails.
   await disk
-    .unlink(`${files.directory}/${storeNames.consumerState}${unfinishedSuffix}`)
+    .stat(unfinished)
+    .then((found) => found && disk.unlink(unfinished))
     .catch(() => {});
   const stored = await files.readState();
   const notes = committer.takeNotes(files.path);

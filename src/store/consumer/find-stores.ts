@@ -17,6 +17,8 @@ import { openDefinitionKey, refuseHalfConverted } from '../keys/definition-key.t
 
 /** Streams that are looked at at a time. */
 const parallel = 16;
+/** Of one stream: as many as one message to the thread for files takes. */
+const parallelConsumers = 64;
 
 export interface FindParts {
   readonly disk: Disk;
@@ -98,23 +100,24 @@ export async function findConsumers(
 ): Promise<FoundStore[]> {
   const { disk } = parts;
   const around = `${streamDirectory}/${storeNames.consumers}`;
-  const found: FoundStore[] = [];
-  for (const name of await directoriesIn(disk, around)) {
+  const names = await directoriesIn(disk, around);
+  const found = await mapConcurrently(names, parallelConsumers, async (name) => {
     const directory = `${around}/${name}`;
-    await removeTemporaries(disk, directory);
-    if (await isRemains(disk, directory)) await removeTree(disk, directory);
-    else found.push(await readConsumer(parts, stream, name, directory));
-  }
-  return found;
+    const files = await removeTemporaries(disk, directory);
+    if (!isRemains(files)) return readConsumer(parts, stream, name, directory);
+    await removeTree(disk, directory);
+    return undefined;
+  });
+  return found.filter((one) => one !== undefined);
 }
 
 /**
  * No definition and nothing that only a definition could explain: what a removal left that did not come to its
  * end. A removal takes meta.inf away first.
  */
-async function isRemains(disk: Disk, directory: string): Promise<boolean> {
+function isRemains(files: readonly string[]): boolean {
   const known: readonly string[] = [storeNames.consumerState, storeNames.sum, storeNames.key];
-  return (await namesIn(disk, directory)).every((name) => known.includes(name));
+  return files.every((name) => known.includes(name));
 }
 
 async function directoriesIn(disk: Disk, path: string): Promise<string[]> {
@@ -127,10 +130,13 @@ async function directoriesIn(disk: Disk, path: string): Promise<string[]> {
   return found.filter((name) => name !== undefined);
 }
 
-async function removeTemporaries(disk: Disk, directory: string): Promise<void> {
-  for (const name of await namesIn(disk, directory)) {
+/** Resolves with the names that are left. */
+async function removeTemporaries(disk: Disk, directory: string): Promise<string[]> {
+  const names = await namesIn(disk, directory);
+  for (const name of names) {
     if (name.endsWith(temporarySuffix)) await removeTemporary(disk, `${directory}/${name}`);
   }
+  return names.filter((name) => !name.endsWith(temporarySuffix));
 }
 
 /** Of an account that was turned off just now the committer may still write a file: it has its own name by then. */

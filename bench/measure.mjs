@@ -5,6 +5,7 @@ import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { measureHealing, measureRestart } from './healing.mjs';
 import { jetStreamArms } from './jetstream-rows.mjs';
+import { measureDevices, mosquittoArms } from './many-devices.mjs';
 import { answersJetStream, freshStore, own, startCluster, startServer } from './servers.mjs';
 import { measureStart } from './start-time.mjs';
 import { roundOrder } from './statistics.mjs';
@@ -145,7 +146,9 @@ async function measureOnce(context, row, pool, arm, work) {
   if (row.load === 'start') return measureStart(arm);
   if (arm.bare) return undefined;
   if (arm.floor) return measureFloor(context, row, work);
-  const measure = { healing: measureHealing, restart: measureRestart }[row.load];
+  const measure = { healing: measureHealing, restart: measureRestart, devices: measureDevices }[
+    row.load
+  ];
   if (measure !== undefined) {
     return measure(context, row, arm, work, (server, load, flags, stop) =>
       runGenerator(context, server, { ...row, load }, flags, stop),
@@ -183,6 +186,7 @@ function roundsOf(context, row) {
 }
 
 function armsOf(context, row) {
+  if (row.load === 'devices') return [...jetStreamArms(row, context.arms), ...mosquittoArms()];
   if (row.jetstream) return jetStreamArms(row, context.arms);
   return row.limitOverBare ? [...context.arms, context.bare] : context.arms;
 }
@@ -190,7 +194,7 @@ function armsOf(context, row) {
 /** The label of an arm whose server has no JetStream; asked once per program. */
 async function withoutJetStream(context, row, arms) {
   context.jetStreamKnown ??= new Map();
-  for (const arm of arms.filter(({ floor }) => !floor)) {
+  for (const arm of arms.filter(({ command }) => command)) {
     const key = arm.command.join(' ');
     if (!context.jetStreamKnown.has(key)) {
       // Alone: a cluster would need time to answer.

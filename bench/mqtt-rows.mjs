@@ -56,4 +56,49 @@ const idle = row('mqtt-idle', 'memory, 10,000 idle devices', { connections: 10_0
   goals: [{ arm: 'tested', over: 'reference', least: 1 }],
 });
 
-export const mqttRows = [...betweenDevices, ...fromNats, idle];
+const costs = {
+  cpu: { metric: 'cpu_ms', unit: 'milliseconds', title: 'processor time' },
+  mem: { metric: 'rss', unit: 'mebibytes', title: 'memory' },
+  wait: {
+    metric: 'wait_ms',
+    unit: 'milliseconds',
+    title: 'longest wait of a bystander',
+    goals: [],
+    limit: 100,
+  },
+};
+
+/** See many-devices.mjs. */
+const costRow = (name, title, work, quickWork, cost) =>
+  row(name, '', {}, undefined, {
+    load: 'devices',
+    work,
+    quickWork,
+    lower: true,
+    rounds: 3,
+    goals: [{ arm: 'tested', over: 'reference', least: 1 }],
+    ...cost,
+    title: `${cost.title}, ${title}`,
+  });
+
+const returning = [2000, 20_000].flatMap((devices) =>
+  Object.entries(costs).map(([name, cost]) =>
+    costRow(
+      `mqtt-back${devices / 1000}k-${name}`,
+      `restart with ${devices.toLocaleString('en')} sessions that come back`,
+      { devices },
+      { devices: 20 },
+      cost,
+    ),
+  ),
+);
+
+const subscribing = costRow(
+  'mqtt-subscribe',
+  '1,000 single SUBSCRIBEs',
+  { subscribes: 1000 },
+  { subscribes: 10 },
+  costs.cpu,
+);
+
+export const mqttRows = [...betweenDevices, ...fromNats, idle, ...returning, subscribing];

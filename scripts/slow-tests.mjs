@@ -40,6 +40,7 @@ export const slowTests = [
   'documents/examples.test.ts',
   'mqtt/v5-cluster.test.ts',
   'mqtt/many-filters.test.ts',
+  'timing/devices.test.ts',
   'fault/websocket.test.ts',
   'orders.test.ts',
   'replication/many-groups.test.ts',

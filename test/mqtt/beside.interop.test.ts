@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { buildRelease, hasHistory, release } from '../earlier-release.ts';
 import { freePort } from '../free-port.ts';
 import { eventually, until } from '../patience.ts';
 import type { Json } from '../replication/harness/js-client.ts';
@@ -50,6 +51,31 @@ async function reaches(publisher: Device, subscriber: Device, topic: string): Pr
 }
 
 describe('beside nats-server', { concurrency: 3 }, () => {
+  it(`what ${release} has stored goes on, with further filters`, {
+    skip: !hasHistory,
+  }, async (t) => {
+    const w = new World(t, await Broker.start(t, 'tnatsd', { under: buildRelease(t) }));
+    const released = await leaveWork(w);
+    await (await w.connect({ ...kept('p'), version: 5 })).leave();
+    await w.publish('x', 'job', 1);
+    w.broker.setup = {};
+    await w.broker.restart();
+    await (await w.subscriber('r/#', 2)).getsOnly('r/a.b=kept q1 retain');
+    const subscriber = await w.connect(kept('s'));
+    assert.equal((await subscriber.next('pubrel')).messageId, released);
+    await subscriber
+      .ack('pubcomp', released)
+      .gets('t/a=unacknowledged q1 dup', 't/a=waiting q1', 't/a=waiting q2');
+    const publisher = await w.connect({ ...kept('p'), version: 5 });
+    await publisher.release(7);
+    await subscriber.gets('t=held q2');
+    assert.equal(`${(await publisher.message()).payload}`, 'job');
+    await (await subscriber.subscribe('more', 1)).leave();
+    await w.broker.restart();
+    for (const topic of ['t', 't/a', 'more']) await w.publish(topic, 'x', 1);
+    await (await w.connect(kept('s'))).getsOnly('t=x q1', 't/a=x q1', 'more=x q1');
+  });
+
   for (const [one, other] of pairs) {
     it(`a cluster whose streams ${one} has made`, async (t) => {
       const { cluster, connect } = await startMqttCluster(t, [one, other, one]);
@@ -77,6 +103,7 @@ describe('beside nats-server', { concurrency: 3 }, () => {
         const first = await (
           await connect(here, { ...kept(topic), will: { topic: 'will', payload: 'x' } })
         ).subscribe(topic, 2);
+        await first.subscribe(`${topic}/more`, 1);
         await reaches(publisher, first, topic);
         for (const qos of [2, 1, 0] as const)
           await publisher.publish(topic, 'x', qos).then(() => first.gets(`${topic}=x q${qos}`));
@@ -94,6 +121,7 @@ describe('beside nats-server', { concurrency: 3 }, () => {
           () => cluster.nodes[here]!.log.join(),
           (log) => log.includes('remote connection has started with the same client ID'),
         );
+        await second.unsubscribe(`${topic}/more`);
         await publisher.publish(topic, 'moved', 2);
         await second.getsOnly(`${topic}=moved q2`);
         await publisher.getsNothing();

@@ -153,6 +153,8 @@ scenarios('queues', { versions: [5] }, (it) => {
     'a queue loses its oldest messages beyond max_queued_messages',
     { server: { mqtt: 'max_queued_messages: 3' } },
     async (w) => {
+      await (await (await w.subscriber('u/+', 1, kept('few'))).subscribe('+/c', 1)).leave();
+      for (const text of 'xy') await w.publish('u/c', text, 1);
       const first = await w.subscriber('t/+', 1, kept('away'));
       await first.subscribe('+/a', 1);
       await (await w.subscriber('$share/g/t/a', 1, kept('worker'))).leave();
@@ -160,7 +162,7 @@ scenarios('queues', { versions: [5] }, (it) => {
       await first.next('publish');
       await first.drop();
       for (const text of '1234567') await w.publish('t/a', text, 1);
-      await w.holds('msgs', 3);
+      await w.holds('msgs', 2 + 3);
       await w.broker.logs(
         /dropped the \d oldest messages for client "away"/,
         /dropped the \d oldest messages for group "g"/,

@@ -175,8 +175,9 @@ scenarios('both versions', { versions: [4, 5] }, (it) => {
     if (w.broker.kind !== 'nats-server') await w.retain('$x', 'hidden');
     await w.retain('r', 'x', 1);
     const live = await w.subscriber('r');
+    await live.gets('r=x q0 retain');
     await w.retain('r', '', 1);
-    await live.gets('r=x q0 retain', 'r= q0');
+    await live.gets('r= q0');
     await (await w.subscriber('#')).getsNothing();
   });
 

@@ -1,29 +1,9 @@
 /** A cluster of an earlier release, which is built from the history, is upgraded server by server, beside nats-server too. */
 import assert from 'node:assert/strict';
-import { execFileSync, spawnSync } from 'node:child_process';
-import { symlinkSync } from 'node:fs';
-import { join } from 'node:path';
-import { type TestContext, test } from 'node:test';
-import { temporaryFolder } from '../conformance/spawned-server.ts';
+import { test } from 'node:test';
+import { buildRelease, hasHistory, release } from '../earlier-release.ts';
 import { ProcessJsCluster, type ProcessJsNode } from './harness/process-js-cluster.ts';
 import { create, lead, sameEverywhere, update } from './stream-works.ts';
-
-const release = 'c15bc64';
-const hasHistory =
-  spawnSync('git', ['cat-file', '-e', release], { cwd: __PROJECT_ROOT__ }).status === 0;
-
-/** Returns what runs it in the place of this version, with the same arguments. */
-function buildRelease(t: TestContext): string[] {
-  const cwd = temporaryFolder(t);
-  const input = execFileSync('git', ['archive', release], {
-    cwd: __PROJECT_ROOT__,
-    maxBuffer: 1 << 30,
-  });
-  execFileSync('tar', ['-x'], { cwd, input });
-  symlinkSync(join(__PROJECT_ROOT__, 'node_modules'), join(cwd, 'node_modules'));
-  execFileSync(process.execPath, ['scripts/build.mjs'], { cwd });
-  return ['sh', '-c', 'node=$1; shift 2; exec "$node" "$0" "$@"', join(cwd, 'bin/nats-server.cjs')];
-}
 
 async function untilHealthy(cluster: ProcessJsCluster): Promise<void> {
   for (const node of cluster.nodes)

@@ -41,15 +41,11 @@ export class Replay {
   private async run(onWaiting: () => void): Promise<void> {
     const { window } = this.receiver;
     this.isRunning = true;
-    while (this.due.size > 0) {
-      const subscriptions = [...this.due];
-      this.due.clear();
-      await this.retained.catchUp();
-      for (const subscription of subscriptions) {
-        await this.sendTo(subscription, onWaiting);
-        if (window.parts.channel.connection.closed) return;
-        window.open(subscription);
-      }
+    for (const subscription of this.due) {
+      this.due.delete(subscription);
+      await this.sendTo(subscription, onWaiting);
+      if (window.parts.channel.connection.closed) return;
+      window.open(subscription);
     }
     this.isRunning = false;
   }

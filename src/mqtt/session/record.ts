@@ -75,13 +75,22 @@ const isPlain = (filter: Filter): boolean =>
   !filter.retainAsPublished &&
   filter.subscriptionId === 0;
 
-/** Left out when empty, as Go has it. Its text is made here, because sessions may have thousands of filters. */
-function membersOf(entries: (readonly [string, unknown])[]): JsonText | undefined {
-  if (entries.length === 0) return undefined;
-  const members = entries.map(
-    ([key, value]) => `${encodeString(utf8FromLatin1(key))}:${goJson(value)}`,
-  );
-  return new JsonText(`{${members.join(',')}}`);
+const memberOf = (key: string, value: unknown): string =>
+  `${encodeString(utf8FromLatin1(key))}:${goJson(value)}`;
+
+/** Left out when empty, as Go has it. */
+function objectText(members: string[]): JsonText | undefined {
+  return members.length === 0 ? undefined : new JsonText(`{${members.join(',')}}`);
+}
+
+/** Each change writes all filters again, and there may be thousands. */
+const subsMembers = new WeakMap<Filter, string>();
+
+function subsMemberOf(filter: Filter): string {
+  const known = subsMembers.get(filter);
+  if (known !== undefined) return known;
+  subsMembers.set(filter, memberOf(filter.subject, filter.qos));
+  return subsMemberOf(filter);
 }
 
 export function encodeRecord(record: SessionRecord): Buffer {
@@ -90,13 +99,13 @@ export function encodeRecord(record: SessionRecord): Buffer {
   const filters = expirySeconds > 0 || all.length <= fewFilters ? all : all.filter(needsConsumer);
   const special = filters.filter((filter) => !isPlain(filter)).map(encodeFilter);
   const consumers = [...record.consumers];
-  const since = consumers.map(([sid, { parts }]) => [sid, parts.get(sid)] as const);
+  const later = consumers.filter(([sid, { parts }]) => parts.get(sid));
   const v5 = {
     expiry: expirySeconds === 0 || expirySeconds === never ? undefined : expirySeconds,
     left: leftMs || undefined,
     subs: special.length === 0 ? undefined : special,
     will: will && { ...encodeMessage(will.message), user: will.user, due: will.dueMs },
-    since: membersOf(since.filter(([, sequence]) => sequence)),
+    since: objectText(later.map(([sid, { parts }]) => memberOf(sid, parts.get(sid)))),
     owner: (expirySeconds > 0 && consumers.length > 0 && record.owner) || undefined,
     recall: record.mayBeRecalled || undefined,
     inbox: record.hasInbox || undefined,
@@ -105,10 +114,8 @@ export function encodeRecord(record: SessionRecord): Buffer {
     origin,
     id,
     clean: expirySeconds === 0 || undefined,
-    subs: membersOf(
-      filters.filter(({ group }) => group === '').map(({ subject, qos }) => [subject, qos]),
-    ),
-    cons: membersOf(consumers.map(([sid, consumer]) => [sid, consumer.entryFor(sid)])),
+    subs: objectText(filters.filter(({ group }) => group === '').map(subsMemberOf)),
+    cons: objectText(consumers.map(([sid, consumer]) => memberOf(sid, consumer.entryFor(sid)))),
     pubrel: record.releases?.config,
     v5: Object.values(v5).some((value) => value !== undefined) ? v5 : undefined,
   };

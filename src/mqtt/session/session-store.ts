@@ -6,6 +6,7 @@
 import { FewAtATime } from '../../base/few-at-a-time.ts';
 import { goQuote } from '../../base/go-quote.ts';
 import { isAlone } from '../../options/baseline-options.ts';
+import { workTurns } from '../../platform/work-turns.ts';
 import type { Router } from '../inbound/router.ts';
 import { line } from '../message/headers.ts';
 import { ConsumerRequests } from '../stored/consumer-requests.ts';
@@ -22,6 +23,8 @@ import { Shares } from './shares.ts';
 
 /** Queues at work: when all devices come at once, JetStream's queue of requests must not run over. */
 const workingMax = 256;
+/** JetStream on this server may answer without a turn of the loop: after so many pieces of work others get theirs. */
+const startsPerTurn = 16;
 
 /** Another server has written the record meanwhile. */
 export const conflicts: number[] = [
@@ -37,6 +40,7 @@ export class SessionStore {
   private readonly router: Router;
   private readonly queues = new Map<string, Promise<void>>();
   private readonly working = new FewAtATime(workingMax);
+  private startCount = 0;
 
   constructor(js: JsClient, router: Router, sharers: StateSharers) {
     this.js = js;
@@ -47,13 +51,22 @@ export class SessionStore {
   }
 
   inOrder<T>(hash: string, work: () => Promise<T>): Promise<T> {
-    const result = Promise.resolve(this.queues.get(hash)).then(() => this.working.run(work));
+    const result = Promise.resolve(this.queues.get(hash)).then(() =>
+      this.working.run(() => this.paced(work)),
+    );
     const leave = (): void => {
       if (this.queues.get(hash) === last) this.queues.delete(hash);
     };
     const last = result.then(leave, leave);
     this.queues.set(hash, last);
     return result;
+  }
+
+  private async paced<T>(work: () => Promise<T>): Promise<T> {
+    const isLastOfTurn =
+      ++this.startCount % startsPerTurn === 0 && this.queues.size > startsPerTurn;
+    if (isLastOfTurn) await workTurns(this.js.host.scheduler).next();
+    return await work();
   }
 
   /** Nothing of the session is under way or waits. */

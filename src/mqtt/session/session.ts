@@ -204,12 +204,14 @@ export class Session implements SubscribeTarget {
     receiver.subscribing = subscribing;
     const { codes, subscriptions } = await subscribing;
     receiver.subscribing = undefined;
+    const replayed = [...subscriptions.keys()].filter((one) => subscriptions.get(one));
+    if (replayed.length > 0) await account.retained.catchUp();
     if (this.channel.connection.closed) return;
     acknowledge(codes);
     account.brokerTopics.watch(receiver, subscriptions.keys());
     for (const [subscription, replays] of subscriptions)
       if (!replays) receiver.window.open(subscription);
-    await this.replay.send([...subscriptions.keys()].filter((one) => subscriptions.get(one)));
+    await this.replay.send(replayed);
   }
 
   unsubscribe(texts: string[]): Promise<number[]> {

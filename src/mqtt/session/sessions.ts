@@ -133,10 +133,22 @@ export class Sessions {
     else if (found?.will !== undefined && found.will.dueMs <= nowMs) await store.publishWill(found);
     const sequence = found?.sequence ?? 0;
     const record = resumes ? found : new SessionRecord(id);
-    Object.assign(record, { sequence, expirySeconds, leftMs: 0, will: undefined });
-    record.owner ||= tenant.user;
-    record.hasInbox = tenant.hasInbox;
-    const isSaved = await this.saveWhenPossible(record);
+    const { user, hasInbox } = tenant;
+    const now = {
+      sequence,
+      expirySeconds,
+      leftMs: 0,
+      will: undefined,
+      owner: record.owner || user,
+      hasInbox,
+    };
+    // Other servers learn of the connection by the record.
+    const isStored =
+      resumes &&
+      isAlone(store.js.host.options) &&
+      Object.entries(now).every(([name, value]) => Reflect.get(record, name) === value);
+    Object.assign(record, now);
+    const isSaved = isStored || (await this.saveWhenPossible(record));
     if (isSaved) this.sweeper.forget(hash);
     else if (!resumes && sequence > 0) {
       await store.js.remove(streams.sessions, sequence);

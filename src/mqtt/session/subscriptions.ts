@@ -145,7 +145,16 @@ export class Subscriptions {
       connection.logError(`invalid topic ${quoteSubject(text)}`);
       return reasons.badFilter;
     }
-    const filter = { ...name, ...options, qos: this.rules.granted(options.qos) };
+    const { noLocal, retainAsPublished, subscriptionId } = options;
+    const qos = this.rules.granted(options.qos);
+    const filter: Filter = {
+      subject: name.subject,
+      group: name.group,
+      qos,
+      noLocal,
+      retainAsPublished,
+      subscriptionId,
+    };
     const before = this.record.filters.get(keyOf(filter));
     if (!this.rules.isPermitted(filter, inboxes)) return reasons.notAuthorized;
     if (!this.rules.hasCapacity(filter, before)) return reasons.quotaExceeded;

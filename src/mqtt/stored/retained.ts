@@ -86,7 +86,6 @@ export class Retained {
   /** Resolves when `matching` finds all that was published before. */
   async catchUp(): Promise<void> {
     await this.lastStore;
-    await this.index.current();
     if (!isAlone(this.js.host.options)) await this.index.catchUp();
   }
 
@@ -95,6 +94,7 @@ export class Retained {
     filter: string,
     wants: (subject: string) => boolean,
   ): AsyncGenerator<RetainedMessage, void> {
+    await this.index.current();
     const { subjects } = this.index;
     const loads: Load[] = [];
     let bytes = 0;

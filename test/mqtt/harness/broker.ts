@@ -5,7 +5,8 @@ import { join } from 'node:path';
 import { type Cleanup, temporaryFolder } from '../../conformance/spawned-server.ts';
 import { startTarget, type Target, type TargetKind } from '../../conformance/target.ts';
 import { freePort } from '../../free-port.ts';
-import { eventually } from '../../patience.ts';
+import { eventually, patienceMs } from '../../patience.ts';
+import { Device, tcp } from './device.ts';
 
 export type BrokerKind = TargetKind | 'mosquitto';
 
@@ -18,6 +19,10 @@ export interface BrokerSetup {
   readonly websocket?: string;
   /** False: no JetStream. */
   readonly jetstream?: string | false;
+  /** The only lines that mosquitto gets. */
+  readonly mosquitto?: string;
+  /** What runs the server; see `TargetConfig`. */
+  readonly under?: readonly string[];
   /** Accounts and users. */
   readonly logins?: string;
 }
@@ -53,7 +58,7 @@ export class Broker {
     return broker;
   }
 
-  /** The first of three tnatsd; resolves when they have a meta leader. */
+  /** The first of three tnatsd; resolves when each has served a device without credentials. */
   static async startCluster(t: Cleanup, setup: BrokerSetup): Promise<Broker> {
     const ports = [await freePort(), await freePort(), await freePort()];
     const routes = ports.map((port) => `"nats://127.0.0.1:${port}"`);
@@ -65,7 +70,10 @@ export class Broker {
       });
     const [first, ...peers] = await Promise.all(['alpha', 'beta', 'gamma'].map(start));
     first!.peers = peers;
-    for (const one of [first!, ...peers]) await one.logs(/metadata leader/);
+    for (const { ports } of [first!, ...peers]) {
+      const visit = () => new Device(tcp(ports.mqtt)).login().then((device) => device.leave());
+      await eventually('a first device', () => visit().catch(() => false), 3 * patienceMs);
+    }
     return first!;
   }
 
@@ -97,7 +105,7 @@ export class Broker {
 
   private async startAs(kind: TargetKind): Promise<void> {
     this.kind = kind;
-    this.target = await startTarget(kind, { text: this.text });
+    this.target = await startTarget(kind, { text: this.text, under: this.setup.under ?? [] });
     await this.logs('Server is ready');
   }
 
@@ -114,7 +122,7 @@ export class Broker {
         'protocol websockets',
         'socket_domain ipv4',
       );
-    writeFileSync(file, `${lines.join('\n')}\n`);
+    writeFileSync(file, `${[...lines, this.setup.mosquitto ?? ''].join('\n')}\n`);
     const env = { PATH: `${process.env.PATH}:/usr/sbin` };
     const child = spawn('mosquitto', ['-c', file], { env, stdio: ['ignore', 'ignore', 'pipe'] });
     t.after(() => void child.kill('SIGKILL'));

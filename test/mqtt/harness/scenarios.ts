@@ -3,7 +3,7 @@
  *
  * They are played on tnatsd, or on what MQTT_SERVER names: nats-server plays those of MQTT 3.1.1, mosquitto those of
  * MQTT 5. So the expectations themselves are tested (test/mqtt/others.interop.test.ts). With MQTT_CLUSTER, those that
- * need no server of their own are played on three tnatsd, each connection on the next one (across-servers.test.ts).
+ * need no server or limits of their own are played on three tnatsd, each connection on the next one (across-servers.test.ts).
  */
 import assert from 'node:assert/strict';
 import { after, describe, test } from 'node:test';
@@ -72,7 +72,7 @@ function collect(kind: BrokerKind, versions: Version[], define: (it: It) => void
   const list: Scenario[] = [];
   const register: Register = (name, ...rest) => {
     const [needs, play]: [Needs, Play] = rest.length === 1 ? [{}, rest[0]] : rest;
-    if (needs.server !== undefined && isClustered()) return;
+    if ((needs.server ?? needs.account) !== undefined && isClustered()) return;
     for (const version of versions.filter((one) => spoken[kind].includes(one))) {
       const title = versions.length > 1 ? `${name} (level ${version})` : name;
       list.push({ ...needs, title, play, version, accountName: `a${list.length}` });

@@ -2,6 +2,8 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { firstSeed, times } from '../../../src/base/test-support/seeds.ts';
+import { setBaselineOptions } from '../../../src/options/baseline-options.ts';
+import { defaultOptions } from '../../../src/options/default-options.ts';
 import { type Below, seededBelow } from '../../conformance/chunking.ts';
 import { spoil } from '../../fuzz/mutate.ts';
 import { connect, frame, greetings, guarded, info, upgraded } from './greetings.ts';
@@ -103,6 +105,13 @@ test('a device has its time for CONNECT also where nobody needs to log in', asyn
   const silent = server.dial('mqtt');
   await server.run(20_000);
   assert.equal(silent.end, '15000 Authentication Timeout');
+});
+
+test('and as long for a TLS handshake', () => {
+  const options = defaultOptions();
+  Object.assign(options.mqtt, { port: 1883, tls: { timeoutSeconds: 0 } });
+  setBaselineOptions(options);
+  assert.equal(options.mqtt.tls?.timeoutSeconds, 15);
 });
 
 test('a timeout at the top level holds for devices too', async () => {

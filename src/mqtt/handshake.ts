@@ -154,7 +154,7 @@ export class Handshake implements Tenant {
         return connection.close(closeReasons.duplicateClientId);
     }
     if (!isAlone(client.host.options)) {
-      await account.withStreams(() => account.recall.fetch(hash));
+      await account.withStreams(() => account.recall.fetch(this.record));
       if (connection.closed) return;
     }
     account.sessions.claim(this);

@@ -14,5 +14,5 @@ await sideBySide(
       import('./v5-messages.test.ts'),
       import('./v5-sessions.test.ts'),
     ]),
-  1,
+  2,
 );

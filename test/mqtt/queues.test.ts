@@ -114,6 +114,12 @@ scenarios('queues', { versions: [5] }, (it) => {
     assert.equal(await old.end(), 'closed');
   });
 
+  it.ours('a client id with the hash of another does not end its connection', async (w) => {
+    const device = await w.connect({ clientId: 'cid-03579431' });
+    assert.equal(await w.verdict({ clientId: 'cid-09191235' }), 'connack 0x85, closed');
+    await device.getsNothing();
+  });
+
   it.ours('the inbox of a device is closed to others', async (w) => {
     const { connack } = await w.connect({ properties: { requestResponseInformation: true } });
     const filter = `${connack.properties.responseInformation}/#`;

@@ -6,6 +6,8 @@
 
 import { RecentMap } from '../../base/recent-map.ts';
 import type { Channel } from '../channel.ts';
+import type { Message } from '../message/message.ts';
+import { secondsLeft } from '../message/property-lines.ts';
 import { nothing } from '../message/msg-writer.ts';
 import { afterDelivery } from '../mqtt-host.ts';
 import type { FilterPart } from '../session/filter.ts';
@@ -47,9 +49,10 @@ export class Declines {
     this.respond(ackSubject, subscription?.part.group ? nak : nothing);
   }
 
-  /** It has expired, or is too large for this client; perhaps not for another member. */
-  onUnfit(inFlight: InFlightMessage): void {
-    if (inFlight.deliveries < promptDeliveriesMax) this.giveBack(inFlight);
+  /** It has expired; or it is too large for this client, and perhaps not for another member. */
+  onUnfit(inFlight: InFlightMessage, { lines }: Message): void {
+    const hasExpired = secondsLeft(lines, this.channel.host.clock.nowMs()) === 0;
+    if (!hasExpired && inFlight.deliveries < promptDeliveriesMax) this.giveBack(inFlight);
     else this.discard(inFlight.ackSubject);
   }
 

@@ -116,7 +116,7 @@ export class Window {
       declines.onForbidden(inFlight, subscription.part, message.subject.text());
     else if (this.writer.write(message, flags, qos === 0 ? 0 : packetId, subscriptionId))
       return true;
-    else declines.onUnfit(inFlight);
+    else declines.onUnfit(inFlight, message);
     this.end(inFlight);
     return false;
   }

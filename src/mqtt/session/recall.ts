@@ -13,6 +13,7 @@ import { afterDelivery, within } from '../mqtt-host.ts';
 import { decodeInFlight, encodeInFlight } from '../outbound/in-flight-json.ts';
 import type { ParkedMessages } from '../outbound/parked-messages.ts';
 import { Span } from '../wire/span.ts';
+import type { SessionRecord } from './record.ts';
 import type { Sessions } from './sessions.ts';
 
 const prefix = '$MQTT.recall.';
@@ -38,15 +39,15 @@ export class Recall {
   }
 
   /** Resolves when no other server has the session any more, as far as that can be known. */
-  async fetch(hash: string): Promise<void> {
-    if (!this.sessions.tenants.has(hash)) await this.fetching.run(() => this.ask(hash));
+  async fetch({ id, hash }: SessionRecord): Promise<void> {
+    if (!this.sessions.tenants.has(hash)) await this.fetching.run(() => this.ask(id, hash));
   }
 
-  private async ask(hash: string): Promise<void> {
+  private async ask(id: string, hash: string): Promise<void> {
     const { store } = this.sessions;
     const { host } = store.js;
     const record = await store.peek(hash);
-    if (!record?.mayBeRecalled || record.origin === host.serverHash) return;
+    if (record?.id !== id || !record.mayBeRecalled || record.origin === host.serverHash) return;
     const { origin } = record;
     if (!/^\w{8}$/.test(origin) || this.shunned.get(origin, host.clock.monotonicMs())) return;
     const asking = store.js.ask(prefix + origin, { hash }).catch((): Json => ({}));

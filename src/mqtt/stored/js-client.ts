@@ -21,7 +21,7 @@ import { wireSubject } from '../../subject/tokens.ts';
 import type { InboundMsg } from '../../wire/inbound-msg.ts';
 import { headerOf, linesOf } from '../message/headers.ts';
 import { msgWriter, nothing } from '../message/msg-writer.ts';
-import { apiTimeoutMs, type MqttHost, pause } from '../mqtt-host.ts';
+import { apiTimeoutMs, type MqttHost, pause, within } from '../mqtt-host.ts';
 import { Span } from '../wire/span.ts';
 import { AckSender } from './ack-sender.ts';
 import { errorCodes, JsError, tolerate } from './js-error.ts';
@@ -58,6 +58,9 @@ export interface Loaded {
 /** JetStream drops all waiting requests when they are too many. */
 const removalsMax = 512;
 const askAgainMs = 100;
+const repeatMs = 2000;
+/** What is asked to find or make the streams, and does no harm twice. */
+const repeatable = ['STREAM.INFO', 'STREAM.CREATE', 'STREAM.NAMES', 'CONSUMER.CREATE'];
 const unheard = new JsError('JetStream is not available: the stream is missing or has no leader');
 
 export class JsClient {
@@ -175,7 +178,18 @@ export class JsClient {
     const asked = wireSubject(tokens.filter((token) => token !== '').join('.'));
     const subject = this.account.mappings?.match(asked, this.host.clusterName) ?? asked;
     const payload = body === undefined ? nothing : Span.of(Buffer.from(goJson(body)));
-    return this.patiently(() => this.request(kinds[verb], subject, nothing, payload));
+    const ask = (): Promise<Json> =>
+      this.patiently(() => this.request(kinds[verb], subject, nothing, payload));
+    const mayBeDropped = this.doubtsStreams && this.host.options.cluster.port !== 0;
+    return mayBeDropped && repeatable.includes(verb) ? this.repeatedly(ask) : ask();
+  }
+
+  /** A cluster drops requests while it elects a leader, as for a stream that is being made. The first outcome counts. */
+  private async repeatedly(ask: () => Promise<Json>): Promise<Json> {
+    for (let asked = ask(); ; asked = Promise.race([asked, ask()])) {
+      const reply = await within(this.host, repeatMs, asked);
+      if (reply !== undefined) return reply;
+    }
   }
 
   /** Tries again while nobody listens, as during an election, for `js_api_timeout`. */

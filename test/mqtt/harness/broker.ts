@@ -70,6 +70,7 @@ export class Broker {
       });
     const [first, ...peers] = await Promise.all(['alpha', 'beta', 'gamma'].map(start));
     first!.peers = peers;
+    await first!.logs('metadata leader');
     for (const { ports } of [first!, ...peers]) {
       const visit = () => new Device(tcp(ports.mqtt)).login().then((device) => device.leave());
       await eventually('a first device', () => visit().catch(() => false), 3 * patienceMs);

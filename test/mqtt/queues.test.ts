@@ -15,6 +15,19 @@ scenarios('queues', { versions: [5] }, (it) => {
     await w.holds('msgs', 0);
   });
 
+  it.ours('and while one of the filters gets its retained messages', async (w) => {
+    for (const name of 'abcdef') await w.retain(`r/${name}`, 'x'.repeat(800_000), 1);
+    const device = await w.subscriber('t', 1, { properties: { receiveMaximum: 1 } });
+    await device.subscribe('r/+', 1);
+    const topics = ['r/a', 't', 'r/b', 't'];
+    for (const topic of topics) await w.publish(topic, 'live', 1);
+    const live = (await device.messages(6 + 4)).filter(({ retain }) => !retain);
+    assert.deepEqual(
+      live.map(({ topic }) => topic),
+      topics,
+    );
+  });
+
   it.ours('a further filter gets nothing that was queued for others before it', async (w) => {
     await (await w.subscriber('old', 1, kept('away'))).leave();
     const device = await w.subscriber('own', 1, kept('s'));

@@ -16,7 +16,13 @@ import { configuredKeys } from '../../src/jetstream/local/configured-keys.ts';
 import { BackPressure } from '../../src/jetstream/stream/back-pressure.ts';
 import { batchLimits } from '../../src/jetstream/stream/batches/open-batches.ts';
 import { MqttClient } from '../../src/mqtt/mqtt-client.ts';
-import { ackWaitNs, apiTimeoutMs, maxAckPending } from '../../src/mqtt/mqtt-host.ts';
+import {
+  ackWaitNs,
+  apiTimeoutMs,
+  isStrict,
+  maxAckPending,
+  maxQueuedMessages,
+} from '../../src/mqtt/mqtt-host.ts';
 import { replicasOf } from '../../src/mqtt/stored/streams.ts';
 import { localOcspCache } from '../../src/options/rows/ocsp-rows.ts';
 import type { PlacedRow } from '../../src/options/table.ts';
@@ -65,11 +71,12 @@ function settled(options: Options): Record<string, unknown> {
       batchLimits(js),
     'streamMaxBufferedMsgs streamMaxBufferedSize': new BackPressure(options),
     'syncAlways syncSet': syncsAlways(options),
+    defaultMaxConsumersSet: options.mqtt.port !== 0 && jetstream.limits.defaultMaxConsumersSet,
     cipher: configuredKeys(jetstream)?.cipher,
-    'mqtt.ackWaitNs mqtt.jsApiTimeoutNs mqtt.maxAckPending': [
-      ...[ackWaitNs, apiTimeoutMs, maxAckPending].map((of) => of(options)),
+    'mqtt.ackWaitNs mqtt.jsApiTimeoutNs mqtt.maxAckPending mqtt.maxQueuedMessages': [
+      ...[ackWaitNs, apiTimeoutMs, maxAckPending, maxQueuedMessages].map((of) => of(options)),
     ],
-    'mqtt.authTimeoutSeconds': timerOf(methodOf(MqttClient, 'start'), options),
+    'mqtt.authTimeoutSeconds': options.mqtt.port && timerOf(methodOf(MqttClient, 'start'), options),
     'websocket.authTimeoutSeconds': timerOf(methodOf(Connection, 'startAuthTimer'), options),
     handshakeTimeoutNs: Number(websocket.handshakeTimeoutNs) / 1e6 || handshakeTimeoutDefaultMs,
     'dialTimeoutNs proxy.timeoutNs':
@@ -153,6 +160,12 @@ const inWords: Record<string, (place: PlacedRow) => void | Promise<void>> = {
       .concat('the secure ones')
       .map((words) => [words, assertUnset]),
   ),
+  'for MQTT 5 only': () =>
+    assert.deepEqual(
+      [false, true].map((v5) => isStrict(optionsWith('mqtt { port: -1 }'), v5)),
+      [false, true],
+    ),
+  '2 (MQTT: 15)': ({ path }) => assertSame(path, path.startsWith('mqtt.') ? '15' : '2'),
   "the exporter's": ({ path }) => assertSame(path, 'v'),
   'as at the top level': ({ path, row }) => {
     const [key] = row.keys;

@@ -20,6 +20,8 @@ export class ConsumerSubscriptions {
   readonly name: string;
   readonly deliverSubject: string;
   size = 0;
+  /** While this one holds back a message of the consumer, the later ones for all others wait behind it. */
+  holder: MqttSubscription | undefined = undefined;
   private compared: Entry[] = [];
   private bySubject: Map<string, Entry[]> | undefined = undefined;
 

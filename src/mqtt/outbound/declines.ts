@@ -7,8 +7,8 @@
 import { RecentMap } from '../../base/recent-map.ts';
 import type { Channel } from '../channel.ts';
 import type { Message } from '../message/message.ts';
-import { secondsLeft } from '../message/property-lines.ts';
 import { nothing } from '../message/msg-writer.ts';
+import { secondsLeft } from '../message/property-lines.ts';
 import { afterDelivery } from '../mqtt-host.ts';
 import type { FilterPart } from '../session/filter.ts';
 import type { Shares } from '../session/shares.ts';

@@ -85,7 +85,10 @@ function offerCopies(window: Window, receivers: MqttSubscription[], isRepeat: bo
 }
 
 function offer(window: Window, subscription: MqttSubscription, inFlight: InFlightMessage): void {
-  const { filter, held } = subscription;
+  const { filter } = subscription;
+  const consumer = subscription.consumer!;
+  if (!consumer.holder?.held) consumer.holder = subscription;
+  const { held } = consumer.holder;
   inFlight.subscription = subscription;
   inFlight.qos ||= Math.min(current.qos, filter.qos);
   inFlight.retain = filter.retainAsPublished && current.retain;

@@ -201,7 +201,7 @@ const simpleAuthorizationRows: OptionRow<SimpleAuthorization>[] = [
     keys: ['timeout'],
     shape: 'number',
     ...factsOf({
-      doc: 'Seconds that a client may take to authenticate.',
+      doc: 'Seconds that a client may take to authenticate. MQTT has 15 if the top level sets none.',
       byDefault: 'as at the top level',
     }),
     read: (_context, node, target) => {

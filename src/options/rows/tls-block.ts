@@ -144,7 +144,7 @@ export const tlsRows: OptionRow<TlsReading>[] = [
       tls.checkKnownUrls = value;
     },
   ),
-  plain(['timeout'], 'seconds', 'How long a handshake may take.', '2', (node, tls) => {
+  plain(['timeout'], 'seconds', 'How long a handshake may take.', '2 (MQTT: 15)', (node, tls) => {
     tls.timeoutSeconds = readSeconds(node, 'tls');
   }),
   plain(

@@ -74,13 +74,18 @@ export class Receiver {
   /** With QoS 0. False: the client does not get it. */
   deliverPlain(subscription: MqttSubscription, message: Message, retain: boolean): boolean {
     const { window } = this;
-    const { held, filter } = subscription;
-    if (held === null && window.unpassable === 0)
-      return window.writer.write(message, retain ? 1 : 0, 0, filter.subscriptionId);
+    if (subscription.held === null && window.unpassable === 0)
+      return window.writer.write(message, retain ? 1 : 0, 0, subscription.filter.subscriptionId);
+    this.deferPlain(subscription, message, retain);
+    return true;
+  }
+
+  private deferPlain(subscription: MqttSubscription, message: Message, retain: boolean): void {
+    const { window } = this;
+    const { held } = subscription;
     const inFlight = Object.assign(new InFlightMessage(), { subscription, retain });
     if (held === null) window.offer(inFlight, message);
     else window.holdBack(held, inFlight, message);
-    return true;
   }
 
   /** What the last connection did not acknowledge, and no consumer repeats. */

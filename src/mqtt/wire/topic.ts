@@ -43,8 +43,7 @@ function convert(topic: Span, into: Span, space = subjectSpace): number {
   let levelStart = 0;
   for (let i = topic.start; i < end; i++) {
     const byte = buffer[i]!;
-    const oddity = oddities[byte]!;
-    met |= oddity;
+    met |= oddities[byte]!;
     if (byte === slash) {
       if (at === levelStart) out[at++] = slash;
       out[at++] = dot;
@@ -52,12 +51,20 @@ function convert(topic: Span, into: Span, space = subjectSpace): number {
     } else if (byte === dot) {
       out[at++] = slash;
       out[at++] = slash;
-    } else if (oddity === escaped) at += out.latin1Write(escapes.get(byte)!, at);
-    else out[at++] = byte;
+    } else out[at++] = byte;
   }
   if (at === levelStart) out[at++] = slash;
-  into.set(space, 0, at);
+  into.set(space, 0, met & escaped ? escapeIn(out, at) : at);
   return met;
+}
+
+/** Returns the new length. */
+function escapeIn(subject: Buffer, length: number): number {
+  const text = subject.latin1Slice(0, length);
+  return subject.latin1Write(
+    text.replace(/[^!-~\x80-\xff]/g, (one) => escapes.get(one.charCodeAt(0)) ?? one),
+    0,
+  );
 }
 
 /** Of a PUBLISH. Throws where MQTT forbids the topic. */
@@ -89,6 +96,12 @@ export function subjectOfFilter(filter: string, strictly: boolean): string {
   return subject.replaceAll('+', '*').replaceAll('#', '>');
 }
 
+/** The byte whose escape begins there; 0: none does. */
+function escapedAt({ buffer, end }: Span, at: number): number {
+  if (at + escapeLength > end || buffer[at + 1] !== percent) return 0;
+  return escapedBytes.get(buffer.latin1Slice(at, at + escapeLength)) ?? 0;
+}
+
 /** False: there is no topic for it. `strictly`: neither is one with wildcards or broken UTF-8. */
 export function subjectToTopic(
   subject: Span,
@@ -108,10 +121,8 @@ export function subjectToTopic(
     else if (i + 1 < end && buffer[i + 1] === slash) {
       out[at++] = dot;
       i++;
-    } else if (i + escapeLength <= end && buffer[i + 1] === percent) {
-      const meant = escapedBytes.get(buffer.latin1Slice(i, i + escapeLength));
-      if (meant === undefined) continue;
-      out[at++] = meant;
+    } else if (escapedAt(subject, i) > 0) {
+      out[at++] = escapedAt(subject, i);
       i += escapeLength - 1;
     }
   }

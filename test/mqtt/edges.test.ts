@@ -244,8 +244,12 @@ scenarios('edges', {}, (it) => {
       }),
     );
     await until(() => leaf.nats.ask('$JS.hub.API.INFO'));
-    await leaf.connect(kept('s'));
+    const device = await leaf.connect(kept('s'));
     assert.equal(JSON.parse((await w.stored('sess', `sess.hub.${hashOf('s')}`)).body).id, 's');
+    if (!w.isOurs) return;
+    // In the domain of another server the filters of a session have 512 KiB.
+    const filters = Array.from({ length: 33 }, (_, i) => `${i}`.padEnd(16_384 - 32, 'f'));
+    assert.deepEqual(await device.trySubscribe(filters), [...Array(32).fill(0), 0x80]);
   });
 
   it('a message trace names the delivery to a device, and can leave it out', async (w) => {

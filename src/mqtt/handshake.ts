@@ -3,24 +3,28 @@
 import { decodeUserClaims } from '../auth/jwt/token.ts';
 import { parseObject, textOf } from '../base/foreign-json.ts';
 import { goQuote } from '../base/go-quote.ts';
+import { nameHash } from '../base/name-hash.ts';
 import { printable } from '../client/quote-subject.ts';
 import { closeReasons } from '../connection/close-reason.ts';
 import type { Connection } from '../connection/connection.ts';
+import { isAlone } from '../options/baseline-options.ts';
+import { sendFitting } from './channel.ts';
+import { sendConnack } from './farewell.ts';
 import { openMax } from './inbound/inbound-responses.ts';
 import { topicAliasMax } from './inbound/publisher.ts';
 import type { MqttAccount } from './mqtt-account.ts';
 import type { MqttClient } from './mqtt-client.ts';
-import { pause } from './mqtt-host.ts';
+import { isStrict, pause } from './mqtt-host.ts';
 import { never, SessionRecord } from './session/record.ts';
 import { Session } from './session/session.ts';
 import { jailMs, type Tenant } from './session/sessions.ts';
 import { bareWill, willMessage } from './session/will.ts';
-import { packetTypes, protocolError, Refusal, reasons } from './wire/codes.ts';
+import { packetTypes, protocolError, Refusal, reasons, unfit } from './wire/codes.ts';
 import { type Connect, describeConnect } from './wire/connect.ts';
 import type { Cursor } from './wire/cursor.ts';
-import { encodeByte, encodePacket } from './wire/encode.ts';
+import { encodeByte } from './wire/encode.ts';
 import { decodeOutcome } from './wire/outcome.ts';
-import { encodeProperties, type Properties } from './wire/properties.ts';
+import type { Properties } from './wire/properties.ts';
 
 /** Enhanced authentication: the server sends a nonce, the client `{"nkey" or "jwt", "sig"}` as in NATS's CONNECT. */
 const nkeyMethod = 'NATS-NKEY';
@@ -51,6 +55,11 @@ export class Handshake implements Tenant {
 
   get hasInbox(): boolean {
     return this.connect.properties.requestResponseInformation === 1;
+  }
+
+  get user(): string {
+    const name = this.connection.user?.name ?? '';
+    return name && nameHash(name);
   }
 
   /** Throws a Refusal. */
@@ -101,7 +110,7 @@ export class Handshake implements Tenant {
     if (account === undefined) return;
     const { sessions, js } = account;
     const { id, hash } = this.record;
-    this.session?.receiver.subscriptions.closeAll();
+    this.session?.stopDeliveries();
     sessions.release(this);
     // A step of its own: when all clients go at once, their wills come before the slower rest.
     sessions.store
@@ -109,7 +118,7 @@ export class Handshake implements Tenant {
       .catch(js.complain('publish a will'));
     sessions.store
       .inOrder(hash, async () => {
-        if (this.session !== undefined) await this.session.end(this.evicted);
+        if (this.session !== undefined) await this.session.end();
         else if (account.wasReady) sessions.sweeper.lookAfter(jailMs, id, hash);
       })
       .catch((error: unknown) => {
@@ -121,13 +130,10 @@ export class Handshake implements Tenant {
   private challenge(): void {
     const { connection } = this;
     connection.nonce = connection.host.random.bytes(16).toString('base64url');
-    const properties = encodeProperties({
-      authenticationMethod: nkeyMethod,
-      authenticationData: connection.nonce,
-    });
-    connection.send(
-      encodePacket(packetTypes.auth, encodeByte(reasons.continueAuthentication) + properties),
-    );
+    const properties = { authenticationMethod: nkeyMethod, authenticationData: connection.nonce };
+    const head = encodeByte(reasons.continueAuthentication);
+    if (!sendFitting(this.client, packetTypes.auth, properties, (rest) => head + rest))
+      throw unfit('AUTH');
   }
 
   private logIn(): void {
@@ -140,13 +146,20 @@ export class Handshake implements Tenant {
     const { client, connection, connect } = this;
     if (connect.will !== undefined) willMessage(client, connect.will, client.host.clock.nowMs());
     const account = client.service.accountOf(connection.account);
-    if (!client.v5 && account.sessions.isJailed(this.record.hash)) {
+    const { hash } = this.record;
+    if (!client.v5 && !isStrict(client.host.options, false) && account.sessions.isJailed(hash)) {
+      const holder = account.sessions.tenants.get(hash);
       await pause(client.host, jailMs);
-      return connection.close(closeReasons.duplicateClientId);
+      if (account.sessions.tenants.get(hash) === holder || connection.closed)
+        return connection.close(closeReasons.duplicateClientId);
+    }
+    if (!isAlone(client.host.options)) {
+      await account.withStreams(() => account.recall.fetch(this.record));
+      if (connection.closed) return;
     }
     account.sessions.claim(this);
     this.account = account;
-    await account.sessions.store.inOrder(this.record.hash, () => this.open(account));
+    await account.sessions.store.inOrder(hash, () => this.open(account));
   }
 
   private async open(account: MqttAccount): Promise<void> {
@@ -155,12 +168,14 @@ export class Handshake implements Tenant {
     const resumed = await account.withStreams(() =>
       account.sessions.open(this, connect.cleanStart),
     );
-    const session = new Session(client, account, this.record, connect, resumed);
+    const session = new Session(client, account, this, resumed);
     this.session = session;
-    if (resumed > 0) await account.withStreams(() => session.subscriptions.resume());
+    if (resumed > 0) await account.withStreams(() => session.resume());
     if (client.closed) return;
     const properties = this.offers();
-    client.sendConnack(reasons.success, resumed > 0, properties);
+    // MQTT 3.1 has no Session Present.
+    const isPresent = resumed > 0 && connect.level > 3;
+    if (!sendConnack(client, reasons.success, isPresent, properties)) throw unfit('CONNACK');
     client.begin(session, properties.serverKeepAlive ?? connect.keepAliveSeconds);
     session.begin(connect.will);
     client.host.onConnected(connection);

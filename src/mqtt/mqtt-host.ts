@@ -1,6 +1,7 @@
 import type { Account } from '../account/account.ts';
 import type { ConnectionHost } from '../connection/connection-host.ts';
 import type { Deliverer } from '../deliver/deliver.ts';
+import { deviceTimeoutSeconds, isAlone } from '../options/baseline-options.ts';
 import type { Options } from '../options/types.ts';
 import type { Scheduler } from '../platform/clock.ts';
 
@@ -12,15 +13,10 @@ export interface MqttHost extends ConnectionHost {
   readonly lameDuck: boolean;
   /** This server and those that it has routes to. */
   readonly clusterSize: number;
+  /** The ids of the servers that it has routes to. */
+  readonly peerIds: ReadonlySet<string>;
   /** The accounts for which this server has a stream of that name. */
   accountsWithStream(name: string): Account[];
-}
-
-/** No other server can be connected to this one. */
-export function isAlone({ cluster, gateway, leafNode }: Options): boolean {
-  return (
-    cluster.port === 0 && gateway.port === 0 && leafNode.port === 0 && leafNode.remotes.length === 0
-  );
 }
 
 /** A stream takes subjects of 65,535 bytes, and MQTT's have a prefix there. */
@@ -36,8 +32,31 @@ export const ackWaitNs = ({ mqtt }: Options): number => Number(mqtt.ackWaitNs) |
 export const apiTimeoutMs = ({ mqtt }: Options): number =>
   Number(mqtt.jsApiTimeoutNs) / 1e6 || 5000;
 
+export const maxQueuedMessages = ({ mqtt }: Options): number =>
+  mqtt.maxQueuedMessages < 0 ? Number.POSITIVE_INFINITY : mqtt.maxQueuedMessages || 100_000;
+
+/** Does the standard count for this client where nats-server departs from it? */
+export const isStrict = ({ mqtt }: Options, v5: boolean): boolean => mqtt.strict ?? v5;
+
+export function connectTimeoutMs({ mqtt, inConfig, authTimeoutSeconds }: Options): number {
+  const general = inConfig.AuthTimeout === true ? authTimeoutSeconds : deviceTimeoutSeconds;
+  return (mqtt.authTimeoutSeconds || general) * 1000;
+}
+
 export function pause({ timers }: MqttHost, ms: number): Promise<void> {
   return new Promise((resolve) => timers.after(ms, resolve));
+}
+
+/** Undefined: `work` is not done after `ms`. It goes on, and its failure is ignored then. */
+export function within<T>(
+  { timers }: MqttHost,
+  ms: number,
+  work: Promise<T>,
+): Promise<T | undefined> {
+  return new Promise((resolve, reject) => {
+    const timer = timers.after(ms, () => resolve(undefined));
+    void work.then(resolve, reject).finally(() => timer.clear());
+  });
 }
 
 /** Runs `action` when the delivery in progress is over, and its consumer has noted it. */

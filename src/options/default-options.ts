@@ -182,6 +182,7 @@ export function emptyJetStream(): JetStreamOptions {
       maxBatchSize: 0,
       maxBatchTimeoutNs: 0n,
       defaultMaxConsumers: 0,
+      defaultMaxConsumersSet: false,
     },
     tpm: undefined,
     maxCatchup: 0n,
@@ -246,6 +247,8 @@ export function emptyMqtt(): MqttOptions {
     downgradeQoS2Subscribe: false,
     sessionExpiryNs: 0n,
     maxKeepAliveNs: 0n,
+    strict: undefined,
+    maxQueuedMessages: 0,
     advertise: '',
   };
 }

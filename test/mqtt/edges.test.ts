@@ -98,13 +98,13 @@ scenarios('edges', {}, (it) => {
   );
 
   it.ours(
-    'MQTT 5 takes any client id, and keeps the QoS 2 messages of each apart',
+    'any client id is taken, and the QoS 2 messages of each are kept apart',
     { server: { top: leafnodes } },
     async (w) => {
       const ids = ['a b', 'a.b', 'a', '*', '>', 'a\r\nPING', 'x'.repeat(60_000)];
       const watcher = await w.subscriber('t', 2);
       for (const [i, id] of ids.entries()) {
-        const device = await w.connect({ ...kept(id), version: 5 });
+        const device = await w.connect(kept(id));
         device.post('t', `${i}`, 2);
         await device.next('pubrec');
         await device.drop();
@@ -244,8 +244,12 @@ scenarios('edges', {}, (it) => {
       }),
     );
     await until(() => leaf.nats.ask('$JS.hub.API.INFO'));
-    await leaf.connect(kept('s'));
+    const device = await leaf.connect(kept('s'));
     assert.equal(JSON.parse((await w.stored('sess', `sess.hub.${hashOf('s')}`)).body).id, 's');
+    if (!w.isOurs) return;
+    // In the domain of another server the filters of a session have 512 KiB.
+    const filters = Array.from({ length: 33 }, (_, i) => `${i}`.padEnd(16_384 - 32, 'f'));
+    assert.deepEqual(await device.trySubscribe(filters), [...Array(32).fill(0), 0x80]);
   });
 
   it('a message trace names the delivery to a device, and can leave it out', async (w) => {

@@ -9,6 +9,7 @@ import { isSubsetMatch } from '../../subject/match.ts';
 import { isReservedDestination } from '../../subject/reserved-destination.ts';
 import { isLiteral } from '../../subject/tokens.ts';
 import { isValidSubject } from '../../subject/validate.ts';
+import { widestFilters } from '../../subject/widest-filters.ts';
 import type { ApiError } from '../errors/api-error.ts';
 import { apiError } from '../errors/error-table.ts';
 import {
@@ -173,6 +174,8 @@ function checkFilters(config: ConsumerConfig): void {
   if (filter_subject && !isValidSubject(filter_subject)) throw invalidConfig('invalid subject');
   if (filter_subjects.includes('')) throw apiError('JSConsumerEmptyFilter');
   const filters = filtersOfConfig(config);
+  // The loop, which finds the first error, compares each with each.
+  if (filters.every(isValidSubject) && widestFilters(filters).length === filters.length) return;
   for (const [outer, filter] of filters.entries()) {
     if (!isValidSubject(filter)) throw invalidConfig('invalid subject');
     const overlaps = filters.some(

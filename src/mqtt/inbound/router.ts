@@ -4,13 +4,14 @@
  */
 
 import type { Connection } from '../../connection/connection.ts';
+import { isAlone } from '../../options/baseline-options.ts';
 import type { MatchResult } from '../../subject/match-result.ts';
+import type { Channel } from '../channel.ts';
 import { publishHeader, storedLines } from '../message/headers.ts';
 import type { Message } from '../message/message.ts';
 import { msgWriter } from '../message/msg-writer.ts';
 import { certificatePrefix, sparkplugKind } from '../message/sparkplug.ts';
 import type { JsClient } from '../stored/js-client.ts';
-import { JsError } from '../stored/js-error.ts';
 import { prefixes } from '../stored/names.ts';
 import type { Retained } from '../stored/retained.ts';
 import { Span } from '../wire/span.ts';
@@ -23,27 +24,32 @@ const storedPrefix = Span.of(prefixes.messages);
 export const isRetained = (message: Message): boolean =>
   message.retain !== (sparkplugKind(message.subject) === 'birth');
 
+/** Subscribers on this server can ask the publisher for the retain flag; those on others need it in the header. */
+export const showsRetain = ({ v5, host }: Channel): boolean => v5 || !isAlone(host.options);
+
 export class Router {
   private readonly js: JsClient;
   private readonly retained: Retained;
+  private readonly onStore: (message: Message) => void;
   private lastMatched: MatchResult | null = null;
   /** Set during a delivery: a subscription wants the message, and its consumer is made when this ends. */
   subscribing: Promise<unknown> | undefined = undefined;
 
-  constructor(js: JsClient, retained: Retained) {
+  constructor(js: JsClient, retained: Retained, onStore: (message: Message) => void) {
+    this.onStore = onStore;
     this.js = js;
     this.retained = retained;
   }
 
-  /** `showsRetain`: the header has the flag, which nats-server's has not. */
-  deliver(from: Connection | null, message: Message, showsRetain: boolean): void {
+  /** `withFlag`: the header has the retain flag, which nats-server's has not. */
+  deliver(from: Connection | null, message: Message, withFlag: boolean): void {
     const { account, host } = this.js;
     const { subject, reply, payload } = message;
     const way = from?.waysBack?.find(subject.text(), host.deliverer.nowMs) ?? '';
     const matched = this.match(subject);
     if (way === '' && !host.deliverer.reaches(matched)) return;
     const lines = message.lines + noAckLine(from?.permissions, reply);
-    const header = publishHeader(message, lines, showsRetain && message.retain);
+    const header = publishHeader(message, lines, withFlag && message.retain);
     msgWriter.begin(subject.length + reply.length + header.length + payload.length);
     const msg = msgWriter.span(subject).endSubject().text(reply).end(header, payload);
     if (way === '') host.deliverer.deliver(from, account, matched, msg);
@@ -60,9 +66,10 @@ export class Router {
   store(message: Message, lines: string, response: PendingAck): void {
     const header = publishHeader(message, lines + storedLines(message), message.retain);
     this.js.store(storedPrefix, message.subject, header, message.payload, response.waiter());
+    this.onStore(message);
   }
 
-  /** For a message that `isRetained`. A limit is only logged, as in nats-server; after other failures the client repeats. */
+  /** For a message that `isRetained`. With QoS 0 a failure is only logged. */
   retain(message: Message, user: string, response: PendingAck): void {
     const { js } = this;
     const kept = message.retain
@@ -71,22 +78,17 @@ export class Router {
     if (kept !== message && kept.payload.length > 0) js.tell(kept.subject.text(), kept.payload);
     const isPromised = message.qos > 0;
     const onFailure = (error: unknown): void => {
-      if (isPromised && !(error instanceof JsError && error.isLimit)) throw error;
+      if (isPromised) throw error;
       js.complain('store retained message')(error);
     };
     response.waitFor(this.retained.store(kept, user).catch(onFailure));
   }
 
   /** It was permitted and mapped when its connection ended. */
-  publishWill(
-    from: Connection | null,
-    will: Message,
-    user: string,
-    showsRetain = true,
-  ): Promise<void> {
+  publishWill(from: Connection | null, will: Message, user: string): Promise<void> {
     return PendingAck.awaited((response) => {
       if (isRetained(will)) this.retain(will, user, response);
-      this.deliver(from, will, showsRetain);
+      this.deliver(from, will, true);
       if (will.qos > 0) this.store(will, '', response);
     }).catch(this.js.complain('store a will'));
   }

@@ -1,10 +1,13 @@
 export const errorCodes = {
   unavailable: 10008,
   consumerNotFound: 10014,
+  tooManyConsumers: 10026,
   noMessage: 10037,
+  notEnabledForAccount: 10039,
   streamExists: 10058,
   streamNotFound: 10059,
   wrongLastSequence: 10071,
+  notEnabled: 10076,
   wrongLastSequenceInFlight: 10164,
 } as const;
 
@@ -14,6 +17,12 @@ export function tolerate(...codes: number[]): (error: unknown) => undefined {
     if (!(error instanceof JsError && codes.includes(error.code))) throw error;
     return undefined;
   };
+}
+
+/** For `catch`: a limit that is reached becomes undefined. */
+export function tolerateLimit(error: unknown): undefined {
+  if (!(error instanceof JsError && error.isLimit)) throw error;
+  return undefined;
 }
 
 export class JsError extends Error {
@@ -29,6 +38,10 @@ export class JsError extends Error {
   /** JetStream has not answered, has no leader, or lacks a stream that the next connection makes. */
   get isPassing(): boolean {
     return [0, errorCodes.unavailable, errorCodes.streamNotFound].includes(this.code);
+  }
+
+  get isDisabled(): boolean {
+    return this.code === errorCodes.notEnabled || this.code === errorCodes.notEnabledForAccount;
   }
 
   /** A limit of the stream, the account or the server is reached. */

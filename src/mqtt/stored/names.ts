@@ -2,7 +2,6 @@
 
 import { nameHash } from '../../base/name-hash.ts';
 import { wireSubject } from '../../subject/tokens.ts';
-import { isPlainClientId } from '../wire/connect.ts';
 
 export const streams = {
   sessions: '$MQTT_sess',
@@ -24,13 +23,16 @@ export const prefixes = {
   releaseDeliveries: '$MQTT.deliver.pubrel.',
 } as const;
 
+/** Of the names of this server's consumers of retained messages; see state-sharers.ts. */
+export const retainedReaderPrefix = `${streams.retained}_tnatsd_`;
+
 export function sessionSubject(domain: string, rest: string): string {
   return `$MQTT.sess.${domain === '' ? '' : `${wireSubject(domain)}.`}${rest}`;
 }
 
 export function heldSubject(clientId: string, packetId: number | '*'): string {
   const id = wireSubject(clientId);
-  // Two tokens, so that it is no other client's id.
-  const name = isPlainClientId(id) && id.length <= 2048 ? id : `hash.${nameHash(clientId)}`;
+  // An id that is no token gets two, so that it is no other client's id.
+  const name = /^[^ \t\r\n\f.*>]{1,2048}$/.test(id) ? id : `hash.${nameHash(clientId)}`;
   return `${prefixes.held}${name}.${packetId}`;
 }

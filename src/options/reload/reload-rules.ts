@@ -81,6 +81,7 @@ const reloadableMqtt = [
   'consumerInactiveThresholdNs',
   'sessionExpiryNs',
   'maxKeepAliveNs',
+  'maxQueuedMessages',
   'advertise',
 ] as const;
 

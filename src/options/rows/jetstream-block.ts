@@ -130,6 +130,12 @@ const batchRows: OptionRow<Limits>[] = [
   },
 ];
 
+const defaultMaxConsumersRow = limit(
+  'default_max_consumers',
+  'defaultMaxConsumers',
+  'Most consumers per stream; -1 for no limit. The streams of MQTT have it only if it is set.',
+);
+
 const limitsRows: OptionRow<Limits>[] = [
   limit('max_ack_pending', 'maxAckPending', 'Most unacknowledged messages per consumer.'),
   limit(
@@ -140,12 +146,12 @@ const limitsRows: OptionRow<Limits>[] = [
   ),
   limit('max_request_batch', 'maxRequestBatch', 'Largest batch of a pull request.'),
   {
-    ...limit(
-      'default_max_consumers',
-      'defaultMaxConsumers',
-      'Most consumers per stream; -1 for no limit.',
-    ),
+    ...defaultMaxConsumersRow,
     byDefault: '1000',
+    read: (context, node, limits, key) => {
+      defaultMaxConsumersRow.read(context, node, limits, key);
+      limits.defaultMaxConsumersSet = limits.defaultMaxConsumers !== 0;
+    },
   },
   limitDuration('duplicate_window', 'duplicatesNs', 'Longest window for duplicates.'),
   {
@@ -498,6 +504,7 @@ export const jetstreamRows: Row[] = [
 /** Reads `jetstream` in all its forms. */
 export function readJetStream(context: ParseContext, node: ConfNode, options: Options): void {
   const { value } = node;
+  options.inConfig.JetStream = true;
   if (typeof value === 'boolean') options.jetstream.enabled = value;
   else if (typeof value === 'string') options.jetstream.enabled = isEnabled(node, value);
   else if (isConfMap(value)) {

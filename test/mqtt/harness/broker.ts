@@ -5,7 +5,8 @@ import { join } from 'node:path';
 import { type Cleanup, temporaryFolder } from '../../conformance/spawned-server.ts';
 import { startTarget, type Target, type TargetKind } from '../../conformance/target.ts';
 import { freePort } from '../../free-port.ts';
-import { eventually } from '../../patience.ts';
+import { eventually, patienceMs } from '../../patience.ts';
+import { Device, tcp } from './device.ts';
 
 export type BrokerKind = TargetKind | 'mosquitto';
 
@@ -18,6 +19,10 @@ export interface BrokerSetup {
   readonly websocket?: string;
   /** False: no JetStream. */
   readonly jetstream?: string | false;
+  /** The only lines that mosquitto gets. */
+  readonly mosquitto?: string;
+  /** What runs the server; see `TargetConfig`. */
+  readonly under?: readonly string[];
   /** Accounts and users. */
   readonly logins?: string;
 }
@@ -35,6 +40,8 @@ export class Broker {
   readonly ports = { mqtt: 0, websocket: 0 };
   /** Not of mosquitto. */
   target!: Target;
+  /** The other servers of its cluster. */
+  private peers: Broker[] = [];
   private readonly folder: string;
 
   private constructor(t: Cleanup, kind: BrokerKind, setup: BrokerSetup) {
@@ -49,6 +56,31 @@ export class Broker {
     Object.assign(broker.ports, { mqtt: await freePort(), websocket: await freePort() });
     await (kind === 'mosquitto' ? broker.startMosquitto(t) : broker.startAs(kind));
     return broker;
+  }
+
+  /** The first of three tnatsd; resolves when each has served a device without credentials. */
+  static async startCluster(t: Cleanup, setup: BrokerSetup): Promise<Broker> {
+    const ports = [await freePort(), await freePort(), await freePort()];
+    const routes = ports.map((port) => `"nats://127.0.0.1:${port}"`);
+    const start = (name: string, i: number) =>
+      Broker.start(t, 'tnatsd', {
+        ...setup,
+        name,
+        top: `${setup.top ?? ''}\ncluster { name: C, listen: "127.0.0.1:${ports[i]}", routes: [${routes}] }`,
+      });
+    const [first, ...peers] = await Promise.all(['alpha', 'beta', 'gamma'].map(start));
+    first!.peers = peers;
+    await first!.logs('metadata leader');
+    for (const { ports } of [first!, ...peers]) {
+      const visit = () => new Device(tcp(ports.mqtt)).login().then((device) => device.leave());
+      await eventually('a first device', () => visit().catch(() => false), 3 * patienceMs);
+    }
+    return first!;
+  }
+
+  /** The servers of a cluster take turns. */
+  portFor(turn: number): number {
+    return (this.peers[turn % (this.peers.length + 1)] ?? this).ports.mqtt;
   }
 
   private get text(): string {
@@ -74,7 +106,7 @@ export class Broker {
 
   private async startAs(kind: TargetKind): Promise<void> {
     this.kind = kind;
-    this.target = await startTarget(kind, { text: this.text });
+    this.target = await startTarget(kind, { text: this.text, under: this.setup.under ?? [] });
     await this.logs('Server is ready');
   }
 
@@ -91,7 +123,7 @@ export class Broker {
         'protocol websockets',
         'socket_domain ipv4',
       );
-    writeFileSync(file, `${lines.join('\n')}\n`);
+    writeFileSync(file, `${[...lines, this.setup.mosquitto ?? ''].join('\n')}\n`);
     const env = { PATH: `${process.env.PATH}:/usr/sbin` };
     const child = spawn('mosquitto', ['-c', file], { env, stdio: ['ignore', 'ignore', 'pipe'] });
     t.after(() => void child.kill('SIGKILL'));

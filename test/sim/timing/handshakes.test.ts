@@ -2,6 +2,8 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { firstSeed, times } from '../../../src/base/test-support/seeds.ts';
+import { setBaselineOptions } from '../../../src/options/baseline-options.ts';
+import { defaultOptions } from '../../../src/options/default-options.ts';
 import { type Below, seededBelow } from '../../conformance/chunking.ts';
 import { spoil } from '../../fuzz/mutate.ts';
 import { connect, frame, greetings, guarded, info, upgraded } from './greetings.ts';
@@ -27,6 +29,7 @@ const limits: Limit[] = [
   ...(['client', 'mqtt', 'route', 'gateway', 'leafnode'] as const).map((door) => ({
     door,
     ...login,
+    ...(door === 'mqtt' && { defaultMs: 15_000 }),
   })),
   {
     door: 'websocket',
@@ -100,7 +103,21 @@ test('a client is told that its time is over', async () => {
 test('a device has its time for CONNECT also where nobody needs to log in', async () => {
   const server = await LoneServer.start(opened('mqtt'));
   const silent = server.dial('mqtt');
-  await server.run(5000);
+  await server.run(20_000);
+  assert.equal(silent.end, '15000 Authentication Timeout');
+});
+
+test('and as long for a TLS handshake', () => {
+  const options = defaultOptions();
+  Object.assign(options.mqtt, { port: 1883, tls: { timeoutSeconds: 0 } });
+  setBaselineOptions(options);
+  assert.equal(options.mqtt.tls?.timeoutSeconds, 15);
+});
+
+test('a timeout at the top level holds for devices too', async () => {
+  const server = await LoneServer.start(guarded(2), opened('mqtt'));
+  const silent = server.dial('mqtt');
+  await server.run(20_000);
   assert.equal(silent.end, '2000 Authentication Timeout');
 });
 

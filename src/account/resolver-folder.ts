@@ -1,6 +1,6 @@
 /**
  * The files of account JWTs, `<account key>.jwt`, as nats-server keeps them: either server opens
- * what the other left. What is deleted may stay as `….jwt.deleted`. Folders inside are searched,
+ * what the other left. Of what is deleted the request may stay as `….jwt.deleted`. Folders inside are searched,
  * too; with `shard` files stand in folders named by the last two letters of the key.
  *
  * No path is made of anything but a valid nkey. Files are replaced whole; what a crash left half
@@ -42,7 +42,8 @@ export class JwtFolder {
   async open(): Promise<void> {
     await makeDirectory(this.disk, this.directory, folderPermissions);
     for await (const path of this.paths()) {
-      if (path.endsWith(extension + unfinishedSuffix)) await this.disk.unlink(path);
+      if ([extension, deletedSuffix].some((end) => path.endsWith(end + unfinishedSuffix)))
+        await this.disk.unlink(path);
     }
   }
 
@@ -73,12 +74,22 @@ export class JwtFolder {
     await replaceFile(this.disk, path, jwt, filePermissions);
   }
 
-  /** Removes a file, or sets it aside. Resolves with false when there was none. */
-  async remove(key: string, keep: boolean): Promise<boolean> {
+  /** The JWT by which the account was deleted; of older servers, the one that it had. */
+  readDeletion(key: string): Promise<string | undefined> {
+    return this.read(this.pathOf(key) + deletedSuffix);
+  }
+
+  async writeDeletion(key: string, jwt: string): Promise<void> {
+    const path = this.pathOf(key) + deletedSuffix;
+    if (this.shard) await makeDirectory(this.disk, dirname(path), folderPermissions);
+    await replaceFile(this.disk, path, Buffer.from(jwt, 'latin1'), filePermissions);
+  }
+
+  /** Resolves with false when there was no file. */
+  async remove(key: string): Promise<boolean> {
     const path = this.pathOf(key);
     try {
-      if (keep) await this.disk.rename(path, path + deletedSuffix);
-      else await this.disk.unlink(path);
+      await this.disk.unlink(path);
     } catch (error) {
       if (isMissing(error)) return false;
       throw error;
@@ -88,10 +99,11 @@ export class JwtFolder {
   }
 
   /** Every JWT, in the order of the paths. Files whose name is no nkey are passed over. */
-  async *files(): AsyncGenerator<JwtFile> {
+  async *files(which: 'accounts' | 'deletions' = 'accounts'): AsyncGenerator<JwtFile> {
+    const end = which === 'accounts' ? extension : extension + deletedSuffix;
     for await (const path of this.paths()) {
-      if (!path.endsWith(extension)) continue;
-      const key = path.slice(dirname(path).length + 1, -extension.length);
+      if (!path.endsWith(end)) continue;
+      const key = path.slice(dirname(path).length + 1, -end.length);
       if (isAnyPublicNkey(key)) yield { key, path };
     }
   }

@@ -21,6 +21,8 @@ const keyOf = (n: number, kind: 'account' | 'user' = 'account'): string =>
 const jwtOf = (key: string, id = 'id', issuedAt = 1, expires = 0): string =>
   `${key}:${id}:${issuedAt}:${expires}`;
 
+const request = jwtOf('operator', 'delete', 5);
+
 function factsOf(jwt: string): JwtFacts {
   const [subject = '', id, issuedAt, expires] = jwt.split(':');
   if (id === undefined) throw new Error('expected 3 chunks');
@@ -123,7 +125,9 @@ test('no path is made of what is not a key, and no JWT stored under a foreign on
   }
   for (const key of bad) {
     await assert.rejects(made.done(made.store.load(key)), { message: 'invalid public key' });
-    await assert.rejects(made.done(made.store.delete(key)), { message: 'invalid public key' });
+    await assert.rejects(made.done(made.store.delete(key, request)), {
+      message: 'invalid public key',
+    });
   }
   await assert.rejects(made.done(made.store.save(a, jwtOf(b))), { code: 'JWT_INVALID' });
   await assert.rejects(made.done(made.store.saveIfNewer(a, jwtOf(b))), { code: 'JWT_INVALID' });
@@ -140,7 +144,7 @@ test('of another server only what is not older is taken', async () => {
   await made.done(made.store.saveIfNewer(a, jwtOf(a, 'first', 10)));
   await made.done(made.store.saveIfNewer(a, jwtOf(a, 'older', 9)));
   assert.equal(stored(), jwtOf(a, 'first', 10));
-  await made.done(made.store.saveIfNewer(a, jwtOf(a, 'first', 11)));
+  await made.done(made.store.saveIfNewer(a, jwtOf(a, 'a twin', 10)));
   assert.equal(stored(), jwtOf(a, 'first', 10));
   await made.done(made.store.saveIfNewer(a, jwtOf(a, 'same time', 10)));
   assert.equal(stored(), jwtOf(a, 'same time', 10));
@@ -172,23 +176,58 @@ test('the hash is that of nats-server: the SHA-256 of all JWTs, by exclusive or'
   for (const key of [a, b]) await made.done(made.store.save(key, jwtOf(key)));
   const [one, two] = [a, b].map((key) => createHash('sha256').update(jwtOf(key)).digest());
   assert.deepEqual(made.store.hash, Buffer.from(one!.map((byte, i) => byte ^ two![i]!)));
-  await made.done(made.store.delete(b));
+  await made.done(made.store.delete(b, request));
   assert.deepEqual(made.store.hash, one);
+});
+
+test('an update does not go back in time, unless what is stored is not trusted; nothing untrusted is merged', async () => {
+  const made = await openStore();
+  const { store } = made;
+  await made.done(store.save(a, jwtOf(a, 'by a former key', 10)));
+  await assert.rejects(made.done(store.save(a, jwtOf(a, 'older', 9))), /older than the stored/);
+  store.trust = { ...store.trust, isTrusted: (jwt) => !jwt.includes('former') };
+  await made.done(store.save(a, jwtOf(a, 'older', 9)));
+  await assert.rejects(
+    made.done(store.merge(`${a}|${jwtOf(a, 'by a former key', 10)}`)),
+    /not trusted/,
+  );
+  assert.equal(await made.done(store.load(a)), jwtOf(a, 'older', 9));
+});
+
+test('a deletion reaches a store that has missed it, and only a later JWT brings the account back', async () => {
+  const [one, other] = [await openStore(), await openStore()];
+  for (const made of [one, other]) {
+    made.store.trust = { ...made.store.trust, isDeletion: (_key, jwt) => jwt === request };
+    await made.done(made.store.save(a, jwtOf(a)));
+  }
+  await one.done(one.store.delete(a, request));
+  await one.done(one.store.merge((await packOf(other)).join('\n')));
+  assert.deepEqual(await packOf(one), [`-${a}|${request}`]);
+  await assert.rejects(
+    other.done(other.store.merge(`-${a}|${jwtOf(a, 'forged', 5)}`)),
+    /not trusted/,
+  );
+  await other.done(other.store.merge(`-${a}|${request}`));
+  assert.equal(other.told.at(-1), `deleted ${a}`);
+  await assert.rejects(other.done(other.store.save(a, jwtOf(a, 'id', 5))), /jwt was deleted/);
+  await other.done(other.store.save(a, jwtOf(a, 'id', 6)));
+  await assert.rejects(other.done(other.store.delete(a, request)), /re-issued after the delete/);
+  assert.deepEqual(await other.done(other.store.keys()), [a]);
 });
 
 test('a delete is refused, sets the file aside or removes it', async () => {
   const refusing = await openStore({ deletes: 'refused' });
-  await assert.rejects(refusing.done(refusing.store.delete(a)), {
+  await assert.rejects(refusing.done(refusing.store.delete(a, request)), {
     message: 'store is not set up to for delete',
   });
   for (const deletes of ['renamed', 'removed'] as const) {
     const made = await openStore({ deletes });
     await made.done(made.store.save(a, jwtOf(a)));
-    await made.done(made.store.delete(a));
+    await made.done(made.store.delete(a, request));
     made.platform.disk.crash();
     assert.deepEqual(await files(made), deletes === 'renamed' ? [`${a}.jwt.deleted`] : []);
     assert.deepEqual(made.told, [`changed ${a} id`, `deleted ${a}`]);
-    await made.done(made.store.delete(a));
+    await made.done(made.store.delete(a, request));
     assert.equal(made.told.length, 2);
     assert.equal(made.store.size, 0);
   }
@@ -299,13 +338,16 @@ test('whatever is asked at once, folder, index and hash agree afterwards', async
     at: fc.integer({ min: 1, max: 3 }),
     what: fc.constantFrom('save', 'saveIfNewer', 'delete', 'load'),
   });
+  const isTooOld = (error: Error) => assert.match(error.message, /older than the stored/);
   const property = async (steps: { key: string; id: string; at: number; what: string }[]) => {
     const made = await openStore({ limit: 3, evicts: true, deletes: 'removed' });
     const asked = steps.map(({ key, id, at, what }) => {
       if (what === 'load') return made.store.load(key);
-      if (what === 'delete') return made.store.delete(key);
+      if (what === 'delete') return made.store.delete(key, request);
       const jwt = jwtOf(key, id, at);
-      return what === 'save' ? made.store.save(key, jwt) : made.store.saveIfNewer(key, jwt);
+      return what === 'save'
+        ? made.store.save(key, jwt).catch(isTooOld)
+        : made.store.saveIfNewer(key, jwt);
     });
     await made.done(Promise.all(asked));
     assert.ok(made.store.size <= 3);

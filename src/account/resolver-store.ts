@@ -3,8 +3,8 @@
  * limit, what expires, what is replaced by what, and the exchange with other servers.
  *
  * Changes run one after the other and are on disk, for good, before they resolve; reading waits for
- * nothing. Only JWTs whose subject is the key are stored under it: both come from peers. Whether
- * their issuer is trusted is judged when an account is made of them.
+ * nothing. Only JWTs whose subject is the key are stored under it: both come from peers. A JWT
+ * never takes the place of a trusted one that was issued later, nor brings back an account that was deleted since.
  */
 import { isPublicNkey } from '../auth/nkeys.ts';
 import type { Clock } from '../platform/clock.ts';
@@ -12,6 +12,8 @@ import type { Disk } from '../platform/disk.ts';
 import { JwtStoreError } from './resolver-errors.ts';
 import { type JwtFile, JwtFolder, jwtBytesMax } from './resolver-folder.ts';
 import { JwtIndex, never } from './resolver-index.ts';
+
+export const untrustedText = 'account JWT issuer is not trusted';
 
 /** Files read at a time while the folder is indexed. */
 const readsAtOnce = 16;
@@ -51,9 +53,20 @@ export interface JwtStoreEvents {
   onDeleted(key: string): void;
 }
 
+export interface JwtTrust {
+  /** Of the JWT of an account: an operator has signed it. */
+  isTrusted(jwt: string): boolean;
+  /** An operator has asked for the deletion of this account by that JWT. */
+  isDeletion(key: string, jwt: string): boolean;
+}
+
+/** In a pack, before the key of a deleted account. */
+const deletionMark = '-';
+
 export class JwtStore {
   readonly options: JwtStoreOptions;
   events: JwtStoreEvents = { onChanged() {}, onDeleted() {} };
+  trust: JwtTrust = { isTrusted: () => true, isDeletion: () => false };
   private readonly parts: JwtStoreParts;
   private readonly folder: JwtFolder;
   private index: JwtIndex;
@@ -110,12 +123,17 @@ export class JwtStore {
     return keys;
   }
 
-  /** `key|jwt` of every JWT that has not expired. */
+  /** `key|jwt` of every JWT that has not expired, and `-key|jwt` of every deletion. */
   async *packed(): AsyncGenerator<string> {
     for await (const { key, path } of this.folder.files()) {
       if (!this.isCurrent(key)) continue;
       const jwt = await this.folder.read(path);
       if (jwt !== undefined && jwt !== '') yield `${key}|${jwt}`;
+    }
+    for await (const { key, path } of this.folder.files('deletions')) {
+      const jwt = await this.folder.read(path);
+      if (jwt !== undefined && this.trust.isDeletion(key, jwt))
+        yield `${deletionMark}${key}|${jwt}`;
     }
   }
 
@@ -126,16 +144,28 @@ export class JwtStore {
 
   // ---- storing ----
 
-  /** Stores a JWT over whatever there is. */
+  /** An update that was asked for: rejects when it is too old. */
   save(key: string, jwt: string): Promise<void> {
-    return this.changeJwt(key, jwt, () => this.write(key, jwt));
+    return this.changeJwt(key, jwt, async ({ issuedAt }) => {
+      if (this.issueOf(await this.readTrusted(key)) > issuedAt)
+        throw new JwtStoreError(
+          'JWT_INVALID',
+          'jwt is older than the stored jwt, it must be re-issued',
+        );
+      if (await this.isDeleted(key, issuedAt))
+        throw new JwtStoreError('JWT_INVALID', 'jwt was deleted, it must be re-issued');
+      return this.write(key, jwt);
+    });
   }
 
-  /** Stores a JWT unless the one that is there was issued later. */
+  /** Stores a JWT unless it is too old. Of two of one second all servers keep the same. */
   saveIfNewer(key: string, jwt: string): Promise<void> {
-    return this.changeJwt(key, jwt, async (facts) => {
-      const existing = await this.folder.read(this.folder.pathOf(key));
-      if (existing !== undefined && !this.supersedes(facts, existing)) return false;
+    return this.changeJwt(key, jwt, async ({ issuedAt }) => {
+      if (!this.trust.isTrusted(jwt)) throw new JwtStoreError('JWT_INVALID', untrustedText);
+      const existing = (await this.readTrusted(key)) ?? '';
+      const age = this.issueOf(existing) - issuedAt;
+      if (age > 0 || (age === 0 && existing >= jwt) || (await this.isDeleted(key, issuedAt)))
+        return false;
       return this.write(key, jwt);
     });
   }
@@ -144,14 +174,18 @@ export class JwtStore {
   async merge(pack: string): Promise<void> {
     for (const line of pack.split('\n')) {
       if (line === '') continue;
-      const [key, jwt, ...more] = line.split('|');
+      const isDeletion = line.startsWith(deletionMark);
+      const [key, jwt, ...more] = line.slice(isDeletion ? 1 : 0).split('|');
       if (key === undefined || jwt === undefined || more.length > 0) {
         throw new JwtStoreError('JWT_INVALID', "line in package didn't contain 2 entries");
       }
       if (!isPublicNkey(key, 'account')) {
         throw new JwtStoreError('KEY_INVALID', 'key to merge is not a valid public account key');
       }
-      await this.saveIfNewer(key, jwt);
+      if (!isDeletion) await this.saveIfNewer(key, jwt);
+      else if (!this.trust.isDeletion(key, jwt))
+        throw new JwtStoreError('JWT_INVALID', 'not trusted');
+      else if (this.options.deletes !== 'refused') await this.deleteUnlessNewer(key, jwt);
     }
   }
 
@@ -172,14 +206,22 @@ export class JwtStore {
     if (await this.change(jwt.length, () => work(facts))) await this.events.onChanged(key, jwt);
   }
 
-  /** May a JWT take the place of one that is stored? What cannot be read may be replaced. */
-  private supersedes(facts: JwtFacts, existing: string): boolean {
+  private async readTrusted(key: string): Promise<string | undefined> {
+    const jwt = await this.folder.read(this.folder.pathOf(key));
+    return jwt !== undefined && this.trust.isTrusted(jwt) ? jwt : undefined;
+  }
+
+  /** -1: there is none, or it cannot be read. */
+  private issueOf(jwt: string | undefined): number {
     try {
-      const old = this.parts.factsOf(existing);
-      return old.id !== facts.id && old.issuedAt <= facts.issuedAt;
+      return jwt === undefined ? -1 : this.parts.factsOf(jwt).issuedAt;
     } catch {
-      return true;
+      return -1;
     }
+  }
+
+  private async isDeleted(key: string, issuedAt: number): Promise<boolean> {
+    return issuedAt <= this.issueOf(await this.folder.readDeletion(key));
   }
 
   /** False when the same JWT is there already. */
@@ -202,31 +244,44 @@ export class JwtStore {
     if (!this.options.evicts || oldest === undefined) {
       throw new JwtStoreError('STORE_FULL', 'jwt store is full');
     }
-    await this.folder.remove(oldest, false);
+    await this.folder.remove(oldest);
     this.index.remove(oldest);
   }
 
   // ---- removing ----
 
-  /** Removes an account; one that is not there counts as removed. */
-  async delete(key: string): Promise<void> {
-    const { deletes } = this.options;
-    if (deletes === 'refused') {
+  /** Removes an account; one that is not there counts as removed. `request`: the JWT that asks for it. */
+  async delete(key: string, request: string): Promise<void> {
+    if (this.options.deletes === 'refused') {
       throw new JwtStoreError('DELETE_REFUSED', 'store is not set up to for delete');
     }
-    const removed = await this.change(0, async () => {
-      const known = await this.folder.remove(key, deletes === 'renamed');
-      if (known) this.index.remove(key);
-      return known;
+    if (!(await this.deleteUnlessNewer(key, request)))
+      throw new JwtStoreError('DELETE_REFUSED', 'jwt was re-issued after the delete');
+  }
+
+  private async deleteUnlessNewer(key: string, request: string): Promise<boolean> {
+    const { folder } = this;
+    const deletedAt = this.issueOf(request);
+    const outcome = await this.change(request.length, async () => {
+      if (this.issueOf(await folder.read(folder.pathOf(key))) > deletedAt) return 'newer';
+      if (this.options.deletes === 'renamed') {
+        const before = await folder.readDeletion(key);
+        if (before !== request && this.issueOf(before) <= deletedAt)
+          await folder.writeDeletion(key, request);
+      }
+      if (!(await folder.remove(key))) return 'absent';
+      this.index.remove(key);
+      return 'removed';
     });
-    if (removed) this.events.onDeleted(key);
+    if (outcome === 'removed') this.events.onDeleted(key);
+    return outcome !== 'newer';
   }
 
   /** Removes the files whose time has come. */
   expire(): Promise<void> {
     return this.change(0, async () => {
       for (const key of this.index.due(this.parts.clock.nowMs())) {
-        await this.folder.remove(key, false);
+        await this.folder.remove(key);
         this.index.remove(key);
       }
     });

@@ -3,12 +3,12 @@ import { decodeGenericClaims, type GenericClaims } from '../auth/jwt/token.ts';
 import { isPublicNkey } from '../auth/nkeys.ts';
 import { errorText } from '../base/error-text.ts';
 import { JsonObject } from '../base/json-tree.ts';
-import type { ClaimsOperator } from './claims-requests.ts';
 import type { Outcome } from './claims-update.ts';
 
 export interface DeleteContext {
   readonly jwts: JwtStore;
-  readonly operator: ClaimsOperator;
+  readonly trusts: (issuer: string) => boolean;
+  readonly nowSeconds: number;
   /** Cannot be deleted. */
   readonly systemAccount: string;
 }
@@ -19,15 +19,21 @@ export async function deleteClaims(jwt: string, context: DeleteContext): Promise
   let accounts: string[];
   try {
     const claims = decodeGenericClaims(jwt);
-    subject = claims.sub;
+    if (!isOtherType(claims) || !context.trusts(claims.iss)) subject = claims.sub;
     accounts = accountsToDelete(claims, context);
+    if (claims.exp > 0 && context.nowSeconds >= claims.exp)
+      throw new Error('delete claim is expired');
+    if (context.jwts.options.deletes === 'refused')
+      throw new Error('delete must be enabled in server config');
   } catch (error) {
     const message = `delete accounts request by ${subject} failed`;
     return { account: '', message, error: errorText(error) };
   }
   const errors: string[] = [];
   for (const account of accounts) {
-    await context.jwts.delete(account).catch((error: unknown) => errors.push(errorText(error)));
+    await context.jwts
+      .delete(account, jwt)
+      .catch((error: unknown) => errors.push(errorText(error)));
   }
   const message = `deleted ${accounts.length - errors.length} accounts`;
   if (errors.length === 0) return { account: '', message };
@@ -35,18 +41,35 @@ export async function deleteClaims(jwt: string, context: DeleteContext): Promise
   return { account: '', message: shown, error: errors.join('\n') };
 }
 
+/** Of a request that another server has kept: it counts also when it has expired since. */
+export function isDeletion(key: string, jwt: string, context: DeleteContext): boolean {
+  try {
+    return accountsToDelete(decodeGenericClaims(jwt), context).includes(key);
+  } catch {
+    return false;
+  }
+}
+
+function memberOf({ nats }: GenericClaims, name: string): unknown {
+  return nats instanceof JsonObject
+    ? nats.members.findLast(([key]) => key === name)?.[1]
+    : undefined;
+}
+
+function isOtherType(claims: GenericClaims): boolean {
+  return ['operator', 'account', 'user', 'activation'].includes(memberOf(claims, 'type') as string);
+}
+
 /** Throws an Error with nats-server's text for a request that is not granted. */
 function accountsToDelete(
-  { iss, sub, nats }: GenericClaims,
-  { jwts, operator, systemAccount }: DeleteContext,
+  claims: GenericClaims,
+  { trusts, nowSeconds, systemAccount }: DeleteContext,
 ): string[] {
-  if (jwts.options.deletes === 'refused') {
-    throw new Error('delete must be enabled in server config');
-  }
-  if (sub !== iss) throw new Error('not self signed');
-  if (!operator.signers.has(iss)) throw new Error('not trusted');
-  const members = nats instanceof JsonObject ? nats.members : [];
-  const list = members.findLast(([name]) => name === 'accounts')?.[1];
+  if (!trusts(claims.iss)) throw new Error('not trusted');
+  if (isOtherType(claims)) throw new Error('malformed request');
+  if (claims.sub !== claims.iss) throw new Error('not self signed');
+  if (claims.nbf > nowSeconds) throw new Error('delete claim is not yet valid');
+  const list = memberOf(claims, 'accounts');
   if (!Array.isArray(list)) throw new Error('malformed request');
   return list.map((key) => {
     if (typeof key !== 'string' || !isPublicNkey(key, 'account')) {

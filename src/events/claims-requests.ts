@@ -7,81 +7,78 @@
  *     $SYS.REQ.ACCOUNT.<account>.CLAIMS.LOOKUP   where the folder is complete (claims-exchange.ts)
  *     $SYS.REQ.CLAIMS.PACK                       the same
  *
- * With other resolvers, or none, an update changes an account in use and nothing else. An update
- * need not be signed by a trusted key to be stored, as in nats-server (a new signing key may become
- * trusted with the next start); it is when an account is to use it. Requests are served one after the
+ * With other resolvers, or none, an update changes an account in use and nothing else. Only what a
+ * trusted key has signed is stored. Requests are served one after the
  * other, but for single lookups.
  */
+
 import type { KnownAccounts } from '../account/resolver.ts';
 import type { DirectoryResolver } from '../account/resolver-directory.ts';
+import { decodeAccountClaims } from '../auth/jwt/token.ts';
 import { errorText } from '../base/error-text.ts';
 import { goQuote } from '../base/go-quote.ts';
 import type { InternalClient } from '../deliver/internal-client.ts';
 import { tokenAt } from '../subject/tokens.ts';
-import { deleteClaims } from './claims-delete.ts';
+import { type DeleteContext, deleteClaims, isDeletion } from './claims-delete.ts';
 import { ClaimsExchange } from './claims-exchange.ts';
 import { type Outcome, updateClaims } from './claims-update.ts';
 import type { EventPublisher } from './event-publisher.ts';
 import { RequestLine } from './request-line.ts';
 
-/** Who signs for accounts: the first operator. */
-export interface ClaimsOperator {
-  readonly key: string;
-  /** The operator's own key signs no account. */
-  readonly strict: boolean;
-  /** Keys that sign, the own one with them unless strict. */
-  readonly signers: ReadonlySet<string>;
-}
-
 export interface ClaimsParts {
+  /** The key signs for an operator now. */
+  readonly trusts: (issuer: string) => boolean;
   readonly publisher: EventPublisher;
   /** In the system account, and for this only. */
   readonly client: InternalClient;
   readonly accounts: KnownAccounts;
 }
 
-/** A folder that requests work on, and who may. */
-export interface ClaimsFolder {
-  readonly resolver: DirectoryResolver;
-  readonly operator: ClaimsOperator;
-}
-
 export class ClaimsRequests {
   private readonly parts: ClaimsParts;
-  private readonly folder: ClaimsFolder | undefined;
+  /** With a folder that requests work on. */
+  private readonly resolver: DirectoryResolver | undefined;
   private readonly line: RequestLine;
   private exchange: ClaimsExchange | undefined;
 
-  constructor(parts: ClaimsParts, folder?: ClaimsFolder) {
+  constructor(parts: ClaimsParts, resolver?: DirectoryResolver) {
     this.parts = parts;
-    this.folder = folder;
+    this.resolver = resolver;
     this.line = new RequestLine(parts.publisher.host.logger);
   }
 
   start(): void {
     this.subscribeUpdate('$SYS.REQ.ACCOUNT.*.CLAIMS.UPDATE', 4);
     this.subscribeUpdate('$SYS.ACCOUNT.*.CLAIMS.UPDATE', 3);
-    if (this.folder !== undefined) this.startFolder(this.folder);
+    if (this.resolver !== undefined) this.startFolder(this.resolver);
   }
 
-  private startFolder(folder: ClaimsFolder): void {
-    const { client, publisher } = this.parts;
-    const { jwts, kind } = folder.resolver;
+  private startFolder(resolver: DirectoryResolver): void {
+    const { client, publisher, trusts } = this.parts;
+    const { jwts, kind } = resolver;
     const { host } = publisher;
     jwts.events = {
       onChanged: (key, jwt) => this.onChanged(kind, key, jwt),
       onDeleted: (key) => this.onDeleted(key),
     };
+    const deleting = (): DeleteContext => ({
+      jwts,
+      trusts,
+      nowSeconds: this.nowSeconds,
+      systemAccount: host.systemAccount.name,
+    });
+    jwts.trust = {
+      isTrusted: (jwt) => trusts(issuerOf(jwt)),
+      isDeletion: (key, jwt) => isDeletion(key, jwt, deleting()),
+    };
     this.subscribeUpdate('$SYS.REQ.CLAIMS.UPDATE', undefined);
     client.subscribe('$SYS.REQ.CLAIMS.DELETE', (_subject, reply, _header, payload) => {
-      const systemAccount = host.systemAccount.name;
-      const context = { jwts, operator: folder.operator, systemAccount };
-      this.serve(reply, payload, (jwt) => deleteClaims(jwt, context));
+      this.serve(reply, payload, (jwt) => deleteClaims(jwt, deleting()));
     });
     client.subscribe('$SYS.REQ.CLAIMS.LIST', (_subject, reply) => {
-      if (reply !== '') this.line.add(0, () => this.list(folder.resolver, reply));
+      if (reply !== '') this.line.add(0, () => this.list(resolver, reply));
     });
-    this.exchange = new ClaimsExchange(client, host, folder.resolver, this.line);
+    this.exchange = new ClaimsExchange(client, host, resolver, this.line);
     this.exchange.start();
     const what = kind === 'full' ? 'all' : 'some';
     host.logger.notice(`Managing ${what} jwt in exclusive directory ${jwts.options.directory}`);
@@ -92,6 +89,10 @@ export class ClaimsRequests {
     this.parts.client.close();
     this.exchange?.close();
     await this.line.settled();
+  }
+
+  private get nowSeconds(): number {
+    return Math.floor(this.parts.publisher.host.clock.nowMs() / 1000);
   }
 
   // ---- what the folder tells ----
@@ -124,13 +125,13 @@ export class ClaimsRequests {
   }
 
   private update(jwt: string, named: string | undefined): Promise<Outcome> {
-    const { accounts, publisher } = this.parts;
-    const resolver = this.folder?.resolver;
+    const { accounts, trusts } = this.parts;
+    const { resolver } = this;
     return updateClaims(jwt, named, {
       kind: resolver?.kind ?? 'none',
       accounts,
-      operator: this.folder?.operator,
-      nowSeconds: Math.floor(publisher.host.clock.nowMs() / 1000),
+      trusts,
+      nowSeconds: this.nowSeconds,
       save: async (key) => {
         if (resolver === undefined) await accounts.updateClaims(key, jwt);
         else await resolver.jwts.save(key, jwt);
@@ -172,5 +173,14 @@ export class ClaimsRequests {
       const description = `${message} - ${error}`;
       publisher.publish(reply, { server, error: { account: named, code: 500, description } });
     }
+  }
+}
+
+/** Empty: it is no JWT of an account. */
+function issuerOf(jwt: string): string {
+  try {
+    return decodeAccountClaims(jwt).iss;
+  } catch {
+    return '';
   }
 }

@@ -2,12 +2,15 @@
  * An update of an account's JWT, from the request to the words of its answer. Each kind of resolver
  * has its own checks in its own order, as in nats-server: which of two faults is named depends on it.
  */
+
 import { accountClaimsProblem } from '../account/claims-problem.ts';
 import type { KnownAccounts } from '../account/resolver.ts';
+import { untrustedText } from '../account/resolver-store.ts';
 import type { AccountClaims } from '../auth/jwt/account-claims.ts';
+import { validateAccountClaims } from '../auth/jwt/account-validation.ts';
 import { decodeAccountClaims } from '../auth/jwt/token.ts';
+import { accountValidationText } from '../auth/jwt/trust.ts';
 import { errorText } from '../base/error-text.ts';
-import type { ClaimsOperator } from './claims-requests.ts';
 
 /** What an answer tells. */
 export interface Outcome {
@@ -20,7 +23,7 @@ export interface UpdateContext {
   /** `none`: no folder. */
   readonly kind: 'full' | 'cache' | 'none';
   readonly accounts: KnownAccounts;
-  readonly operator: ClaimsOperator | undefined;
+  readonly trusts: (issuer: string) => boolean;
   readonly nowSeconds: number;
   /** Takes the JWT in. */
   save(key: string, jwt: string): Promise<void>;
@@ -57,10 +60,18 @@ const sameSubject: Check = (update) => {
   return failure(update, 'subject does not match jwt content');
 };
 
-const signedAsAsked: Check = (update) => {
-  const { operator } = update.context;
-  if (operator?.strict !== true || update.claims.iss !== operator.key) return undefined;
-  return failure(update, 'operator requires issuer to be a signing key');
+const trusted: Check = (update) => {
+  const { claims, named, context } = update;
+  if (context.trusts(claims.iss)) return undefined;
+  if (context.kind === 'none')
+    return failure(update, 'jwt: unknown issuer: jwt: issuer public key required');
+  const outcome = failure(update, untrustedText);
+  return context.kind === 'full' && named !== undefined ? { ...outcome, account: 'n/a' } : outcome;
+};
+
+const validNow: Check = (update) => {
+  const issues = validateAccountClaims(update.claims, update.context.nowSeconds);
+  return issues.blocks(true) ? failure(update, accountValidationText) : undefined;
 };
 
 /** Not a failure: whoever needs the account gets the new JWT then. */
@@ -70,12 +81,9 @@ const inUse: Check = ({ claims, context }) => {
 };
 
 const checks: Record<UpdateContext['kind'], { named: Check[]; unnamed: Check[] }> = {
-  full: { named: [valid, sameSubject, signedAsAsked], unnamed: [signedAsAsked, valid] },
-  cache: {
-    named: [sameSubject, signedAsAsked, inUse, valid],
-    unnamed: [signedAsAsked, inUse, valid],
-  },
-  none: { named: [sameSubject, inUse], unnamed: [] },
+  full: { named: [trusted, valid, sameSubject], unnamed: [trusted, valid] },
+  cache: { named: [trusted, sameSubject, inUse, valid], unnamed: [trusted, inUse, valid] },
+  none: { named: [trusted, validNow, sameSubject, inUse], unnamed: [] },
 };
 
 function failure({ claims, named, context }: Update, error: string): Outcome {

@@ -180,7 +180,8 @@ export class SystemEvents {
   private subscribeClaims(): void {
     const { publisher, client, host } = this;
     const { claimless: accounts } = host;
-    if (accounts !== undefined) new ClaimsRequests({ publisher, client, accounts }).start();
+    if (accounts !== undefined)
+      new ClaimsRequests({ publisher, client, accounts, trusts: () => false }).start();
   }
 
   private subscribeServerRequests(): void {

@@ -106,7 +106,8 @@ export function encodePeerInfo(info: Partial<PeerInfo>, blank = true): string {
   const ordered: Record<string, unknown> = {};
   for (const [key, kind, always] of members) {
     const value = info[key];
-    if (!isEmpty(value)) ordered[key] = value;
+    // An empty list of these takes back the earlier ones.
+    if (key === 'leafnode_urls' ? value !== undefined : !isEmpty(value)) ordered[key] = value;
     else if (always !== undefined) ordered[key] = zero[kind];
   }
   return `INFO ${goJson(ordered)}${blank ? ' ' : ''}\r\n`;

@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import type { TestContext } from 'node:test';
 import type { TargetKind } from '../conformance/target.ts';
+import { withOwnVersion } from '../conformance/versions.ts';
 import { freePort } from '../free-port.ts';
 import { startNode } from './leaf-servers.ts';
 import { LineClient } from './line-client.ts';
@@ -82,7 +83,7 @@ export async function checkBadPeers(t: TestContext, kind: TargetKind): Promise<v
 
 /** Without what differs from server to server. */
 function masked(text: string): string {
-  return text
+  return withOwnVersion(text)
     .replace(/"(server_id|name)":"N\w{50,}"/g, '"$1":"ID"')
     .replace(/"nonce":"[\w-]{15}"/g, '"nonce":"NONCE"')
     .replace(/"go":"[^"]*"/g, '"go":"GO"')

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import * as fs from 'node:fs';
 import * as net from 'node:net';
 import { tmpdir } from 'node:os';
@@ -20,9 +21,23 @@ export interface Cleanup {
 /** Another nats-server to judge by the same tests: the tests themselves are judged this way. */
 const PROGRAM = process.env.SPAWN_PROGRAM ?? join(__PROJECT_ROOT__, 'bin/nats-server.cjs');
 
+const serversOf = new WeakMap<Cleanup, SpawnedServer[]>();
+
+/** Hooks run in the order in which they came, and a server that still writes would keep its folder from going. */
+async function endServers(t: Cleanup): Promise<void> {
+  for (const { child } of serversOf.get(t) ?? []) {
+    if (child.exitCode !== null || child.signalCode !== null) continue;
+    child.kill('SIGKILL');
+    await once(child, 'exit');
+  }
+}
+
 export function temporaryFolder(t: Cleanup): string {
   const dir = fs.mkdtempSync(join(tmpdir(), 'tnatsd-spawn-'));
-  t.after(() => fs.rmSync(dir, { recursive: true, force: true }));
+  t.after(async () => {
+    await endServers(t);
+    fs.rmSync(dir, { recursive: true, force: true });
+  });
   return dir;
 }
 
@@ -65,10 +80,10 @@ export class SpawnedServer {
       env: { ...process.env, ...env, PATH: path },
       stdio: ['ignore', 'pipe', 'pipe'],
     });
-    t.after(async () => {
-      child.kill('SIGKILL');
-    });
-    return new SpawnedServer(child);
+    const server = new SpawnedServer(child);
+    serversOf.set(t, [...(serversOf.get(t) ?? []), server]);
+    t.after(() => endServers(t));
+    return server;
   }
 
   /** Runs it to its end. */

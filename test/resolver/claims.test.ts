@@ -102,9 +102,12 @@ test('the own key of a strict operator signs nothing', async () => {
     const key = a.getPublicKey();
     world.known.add(key);
     const jwt = await accountJwt(a, trust.operator);
-    const why = 'operator requires issuer to be a signing key';
+    const why = 'account JWT issuer is not trusted';
     const expected = refused(key, `${what} resulted in error - ${why}`);
-    assert.deepEqual(await answerTo(world, updateOf(key), jwt), expected);
+    assert.deepEqual(
+      await answerTo(world, updateOf(key), jwt),
+      refused(type === 'full' ? 'n/a' : key, `${what} resulted in error - ${why}`),
+    );
     assert.deepEqual(await answerTo(world, '$SYS.REQ.CLAIMS.UPDATE', jwt), expected);
     const signed = await accountJwt(a, trust.signing);
     const done = type === 'full' ? 'jwt updated' : 'jwt updated cache';
@@ -205,7 +208,9 @@ test('DELETE is for the operator, for accounts, and never for the system account
     error: { code: 500, description: 'delete accounts request by  failed - expected 3 chunks' },
   });
   const other = await accountJwt(a, operator);
-  assert.deepEqual(await remove(other), by(a, 'not self signed'));
+  assert.deepEqual(await remove(other), {
+    error: { code: 500, description: 'delete accounts request by  failed - malformed request' },
+  });
   assert.deepEqual(await folder(world), [`${key}.jwt`]);
   assert.deepEqual(world.told, []);
   const twice = await deleteJwt(trust.signing, [key, key]);

@@ -5,6 +5,7 @@
  * A reload keeps a folder that stays the same, with everything that works on it: nats-server leaves
  * one behind that neither hears of what others changed in the folder nor asks other servers.
  */
+
 import { resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { AccountResolver, KnownAccounts } from '../../account/resolver.ts';
@@ -22,11 +23,11 @@ import {
   decodeGenericClaims,
   decodeOperatorClaims,
 } from '../../auth/jwt/token.ts';
-import { operatorKeys } from '../../auth/jwt/trust.ts';
+import { TrustedKeys } from '../../auth/jwt/trust.ts';
 import { isPublicNkey } from '../../auth/nkeys.ts';
 import { errorText } from '../../base/error-text.ts';
 import type { InternalClient } from '../../deliver/internal-client.ts';
-import { type ClaimsOperator, ClaimsRequests } from '../../events/claims-requests.ts';
+import { ClaimsRequests } from '../../events/claims-requests.ts';
 import type { EventPublisher } from '../../events/event-publisher.ts';
 import { formatDuration } from '../../options/duration.ts';
 import type { DirectoryResolver as DirectoryDefinition } from '../../options/rows/resolver-block.ts';
@@ -60,6 +61,7 @@ export class Resolvers {
   private options: Options;
   private resolver: AccountResolver | undefined;
   private system: ResolverSystem | undefined;
+  private trusted: { options: Options; keys: TrustedKeys } | undefined;
   private requests: ClaimsRequests | undefined;
   private bootstrap: Timer | undefined;
 
@@ -125,16 +127,29 @@ export class Resolvers {
     }
   }
 
+  private get trustedKeys(): TrustedKeys {
+    const { options } = this;
+    if (this.trusted?.options !== options) {
+      const keys = new TrustedKeys(
+        options.operatorJwts.map(decodeOperatorClaims),
+        options.trustedKeys,
+      );
+      this.trusted = { options, keys };
+    }
+    return this.trusted.keys;
+  }
+
   /** The system account is there: requests about account JWTs are answered from now on. */
   startRequests(system: ResolverSystem): void {
     this.system = system;
     const { resolver } = this;
-    const parts = { ...system, client: system.openClient() };
-    const folder =
-      resolver instanceof DirectoryResolver
-        ? { resolver, operator: claimsOperator(this.options) }
-        : undefined;
-    this.requests = new ClaimsRequests(parts, folder);
+    const hasFolder = resolver instanceof DirectoryResolver;
+    if (hasFolder && this.options.operatorJwts.length === 0)
+      throw new Error('Could not start resolver: no operator key found');
+    const trusts = (issuer: string): boolean =>
+      this.trustedKeys.has(issuer, this.parts.platform.clock.nowMs() / 1000);
+    const parts = { ...system, trusts, client: system.openClient() };
+    this.requests = new ClaimsRequests(parts, hasFolder ? resolver : undefined);
     this.requests.start();
   }
 
@@ -259,15 +274,4 @@ function directoryOptions(
 function factsOf(jwt: string): JwtFacts {
   const { jti, sub, iat, exp } = decodeGenericClaims(jwt);
   return { id: jti, subject: sub, issuedAt: iat, expires: exp };
-}
-
-/** Throws when nobody signs for accounts: then nobody can be asked to change them. */
-function claimsOperator(options: Options): ClaimsOperator {
-  const [jwt] = options.operatorJwts;
-  const claims = jwt === undefined ? undefined : decodeOperatorClaims(jwt);
-  const signers = new Set(claims === undefined ? [] : operatorKeys([claims]));
-  if (claims === undefined || signers.size === 0) {
-    throw new Error('Could not start resolver: no operator key found');
-  }
-  return { key: claims.sub, strict: claims.nats.strict_signing_key_usage, signers };
 }

@@ -44,10 +44,11 @@ export function stapleProblem(
   skewMs = stapleSkewDefaultMs,
 ): string | undefined {
   if (nextUpdateMs !== undefined && nextUpdateMs < nowMs - skewMs) {
-    return `invalid ocsp NextUpdate, is past time: ${timeText(nextUpdateMs)}`;
+    return `invalid ocsp NextUpdate, is past time: ${timeText(nextUpdateMs)} (now ${timeText(nowMs)})`;
   }
   if (thisUpdateMs > nowMs + skewMs) {
-    return `invalid ocsp ThisUpdate, is future time: ${timeText(thisUpdateMs)}`;
+    const skew = formatDuration(BigInt(Math.round(skewMs * 1e6)));
+    return `invalid ocsp ThisUpdate, is future time: ${timeText(thisUpdateMs)} (now ${timeText(nowMs)}, allowed clock skew ${skew})`;
   }
   return undefined;
 }

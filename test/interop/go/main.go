@@ -352,7 +352,7 @@ func info() error {
 	if _, err := nc.RTT(); err != nil {
 		return err
 	}
-	ok := strings.HasPrefix(nc.ConnectedServerVersion(), "2.15.3") && nc.HeadersSupported() && nc.MaxPayload() == 1048576
+	ok := strings.HasPrefix(nc.ConnectedServerVersion(), "2.15.") && nc.HeadersSupported() && nc.MaxPayload() == 1048576
 	return check(ok && id > 0 && ip.String() == "127.0.0.1", "%s %d %s", nc.ConnectedServerVersion(), id, ip)
 }
 

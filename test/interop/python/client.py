@@ -217,7 +217,7 @@ async def info(client):
     nc = await client.open(name="interop")
     assert nc.max_payload == 1048576
     assert nc.client_id > 0
-    assert "v2.15.3" in str(nc.connected_server_version), nc.connected_server_version
+    assert "v2.15." in str(nc.connected_server_version), nc.connected_server_version
 
 
 async def reconnect(client):

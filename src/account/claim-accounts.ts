@@ -5,6 +5,7 @@
  * What a change means for connections is the business of the layers above (`onUpdated`).
  */
 
+import { olderJwtText } from './resolver-store.ts';
 import type { AccountClaims } from '../auth/jwt/account-claims.ts';
 import { newAccountClaims } from '../auth/jwt/account-claims.ts';
 import { errorText } from '../base/error-text.ts';
@@ -102,6 +103,7 @@ export class ClaimAccounts {
     const before = accounts.get(name);
     if (before?.spec?.jwt === jwt && !before.incomplete) return before;
     const claims = this.parts.verify(jwt, name);
+    if (this.issueOf(before?.spec?.jwt, name) > claims.iat) throw new Error(olderJwtText);
     building.add(name);
     // Known at once, so that accounts that import from each other find each other.
     const account = accounts.ensure(name);
@@ -109,6 +111,15 @@ export class ClaimAccounts {
     this.build(account, claims, jwt);
     await this.parts.settled(account);
     return account;
+  }
+
+  /** 0: there is no such JWT, or it does not count any more. */
+  private issueOf(jwt: string | undefined, name: string): number {
+    try {
+      return jwt === undefined ? 0 : this.parts.verify(jwt, name).iat;
+    } catch {
+      return 0;
+    }
   }
 
   private async fetchExporters(

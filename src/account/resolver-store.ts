@@ -13,6 +13,7 @@ import { JwtStoreError } from './resolver-errors.ts';
 import { type JwtFile, JwtFolder, jwtBytesMax } from './resolver-folder.ts';
 import { JwtIndex, never } from './resolver-index.ts';
 
+export const olderJwtText = 'jwt is older than the stored jwt, it must be re-issued';
 export const untrustedText = 'account JWT issuer is not trusted';
 
 /** Files read at a time while the folder is indexed. */
@@ -148,10 +149,7 @@ export class JwtStore {
   save(key: string, jwt: string): Promise<void> {
     return this.changeJwt(key, jwt, async ({ issuedAt }) => {
       if (this.issueOf(await this.readTrusted(key)) > issuedAt)
-        throw new JwtStoreError(
-          'JWT_INVALID',
-          'jwt is older than the stored jwt, it must be re-issued',
-        );
+        throw new JwtStoreError('JWT_INVALID', olderJwtText);
       if (await this.isDeleted(key, issuedAt))
         throw new JwtStoreError('JWT_INVALID', 'jwt was deleted, it must be re-issued');
       return this.write(key, jwt);

@@ -1,6 +1,7 @@
 /** Situations in which tnatsd must do what nats-server does. Each is played on both, with one expectation. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { createAccount, createUser, encodeAccount, encodeUser } from '@nats-io/jwt';
 import { connect, headers, jwtAuthenticator, type NatsConnection } from '@nats-io/transport-node';
 import { accountJwt, type Keys, makeTrust } from '../resolver/world.ts';
@@ -8,6 +9,10 @@ import type { Json } from './harness/js-client.ts';
 import { ProcessJsCluster, type ProcessJsNode } from './harness/process-js-cluster.ts';
 
 import { placeStream } from './hub-stories.ts';
+
+import { addConsumer } from './meta-steps.ts';
+
+const oneAccount = 'accounts { A { jetstream: enabled, users: [{ user: a, password: a }] } }';
 
 type Kind = ProcessJsNode['kind'];
 
@@ -278,4 +283,37 @@ onBoth('a reservation beyond 2^63 takes all of the largest limit', async (t, kin
     max_bytes: 1,
   });
   assert.equal(error.err_code, 10_047);
+});
+
+onBoth('after a reset, last_per_subject passes over what was replaced since', async (t, kind) => {
+  const { cluster } = await single(t, kind, (folder) => `${withJetStream(folder)}\n${oneAccount}`);
+  const client = cluster.client();
+  await client.api('STREAM.CREATE.S', { name: 'S', subjects: ['a', 'b'] });
+  for (const subject of 'abab') await client.store(subject);
+  await addConsumer(client, 'S', 'C', { deliver_policy: 'last_per_subject', filter_subject: '*' });
+  await client.fetch('S', 'C');
+  await client.store('a');
+  await client.api('CONSUMER.RESET.S.C');
+  const sequences = (await client.fetch('S', 'C', 5, 500)).map(({ reply }) => reply.split('.')[5]);
+  assert.deepEqual(sequences, ['4', '5']);
+});
+
+onBoth('an account does not go back to an older JWT', async (t, kind) => {
+  const trust = await makeTrust();
+  const { system, signing, operatorJwt, systemJwt } = trust;
+  const account = createAccount();
+  const [older, newer] = [
+    await accountJwt(account, signing, 1),
+    await sleep(1100).then(() => accountJwt(account, signing, 2)),
+  ];
+  const preload = `${system.getPublicKey()}: ${systemJwt}, ${account.getPublicKey()}: ${newer}`;
+  const { node } = await single(
+    t,
+    kind,
+    () => `operator: ${operatorJwt}\nresolver: MEMORY\nresolver_preload { ${preload} }`,
+  );
+  await logIn(t, node, account);
+  const subject = `$SYS.REQ.ACCOUNT.${account.getPublicKey()}.CLAIMS.UPDATE`;
+  const { error } = await ask(await logIn(t, node, system), subject, older);
+  assert.match(error.description, /jwt is older than the stored jwt/);
 });

@@ -83,7 +83,7 @@ export function checkOperatorTimes(jwts: readonly string[], nowMs: number): void
 export function operatorKeys(operators: readonly OperatorClaims[]): string[] {
   return operators.flatMap(({ sub, nats }) => [
     ...(nats.strict_signing_key_usage ? [] : [sub]),
-    ...nats.signing_keys,
+    ...nats.signing_keys.filter((key) => !nats.strict_signing_key_usage || key !== sub),
   ]);
 }
 
@@ -124,7 +124,8 @@ export type Signers = ReadonlyMap<string, UserScope | undefined>;
 /** The account's own key is one of them, unless its operator is strict. */
 export function signersOf(claims: AccountClaims, strict: boolean): Signers {
   const signers = new Map(claims.nats.signing_keys);
-  if (!strict) signers.set(claims.sub, undefined);
+  if (strict) signers.delete(claims.sub);
+  else signers.set(claims.sub, undefined);
   return signers;
 }
 

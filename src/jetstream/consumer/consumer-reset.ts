@@ -3,7 +3,7 @@
 import { LeadershipLost } from '../errors/leadership-lost.ts';
 import type { CommitLog } from './commit-log.ts';
 import type { ConsumerContext } from './consumer-context.ts';
-import { sequenceFromTime } from './state/start-position.ts';
+import { type StartPosition, sequenceFromTime } from './state/start-position.ts';
 
 /**
  * Delivers anew from a sequence; 0: from the ack floor. Returns where it begins. Throws an Error whose
@@ -23,9 +23,14 @@ export async function resetConsumer(
   try {
     const start = sequence || BigInt(Math.max(1, consumer.state.resetFloor + 1));
     const first = Math.min(Number(start), Number.MAX_SAFE_INTEGER);
+    const isBySubject = consumer.config.deliver_policy === 'last_per_subject';
+    const position = isBySubject
+      ? await positionFrom(consumer, first)
+      : { sequence: first, skipList: null, resume: 0 };
+    if (leaderLog() !== log) throw new LeadershipLost();
     const begin = (): void => {
       consumer.state.start(first);
-      consumer.skipList.clear();
+      consumer.skipList.startAt(position);
       consumer.marks.onReset();
       consumer.marks.requestedStart = start;
     };
@@ -35,6 +40,17 @@ export async function resetConsumer(
   } finally {
     release();
   }
+}
+
+/** With last_per_subject, the last messages of the subjects come first again, as far as they lie from there on. */
+async function positionFrom(
+  { settings, stream }: ConsumerContext,
+  sequence: number,
+): Promise<StartPosition> {
+  const resume = stream.store.state().lastSequence;
+  const lasts = await stream.store.multiLast(settings.filters, Math.max(1, resume), 0);
+  const left = lasts.filter((one) => one >= sequence);
+  return { sequence, skipList: left.length > 0 ? left : null, resume };
 }
 
 async function followUp(consumer: ConsumerContext): Promise<void> {

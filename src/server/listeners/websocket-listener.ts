@@ -9,43 +9,21 @@
 
 import { goQuote } from '../../base/go-quote.ts';
 import { joinHostPort, splitHostPort } from '../../base/go-url.ts';
-import type { AnyClient } from '../../client/any-client.ts';
-import { type Connection, connectionKinds, type TlsState } from '../../connection/connection.ts';
+import type { TlsState } from '../../connection/connection.ts';
 import { matchesPinnedCert } from '../../connection/pinned-certs.ts';
-import type { Accepted, ServerListener, ServerNetwork } from '../../connection/server-network.ts';
-import { OwnedWebSocket } from '../../connection/websocket-owner.ts';
-import type { Options } from '../../options/types.ts';
+import type { Accepted, ServerListener } from '../../connection/server-network.ts';
 import type { Clock, Scheduler, Timers } from '../../platform/clock.ts';
-import type { Logger } from '../../platform/logger.ts';
 import type { Stream } from '../../platform/network.ts';
 import { WebSocketHandshake } from '../../transport/websocket/handshake.ts';
 import { plainHttpRefusal } from '../../transport/websocket/http-refusal.ts';
-import type { Upgraded } from '../../transport/websocket/upgrade.ts';
-import { WebSocketStream } from '../../transport/websocket/websocket-stream.ts';
-import type { ClientListener } from './client-listener.ts';
+import { acceptUpgraded, type UpgradedHost } from './accept-upgraded.ts';
 import { listenError } from './listen-error.ts';
-import type { MqttListener } from './mqtt-listener.ts';
 import type { SecuredListeners } from './secured-listeners.ts';
 
-/** `compresses`: the WebSocket does it, nobody else needs to. */
-type AcceptLeafNode = (
-  accepted: Accepted,
-  prepare: (connection: Connection) => void,
-  compresses: boolean,
-) => void;
-
-export interface WebSocketListenerHost {
-  readonly options: Options;
+export interface WebSocketListenerHost extends UpgradedHost {
   readonly clock: Clock;
   readonly timers: Timers;
-  readonly logger: Logger;
-  readonly network: ServerNetwork;
   readonly listeners: SecuredListeners;
-  readonly clientListener: ClientListener;
-  readonly clientOf: ReadonlyMap<Connection, AnyClient>;
-  /** Undefined when no leaf nodes are accepted. */
-  readonly acceptLeafNode: AcceptLeafNode | undefined;
-  readonly mqtt?: MqttListener | undefined;
   readonly shuttingDown: boolean;
   readonly lameDuck: boolean;
 }
@@ -192,7 +170,7 @@ export class WebSocketListener {
       {
         onUpgraded: (upgraded) => {
           this.pending.delete(handshake);
-          this.welcome(stream, upgraded, tls);
+          acceptUpgraded(this.host, this.scheduler, stream, upgraded, tls);
         },
         onRefused: (reason) => logger.error(`${from} - websocket handshake error: ${reason}`),
         onEnded: () => this.pending.delete(handshake),
@@ -201,45 +179,6 @@ export class WebSocketListener {
     this.remember(handshake);
     stream.resume();
   }
-
-  private welcome(below: Stream, upgraded: Upgraded, tls: TlsState | undefined): void {
-    const { host } = this;
-    const { acceptLeafNode } = host;
-    const leafNode = upgraded.kind === 'leafnode';
-    if (leafNode && acceptLeafNode === undefined) {
-      host.logger.error('Not configured to accept leaf node connections');
-      below.destroy();
-      return;
-    }
-    const owner = new OwnedWebSocket((connection) =>
-      leafNode
-        ? connection.user === undefined
-        : host.clientOf.get(connection)?.awaitingAuth === true,
-    );
-    const area = host.network.readBuffer;
-    const packetEnd = upgraded.kind === 'mqtt' ? host.mqtt?.packetEnd : undefined;
-    const settings = { ...upgraded.settings, packetEnd };
-    const stream = new WebSocketStream(below, area, this.scheduler, settings, owner);
-    const prepare = (connection: Connection): void => {
-      owner.attach(connection);
-      connection.tls = tls;
-      connection.cookies = upgraded.cookies;
-      connection.label = labelOf(connection, upgraded.forwardedFor);
-    };
-    if (leafNode) acceptLeafNode?.(finished(stream), prepare, upgraded.settings.compression);
-    else if (upgraded.kind === 'mqtt') host.mqtt?.accept(finished(stream), prepare);
-    else host.clientListener.accept(finished(stream), 'websocket', prepare);
-  }
-}
-
-/** `ip:port - wid:n`, or `lid_ws:n` for leaf nodes, behind the address that a proxy gave. */
-function labelOf(connection: Connection, forwardedFor: string): string {
-  const { id, kind, remoteHost, remotePort } = connection;
-  const ofClient = connection.transport === 'mqtt' ? 'mid_ws' : 'wid';
-  const name = kind === connectionKinds.leaf ? 'lid_ws' : ofClient;
-  const shown = forwardedFor.includes(':') ? `[${forwardedFor}]` : forwardedFor;
-  const proxied = shown === '' ? '' : `${shown}/`;
-  return `${proxied}${joinHostPort(remoteHost, remotePort)} - ${name}:${id}`;
 }
 
 /** What is wrong with `host` or `host:port`, in the words of Go. */
@@ -250,13 +189,4 @@ function advertiseError(text: string): string | undefined {
   const port = parts.port.trim();
   if (/^[+-]?\d+$/.test(port)) return undefined;
   return `strconv.Atoi: parsing ${goQuote(port)}: invalid syntax`;
-}
-
-/** A stream on which nothing is left to negotiate. */
-function finished(stream: Stream): Accepted {
-  return {
-    stream,
-    peek: () => Promise.resolve(undefined),
-    upgrade: () => Promise.reject(new Error('a WebSocket is secured before its upgrade')),
-  };
 }

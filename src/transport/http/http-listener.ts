@@ -16,6 +16,7 @@ import { listenAddress } from '../addresses/listen-address.ts';
 import { endSocket, lingerOnceEnded } from '../linger.ts';
 import type { BlockOcsp } from '../ocsp/ocsp.ts';
 import type { HttpsServerSettings } from '../tls/tls-context.ts';
+import type { HttpUpgrades } from './http-upgrades.ts';
 
 export interface HttpRequest {
   readonly method: string;
@@ -46,6 +47,8 @@ export interface HttpListenOptions {
   /** What OCSP does in handshakes, and whether clients must show certificates. */
   readonly ocsp?: { of(): BlockOcsp | undefined; readonly requestCert: boolean } | undefined;
   readonly handler: HttpHandler;
+  /** Undefined: a request for an upgrade is one like any other. */
+  readonly upgrades?: HttpUpgrades | undefined;
   /** Requests that come before are answered then; undefined: at once. */
   readonly opened?: Promise<void> | undefined;
   /** The handler threw, or a client could not be served. */
@@ -75,7 +78,9 @@ const unchunkedMax = 2_048;
 /** Listens; rejects with the system's error when the address cannot be had. */
 export async function listenHttp(options: HttpListenOptions): Promise<HttpListener> {
   const current = new ServerTls(options.tls);
-  const server = await createServer(options, current);
+  const upgrading = options.upgrades && (await loadUpgrades(options.upgrades));
+  const server = await createServer(options, current, upgrading?.settings);
+  const cutUpgraded = upgrading?.serve(server);
   server.maxConnections = maxConnections;
   server.setTimeout(keepAliveMs);
   server.on('clientError', refuseClient);
@@ -98,10 +103,22 @@ export async function listenHttp(options: HttpListenOptions): Promise<HttpListen
     else bound.listen(server, backlog);
   });
   server.on('error', options.onError);
-  return new NodeHttpListener(server, options.host, current);
+  return new NodeHttpListener(server, options.host, current, cutUpgraded);
 }
 
-async function createServer(options: HttpListenOptions, current: ServerTls): Promise<http.Server> {
+async function loadUpgrades(upgrades: HttpUpgrades) {
+  const { requestClassFor, serveUpgrades } = await import('./http-upgrades.ts');
+  return {
+    settings: { IncomingMessage: requestClassFor(upgrades) },
+    serve: (server: http.Server) => serveUpgrades(server, upgrades),
+  };
+}
+
+async function createServer(
+  options: HttpListenOptions,
+  current: ServerTls,
+  settings: http.ServerOptions = {},
+): Promise<http.Server> {
   const listener = (request: http.IncomingMessage, response: http.ServerResponse) => {
     if (options.opened === undefined) answer(request, response, options);
     else void options.opened.then(() => answer(request, response, options));
@@ -116,7 +133,7 @@ async function createServer(options: HttpListenOptions, current: ServerTls): Pro
   };
   if (options.tls === undefined) {
     const { createServer: create } = await import('node:http');
-    return create(limits, listener);
+    return create({ ...limits, ...settings }, listener);
   }
   const { createServer: createSecure } = await import('node:https');
   const { ocsp } = options;
@@ -133,7 +150,7 @@ async function createServer(options: HttpListenOptions, current: ServerTls): Pro
     rejectUnauthorized: false,
     SNICallback: current.choose,
   };
-  const server = createSecure({ ...limits, ...secure }, listener);
+  const server = createSecure({ ...limits, ...settings, ...secure }, listener);
   if (ocsp !== undefined) {
     const { useOcsp } = await import('../ocsp/https-server.ts');
     const trustOf = () => (requestCert ? current.settings?.trust : undefined);
@@ -167,8 +184,10 @@ class NodeHttpListener implements HttpListener {
   readonly port: number;
   private readonly server: http.Server;
   private readonly current: ServerTls;
+  private readonly cutUpgraded: (() => void) | undefined;
 
-  constructor(server: http.Server, host: string, current: ServerTls) {
+  constructor(server: http.Server, host: string, current: ServerTls, cutUpgraded?: () => void) {
+    this.cutUpgraded = cutUpgraded;
     this.server = server;
     this.current = current;
     this.host = host;
@@ -185,6 +204,7 @@ class NodeHttpListener implements HttpListener {
     return new Promise((resolve) => {
       this.server.close(() => resolve());
       this.server.closeAllConnections();
+      this.cutUpgraded?.();
     });
   }
 }

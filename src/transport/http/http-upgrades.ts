@@ -1,0 +1,70 @@
+/** Requests to an HTTP listener that become connections of another protocol. */
+import { IncomingMessage, type Server } from 'node:http';
+import type { Socket } from 'node:net';
+import type { TLSSocket } from 'node:tls';
+import type { Stream } from '../../platform/network.ts';
+import { LateStream } from '../tcp.ts';
+import { describeTls, type TlsDescription } from '../tls/tls-context.ts';
+import type { HttpRequestHead } from '../websocket/http-head.ts';
+
+export interface HttpUpgrades {
+  /** Requests for other paths are answered as if they asked for no upgrade. */
+  takes(path: string): boolean;
+  /** Nothing is answered yet, and the stream is not read before `resume`. */
+  onUpgrade(request: HttpRequestHead, stream: Stream, tls: TlsDescription | undefined): void;
+}
+
+/** They count among the connections of the listener, and must leave room for health probes. */
+export const upgradedMax = 128;
+
+const pathOf = (target = ''): string => target.split('?', 1)[0]!;
+
+/**
+ * For the option `IncomingMessage` of a server. Once somebody listens for upgrades, Node hands over every request with
+ * an `Upgrade` header, and some HTTP clients offer `h2c` in each. Node decides by the property `upgrade`.
+ */
+export function requestClassFor(upgrades: HttpUpgrades): typeof IncomingMessage {
+  const asking = new WeakSet<IncomingMessage>();
+  return class extends IncomingMessage {
+    get upgrade(): boolean {
+      return asking.has(this) && (this.method === 'CONNECT' || upgrades.takes(pathOf(this.url)));
+    }
+
+    set upgrade(asks: boolean) {
+      if (asks) asking.add(this);
+      else asking.delete(this);
+    }
+  };
+}
+
+/** Returns what cuts the upgraded connections: the server has forgotten them, but waits for them when it closes. */
+export function serveUpgrades(server: Server, upgrades: HttpUpgrades): () => void {
+  const sockets = new Set<Socket>();
+  server.on('upgrade', (request: IncomingMessage, socket: Socket, early: Buffer) => {
+    // Nobody may speak before the answer.
+    if (early.length > 0 || sockets.size >= upgradedMax) {
+      socket.destroy();
+      return;
+    }
+    sockets.add(socket);
+    socket.once('close', () => sockets.delete(socket));
+    socket.setTimeout(0);
+    const tls = 'encrypted' in socket ? describeTls(socket as TLSSocket) : undefined;
+    upgrades.onUpgrade(headOf(request), new LateStream(socket), tls);
+  });
+  return () => {
+    for (const socket of sockets) socket.destroy();
+  };
+}
+
+function headOf(request: IncomingMessage): HttpRequestHead {
+  const { method = '', url: target = '', headersDistinct, httpVersionMinor: minor } = request;
+  const path = pathOf(target);
+  const headers = new Map<string, string[]>();
+  for (const [name, values = []] of Object.entries(headersDistinct)) {
+    const canonical = name.replace(/(?<=^|-)[a-z]/g, (letter) => letter.toUpperCase());
+    headers.set(canonical, values);
+  }
+  const host = request.headers.host ?? '';
+  return { method, target, path, query: target.slice(path.length + 1), host, minor, headers };
+}

@@ -305,6 +305,8 @@ export function defaultOptions(): Options {
     httpsPort: 0,
     jsonp: false,
     dashboard: true,
+    dashboardLogin: false,
+    dashboardHosts: [],
     metricsPrefix: '',
     authTimeoutSeconds: 0,
     maxControlLine: 0,

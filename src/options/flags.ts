@@ -93,6 +93,13 @@ const serverFlags: FlagRow[] = [
     apply: int((options, value) => (options.httpsPort = value)),
   },
   {
+    names: ['ui', 'dashboard_login'],
+    kind: 'bool',
+    argument: '',
+    doc: 'With -m: the dashboard may log in as a client, to read messages and change streams',
+    apply: bool((options, value) => (options.dashboardLogin = value)),
+  },
+  {
     names: ['mqtt'],
     kind: 'int',
     argument: 'port',

@@ -475,6 +475,10 @@ export interface Options {
   jsonp: boolean;
   /** Our addition: the page under /ui of the monitoring port. */
   dashboard: boolean;
+  /** Our addition: that page may connect as a client, on the monitoring port. */
+  dashboardLogin: boolean;
+  /** Names under which it may do so, in lower case; addresses and `localhost` need none. */
+  dashboardHosts: string[];
   /** In the place of `gnatsd` and `jetstream` in the names of metrics; empty: none. */
   metricsPrefix: string;
   authTimeoutSeconds: number;

@@ -93,6 +93,8 @@ const all: Required<Omit<ServerConfig, 'tls'>> = {
   serverMetadata: { maxPayload: 'kept as it is' },
   jsonp: true,
   dashboard: false,
+  dashboardLogin: true,
+  dashboardHosts: ['nats.example'],
   debug: true,
   trace: true,
   traceHeaders: true,

@@ -2,7 +2,7 @@ import { goQuote } from '../../base/go-quote.ts';
 import { type ConfNode, isConfArray, isConfMap } from '../../conf/node.ts';
 import { goTypeName } from '../read/go-values.ts';
 import { ConfigError, type ParseContext } from '../read/parse-context.ts';
-import { asString, readListen, setEntry } from '../read/readers.ts';
+import { asString, readListen, readStrings, setEntry } from '../read/readers.ts';
 import type { Options } from '../types.ts';
 import type { OptionRow } from './option-row.ts';
 import { boolRow, factsOf, intRow, stringRow } from './row-makers.ts';
@@ -141,6 +141,31 @@ export const serverRows: OptionRow<Options>[] = [
       options.dashboard = value;
     },
   ),
+  boolRow(
+    ['dashboard_login'],
+    {
+      doc: 'The dashboard may connect as a WebSocket client on the monitoring port, with the logins and permissions of any client. nats-server does not have it.',
+      byDefault: 'false',
+      reload: 'refused',
+      flags: ['ui', 'dashboard_login'],
+      fields: ['dashboardLogin'],
+      shownBy: 'test/dashboard/socket.test.ts: the page logs in on the monitoring port',
+    },
+    (options, value) => {
+      options.dashboardLogin = value;
+    },
+  ),
+  {
+    keys: ['dashboard_hosts'],
+    shape: 'strings',
+    ...factsOf({
+      doc: 'Host names under which the dashboard may use `dashboard_login`; addresses and `localhost` need no entry. nats-server does not have it.',
+      reload: 'hot',
+      fields: ['dashboardHosts'],
+      shownBy: 'test/dashboard/socket.test.ts: dashboard_hosts',
+    }),
+    read: readDashboardHosts,
+  },
   {
     keys: ['metrics_prefix'],
     shape: 'string',
@@ -310,4 +335,14 @@ function readFeatureFlags(_context: ParseContext, node: ConfNode, options: Optio
     }
     setEntry(options.featureFlags, name, entry.value);
   }
+}
+
+function readDashboardHosts(context: ParseContext, node: ConfNode, options: Options): void {
+  const names = readStrings(context, node, 'dashboard_hosts') ?? [];
+  const wrong = names.find((name) => !/^[\w.-]+$/.test(name));
+  if (wrong !== undefined) {
+    const text = `dashboard_hosts takes names without scheme, port or wildcard, not ${goQuote(wrong)}`;
+    throw new ConfigError(node, text);
+  }
+  options.dashboardHosts = names.map((name) => name.toLowerCase());
 }

@@ -12,6 +12,7 @@ import { isConnectionType } from '../rows/users-block.ts';
 import type { Options, Permissions, UserOptions } from '../types.ts';
 import { withReference } from './name-references.ts';
 import { clusterProblem } from './validate-cluster.ts';
+import { dashboardLoginProblem } from './validate-dashboard.ts';
 import { leafNodeProblem } from './validate-leafnode.ts';
 import { operatorProblem } from './validate-operator.ts';
 
@@ -51,7 +52,8 @@ export function checkOptions(options: Options): void {
     clusterProblem(options) ??
     mqttProblem(options) ??
     jetStreamProblem(options) ??
-    websocketProblem(options);
+    websocketProblem(options) ??
+    dashboardLoginProblem(options);
   if (problem !== undefined) throw new OptionsError(withReference(problem, options));
 }
 

@@ -181,6 +181,10 @@ export interface ServerConfig {
   jsonp?: boolean;
   /** False: no dashboard under `/ui` of the monitoring port. */
   dashboard?: boolean;
+  /** The dashboard may connect as a client on the monitoring port, for its views Messages and Data. */
+  dashboardLogin?: boolean;
+  /** Host names under which it may do so; addresses and `localhost` need none. */
+  dashboardHosts?: string[];
   debug?: boolean;
   trace?: boolean;
   traceHeaders?: boolean;

@@ -37,6 +37,8 @@ export interface Status {
   subscriptions: number;
   jetstream: { streams: number; consumers: number; store: Usage; memory: Usage } | undefined;
   websocket: { port: number; advertise: string; tls: boolean } | undefined;
+  /** With `dashboard_login`: the page connects to /ui/socket. */
+  ownSocket: { asksLogin: boolean } | undefined;
   samples: Sample[];
   /** As the argument `after`, it leaves out the samples that were told. */
   cursor: string;

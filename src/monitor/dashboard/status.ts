@@ -29,6 +29,7 @@ export function buildStatus({ context, history }: Dashboard, query: Query): Stat
     subscriptions: [...context.accounts()].reduce((sum, { sublist }) => sum + sublist.count, 0),
     jetstream: js && jetStreamOf(js),
     websocket: port > 0 ? { port, advertise, tls: tls !== undefined } : undefined,
+    ownSocket: context.options.dashboardLogin ? { asksLogin: !!info.auth_required } : undefined,
     samples: history.after(query.text('after')),
     cursor: history.cursor,
   };

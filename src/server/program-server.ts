@@ -33,7 +33,7 @@ import { ServerEventsHost } from './events-host.ts';
 import { LateJetStream } from './jetstream/late-jetstream.ts';
 import { bindPorts } from './listeners/bind-ports.ts';
 import { warnOfDamagedAuthorities } from './listeners/damaged-authorities.ts';
-import { startMonitoringLate } from './listeners/late-listeners.ts';
+import { createDashboardSocket, startMonitoringLate } from './listeners/late-listeners.ts';
 import { listenErrorOf } from './listeners/listen-error.ts';
 import { ServerOcsp } from './listeners/server-ocsp.ts';
 import { StartGate } from './listeners/start-gate.ts';
@@ -209,6 +209,7 @@ export class ProgramServer {
     if (port === 0) return;
     const tls = secure && options.tls ? await this.httpsSettings(options.tls) : undefined;
     const host = options.httpHost === '' ? options.host : options.httpHost;
+    const upgrades = options.dashboardLogin ? await createDashboardSocket(this.server) : undefined;
     try {
       const ocsp = tls && this.monitorOcsp();
       const { opened } = this.gate;
@@ -219,6 +220,7 @@ export class ProgramServer {
         tls,
         ocsp,
         opened,
+        upgrades,
         listen,
       });
     } catch (error) {

@@ -1,5 +1,6 @@
 /** What stands behind other ports than that of clients is loaded by the servers that open them. */
 import type { MonitorServer, startMonitoring } from '../../monitor/start-monitoring.ts';
+import type { DashboardSocket } from './dashboard-socket.ts';
 import type { MqttListener } from './mqtt-listener.ts';
 import type { WebSocketListener } from './websocket-listener.ts';
 
@@ -15,6 +16,13 @@ export async function createWebSocketListener(
 ): Promise<WebSocketListener> {
   const module = await import('./websocket-listener.ts');
   return new module.WebSocketListener(...parts);
+}
+
+export async function createDashboardSocket(
+  ...parts: ConstructorParameters<typeof DashboardSocket>
+): Promise<DashboardSocket> {
+  const module = await import('./dashboard-socket.ts');
+  return new module.DashboardSocket(...parts);
 }
 
 export async function createMqttListener(

@@ -1,0 +1,106 @@
+/**
+ * With `dashboard_login`, /ui/socket of the monitoring port is a WebSocket for the dashboard's own page. Who comes in
+ * there is a WebSocket client like any other, and logs in like one.
+ */
+import { joinHostPort } from '../../base/go-url.ts';
+import { joinPath } from '../../monitor/paths.ts';
+import type { Scheduler } from '../../platform/clock.ts';
+import type { Stream } from '../../platform/network.ts';
+import type { HttpUpgrades } from '../../transport/http/http-upgrades.ts';
+import type { TlsDescription } from '../../transport/tls/tls-context.ts';
+import type { HttpRequestHead } from '../../transport/websocket/http-head.ts';
+import { foreignPageProblem } from '../../transport/websocket/own-page.ts';
+import {
+  judgeUpgrade,
+  type Upgraded,
+  type UpgradeRules,
+} from '../../transport/websocket/upgrade.ts';
+import { acceptUpgraded, type UpgradedHost } from './accept-upgraded.ts';
+
+export interface DashboardSocketHost extends UpgradedHost {
+  readonly scheduler: Scheduler;
+  readonly ready: boolean;
+  mayLog(line: string): boolean;
+}
+
+/** The origin is checked before, more strictly. No cookies: a browser sends them to every port of a host. */
+const rules: UpgradeRules = {
+  sameOrigin: false,
+  allowedOrigins: [],
+  jwtCookie: '',
+  usernameCookie: '',
+  passwordCookie: '',
+  tokenCookie: '',
+  compression: false,
+  headers: {},
+  mqtt: false,
+};
+
+const statusTexts = {
+  400: 'Bad Request',
+  403: 'Forbidden',
+  404: 'Not Found',
+  405: 'Method Not Allowed',
+  503: 'Service Unavailable',
+};
+
+interface Refusal {
+  readonly status: keyof typeof statusTexts;
+  /** For the log only. */
+  readonly reason: string;
+}
+
+export class DashboardSocket implements HttpUpgrades {
+  private readonly host: DashboardSocketHost;
+  private readonly path: string;
+
+  constructor(host: DashboardSocketHost) {
+    this.host = host;
+    this.path = joinPath(`/${host.options.httpBasePath}`, 'ui/socket');
+  }
+
+  takes(path: string): boolean {
+    return this.host.options.dashboard && path === this.path;
+  }
+
+  onUpgrade(request: HttpRequestHead, stream: Stream, tls: TlsDescription | undefined): void {
+    const upgraded = this.validate(request, tls !== undefined);
+    if ('reason' in upgraded) {
+      this.refuse(stream, upgraded);
+      return;
+    }
+    send(stream, upgraded.answer);
+    acceptUpgraded(
+      this.host,
+      this.host.scheduler,
+      stream,
+      upgraded,
+      tls && { ...tls, first: false },
+    );
+  }
+
+  private validate(request: HttpRequestHead, secure: boolean): Upgraded | Refusal {
+    const page = { host: request.host, origin: request.headers.get('Origin')?.[0] ?? '', secure };
+    const foreign = foreignPageProblem(page, this.host.options.dashboardHosts);
+    if (foreign !== undefined) return { status: 403, reason: foreign };
+    if (!this.host.ready) return { status: 503, reason: 'the server is not ready' };
+    return judgeUpgrade(request, rules, secure);
+  }
+
+  private refuse(stream: Stream, { status, reason }: Refusal): void {
+    const from = joinHostPort(stream.remoteAddress, stream.remotePort);
+    // By the status, since a stranger can vary the reason at will.
+    if (this.host.mayLog(`dashboard login ${status}`)) {
+      this.host.logger.warn(`${from} - dashboard login refused: ${reason}`);
+    }
+    send(
+      stream,
+      `HTTP/1.1 ${status} ${statusTexts[status]}\r\nContent-Length: 0\r\nConnection: close\r\n\r\n`,
+    );
+    stream.end();
+  }
+}
+
+function send(stream: Stream, text: string): void {
+  stream.write(Buffer.from(text, 'latin1'), 0, text.length);
+}

@@ -1,29 +1,51 @@
 /** The streams, buckets and object stores of the user's account. */
 import { bytes, count } from '../format.ts';
-import { Action, reload } from '../parts/dialog.tsx';
-import { Choice, Field, Form, type Values } from '../parts/form.tsx';
-import { Button, Card, Link, Problem, Tabs } from '../parts/layout.tsx';
+import { reload } from '../parts/dialog.tsx';
+import { Field, Form } from '../parts/form.tsx';
+import { Badge, Button, Card, Link, Problem, Tabs, Text } from '../parts/layout.tsx';
 import { type Column, numberColumn, Pager, Search, Table, textColumn } from '../parts/table.tsx';
 import { linkTo, type ViewProps } from '../state/route.ts';
-import { api, checkedName, type StreamInfo, streamNames } from './jetstream-api.ts';
+import type { Config } from './config-fields.ts';
+import { NewConfig } from './config-form.tsx';
+import { api, type StreamInfo, streamNames } from './jetstream-api.ts';
+import { Loading } from './loading.tsx';
 import { WithLogin } from './login.tsx';
+import { MqttDevices, RetainedTopics } from './mqtt-devices.tsx';
 import { session } from './session.ts';
 import { StreamData } from './stream-data.tsx';
-import { keyBucket, kindOf, plainStream, type StreamKind, streamKinds } from './stream-kinds.ts';
-import { useAnswer, useNames } from './use-answer.ts';
+import { kindOf, plainStream, type StreamKind, streamKinds } from './stream-kinds.ts';
+import { useAnswer, useEach, useNames } from './use-answer.ts';
 
-const tabs = Object.fromEntries(
-  streamKinds.map(({ label, noun }) => [label, linkTo('data', { kind: noun })]),
-);
+const tabs = {
+  ...Object.fromEntries(
+    streamKinds.map(({ label, noun }) => [label, linkTo('data', { kind: noun })]),
+  ),
+  MQTT: linkTo('data', { kind: 'mqtt' }),
+};
 
-/** A user may be allowed to list a stream, and not to look at it. */
-type Row = { stream: string } & Partial<StreamInfo>;
+/** A stream is listed also if its server is down, or the user may not look at it. */
+type Row = { stream: string; error: string | undefined } & Partial<StreamInfo>;
+
+function Unanswered({ error }: Pick<Row, 'error'>) {
+  if (error === undefined) return <small>Waiting for its server…</small>;
+  const isForbidden = /permissions/i.test(error);
+  return (
+    <>
+      <Badge tone={isForbidden ? 'plain' : 'bad'}>
+        {isForbidden ? 'not allowed' : 'unavailable'}
+      </Badge>{' '}
+      <Text of={error} />
+    </>
+  );
+}
 
 const columns: Column<Row>[] = [
   textColumn('Name', ({ stream }) => (
     <Link to={linkTo('data', { stream })} text={stream.slice(kindOf(stream).prefix.length)} />
   )),
-  textColumn('Subjects', ({ config }) => config?.subjects?.join(', ')),
+  textColumn('Subjects', ({ config, error }) =>
+    config ? config.subjects?.join(', ') : <Unanswered error={error} />,
+  ),
   textColumn('Storage', ({ config }) => config?.storage),
   textColumn('Leader', ({ cluster }) => cluster?.leader),
   numberColumn('Replicas', ({ config }) => count(config?.num_replicas)),
@@ -48,7 +70,9 @@ function Chosen({ args }: Pick<ViewProps, 'args'>) {
         text={`This stream is in the account ${meant}, and you are in ${own}. Log out, and in as a user of ${meant}.`}
       />
     );
-  if (stream) return <StreamData stream={stream} />;
+  const start = /^[1-9]\d{0,14}$/.exec(args.get('seq') ?? '')?.[0];
+  if (stream) return <StreamData stream={stream} start={start ? Number(start) : undefined} />;
+  if (args.get('kind') === 'mqtt') return <Mqtt />;
   return (
     <StreamList kind={streamKinds.find(({ noun }) => noun === args.get('kind')) ?? plainStream} />
   );
@@ -57,7 +81,12 @@ function Chosen({ args }: Pick<ViewProps, 'args'>) {
 function StreamList({ kind }: { kind: StreamKind }) {
   const { value: names, error } = useAnswer('', streamNames);
   const { shown, search, pager } = useNames(names?.filter((name) => kindOf(name) === kind) ?? []);
-  const { value: infos } = useAnswer(shown.join(' '), () => infosOf(shown));
+  const infos = useEach(shown, (name) => api<StreamInfo>(`STREAM.INFO.${name}`));
+  const rowOf = (stream: string): Row => ({
+    ...infos.get(stream)?.value,
+    stream,
+    error: infos.get(stream)?.error,
+  });
   const tools = (
     <>
       <Tabs label="Kinds" links={tabs} current={kind.label} />
@@ -80,10 +109,11 @@ function StreamList({ kind }: { kind: StreamKind }) {
           <Field name="Open by name" />
         </Form>
       )}
+      <Loading when={!names && !error} />
       <Table
         label={kind.label}
         columns={columns}
-        rows={names && shown.map((stream) => ({ ...infos?.get(stream), stream }))}
+        rows={names && shown.map(rowOf)}
         empty="There are none."
       />
       <Pager {...pager} />
@@ -91,35 +121,26 @@ function StreamList({ kind }: { kind: StreamKind }) {
   );
 }
 
-async function infosOf(names: string[]): Promise<Map<string, StreamInfo | undefined>> {
-  const infos = await Promise.all(
-    names.map((name) => api<StreamInfo>(`STREAM.INFO.${name}`).catch(() => undefined)),
-  );
-  return new Map(names.map((name, i) => [name, infos[i]]));
+function NewStream({ kind }: { kind: StreamKind }) {
+  function create(own: string, config: Config) {
+    const name = kind.prefix + own;
+    return api(`STREAM.CREATE.${name}`, { name, ...config, ...kind.configOf(own) });
+  }
+  const label = `New ${kind.noun}`;
+  return <NewConfig label={label} title={label} fields={kind.fields} create={create} />;
 }
 
-function NewStream({ kind }: { kind: StreamKind }) {
-  function create(values: Values) {
-    const own = checkedName(values('Name').trim());
-    const config = {
-      name: kind.prefix + own,
-      storage: values('Storage'),
-      num_replicas: Number(values('Replicas')),
-    };
-    return api(`STREAM.CREATE.${config.name}`, { ...config, ...kind.configOf(own, values) });
-  }
+function Mqtt() {
+  const tools = (
+    <>
+      <Tabs label="Kinds" links={tabs} current="MQTT" />
+      <Button onClick={reload}>Refresh</Button>
+    </>
+  );
   return (
-    <Action label={`New ${kind.noun}`} title={`New ${kind.noun}`} verb="Create" run={create}>
-      <Field name="Name" />
-      {kind === plainStream && (
-        <>
-          <Field name="Subjects" placeholder="orders.>, returns.*" />
-          <Choice name="Retention" options={['limits', 'interest', 'workqueue']} />
-        </>
-      )}
-      {kind === keyBucket && <Choice name="History" options={['1', '5', '10', '64']} />}
-      <Choice name="Storage" options={['file', 'memory']} />
-      <Choice name="Replicas" options={['1', '3', '5']} />
-    </Action>
+    <>
+      <MqttDevices tools={tools} />
+      <RetainedTopics />
+    </>
   );
 }

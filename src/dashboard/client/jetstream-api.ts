@@ -1,5 +1,5 @@
 /** Requests to JetStream, as the user who has logged in. */
-import { RequestError } from '@nats-io/nats-core';
+import { RequestError, TimeoutError } from '@nats-io/nats-core';
 import {
   checkedSubject,
   fromBase64,
@@ -11,7 +11,15 @@ import {
 import { connected, timeoutMs } from './session.ts';
 
 export interface StreamInfo {
-  config: { name: string; subjects?: string[]; storage: string; num_replicas: number };
+  config: {
+    name: string;
+    subjects?: string[];
+    storage: string;
+    num_replicas: number;
+    retention: string;
+    no_ack?: boolean;
+    subject_transform?: { src?: string };
+  };
   state: {
     messages: number;
     bytes: number;
@@ -24,6 +32,17 @@ export interface StreamInfo {
   total?: number;
 }
 
+export interface ConsumerInfo {
+  stream_name: string;
+  name: string;
+  config: { filter_subject?: string; filter_subjects?: string[]; pause_until?: string };
+  ack_floor: { stream_seq: number };
+  num_pending: number;
+  num_ack_pending: number;
+  paused?: boolean;
+  push_bound?: boolean;
+}
+
 interface StoredMessage {
   subject: string;
   seq: number;
@@ -34,6 +53,8 @@ interface StoredMessage {
 
 const noMessageCode = 10037;
 const namesMax = 100_000;
+/** Messages that are asked for at once; more would make the page a slow consumer. */
+const ahead = { countMax: 16, bytesMax: 16 * 1024 * 1024 };
 
 /** Publishes, and waits for JetStream's answer. The `cause` of a refusal is its code. */
 export async function request<Answer>(
@@ -45,6 +66,8 @@ export async function request<Answer>(
   const reply = await connected()
     .request(checkedSubject(subject), payload, options)
     .catch((error) => {
+      if (error instanceof TimeoutError)
+        throw new Error('No answer: its server is down, or it has no leader');
       const isUnheard = error instanceof RequestError && error.isNoResponders();
       throw isUnheard
         ? new Error(`JetStream does not answer on ${subject}. Is it on for this account?`)
@@ -94,27 +117,51 @@ export async function getMessage(
 ): Promise<Message | undefined> {
   try {
     const { message } = await api<{ message: StoredMessage }>(`STREAM.MSG.GET.${stream}`, which);
-    const { subject, seq: sequence, time } = message;
+    const { subject, seq: sequence, time, hdrs: headerBase64 } = message;
     const data = fromBase64(message.data);
-    const headers = headerLines(new TextDecoder().decode(fromBase64(message.hdrs)));
-    return { subject, sequence, time, headers, data: data.slice(0, bytesMax), size: data.length };
+    const headers = headerLines(new TextDecoder().decode(fromBase64(headerBase64)));
+    const size = data.length;
+    const kept = size > bytesMax ? data.slice(0, bytesMax) : data;
+    return { stream, subject, sequence, time, headers, headerBase64, data: kept, size };
   } catch (error) {
     if ((error as Error).cause === noMessageCode) return undefined;
     throw error;
   }
 }
 
-/** One by one, which needs no consumer and takes nothing from a work queue. */
+/** All of the payload, of which the page may have kept the beginning only. */
+export async function wholeData(message: Message): Promise<Message['data']> {
+  const { stream, sequence: seq, time, data, size } = message;
+  if (data.length === size) return data;
+  const whole = stream && (await getMessage(stream, { seq }, Number.POSITIVE_INFINITY));
+  if (whole && whole.time === time) return whole.data;
+  throw new Error('This message is not stored any more');
+}
+
+/**
+ * By requests, which need no consumer and take nothing from a work queue. Each asks for the first match from its
+ * sequence on, so neighbours get the same one where matches are rare: then fewer are sent at once.
+ */
 export async function* messagesFrom(
   stream: string,
   first: number,
   filter: string,
   bytesMax?: number,
 ): AsyncGenerator<Message> {
-  for (let seq = first; ; ) {
-    const message = await getMessage(stream, { seq, next_by_subj: filter }, bytesMax);
-    if (message === undefined) return;
-    yield message;
-    seq = message.sequence + 1;
+  const fitting = Math.floor(ahead.bytesMax / (connected().info?.max_payload ?? ahead.bytesMax));
+  const widthMax = Math.max(1, Math.min(ahead.countMax, fitting));
+  const ask = (seq: number) => getMessage(stream, { seq, next_by_subj: filter }, bytesMax);
+  for (let [next, width] = [first, 1]; ; ) {
+    let found = 0;
+    for (const message of await Promise.all(
+      Array.from({ length: width }, (_, i) => ask(next + i)),
+    )) {
+      if (message === undefined) return;
+      if (message.sequence < next) continue;
+      yield message;
+      next = message.sequence + 1;
+      found++;
+    }
+    width = Math.max(1, Math.min(widthMax, found * 2));
   }
 }

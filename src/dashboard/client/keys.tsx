@@ -1,18 +1,17 @@
-/** The keys of a bucket (ADR-8). A change names the revision that the user saw, and fails if there is a newer one. */
-import { Action } from '../parts/dialog.tsx';
+/** The keys of a bucket. */
+import { useRef, useState } from 'preact/hooks';
+import { Action, dialog, reload } from '../parts/dialog.tsx';
 import { Field, type Values } from '../parts/form.tsx';
-import { Badge, Note } from '../parts/layout.tsx';
+import { Badge, Button, Note, Problem } from '../parts/layout.tsx';
 import { type Column, numberColumn, textColumn } from '../parts/table.tsx';
-import { request } from './jetstream-api.ts';
+import { api, type StreamInfo } from './jetstream-api.ts';
+import { isDeleted, keyOf, writeKey } from './key-entries.ts';
+import { KeyHistory } from './key-history.tsx';
 import { LastMessages } from './last-messages.tsx';
-import { keptBytesMax, type Message, type Revision, textOf } from './message.ts';
+import { editableText, type Message } from './message.ts';
 import { contentColumns, Opener } from './message-parts.tsx';
-
-const wrongSequenceCode = 10071;
-
-const keyOf = (subject: string): string => subject.split('.').slice(2).join('.');
-const isDeleted = ({ headers }: Message): boolean =>
-  /^(KV-Operation: *(DEL|PURGE)|Nats-Marker-Reason:)/m.test(headers);
+import { isIdle } from './use-answer.ts';
+import { useRepeated } from './use-repeated.ts';
 
 const columns: Column<Message>[] = [
   textColumn('Key', (entry) => (
@@ -31,13 +30,16 @@ export function Keys({ bucket }: { bucket: string }) {
   function create(values: Values) {
     const key = values('Key').trim();
     if (!/^[-/=.\w]+$/.test(key)) throw new Error('A key has letters, digits and - / = . _ only');
-    return write({ subject: prefix + key, sequence: 0 }, values('Value'));
+    return writeKey({ subject: prefix + key, sequence: 0 }, values('Value'));
   }
   const tools = (
-    <Action label="New key" title={`New key in ${bucket}`} verb="Create" run={create}>
-      <Field name="Key" />
-      <Field name="Value" rows={8} optional />
-    </Action>
+    <>
+      <Watch stream={`KV_${bucket}`} />
+      <Action label="New key" title={`New key in ${bucket}`} verb="Create" run={create}>
+        <Field name="Key" />
+        <Field name="Value" rows={8} optional />
+      </Action>
+    </>
   );
   return (
     <LastMessages
@@ -53,17 +55,19 @@ export function Keys({ bucket }: { bucket: string }) {
 
 function KeyActions({ entry }: { entry: Message }) {
   const key = keyOf(entry.subject);
-  const text = textOf(entry);
-  // A text field would not give these back as they were.
-  const isEditable = text !== undefined && entry.size <= keptBytesMax && !text.includes('\r');
+  const text = editableText(entry);
+  const history = <KeyHistory stream={entry.stream ?? ''} subject={entry.subject} />;
   return (
     <>
-      {isEditable && (
+      <Button onClick={() => dialog.set({ title: `History of ${key}`, body: history })}>
+        History
+      </Button>
+      {text !== undefined && (
         <Action
           label="Edit"
           title={`Change the key ${key}?`}
           verb="Save"
-          run={(values) => write(entry, values('Value'))}
+          run={(values) => writeKey(entry, values('Value'))}
         >
           <Field name="Value" rows={8} value={text} optional />
         </Action>
@@ -72,7 +76,7 @@ function KeyActions({ entry }: { entry: Message }) {
         dangerous
         verb="Purge"
         title={`Purge the key ${key}?`}
-        run={() => write(entry, '', 'KV-Operation: PURGE\nNats-Rollup: sub')}
+        run={() => writeKey(entry, '', 'KV-Operation: PURGE\nNats-Rollup: sub')}
       >
         <Note>Its history is removed too.</Note>
       </Action>
@@ -80,21 +84,30 @@ function KeyActions({ entry }: { entry: Message }) {
         dangerous
         verb="Delete"
         title={`Delete the key ${key}?`}
-        run={() => write(entry, '', 'KV-Operation: DEL')}
+        run={() => writeKey(entry, '', 'KV-Operation: DEL')}
       />
     </>
   );
 }
 
-async function write({ subject, sequence }: Revision, value: string, headers = ''): Promise<void> {
-  try {
-    await request(subject, value, `Nats-Expected-Last-Subject-Sequence: ${sequence}\n${headers}`);
-  } catch (error) {
-    if ((error as Error).cause !== wrongSequenceCode) throw error;
-    throw new Error(
-      sequence === 0
-        ? 'This key exists. Edit it in the list.'
-        : 'Somebody has changed this key meanwhile. Refresh, and try again.',
-    );
-  }
+/** Loads the view again when the bucket has changed. */
+function Watch({ stream }: { stream: string }) {
+  const [isOn, setOn] = useState(false);
+  const seen = useRef('');
+  const error = useRepeated(isOn, async () => {
+    const { state } = await api<StreamInfo>(`STREAM.INFO.${stream}`);
+    const now = `${state.last_seq} ${state.messages}`;
+    // A load that is begun anew all the time would never end.
+    if (now === seen.current || !isIdle()) return;
+    seen.current = now;
+    reload();
+  });
+  return (
+    <>
+      <Problem text={error} />
+      <label>
+        <input type="checkbox" checked={isOn} onChange={() => setOn(!isOn)} /> Watch
+      </label>
+    </>
+  );
 }

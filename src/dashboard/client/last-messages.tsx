@@ -4,8 +4,11 @@ import { count } from '../format.ts';
 import { Card, Note, Problem } from '../parts/layout.tsx';
 import { type Column, Pager, Search, Table } from '../parts/table.tsx';
 import { api, getMessage, type StreamInfo } from './jetstream-api.ts';
+import { Loading } from './loading.tsx';
 import type { Message } from './message.ts';
 import { useAnswer, useNames } from './use-answer.ts';
+
+const noStreamCode = 10059;
 
 interface Props {
   label: string;
@@ -15,10 +18,17 @@ interface Props {
   nameOf: (subject: string) => string;
   columns: Column<Message>[];
   tools: ComponentChildren;
+  /** The stream is made when it is first needed. */
+  isOptional?: boolean;
 }
 
-export function LastMessages({ label, stream, prefix, nameOf, columns, tools }: Props) {
-  const listed = useAnswer('', () => subjectsOf(stream, prefix));
+export function LastMessages({ label, stream, prefix, nameOf, columns, tools, isOptional }: Props) {
+  const listed = useAnswer('', () =>
+    subjectsOf(stream, prefix).catch((error: Error) => {
+      if (isOptional && error.cause === noStreamCode) return { subjects: [], total: 0 };
+      throw error;
+    }),
+  );
   const { subjects = [], total = 0 } = listed.value ?? {};
   const { shown, search, pager } = useNames(subjects, nameOf);
   const { value: rows, error } = useAnswer(shown.join(' '), (signal) =>
@@ -36,6 +46,7 @@ export function LastMessages({ label, stream, prefix, nameOf, columns, tools }: 
       }
     >
       <Problem text={listed.error ?? error} />
+      <Loading when={(isLoading || !rows) && !listed.error && !error} />
       <Table
         label={label}
         columns={columns}

@@ -5,12 +5,13 @@ import {
   nkeyAuthenticator,
 } from '@nats-io/nats-core';
 import type { ComponentChildren } from 'preact';
-import { useState } from 'preact/hooks';
+import { useEffect, useState } from 'preact/hooks';
 import type { Status } from '../../monitor/dashboard/documents.ts';
 import { reasonOf } from '../format.ts';
 import { Choice, Field, Form, type Values } from '../parts/form.tsx';
 import { Card, Note, Problem } from '../parts/layout.tsx';
 import { useShared } from '../state/shared.ts';
+import { Loading } from './loading.tsx';
 import { encode } from './message.ts';
 import { logIn, session } from './session.ts';
 
@@ -22,6 +23,8 @@ interface Method {
 }
 
 const secret = (name: string) => <Field key={name} name={name} type="password" />;
+
+const withoutLogin = 'Nothing (the server asks for no login)';
 
 const methods: Record<string, Method> = {
   'User and password': {
@@ -48,18 +51,19 @@ const methods: Record<string, Method> = {
     fields: secret('JWT'),
     options: (values) => ({ authenticator: jwtAuthenticator(values('JWT').trim()) }),
   },
-  'Nothing (the server asks for no login)': { fields: null, options: () => ({}) },
+  [withoutLogin]: { fields: null, options: () => ({}) },
 };
 
 /** Shows its children to who has logged in, and the form to others. */
 export function WithLogin({
-  status: { websocket },
+  status: { websocket, ownSocket },
   children,
 }: {
   status: Status;
   children: ComponentChildren;
 }) {
   const { client, problem } = useShared(session);
+  const isEntering = useOpenDoor(ownSocket?.asksLogin === false && !client);
   if (client)
     return (
       <>
@@ -67,6 +71,8 @@ export function WithLogin({
         {children}
       </>
     );
+  if (isEntering) return <Loading when />;
+  const address = ownSocket ? ownAddress() : websocket && addressOf(websocket);
   return (
     <div class="narrow">
       <Card title="Log in">
@@ -75,40 +81,66 @@ export function WithLogin({
           permissions of your user. It does not store your credentials.
         </Note>
         <Problem text={problem} />
-        {websocket ? <Login listener={websocket} /> : <NoListener />}
+        {address ? (
+          <Login address={address} asksLogin={ownSocket?.asksLogin !== false} />
+        ) : (
+          <NoListener />
+        )}
       </Card>
     </div>
   );
+}
+
+/** Once for each load of the page, so that who has logged out stays out. */
+let hasTriedDoor = false;
+
+/** Where the server asks for no login, the page connects without a form. True while it does. */
+function useOpenDoor(isOpen: boolean): boolean {
+  const [isEntering, setEntering] = useState(isOpen && !hasTriedDoor);
+  useEffect(() => {
+    if (!isEntering) return;
+    hasTriedDoor = true;
+    const servers = ownAddress();
+    logIn({ servers })
+      .catch((error) => session.set({ problem: explained(error, servers).message }))
+      .finally(() => setEntering(false));
+  }, []);
+  return isEntering;
+}
+
+function ownAddress(): string {
+  return `${location.origin.replace('http', 'ws')}${location.pathname.replace(/\/$/, '')}/socket`;
 }
 
 function NoListener() {
   return (
     <>
       <Note>
-        This server has no WebSocket port. For a browser on the same machine, add this to its
-        configuration and restart it:
+        This server does not let the page connect. Start it with the flag --ui beside -m, or with
+        this line in its configuration:
       </Note>
-      <pre>{`websocket {\n  listen: "127.0.0.1:8080"\n  no_tls: true\n  allowed_origins: ["${location.origin}"]\n}`}</pre>
+      <pre>dashboard_login: true</pre>
     </>
   );
 }
 
-function Login({ listener }: { listener: Listener }) {
-  const [chosen, choose] = useState('User and password');
+function Login({ address, asksLogin }: { address: string; asksLogin: boolean }) {
+  const options = [...new Set([...(asksLogin ? [] : [withoutLogin]), ...Object.keys(methods)])];
+  const [chosen, choose] = useState(options[0]!);
   const method = methods[chosen]!;
   async function run(values: Values, data: FormData): Promise<void> {
     const [servers, inboxPrefix] = [
       values('WebSocket address').trim(),
       values('Inbox prefix').trim(),
     ];
-    const options = { ...(await method.options(values, data)), servers, inboxPrefix };
-    await logIn(options).catch((error) => Promise.reject(explained(error, servers)));
+    const chosenOptions = { ...(await method.options(values, data)), servers, inboxPrefix };
+    await logIn(chosenOptions).catch((error) => Promise.reject(explained(error, servers)));
   }
   return (
     <Form verb="Log in" run={run}>
-      <Choice name="Log in with" options={Object.keys(methods)} onChoose={choose} />
+      <Choice name="Log in with" options={options} onChoose={choose} />
       {method.fields}
-      <Field name="WebSocket address" value={addressOf(listener)} />
+      <Field name="WebSocket address" value={address} />
       <Field name="Inbox prefix" value="_INBOX" />
     </Form>
   );
@@ -123,6 +155,10 @@ function addressOf({ port, advertise, tls }: Listener): string {
 function explained(error: unknown, address: string): Error {
   const reason = reasonOf(error);
   if (/auth|nkey|credentials|inbox|maximum/i.test(reason)) return new Error(reason);
+  if (address === ownAddress() && !/^(localhost|[\d.]+|\[.*\])$/.test(location.hostname))
+    return new Error(
+      `No connection to ${address} (${reason}). Open this page by the server's IP address, or add ${location.hostname} to dashboard_hosts in its configuration. A proxy must pass on WebSockets and the Host header.`,
+    );
   return new Error(
     `No connection to ${address} (${reason}). Check the address, the certificate, and that the server allows the origin ${location.origin}.`,
   );

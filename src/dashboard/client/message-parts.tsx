@@ -1,8 +1,12 @@
+import { useState } from 'preact/hooks';
 import { bytes, time, visible } from '../format.ts';
 import { dialog } from '../parts/dialog.tsx';
 import { Button, Facts, Note, Text } from '../parts/layout.tsx';
 import { type Column, numberColumn, textColumn } from '../parts/table.tsx';
+import { formattedJson } from './json-text.ts';
 import { keptBytesMax, type Message, payloadOf } from './message.ts';
+import { PublishAgain } from './publish-again.tsx';
+import { SendBack } from './send-back.tsx';
 
 const previewBytes = 160;
 
@@ -25,16 +29,46 @@ export function Opener({ message, text = message.subject }: { message: Message; 
 }
 
 export function showMessage(title: string, message: Message): void {
-  const { subject, reply, headers, size } = message;
-  const body = (
+  dialog.set({ title, body: <MessageDetails message={message} /> });
+}
+
+function MessageDetails({ message }: { message: Message }) {
+  const { subject, reply, headers, size, stream, sequence } = message;
+  const [isRaw, setRaw] = useState(false);
+  const raw = payloadOf(message);
+  const formatted = formattedJson(raw);
+  const shown = isRaw ? raw : (formatted ?? raw);
+  const facts = {
+    Subject: subject,
+    'Reply to': reply,
+    Sequence: stream && `${sequence}`,
+    Time: time(message.time),
+    Size: bytes(size),
+  };
+  return (
     <>
-      <Facts
-        of={{ Subject: subject, 'Reply to': reply, Time: time(message.time), Size: bytes(size) }}
-      />
+      <Facts of={facts} />
+      <div class="actions message-tools">
+        {formatted !== undefined && (
+          <Button onClick={() => setRaw(!isRaw)}>{isRaw ? 'Formatted' : 'As it was sent'}</Button>
+        )}
+        {isSecureContext && <Copy key={isRaw} text={shown} />}
+        <PublishAgain message={message} />
+        <SendBack message={message} />
+      </div>
       {headers && <pre>{visible(headers)}</pre>}
-      <pre>{visible(payloadOf(message))}</pre>
+      <pre>{visible(shown)}</pre>
       {size > keptBytesMax && <Note>These are the first {bytes(keptBytesMax)}.</Note>}
     </>
   );
-  dialog.set({ title, body });
+}
+
+function Copy({ text }: { text: string }) {
+  const [label, setLabel] = useState('Copy');
+  const copy = () =>
+    void navigator.clipboard.writeText(text).then(
+      () => setLabel('Copied'),
+      () => setLabel('Not copied'),
+    );
+  return <Button onClick={copy}>{label}</Button>;
 }

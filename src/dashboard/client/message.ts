@@ -2,6 +2,8 @@
 import { headers as emptyHeaders, type Msg, type MsgHdrs } from '@nats-io/nats-core';
 
 export interface Message {
+  /** Undefined: it came by a subscription. */
+  stream?: string;
   /** In its stream, or in the order of arrival. */
   sequence: number;
   time: number | string;
@@ -9,6 +11,8 @@ export interface Message {
   reply?: string | undefined;
   /** Lines of `Name: value`. */
   headers: string;
+  /** Of a stored one: the header block as it is. */
+  headerBase64?: string | undefined;
   /** The beginning only, if `size` is larger. */
   data: Uint8Array<ArrayBuffer>;
   size: number;
@@ -23,7 +27,9 @@ export const encode = (text: string) => new TextEncoder().encode(text);
 
 export function fromBase64(text = ''): Uint8Array<ArrayBuffer> {
   const chars = atob(text);
-  return new Uint8Array(chars.length).map((_, i) => chars.charCodeAt(i));
+  const data = new Uint8Array(chars.length);
+  for (let i = 0; i < data.length; i++) data[i] = chars.charCodeAt(i);
+  return data;
 }
 
 export function toBase64Url(data: Uint8Array): string {
@@ -86,6 +92,12 @@ export function textOf(
   } catch {
     return undefined;
   }
+}
+
+/** Undefined: a text field would not give it back as it was. */
+export function editableText(message: Message): string | undefined {
+  const text = message.size <= keptBytesMax ? textOf(message) : undefined;
+  return text?.includes('\r') ? undefined : text;
 }
 
 /** Text, or else hexadecimal. */

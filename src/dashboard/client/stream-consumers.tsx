@@ -2,26 +2,31 @@ import { useState } from 'preact/hooks';
 import { rowsPerPage } from '../../monitor/dashboard/documents.ts';
 import { count, time } from '../format.ts';
 import { Action } from '../parts/dialog.tsx';
-import { Choice, Field, type Values } from '../parts/form.tsx';
+import { Field, type Values } from '../parts/form.tsx';
 import { Badge, Card, Note, Problem, Text } from '../parts/layout.tsx';
 import { type Column, numberColumn, Pager, Table, textColumn } from '../parts/table.tsx';
-import { EditConfig } from './edit-config.tsx';
-import { api, checkedName } from './jetstream-api.ts';
+import { type Config, consumerFields } from './config-fields.ts';
+import { EditConfig, NewConfig } from './config-form.tsx';
+import { api, type ConsumerInfo } from './jetstream-api.ts';
+import { Loading } from './loading.tsx';
+import { DeviceOfConsumer } from './mqtt-devices.tsx';
+import { queuesStream } from './mqtt-records.ts';
+import { parseDuration } from './quantities.ts';
+import { StartFields, startOf } from './start-fields.tsx';
 import { useAnswer } from './use-answer.ts';
 
-interface ConsumerInfo {
-  stream_name: string;
-  name: string;
-  config: { filter_subject?: string; filter_subjects?: string[]; pause_until?: string };
-  num_pending: number;
-  num_ack_pending: number;
-  paused?: boolean;
+interface ConsumerPage {
+  total: number;
+  offset: number;
+  consumers: ConsumerInfo[];
+  /** Those whose server does not answer. */
+  missing?: string[];
 }
 
 const columns: Column<ConsumerInfo>[] = [
-  textColumn('Consumer', ({ name, paused, config }) => (
+  textColumn('Consumer', ({ name, paused, config, stream_name: stream }) => (
     <>
-      <Text of={name} />{' '}
+      <Text of={name} /> {stream === queuesStream && <DeviceOfConsumer name={name} />}
       {paused && <Badge tone="warn">paused until {time(config.pause_until)}</Badge>}
     </>
   )),
@@ -34,18 +39,25 @@ const columns: Column<ConsumerInfo>[] = [
 export function StreamConsumers({ stream }: { stream: string }) {
   const [offset, setOffset] = useState(0);
   const { value: page, error } = useAnswer(`${offset}`, () =>
-    api<{ total: number; offset: number; consumers: ConsumerInfo[] }>(`CONSUMER.LIST.${stream}`, {
+    api<ConsumerPage>(`CONSUMER.LIST.${stream}`, {
       offset,
     }),
   );
   return (
     <Card title="Consumers" tools={<NewConsumer stream={stream} />}>
       <Problem text={error} />
+      <Problem
+        text={
+          page?.missing &&
+          `Unavailable, as their server does not answer: ${page.missing.join(', ')}`
+        }
+      />
+      <Loading when={!page && !error} />
       <Table
         label="Consumers"
         columns={columns}
         rows={page?.consumers.slice(0, rowsPerPage)}
-        empty="It has none."
+        empty={page?.missing ? 'It has no others.' : 'It has none.'}
       />
       <Pager page={page} onTurn={setOffset} />
     </Card>
@@ -53,12 +65,7 @@ export function StreamConsumers({ stream }: { stream: string }) {
 }
 
 /** With the filter in the subject, as the clients do: permissions may depend on it. */
-function saveConsumer(
-  stream: string,
-  name: string,
-  config: ConsumerInfo['config'],
-  action: 'create' | 'update',
-) {
+function saveConsumer(stream: string, name: string, config: Config, action: 'create' | 'update') {
   const subject = ['CONSUMER.CREATE', stream, name, config.filter_subject]
     .filter(Boolean)
     .join('.');
@@ -66,32 +73,37 @@ function saveConsumer(
 }
 
 function NewConsumer({ stream }: { stream: string }) {
-  function create(values: Values) {
-    const name = checkedName(values('Name').trim());
-    const config = {
-      durable_name: name,
-      filter_subject: values('Filter').trim(),
-      deliver_policy: values('Deliver'),
-      ack_policy: values('Acknowledge'),
-    };
-    return saveConsumer(stream, name, config, 'create');
-  }
   return (
-    <Action
+    <NewConfig
       label="New consumer"
       title={`New pull consumer of ${stream}`}
-      verb="Create"
-      run={create}
-    >
-      <Field name="Name" />
-      <Field name="Filter" optional />
-      <Choice name="Deliver" options={['all', 'new', 'last', 'last_per_subject']} />
-      <Choice name="Acknowledge" options={['explicit', 'all', 'none']} />
+      fields={consumerFields}
+      create={(name, config) =>
+        saveConsumer(stream, name, { ...config, durable_name: name }, 'create')
+      }
+    />
+  );
+}
+
+function ResetConsumer({ stream_name: stream, name, ack_floor: floor }: ConsumerInfo) {
+  async function reset(values: Values): Promise<unknown> {
+    const seq = await startOf(stream, values);
+    return api(`CONSUMER.RESET.${stream}.${name}`, seq === undefined ? undefined : { seq });
+  }
+  return (
+    <Action verb="Reset" title={`Reset the consumer ${name}?`} run={reset}>
+      <Note>
+        It delivers everything from there on again, and skips all before it: a work queue or an
+        interest stream removes what is skipped. With both fields empty, it begins behind its ack
+        floor, which was {count(floor.stream_seq)}.
+      </Note>
+      <StartFields />
     </Action>
   );
 }
 
-function ConsumerActions({ stream_name: stream, name, config, paused }: ConsumerInfo) {
+function ConsumerActions(info: ConsumerInfo) {
+  const { stream_name: stream, name, config, paused } = info;
   const pause = (body?: object) => api(`CONSUMER.PAUSE.${stream}.${name}`, body);
   return (
     <>
@@ -101,12 +113,14 @@ function ConsumerActions({ stream_name: stream, name, config, paused }: Consumer
         <Action
           verb="Pause"
           title={`Pause the consumer ${name}?`}
-          run={(values) => pause({ pause_until: timeIn(Number(values('Minutes'))) })}
+          run={(values) => pause({ pause_until: timeIn(values('For')) })}
         >
-          <Field name="Minutes" type="number" value="60" />
+          <Field name="For" value="1h" />
         </Action>
       )}
+      <ResetConsumer {...info} />
       <EditConfig
+        fields={consumerFields}
         title={`Change the consumer ${name}?`}
         config={config}
         save={(next) => saveConsumer(stream, name, next, 'update')}
@@ -123,7 +137,8 @@ function ConsumerActions({ stream_name: stream, name, config, paused }: Consumer
   );
 }
 
-function timeIn(minutes: number): string {
-  if (minutes <= 0) throw new Error('A pause lasts at least 1 minute');
-  return new Date(Date.now() + minutes * 60_000).toISOString();
+function timeIn(duration: string): string {
+  const ms = parseDuration(duration) / 1e6;
+  if (ms < 1000) throw new Error('A pause lasts at least 1s');
+  return new Date(Date.now() + ms).toISOString();
 }

@@ -4,9 +4,10 @@ import { Action, reload } from '../parts/dialog.tsx';
 import { Field, type Values } from '../parts/form.tsx';
 import { Button, Card, Facts, Note, Problem } from '../parts/layout.tsx';
 import { linkTo } from '../state/route.ts';
-import { EditConfig } from './edit-config.tsx';
+import { EditConfig } from './config-form.tsx';
 import { api, checkedName, type StreamInfo } from './jetstream-api.ts';
 import { Keys } from './keys.tsx';
+import { Loading } from './loading.tsx';
 import { checkedSubject } from './message.ts';
 import { Objects } from './objects.tsx';
 import { session } from './session.ts';
@@ -15,7 +16,7 @@ import { StreamConsumers } from './stream-consumers.tsx';
 import { keyBucket, kindOf, objectStore, plainStream } from './stream-kinds.ts';
 import { useAnswer } from './use-answer.ts';
 
-export function StreamData({ stream }: { stream: string }) {
+export function StreamData({ stream, start }: { stream: string; start: number | undefined }) {
   const { value: info, error } = useAnswer(stream, async () =>
     api<StreamInfo>(`STREAM.INFO.${checkedName(stream)}`),
   );
@@ -31,13 +32,14 @@ export function StreamData({ stream }: { stream: string }) {
     <>
       <Card title={name} tools={tools}>
         <Problem text={error} />
+        <Loading when={!info && !error} />
         {info && <Facts of={factsOf(info)} />}
       </Card>
       {info && kind === keyBucket && <Keys bucket={name} />}
       {info && kind === objectStore && <Objects bucket={name} />}
       {info && kind === plainStream && <StreamConsumers stream={stream} />}
       {info && kind !== objectStore && (
-        <StoredMessages info={info} deletes={kind === plainStream} />
+        <StoredMessages info={info} hasActions={kind === plainStream} start={start} />
       )}
     </>
   );
@@ -68,6 +70,7 @@ function StreamActions({ info: { config, state }, label }: { info: StreamInfo; l
       <EditConfig
         title={`Change the ${label}?`}
         config={config}
+        fields={kindOf(name).fields}
         save={(next) => api(`STREAM.UPDATE.${name}`, next)}
       />
       <Action dangerous verb="Purge" title={`Purge the ${label}?`} run={purge}>

@@ -1,14 +1,22 @@
 /** Buckets of keys (ADR-8) and of objects (ADR-20) are streams with a prefix and certain settings. */
-import type { Values } from '../parts/form.tsx';
+import {
+  bucketFields,
+  type Config,
+  type ConfigField,
+  objectStoreFields,
+  streamFields,
+} from './config-fields.ts';
 
 export interface StreamKind {
   label: string;
   noun: string;
   prefix: string;
-  configOf(name: string, values: Values): object;
+  fields: ConfigField[];
+  /** What is no choice of the user's. */
+  configOf(name: string): Config;
 }
 
-function bucketConfig(name: string): object {
+function bucketConfig(name: string): Config {
   if (!/^[\w-]+$/.test(name))
     throw new Error('The name of a bucket has letters, digits, - and _ only');
   return { discard: 'new', allow_rollup_hdrs: true, allow_direct: true };
@@ -18,30 +26,23 @@ export const plainStream: StreamKind = {
   label: 'Streams',
   noun: 'stream',
   prefix: '',
-  configOf: (_, values) => ({
-    subjects: values('Subjects')
-      .split(/[\s,]+/)
-      .filter(Boolean),
-    retention: values('Retention'),
-  }),
+  fields: streamFields,
+  configOf: () => ({}),
 };
 
 export const keyBucket: StreamKind = {
   label: 'Buckets',
   noun: 'bucket',
   prefix: 'KV_',
-  configOf: (name, values) => ({
-    ...bucketConfig(name),
-    subjects: [`$KV.${name}.>`],
-    max_msgs_per_subject: Number(values('History')),
-    deny_delete: true,
-  }),
+  fields: bucketFields,
+  configOf: (name) => ({ ...bucketConfig(name), subjects: [`$KV.${name}.>`], deny_delete: true }),
 };
 
 export const objectStore: StreamKind = {
   label: 'Object stores',
   noun: 'object store',
   prefix: 'OBJ_',
+  fields: objectStoreFields,
   configOf: (name) => ({ ...bucketConfig(name), subjects: [`$O.${name}.C.>`, `$O.${name}.M.>`] }),
 };
 

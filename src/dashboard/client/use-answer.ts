@@ -5,6 +5,11 @@ import { changes } from '../parts/dialog.tsx';
 import { useShared } from '../state/shared.ts';
 import type { Loaded } from '../state/use-document.ts';
 
+let asking = 0;
+
+/** No `useAnswer` waits. */
+export const isIdle = (): boolean => asking === 0;
+
 /** Asks when `key` changes, and after each change that the user has made. A long `ask` looks at its signal. */
 export function useAnswer<Value>(
   key: string,
@@ -15,13 +20,46 @@ export function useAnswer<Value>(
   useEffect(() => {
     const stop = new AbortController();
     const tell = (next: Loaded<Value>) => stop.signal.aborted || setLoaded(next);
-    ask(stop.signal).then(
-      (value) => tell({ value }),
-      (error) => tell({ error: reasonOf(error) }),
-    );
+    asking++;
+    ask(stop.signal)
+      .finally(() => asking--)
+      .then(
+        (value) => tell({ value }),
+        (error) => tell({ error: reasonOf(error) }),
+      );
     return () => stop.abort();
   }, [key, changed]);
   return loaded;
+}
+
+/** Asks about each name, `atOnce` at a time, and shows each answer when it comes: one that is slow holds up no other. */
+export function useEach<Value>(
+  names: readonly string[],
+  ask: (name: string) => Promise<Value>,
+  atOnce = names.length,
+): ReadonlyMap<string, Loaded<Value>> {
+  const [answers, setAnswers] = useState(new Map<string, Loaded<Value>>());
+  const changed = useShared(changes);
+  useEffect(() => {
+    const waiting = [...names];
+    let isWanted = true;
+    async function work(): Promise<void> {
+      for (let name = waiting.shift(); name !== undefined && isWanted; name = waiting.shift()) {
+        const key = name;
+        const answer = await ask(key).then(
+          (value) => ({ value }),
+          (error) => ({ error: reasonOf(error) }),
+        );
+        if (isWanted) setAnswers((known) => new Map(known).set(key, answer));
+      }
+    }
+    setAnswers((known) => new Map([...known].filter(([name]) => names.includes(name))));
+    for (let i = 0; i < atOnce; i++) void work();
+    return () => {
+      isWanted = false;
+    };
+  }, [JSON.stringify(names), changed]);
+  return answers;
 }
 
 /** Searches and pages names that the page has. */

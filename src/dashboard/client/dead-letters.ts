@@ -1,0 +1,96 @@
+/**
+ * Sends dead letters back to where they have failed. A letter is removed only after its stream has acknowledged the
+ * message, and has a reason to keep it. Whoever may publish below `_DLQ.` can write a letter, so one is never sent
+ * anywhere but into the stream that its own subject names.
+ */
+import { headers as emptyHeaders, type MsgHdrs } from '@nats-io/nats-core';
+import { reasonOf } from '../format.ts';
+import { api, type ConsumerInfo, getMessage, type StreamInfo } from './jetstream-api.ts';
+import { encode, fromBase64, type Message } from './message.ts';
+import { acknowledges, storeMessage } from './store-message.ts';
+import { matchesSubject } from './subject-match.ts';
+
+export interface Letter {
+  stream: string;
+  consumer: string;
+  subject: string;
+  reason: string;
+}
+
+/** This letter cannot be sent back; others may. Nothing was changed. */
+export class Unsendable extends Error {}
+
+const notFoundCodes: unknown[] = [10014, 10059];
+
+function factOf({ headers }: Message, name: string): string {
+  const start = `Dead-Letter-${name}: `;
+  const line = headers.split('\n').find((one) => one.startsWith(start));
+  return line?.slice(start.length) ?? '';
+}
+
+/** Undefined: it is none. */
+export function letterOf(message: Message): Letter | undefined {
+  if (!message.subject.startsWith('_DLQ.')) return undefined;
+  const [, stream = '', consumer = '', ...tokens] = message.subject.split('.');
+  const subject = tokens.join('.');
+  if (subject === '' || factOf(message, 'Subject') !== subject) return undefined;
+  const reason = [factOf(message, 'Reason'), factOf(message, 'Detail')].filter(Boolean).join(': ');
+  return { stream, consumer, subject, reason };
+}
+
+/** `message` is whole, and stored in `holder`. */
+export async function sendBack(holder: string, message: Message): Promise<void> {
+  const letter = letterOf(message);
+  if (letter === undefined) throw new Unsendable('It is no dead letter');
+  await checkTarget(letter).catch((error: Error) => {
+    throw notFoundCodes.includes(error.cause) ? new Unsendable(error.message) : error;
+  });
+  const { sequence: seq, time } = message;
+  const original = factOf(message, 'Omitted') ? await originalOf(message, letter) : message;
+  // With the time, because a stream that is made anew uses its sequences again.
+  const added = `Nats-Msg-Id: redrive.${holder}.${seq}.${time}\r\nNats-Expected-Stream: ${letter.stream}`;
+  const headers = ownHeaders(original, added);
+  await storeMessage(letter.stream, letter.subject, original.data, { headers });
+  await api(`STREAM.MSG.DELETE.${holder}`, { seq, no_erase: true }).catch((error) => {
+    throw new Error(`It is back in ${letter.stream}, but also still here: ${reasonOf(error)}`);
+  });
+}
+
+async function checkTarget({ stream, consumer, subject }: Letter): Promise<void> {
+  // JSON has no bytes that are not UTF-8.
+  if (subject.includes('\ufffd')) throw new Unsendable('Its subject is no text');
+  const info = await api<StreamInfo>(`STREAM.INFO.${stream}`);
+  const { subject_transform: transform, retention } = info.config;
+  const isChanged = transform !== undefined && matchesSubject(transform.src || '>', subject);
+  if (!acknowledges(info, subject) || isChanged)
+    throw new Unsendable(`${stream} does not store what is published to ${subject} as it is`);
+  if (retention !== 'interest') return;
+  // Such a stream acknowledges, and drops, what no consumer wants.
+  const { config } = await api<ConsumerInfo>(`CONSUMER.INFO.${stream}.${consumer}`);
+  const filters = config.filter_subjects ?? [config.filter_subject || '>'];
+  if (!filters.some((filter) => matchesSubject(filter, subject)))
+    throw new Unsendable(`The consumer ${consumer} does not take ${subject} any more`);
+}
+
+/** Of a letter that was too large to carry its message. */
+async function originalOf(message: Message, { stream, subject }: Letter): Promise<Message> {
+  const seq = Number(factOf(message, 'Sequence'));
+  const isSequence = Number.isSafeInteger(seq) && seq > 0;
+  const found = isSequence
+    ? await getMessage(stream, { seq }, Number.POSITIVE_INFINITY)
+    : undefined;
+  if (found?.subject === subject && found.time === factOf(message, 'Time')) return found;
+  throw new Unsendable(`It has no payload, and ${stream} has the message no more`);
+}
+
+/** Those of the publisher, byte for byte; the library would refuse some, and change others. */
+function ownHeaders({ headerBase64 = '' }: Message, added: string): MsgHdrs {
+  const [, ...lines] = atob(headerBase64).split('\r\n');
+  const kept = lines.filter((line) => line !== '' && !/^\s*(nats-|dead-letter-)/i.test(line));
+  const rest = fromBase64(btoa([...kept, '', ''].join('\r\n')));
+  const block = encode(`NATS/1.0\r\n${added}\r\n`);
+  const whole = new Uint8Array(block.length + rest.length);
+  whole.set(block);
+  whole.set(rest, block.length);
+  return Object.assign(emptyHeaders(), { encode: () => whole });
+}

@@ -1,0 +1,63 @@
+/** The revisions of a key, newest first. New ones appear by themselves; they are read from the stream, so no consumer is made. */
+import { useRef, useState } from 'preact/hooks';
+import { Action } from '../parts/dialog.tsx';
+import { Badge, Note, Problem } from '../parts/layout.tsx';
+import { type Column, numberColumn, Table, textColumn } from '../parts/table.tsx';
+import { messagesFrom, wholeData } from './jetstream-api.ts';
+import { isDeleted, keyOf, writeKey } from './key-entries.ts';
+import { Loading } from './loading.tsx';
+import type { Message } from './message.ts';
+import { contentColumns, Opener } from './message-parts.tsx';
+import { useRepeated } from './use-repeated.ts';
+
+/** A bucket keeps 64 at most. */
+const revisionsMax = 100;
+
+const revisionColumn: Column<Message> = textColumn('Revision', (entry) => (
+  <>
+    <Opener message={entry} text={`${entry.sequence}`} />{' '}
+    {isDeleted(entry) && <Badge>deleted</Badge>}
+  </>
+));
+
+const restoreColumn = (newest: Message | undefined): Column<Message> =>
+  numberColumn(
+    'Actions',
+    (entry) =>
+      newest &&
+      entry !== newest &&
+      !isDeleted(entry) && (
+        <Action
+          verb="Restore"
+          title={`Give the key ${keyOf(entry.subject)} the value of revision ${entry.sequence}?`}
+          run={async () => writeKey(newest, await wholeData(entry))}
+        />
+      ),
+  );
+
+export function KeyHistory({ stream, subject }: { stream: string; subject: string }) {
+  const [entries, setEntries] = useState<Message[] | undefined>(undefined);
+  const last = useRef(0);
+  const error = useRepeated(true, async () => {
+    const added: Message[] = [];
+    for await (const entry of messagesFrom(stream, last.current + 1, subject)) {
+      if (added.unshift(entry) === revisionsMax) break;
+    }
+    last.current = added[0]?.sequence ?? last.current;
+    setEntries((known = []) => [...added, ...known].slice(0, revisionsMax));
+  });
+  return (
+    <>
+      <Note>The key is watched: new revisions appear while this is open.</Note>
+      <Problem text={error} />
+      <Loading when={entries === undefined && error === undefined} />
+      <Table
+        label="Revisions"
+        columns={[revisionColumn, ...contentColumns, restoreColumn(entries?.[0])]}
+        rows={entries}
+        keyOf={(entry) => entry.sequence}
+        empty="It has none."
+      />
+    </>
+  );
+}

@@ -41,7 +41,7 @@ export async function openTab(
       '--disable-gpu',
       '--disable-quic',
       '--disable-lcd-text',
-      '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1',
+      '--host-resolver-rules=MAP *.test 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1',
     ],
   });
   const page = await (await launched).newPage({

@@ -125,11 +125,12 @@ test('a stream is created, browsed, edited, purged and deleted, each after a que
   await tab.press('Older');
   await tab.sees('Actions 6 log.2');
   await tab.submit('Show', { Subject: 'log.1', 'From sequence': '39' });
-  await tab.sees(/Actions 41 log.1 [^l]*line-41 [^l]*Delete 44 /);
+  await tab.sees(/Actions 41 log.1 [^l]*line-41 [^l]*Publish again ?Delete 44 /);
   await tab.press('Delete', tab.row('line-41'));
   await tab.answer('Delete');
   assert.equal(await jsm.streams.getMessage('LOG', { seq: 41 }), null);
   await tab.press('Edit');
+  await tab.press('Edit all as JSON');
   const config = await tab.page.getByLabel('Configuration').inputValue();
   await tab.answer('Save', { Configuration: '{' }, /is no JSON/);
   await tab.answer('Save', {
@@ -160,8 +161,7 @@ test('a consumer is created, paused, resumed, edited and deleted', async (t) => 
     assert.equal((await info()).paused === true, verb === 'Pause');
   }
   await tab.press('Edit', tab.row('worker'));
-  const config = await tab.page.getByLabel('Configuration').inputValue();
-  await tab.answer('Save', { Configuration: config.replace('jobs.*', 'jobs.urgent') });
+  await tab.answer('Save', { Filter: 'jobs.urgent' });
   assert.equal((await info()).config.filter_subject, 'jobs.urgent');
   await tab.press('Delete', tab.row('worker'));
   await tab.answer('Delete');
@@ -193,7 +193,7 @@ test('keys are created, edited, deleted and purged, but not over the change of s
   ] as const) {
     await tab.press(label, tab.row('ui.color'));
     await tab.answer(verb);
-    await tab.sees(` ${revision} Edit`, '[aria-label=Keys]');
+    await tab.sees(` ${revision} History`, '[aria-label=Keys]');
     assert.equal((await bucket.get('ui.color'))?.operation, operation);
   }
 });

@@ -1,0 +1,105 @@
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { jetstreamManager } from '@nats-io/jetstream';
+import { connect } from '@nats-io/transport-node';
+import { startTestServer } from '../../src/testing.ts';
+import { freePort } from '../free-port.ts';
+import { until } from '../patience.ts';
+import { openTab } from './browser.ts';
+
+/** The built program, without a configuration file. */
+async function run(t: TestContext, ...flags: string[]) {
+  const [port, http] = [await freePort(), await freePort()];
+  const folder = mkdtempSync(join(tmpdir(), 'tnatsd-first-'));
+  const args = ['-a', '127.0.0.1', '-p', `${port}`, '-js', '-sd', folder, '-m', `${http}`];
+  const child = spawn(process.execPath, [
+    join(__PROJECT_ROOT__, 'bin/tnatsd.cjs'),
+    ...args,
+    ...flags,
+  ]);
+  const ended = once(child, 'close');
+  t.after(async () => {
+    child.kill();
+    await ended;
+    rmSync(folder, { recursive: true });
+  });
+  let log = '';
+  child.stderr.on('data', (text) => (log += text));
+  await until(
+    () => log,
+    (text) => text.includes('Server is ready'),
+  );
+  return { port, http, url: `http://127.0.0.1:${http}/ui` };
+}
+
+test('with --ui, a stored message is three clicks away, and no form is asked for', async (t) => {
+  const { port, url } = await run(t, '--ui');
+  const client = await connect({ port });
+  t.after(() => client.close());
+  const jsm = await jetstreamManager(client);
+  await jsm.streams.add({ name: 'GREET', subjects: ['greet.*'] });
+  await jsm.jetstream().publish('greet.joe', 'hello');
+  const tab = await openTab(t, url);
+  for (const name of ['Data', 'GREET', 'greet.joe']) await tab.press(name);
+  await tab.sees('hello', 'dialog');
+  await tab.answer('Close');
+  await tab.press('Messages');
+  await tab.page.reload();
+  await tab.submit('Subscribe', { 'Subscribe to': 'greet.*' });
+  await tab.submit('Publish', { 'Publish to': 'greet.ann', Payload: 'hi' });
+  await tab.sees(/1 received .*greet.ann hi/);
+  await tab.press('Log out');
+  await tab.press('Data');
+  await tab.press('Log in');
+  await tab.press('MQTT');
+  await tab.sees(/MQTT devices .*There are none. Retained topics There are none./);
+});
+
+test('with --ui and a password, the page asks for it', async (t) => {
+  const tab = await openTab(t, (await run(t, '--ui', '--user', 'ann', '--pass', 'secret')).url);
+  await tab.press('Data');
+  await tab.submit('Log in', { User: 'ann', Password: 'wrong' });
+  await tab.sees('Authorization Violation');
+  await tab.logIn('data', 'ann');
+  await tab.sees('There are none.');
+});
+
+test('without the flag, the page names it', async (t) => {
+  const tab = await openTab(t, (await run(t)).url);
+  await tab.press('Messages');
+  await tab.sees('Start it with the flag --ui');
+  await tab.audit();
+});
+
+test('a page of another origin, or under a name that was not given, gets no connection', async (t) => {
+  const own = await startTestServer({
+    http: -1,
+    dashboardLogin: true,
+    dashboardHosts: ['own.test'],
+  });
+  const other = await startTestServer({ http: -1 });
+  t.after(() => Promise.all([own.close(), other.close()]));
+  const base = own.server.monitoringUrl;
+  const knock = `new Promise((resolve) => Object.assign(new WebSocket('${base.replace('http', 'ws')}/ui/socket'),
+    { onmessage: () => resolve('in'), onerror: () => resolve('out') }))`;
+  for (const [origin, outcome] of [
+    [other.server.monitoringUrl, 'out'],
+    [base, 'in'],
+  ]) {
+    const { page } = await openTab(t, `${origin}/`);
+    assert.equal(await page.evaluate(knock), outcome);
+  }
+  for (const [name, wanted] of [
+    ['rebound.test', /add rebound.test to dashboard_hosts/],
+    ['own.test', /Subscribe to/],
+  ] as const) {
+    const tab = await openTab(t, `${base.replace('127.0.0.1', name)}/ui`);
+    await tab.press('Messages');
+    await tab.sees(wanted);
+  }
+});

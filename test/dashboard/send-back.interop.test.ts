@@ -1,0 +1,121 @@
+import assert from 'node:assert/strict';
+import { beforeEach, test } from 'node:test';
+import type { StreamConfig } from '@nats-io/jetstream';
+import { headers, type MsgHdrs } from '@nats-io/transport-node';
+import { until } from '../patience.ts';
+import { inspect, markup, Workshop } from './workshop.ts';
+
+const shop = new Workshop();
+beforeEach(async () => {
+  await shop.jsm.streams.add({
+    name: 'DLQ',
+    subjects: ['_DLQ.>'],
+    num_replicas: 3,
+    max_msg_size: 150_000,
+  });
+  await shop.jsm.streams.purge('DLQ');
+});
+
+/** A stream on `<name>.*`, whose worker terminates these messages. */
+async function fail(
+  name: string,
+  payloads: (string | Buffer)[],
+  config: Partial<StreamConfig> = {},
+  own?: MsgHdrs,
+) {
+  const letters = (await shop.messagesIn('DLQ')) + payloads.length;
+  await shop.jsm.streams.add({ name, subjects: [`${name}.*`], num_replicas: 3, ...config });
+  const metadata = { 'tnatsd.dead_letter': 'all' };
+  await shop.jsm.consumers.add(name, { durable_name: 'work', ack_policy: 'explicit', metadata });
+  const worker = await shop.jsm.jetstream().consumers.get(name, 'work');
+  for (const payload of payloads) {
+    await shop.store(`${name}.job`, payload, own);
+    (await worker.next())!.term(markup);
+  }
+  await until(
+    () => shop.messagesIn('DLQ'),
+    (count) => count === letters,
+  );
+  return worker;
+}
+
+test('a letter goes back byte for byte, although a subscriber replies first', async (t) => {
+  const payload = Buffer.alloc(100_000, 'ff00fe', 'hex');
+  const own = headers();
+  own.set('Nats-Msg-Id', 'once');
+  own.set('Trace', 'grüße');
+  const worker = await fail('ORDERS', [payload], { retention: 'workqueue' }, own);
+  shop.client.subscribe('ORDERS.job', { callback: (_, msg) => void msg.respond('{"seq":1}') });
+  const tab = await shop.open(t, 'data?stream=DLQ');
+  await tab.sees(`_DLQ.ORDERS.work.ORDERS.job term: ${markup}`);
+  await tab.press('Send back');
+  await inspect(tab, 'send-back');
+  await tab.answer('Send back');
+  const again = (await worker.next())!;
+  assert.ok(payload.equals(again.data));
+  assert.deepEqual(
+    [
+      again.headers?.get('Trace'),
+      again.headers?.has('Dead-Letter-Reason'),
+      await shop.messagesIn('DLQ'),
+    ],
+    ['grüße', false, 0],
+  );
+});
+
+test('a letter stays while its stream refuses it, and is not sent twice if it cannot be removed', async (t) => {
+  await fail('FULL', ['job'], { max_msgs: 1, discard: 'new' });
+  shop.client.subscribe('FULL.job', { callback: (_, msg) => void msg.respond('{"seq":1}') });
+  const counts = async () => [await shop.messagesIn('FULL'), await shop.messagesIn('DLQ')];
+  const tab = await shop.open(t, 'data?stream=DLQ', 'keeper');
+  await tab.press('Send back');
+  await tab.answer('Send back', {}, /FULL has refused it: maximum messages/);
+  assert.deepEqual(await counts(), [1, 1]);
+  await shop.jsm.streams.update('FULL', { max_msgs: 10 });
+  await tab.answer('Send back', {}, /back in FULL, but also still here: Permissions Violation/);
+  assert.deepEqual(await counts(), [2, 1]);
+  await tab.answer('Cancel');
+  await tab.press('Log out');
+  await tab.logIn('data?stream=DLQ', 'admin');
+  await tab.press('Send back');
+  await tab.answer('Send back');
+  assert.deepEqual(await counts(), [2, 0]);
+});
+
+test('all go back in their order, but for those that would be lost or lead elsewhere', async (t) => {
+  await fail('UNWANTED', ['job'], { retention: 'interest' });
+  await shop.jsm.consumers.delete('UNWANTED', 'work');
+  const large = Buffer.alloc(200_000, 'large');
+  await fail('GONE', [large]);
+  await shop.jsm.streams.purge('GONE');
+  const forged = headers();
+  forged.set('Dead-Letter-Subject', '$JS.API.STREAM.DELETE.GONE');
+  await shop.store('_DLQ.GONE.work.$JS.API.STREAM.DELETE.GONE', '', forged);
+  const payloads = [...Array.from({ length: 24 }, (_, i) => `job-${i}`), large];
+  const worker = await fail('MANY', payloads);
+  const tab = await shop.open(t, 'data?stream=DLQ');
+  await tab.sees('job-23');
+  await inspect(tab, 'dead-letters');
+  await tab.press('Send all back');
+  await tab.answer('Send back', {}, /25 sent back, 3 left here .*Letter \d+: consumer not found/);
+  await inspect(tab, 'send-all-back');
+  for (const payload of payloads) assert.equal((await worker.next())?.string(), payload.toString());
+  assert.deepEqual([await shop.messagesIn('DLQ'), await shop.messagesIn('GONE')], [3, 0]);
+});
+
+test('letters that fail again at once are sent back only once', async (t) => {
+  const worker = await fail(
+    'POISON',
+    Array.from({ length: 30 }, () => 'poison'),
+  );
+  const consuming = await worker.consume({ callback: (msg) => msg.term() });
+  t.after(() => consuming.close());
+  const tab = await shop.open(t, 'data?stream=DLQ');
+  await tab.press('Send all back');
+  await tab.answer('Send back');
+  await until(
+    () => shop.messagesIn('DLQ'),
+    (count) => count === 30,
+  );
+  assert.equal(await shop.messagesIn('POISON'), 60);
+});

@@ -228,7 +228,9 @@ test('MQTT devices are listed by their client ids, with sessions and retained to
   const tab = await shop.open(t, 'data');
   await tab.press('MQTT');
   await tab.sees(`${markup} connected clean`);
-  await tab.sees(/boiler connected kept house\/\+\/set, all\/# 0 0 odd .*quiet not on this server/);
+  await tab.sees(
+    /boiler connected kept house\/\+\/set, all\/# 0 0 odd .*quiet away or on another server/,
+  );
   await tab.sees(/valve away since \S+ kept for 2h 0m house\/valve\/set, \$share\/pool\/jobs 1 0/);
   await tab.sees(/Retained topics .*\/Living Room\/v1.2\/\/t 21.5 .* house\/valve\/set 21.5/);
   assert.doesNotMatch(await tab.text(), /stranger/);

@@ -6,13 +6,15 @@ import { until } from '../patience.ts';
 import { inspect, markup, Workshop } from './workshop.ts';
 
 const shop = new Workshop();
-beforeEach(async () => {
-  await shop.jsm.streams.add({
+const addLetterStream = () =>
+  shop.jsm.streams.add({
     name: 'DLQ',
     subjects: ['_DLQ.>'],
     num_replicas: 3,
     max_msg_size: 150_000,
   });
+beforeEach(async () => {
+  await addLetterStream();
   await shop.jsm.streams.purge('DLQ');
 });
 
@@ -97,7 +99,11 @@ test('all go back in their order, but for those that would be lost or lead elsew
   await tab.sees('job-23');
   await inspect(tab, 'dead-letters');
   await tab.press('Send all back');
-  await tab.answer('Send back', {}, /25 sent back, 3 left here .*Letter \d+: consumer not found/);
+  await tab.answer(
+    'Send back',
+    {},
+    /25 sent back, 3 left here .*Letter \d+: The consumer work is gone/,
+  );
   await inspect(tab, 'send-all-back');
   for (const payload of payloads) assert.equal((await worker.next())?.string(), payload.toString());
   assert.deepEqual([await shop.messagesIn('DLQ'), await shop.messagesIn('GONE')], [3, 0]);
@@ -118,4 +124,18 @@ test('letters that fail again at once are sent back only once', async (t) => {
     (count) => count === 30,
   );
   assert.equal(await shop.messagesIn('POISON'), 60);
+});
+
+test('a letter that has taken the sequence of the one on the page is not removed', async (t) => {
+  const remake = async (name: string) => {
+    await shop.jsm.streams.delete('DLQ');
+    await addLetterStream();
+    await fail(name, ['job']);
+  };
+  await remake('EARLIER');
+  const tab = await shop.open(t, 'data?stream=DLQ');
+  await tab.press('Send back');
+  await remake('LATER');
+  await tab.answer('Send back', {}, /not stored any more/);
+  assert.equal(await shop.messagesIn('DLQ'), 1);
 });

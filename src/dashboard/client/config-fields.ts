@@ -106,7 +106,7 @@ const deadLetterKey = 'tnatsd.dead_letter';
 export const consumerFields: ConfigField[] = [
   {
     label: 'Filter',
-    placeholder: 'all subjects; or orders.eu.*',
+    placeholder: 'all; or orders.eu.*',
     textOf: (config) => String(config.filter_subject ?? joined(config.filter_subjects)),
     membersOf(text) {
       const filters = listOf(text);

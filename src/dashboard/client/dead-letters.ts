@@ -5,7 +5,13 @@
  */
 import { headers as emptyHeaders, type MsgHdrs } from '@nats-io/nats-core';
 import { reasonOf } from '../format.ts';
-import { api, type ConsumerInfo, getMessage, type StreamInfo } from './jetstream-api.ts';
+import {
+  api,
+  type ConsumerInfo,
+  getMessage,
+  noStreamCode,
+  type StreamInfo,
+} from './jetstream-api.ts';
 import { encode, fromBase64, type Message } from './message.ts';
 import { acknowledges, storeMessage } from './store-message.ts';
 import { matchesSubject } from './subject-match.ts';
@@ -20,7 +26,7 @@ export interface Letter {
 /** This letter cannot be sent back; others may. Nothing was changed. */
 export class Unsendable extends Error {}
 
-const notFoundCodes: unknown[] = [10014, 10059];
+const noConsumerCode = 10014;
 
 function factOf({ headers }: Message, name: string): string {
   const start = `Dead-Letter-${name}: `;
@@ -43,7 +49,11 @@ export async function sendBack(holder: string, message: Message): Promise<void> 
   const letter = letterOf(message);
   if (letter === undefined) throw new Unsendable('It is no dead letter');
   await checkTarget(letter).catch((error: Error) => {
-    throw notFoundCodes.includes(error.cause) ? new Unsendable(error.message) : error;
+    if (error.cause === noStreamCode) throw new Unsendable(`The stream ${letter.stream} is gone`);
+    if (error.cause !== noConsumerCode) throw error;
+    throw new Unsendable(
+      `The consumer ${letter.consumer} is gone, so ${letter.stream} may drop it`,
+    );
   });
   const { sequence: seq, time } = message;
   const original = factOf(message, 'Omitted') ? await originalOf(message, letter) : message;

@@ -51,6 +51,7 @@ interface StoredMessage {
   data?: string;
 }
 
+export const noStreamCode = 10059;
 const noMessageCode = 10037;
 const namesMax = 100_000;
 /** Messages that are asked for at once; more would make the page a slow consumer. */
@@ -129,13 +130,16 @@ export async function getMessage(
   }
 }
 
+/** Whole, and only if it is still there: in a stream that was made anew, its sequence is that of another one. */
+export async function readAgain({ stream, sequence: seq, time }: Message): Promise<Message> {
+  const whole = stream && (await getMessage(stream, { seq }, Number.POSITIVE_INFINITY));
+  if (whole && whole.time === time) return whole;
+  throw new Error('This message is not stored any more');
+}
+
 /** All of the payload, of which the page may have kept the beginning only. */
 export async function wholeData(message: Message): Promise<Message['data']> {
-  const { stream, sequence: seq, time, data, size } = message;
-  if (data.length === size) return data;
-  const whole = stream && (await getMessage(stream, { seq }, Number.POSITIVE_INFINITY));
-  if (whole && whole.time === time) return whole.data;
-  throw new Error('This message is not stored any more');
+  return message.data.length === message.size ? message.data : (await readAgain(message)).data;
 }
 
 /**

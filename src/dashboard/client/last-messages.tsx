@@ -3,12 +3,10 @@ import type { ComponentChildren } from 'preact';
 import { count } from '../format.ts';
 import { Card, Note, Problem } from '../parts/layout.tsx';
 import { type Column, Pager, Search, Table } from '../parts/table.tsx';
-import { api, getMessage, type StreamInfo } from './jetstream-api.ts';
+import { api, getMessage, noStreamCode, type StreamInfo } from './jetstream-api.ts';
 import { Loading } from './loading.tsx';
 import type { Message } from './message.ts';
 import { useAnswer, useNames } from './use-answer.ts';
-
-const noStreamCode = 10059;
 
 interface Props {
   label: string;

@@ -135,10 +135,11 @@ async function presenceOf(device: Device): Promise<Presence> {
   );
   const sum = (key: 'num_pending' | 'num_ack_pending') =>
     asked.length < consumers.length ? undefined : infos.reduce((all, one) => all + one[key], 0);
-  const isConnected = infos.some((info) => info.push_bound) || (await isConnectedHere(device.id));
+  const isConnected =
+    infos.length > 0 ? infos.some((info) => info.push_bound) : await isConnectedHere(device.id);
   const isKnown = infos.length > 0 || leftMs > 0 || !connected().info?.cluster;
   const away = leftMs > 0 ? `away since ${time(leftMs)}` : 'away';
-  const state = isConnected ? 'connected' : isKnown ? away : 'not on this server';
+  const state = isConnected ? 'connected' : isKnown ? away : 'away or on another server';
   return { state, queued: sum('num_pending'), unacknowledged: sum('num_ack_pending') };
 }
 

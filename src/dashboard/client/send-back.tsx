@@ -5,7 +5,7 @@ import { Field, type Values } from '../parts/form.tsx';
 import { Note, Text } from '../parts/layout.tsx';
 import { Shared, useShared } from '../state/shared.ts';
 import { letterOf, sendBack, Unsendable } from './dead-letters.ts';
-import { api, messagesFrom, type StreamInfo, wholeData } from './jetstream-api.ts';
+import { api, messagesFrom, readAgain, type StreamInfo } from './jetstream-api.ts';
 import { checkedSubject, type Message } from './message.ts';
 
 interface Progress {
@@ -28,7 +28,7 @@ export function SendBack({ message }: { message: Message }) {
     <Action
       verb="Send back"
       title={`Send this letter back to ${letter.stream}?`}
-      run={async () => sendBack(holder, { ...message, data: await wholeData(message) })}
+      run={async () => sendBack(holder, await readAgain(message))}
     >
       <Note>
         It is published to <Text of={letter.subject} />. {promise}

@@ -232,7 +232,7 @@ test('MQTT devices are listed by their client ids, with sessions and retained to
     /boiler connected kept house\/\+\/set, all\/# 0 0 odd .*quiet away or on another server/,
   );
   await tab.sees(/valve away since \S+ kept for 2h 0m house\/valve\/set, \$share\/pool\/jobs 1 0/);
-  await tab.sees(/Retained topics .*\/Living Room\/v1.2\/\/t 21.5 .* house\/valve\/set 21.5/);
+  await tab.sees(/Retained topics .*\/Living Room\/v1\.2\/\/t 21.5 .* house\/valve\/set 21.5/);
   assert.doesNotMatch(await tab.text(), /stranger/);
   await inspect(tab, 'mqtt');
   await tab.page.getByLabel('Search devices').fill('BOIL');

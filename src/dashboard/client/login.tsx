@@ -116,8 +116,8 @@ function NoListener() {
   return (
     <>
       <Note>
-        This server does not let the page connect. Start it with the flag --ui beside -m, or with
-        this line in its configuration:
+        This server has no WebSocket port for this page. Start it with the flag --ui beside -m, or
+        with this line in its configuration:
       </Note>
       <pre>dashboard_login: true</pre>
     </>

@@ -37,8 +37,8 @@ async function run(t: TestContext, ...flags: string[]) {
   return { port, http, url: `http://127.0.0.1:${http}/ui` };
 }
 
-test('with --ui, a stored message is three clicks away, and no form is asked for', async (t) => {
-  const { port, url } = await run(t, '--ui');
+test('with -ui, a stored message is three clicks away, and no form is asked for', async (t) => {
+  const { port, url } = await run(t, '-ui');
   const client = await connect({ port });
   t.after(() => client.close());
   const jsm = await jetstreamManager(client);
@@ -60,8 +60,8 @@ test('with --ui, a stored message is three clicks away, and no form is asked for
   await tab.sees(/MQTT devices .*There are none. Retained topics There are none./);
 });
 
-test('with --ui and a password, the page asks for it', async (t) => {
-  const tab = await openTab(t, (await run(t, '--ui', '--user', 'ann', '--pass', 'secret')).url);
+test('with -ui and a password, the page asks for it', async (t) => {
+  const tab = await openTab(t, (await run(t, '-ui', '--user', 'ann', '--pass', 'secret')).url);
   await tab.press('Data');
   await tab.submit('Log in', { User: 'ann', Password: 'wrong' });
   await tab.sees('Authorization Violation');
@@ -72,7 +72,7 @@ test('with --ui and a password, the page asks for it', async (t) => {
 test('without the flag, the page names it', async (t) => {
   const tab = await openTab(t, (await run(t)).url);
   await tab.press('Messages');
-  await tab.sees('Start it with the flag --ui');
+  await tab.sees('Start it with the flag -ui');
   await tab.audit();
 });
 

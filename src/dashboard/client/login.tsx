@@ -116,7 +116,7 @@ function NoListener() {
   return (
     <>
       <Note>
-        This server has no WebSocket port for this page. Start it with the flag --ui beside -m, or
+        This server has no WebSocket port for this page. Start it with the flag -ui beside -m, or
         with this line in its configuration:
       </Note>
       <pre>dashboard_login: true</pre>

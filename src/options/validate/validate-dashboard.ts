@@ -1,7 +1,7 @@
 /** `dashboard_login` lets clients in on the monitoring port. That must not be a way around what TLS demands of them. */
 import type { Options, TlsOptions } from '../types.ts';
 
-const option = 'dashboard_login (--ui)';
+const option = 'dashboard_login (-ui)';
 
 export function dashboardLoginProblem(options: Options): string | undefined {
   if (!options.dashboardLogin) return undefined;

@@ -5,7 +5,6 @@
  * What a change means for connections is the business of the layers above (`onUpdated`).
  */
 
-import { olderJwtText } from './resolver-store.ts';
 import type { AccountClaims } from '../auth/jwt/account-claims.ts';
 import { newAccountClaims } from '../auth/jwt/account-claims.ts';
 import { errorText } from '../base/error-text.ts';
@@ -14,6 +13,7 @@ import type { Logger } from '../platform/logger.ts';
 import type { Account } from './account.ts';
 import type { AccountSpec } from './account-spec.ts';
 import type { Accounts } from './accounts.ts';
+import { olderJwtText } from './resolver-store.ts';
 
 /** A JWT is not asked for again within this time. */
 const refetchMs = 1000;

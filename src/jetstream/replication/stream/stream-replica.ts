@@ -346,8 +346,9 @@ export class StreamReplica implements Replica, StateMachine {
       this.unwanted?.close();
       this.unwanted = undefined;
     };
-    if (stream.config.retention !== 'interest' || this.isEnding) return onNeedless();
-    if (hasOnlyTnatsd()) return;
+    const applies = stream.config.retention === 'interest' && !this.isEnding;
+    if (!applies) onNeedless();
+    if (!applies || hasOnlyTnatsd()) return;
     this.unwanted ??= new UnwantedMessages({
       stream,
       store,

@@ -94,7 +94,10 @@ export class UnwantedMessages {
         return;
       }
       if (!consumers.anyNeeds(looked)) {
-        if (leads) return consumers.retention.sweeps.ask('unwanted');
+        if (leads) {
+          consumers.retention.sweeps.ask('unwanted');
+          return;
+        }
         local.stageRemove(looked.sequence, 'ack');
       }
       this.next = looked.sequence + 1;

@@ -27,9 +27,7 @@ export function isAsOnOneServer(scenario: string, step: number): boolean {
 }
 
 const withoutMessages = (text: string, part: string): string =>
-  text
-    .split(messageSeparator)
-    .filter((message) => !message.includes(part))
+  [...new Set(text.split(messageSeparator))].filter((message) => !message.includes(part))
     .join(messageSeparator);
 
 /** What is expected in the place of the cluster's recording. */
@@ -37,7 +35,7 @@ export function corrected(scenario: string, step: number, recorded: string): str
   if (/^r[13]-api-absent$/.test(scenario) && (step === 7 || step === 38))
     return '{"type":"io.nats.jetstream.api.v1.stream_snapshot_response","error":{"code":404,"err_code":10059,"description":"stream not found"}}';
   if (scenario !== 'r1-advisories') return recorded;
-  // An update is advised as a create, a pause answers the create again, and a purge shows its header as the request.
+  // An update is advised as a create, a pause answers the create again and is advised twice, and a purge shows its header as the request.
   if ([8, 10, 12].includes(step)) {
     const once = withoutMessages(recorded, 'ADVISORY.CONSUMER.CREATED');
     return step === 8 ? once : withoutMessages(once, '"subject":"$JS.API.CONSUMER.CREATE');

@@ -13,6 +13,12 @@ export const commandRows = [
     doc: 'Fold a journal, manage the quarantine, bring streams into a cluster',
   },
   {
+    name: 'doctor',
+    synopsis: '<url>...',
+    words: ['--json'],
+    doc: 'Tell what is wrong with a server or its cluster, and what to do',
+  },
+  {
     name: 'completion',
     synopsis: '<shell>',
     words: ['bash', 'zsh', 'fish'],

@@ -22,6 +22,7 @@ type Command = (args: readonly string[], program: string) => number | Promise<nu
 const commandLoaders: Record<CommandName, () => Promise<Command>> = {
   mkpasswd: async () => (await import('./mkpasswd.ts')).mkpasswd,
   store: async () => (await import('./store-command.ts')).storeCommand,
+  doctor: async () => (await import('./doctor.ts')).doctorCommand,
   completion: async () => (await import('./completion.ts')).completionCommand,
   man: async () => (await import('./man-page.ts')).manCommand,
 };

@@ -5,26 +5,43 @@ import type { Status } from '../monitor/dashboard/documents.ts';
 import { Data } from './client/data.tsx';
 import { Messages } from './client/messages.tsx';
 import { Dialog } from './parts/dialog.tsx';
+import { ScopeNote } from './parts/findings.tsx';
 import { Header } from './parts/header.tsx';
 import { Health } from './parts/health.tsx';
 import { Problem } from './parts/layout.tsx';
 import { route, type ViewProps } from './state/route.ts';
 import { useShared } from './state/shared.ts';
+import { useFindings } from './state/use-findings.ts';
 import { useServer } from './state/use-server.ts';
 import { Connections } from './views/connections.tsx';
 import { Consumers } from './views/consumers.tsx';
+import { Findings } from './views/findings.tsx';
 import { Overview } from './views/overview.tsx';
 import { Servers } from './views/servers.tsx';
 import { Streams } from './views/streams.tsx';
 import { Subjects } from './views/subjects.tsx';
 
 const views = new Map<string, ComponentType<ViewProps>>(
-  Object.entries({ Overview, Connections, Subjects, Streams, Consumers, Servers, Messages, Data }),
+  Object.entries({
+    Overview,
+    Findings,
+    Connections,
+    Subjects,
+    Streams,
+    Consumers,
+    Servers,
+    Messages,
+    Data,
+  }),
 );
+
+/** Their content may be that of the whole cluster. */
+const surveyedViews = ['Overview', 'Findings', 'Streams', 'Consumers', 'Servers'];
 
 function App() {
   const { view, args } = useShared(route);
   const server = useServer();
+  const findings = useFindings();
   const names = [...views.keys()];
   const current = names.find((name) => name.toLowerCase() === view) ?? 'Overview';
   const address = `${current}?${args}`;
@@ -38,13 +55,26 @@ function App() {
       <Header status={server.status} views={names} current={current} />
       <main tabIndex={-1}>
         <h1 class="unseen">{current}</h1>
-        <Health server={server} always={current === 'Overview'} />
+        <Health
+          server={server}
+          findings={findings}
+          always={current === 'Overview'}
+          listedMax={listedOnTop.get(current) ?? 1}
+          shownBelow={surveyedViews.includes(current) ? args.get('stream') : null}
+        />
+        {surveyedViews.includes(current) && <ScopeNote />}
         {server.status && <View key={address} name={current} status={server.status} args={args} />}
       </main>
       <Dialog />
     </>
   );
 }
+
+/** How many findings stand on top; of other views, one. */
+const listedOnTop = new Map([
+  ['Overview', 5],
+  ['Findings', 0],
+]);
 
 function View({ name, ...props }: { name: string; status: Status; args: URLSearchParams }) {
   const [error] = useErrorBoundary();

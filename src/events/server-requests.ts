@@ -2,12 +2,14 @@
 
 import type { GoRecord } from '../base/go-json-decode.ts';
 import { goQuote } from '../base/go-quote.ts';
+import { headerValue } from '../deliver/message-header.ts';
 import { formatDuration } from '../options/duration.ts';
 import type { EventPublisher } from './event-publisher.ts';
 import type { DocumentName } from './events-host.ts';
 import { requestStructs } from './request-options.ts';
 import type { BuildData, Request, Responder } from './responder.ts';
 import type { StatszBroadcast } from './statsz-broadcast.ts';
+import { reportHeaderName } from './system-line.ts';
 
 const documentNames = [
   'VARZ',
@@ -44,6 +46,11 @@ export class ServerRequests {
       const struct = requestStructs[name];
       handlers.set(name, (request) => this.responder.answer(request, struct, build));
     }
+    const processJsz = handlers.get('JSZ')!;
+    handlers.set('JSZ', (request) => {
+      if (host.sendReport && asksForReport(request)) host.sendReport(request.reply);
+      else processJsz(request);
+    });
     handlers.set('IDZ', (request) => this.processIdz(request));
     handlers.set('STATSZ', (request) => this.processStatsz(request));
     handlers.set('PROFILEZ', (request) =>
@@ -65,6 +72,10 @@ export class ServerRequests {
     if (request.reply === '') this.statsz.broadcastNow();
     else this.statsz.sendTo(subject);
   }
+}
+
+function asksForReport({ reply, header }: Request): boolean {
+  return reply !== '' && header !== undefined && headerValue(header, reportHeaderName) === '1';
 }
 
 const durationNsMax = 15_000_000_000n;

@@ -32,6 +32,7 @@ import { ServerInbox } from './server-inbox.ts';
 import { ServerRequests } from './server-requests.ts';
 import { StatszBroadcast } from './statsz-broadcast.ts';
 import { SubscriberRequests } from './subscriber-counts.ts';
+import { SystemLine } from './system-line.ts';
 import { EventTraces } from './trace-publisher.ts';
 import { buildUserInfo } from './user-info.ts';
 
@@ -48,6 +49,7 @@ export class SystemEvents {
   private client: InternalClient;
   readonly publisher: EventPublisher;
   readonly traces: EventTraces;
+  readonly line: SystemLine;
   private readonly responder: Responder;
   private readonly clients: ClientEvents;
   private readonly accounts: AccountEvents;
@@ -73,6 +75,7 @@ export class SystemEvents {
     });
     this.statsz = new StatszBroadcast(this.publisher, this.cluster.servers);
     this.inbox = new ServerInbox(host.serverHash, host.random);
+    this.line = new SystemLine(this.publisher, this.inbox, this.client);
     this.ocsp = new OcspPeerEvents(this.publisher);
   }
 
@@ -156,6 +159,7 @@ export class SystemEvents {
       this.client.close();
       this.client = new InternalClient(this.deliverer, this.host.systemAccount);
       this.subscribeAll();
+      this.line.moveTo(this.client);
     }
     this.statsz.broadcast();
   }

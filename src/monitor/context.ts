@@ -8,9 +8,10 @@ import type { Gateways } from '../cluster/gateway/gateways.ts';
 import type { ClosedConnections } from '../connection/closed-connections.ts';
 import type { Connection } from '../connection/connection.ts';
 import type { ServerCounters } from '../connection/connection-host.ts';
+import type { SystemLine } from '../events/system-line.ts';
 import type { JetStream } from '../jetstream/local/jetstream.ts';
 import type { Options, TlsOptions } from '../options/types.ts';
-import type { Clock, Timers } from '../platform/clock.ts';
+import type { Clock, Scheduler, Timers } from '../platform/clock.ts';
 import type { Logger } from '../platform/logger.ts';
 import type { ProcessStats } from '../platform/process-stats.ts';
 import type { CacheStats } from '../transport/ocsp/response-cache.ts';
@@ -24,6 +25,7 @@ export interface MonitorContext {
   readonly options: Options;
   readonly clock: Clock;
   readonly timers: Timers;
+  readonly scheduler: Scheduler;
   readonly logger: Logger;
   readonly process: ProcessStats;
   readonly counters: ServerCounters;
@@ -47,6 +49,12 @@ export interface MonitorContext {
   leafNodes?(): Iterable<LeafNodeFacts>;
   /** Absent without a cluster. */
   routes?(): Iterable<RouteFacts>;
+  /** `host:port` of those in `routes` that are not known to lead to a connected server, or to this one. */
+  silentRoutes?(): string[];
+  /** Undefined without a system account. */
+  systemLine?(): SystemLine | undefined;
+  /** What may still be written to the file system of this folder; undefined: nobody knows. */
+  availableBytes?(path: string): number | undefined;
   accounts(): Iterable<Account>;
   account(name: string): Account | undefined;
   /** What a readiness check finds missing, in nats-server's words; undefined when all listens. */

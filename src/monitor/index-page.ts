@@ -30,6 +30,7 @@ const links: readonly Link[] = [
     '/healthz',
     'Whether this server is ready; for load balancers and orchestrators.',
   ],
+  ['Findings', '/findings', 'What is wrong, why, and what to do.'],
   ['Expvar', '/debug/vars', 'Memory of the process.'],
   ['Prometheus Metrics', '/metrics', 'Everything that is a number, for Prometheus.'],
 ];

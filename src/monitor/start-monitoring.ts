@@ -9,6 +9,7 @@ import {
 import type { HttpsServerSettings } from '../transport/tls/tls-context.ts';
 import type { MonitorContext } from './context.ts';
 import { DashboardSwitch } from './dashboard/dashboard-switch.ts';
+import { FindingsRoutes } from './findings/findings-routes.ts';
 import { createRouter } from './router.ts';
 
 /** Where and how to listen; a port of -1 takes a free one. */
@@ -44,8 +45,10 @@ export async function startMonitoring(
   const protocol = tls === undefined ? 'http' : 'https';
   const port = options.port === -1 ? 0 : options.port;
   const router = createRouter(context);
-  const dashboard = new DashboardSwitch(context);
-  const handler: HttpHandler = (request) => dashboard.answer(request) ?? router(request);
+  const findings = new FindingsRoutes(context, router);
+  const dashboard = new DashboardSwitch(context, () => findings.inspection());
+  const handler: HttpHandler = (request) =>
+    dashboard.answer(request) ?? findings.answer(request) ?? router(request);
   const onError = (error: Error) => context.logger.error(`monitoring: ${error.message}`);
   let listener: HttpListener;
   try {
@@ -63,6 +66,7 @@ export async function startMonitoring(
     onReloaded: () => dashboard.followOptions(),
     close: () => {
       dashboard.close();
+      findings.close();
       return listener.close();
     },
   };

@@ -302,6 +302,8 @@ export function defaultOptions(): Options {
     httpsPort: 0,
     jsonp: false,
     dashboard: true,
+    monitorCluster: false,
+    stalledAfterNs: 60_000_000_000n,
     metricsPrefix: '',
     authTimeoutSeconds: 0,
     maxControlLine: 0,

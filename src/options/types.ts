@@ -470,6 +470,10 @@ export interface Options {
   jsonp: boolean;
   /** Our addition: the page under /ui of the monitoring port. */
   dashboard: boolean;
+  /** Ours: the dashboard and /findings show the whole cluster without a login. */
+  monitorCluster: boolean;
+  /** Ours: how long a consumer may make no progress before that is a finding. */
+  stalledAfterNs: bigint;
   /** In the place of `gnatsd` and `jetstream` in the names of metrics; empty: none. */
   metricsPrefix: string;
   authTimeoutSeconds: number;

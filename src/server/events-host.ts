@@ -2,6 +2,7 @@
 
 import type { Account } from '../account/account.ts';
 import type { KnownAccounts } from '../account/resolver.ts';
+import { errorText } from '../base/error-text.ts';
 import type { GoRecord } from '../base/go-json-decode.ts';
 import { closeExcess } from '../client/account-changes.ts';
 import { clientInfo } from '../client/client.ts';
@@ -38,10 +39,12 @@ import type { Logger } from '../platform/logger.ts';
 import type { ProcessStats } from '../platform/process-stats.ts';
 import { wireSubject } from '../subject/tokens.ts';
 import { encodeInfo, type ServerInfo } from '../wire/info.ts';
+import { sendReportLate } from './late-report.ts';
 import type { Server } from './server.ts';
 
 export class ServerEventsHost implements EventsHost {
   private readonly server: Server;
+  private readonly context: MonitorContext;
   readonly reload: () => Promise<void>;
   readonly clock: Clock;
   readonly timers: Timers;
@@ -56,6 +59,7 @@ export class ServerEventsHost implements EventsHost {
 
   constructor(server: Server, context: MonitorContext, reload: () => Promise<void>) {
     this.server = server;
+    this.context = context;
     this.reload = reload;
     this.clock = server.clock;
     this.timers = server.timers;
@@ -112,6 +116,12 @@ export class ServerEventsHost implements EventsHost {
   hasStreams(account: Account): boolean {
     const streams = this.server.jetstream?.current?.accounts.get(account.name)?.streams;
     return streams !== undefined && streams.size > 0;
+  }
+
+  sendReport(reply: string): void {
+    sendReportLate(this.context, reply).catch((error) =>
+      this.logger.error(`The report for another server failed: ${errorText(error)}`),
+    );
   }
 
   serviceHalf(half: ServiceHalf): void {

@@ -8,13 +8,14 @@ import type { Gateways } from '../cluster/gateway/gateways.ts';
 import type { ClosedConnections } from '../connection/closed-connections.ts';
 import type { Connection } from '../connection/connection.ts';
 import type { ServerCounters } from '../connection/connection-host.ts';
+import type { SystemLine } from '../events/system-line.ts';
 import type { JetStream } from '../jetstream/local/jetstream.ts';
 import type { MonitorContext } from '../monitor/context.ts';
 import type { LeafNodeFacts } from '../monitor/leafz.ts';
 import type { MqttNumbers } from '../monitor/mqtt-metrics.ts';
 import type { RouteFacts } from '../monitor/routez.ts';
 import type { Options, TlsOptions } from '../options/types.ts';
-import type { Clock, Timers } from '../platform/clock.ts';
+import type { Clock, Scheduler, Timers } from '../platform/clock.ts';
 import type { Logger } from '../platform/logger.ts';
 import type { Platform } from '../platform/platform.ts';
 import type { ProcessStats } from '../platform/process-stats.ts';
@@ -30,6 +31,7 @@ export class ServerMonitorContext implements MonitorContext {
   private readonly ocsp: ServerOcsp;
   readonly clock: Clock;
   readonly timers: Timers;
+  readonly scheduler: Scheduler;
   readonly logger: Logger;
   readonly process: ProcessStats;
   readonly counters: ServerCounters;
@@ -44,6 +46,7 @@ export class ServerMonitorContext implements MonitorContext {
     this.platform = platform;
     this.clock = platform.clock;
     this.timers = platform.timers;
+    this.scheduler = server.scheduler;
     this.logger = server.logger;
     this.process = platform.processStats;
     this.counters = server.counters;
@@ -86,6 +89,18 @@ export class ServerMonitorContext implements MonitorContext {
 
   routes(): Iterable<RouteFacts> {
     return this.server.links.routeFacts();
+  }
+
+  silentRoutes(): string[] {
+    return this.server.links.silentRoutes();
+  }
+
+  systemLine(): SystemLine | undefined {
+    return this.server.events?.line;
+  }
+
+  availableBytes(path: string): number | undefined {
+    return this.platform.machine.availableBytes(path);
   }
 
   accounts(): Iterable<Account> {

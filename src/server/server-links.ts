@@ -1,4 +1,5 @@
 /** Everything that connects this server to others: closed before the clients. */
+import { joinHostPort } from '../base/go-url.ts';
 import type { ClusterHost } from '../cluster/cluster-host.ts';
 import type { Gateways } from '../cluster/gateway/gateways.ts';
 import { alone } from '../cluster/gateway/own-cluster.ts';
@@ -57,6 +58,16 @@ export class ServerLinks {
       const rules = { import: info.import, export: info.export };
       yield { connection, solicited, configured: explicit, accountName, compression, ...rules };
     }
+  }
+
+  /** `host:port` of those in `routes` that are not known to lead to a connected server, or to this one. */
+  silentRoutes(): string[] {
+    const { routes, cluster } = this.host.options;
+    const reached = [...(this.routes?.all() ?? [])].map(({ url }) => url?.host);
+    const own = joinHostPort(cluster.host, cluster.port);
+    const isSilent = (host: string): boolean =>
+      host !== own && !reached.includes(host) && !this.routes?.dialer.isOwn(host);
+    return routes.map(({ host }) => host).filter(isSilent);
   }
 
   *routeConnections(): Iterable<Connection> {

@@ -1,9 +1,12 @@
-/** The health with its reasons, on top of every view if something is wrong; and in the title and icon of the tab. */
+/** The health with the first findings, on top of every view if something is wrong; and in the title and icon of the tab. */
 import { useEffect } from 'preact/hooks';
+import type { Findings } from '../../monitor/dashboard/documents.ts';
 import { count, duration, millis, time, visible } from '../format.ts';
+import { linkTo } from '../state/route.ts';
 import { useShared } from '../state/shared.ts';
-import { isFrozen } from '../state/use-document.ts';
+import { isFrozen, type Loaded } from '../state/use-document.ts';
 import type { Server } from '../state/use-server.ts';
+import { FindingList } from './findings.tsx';
 import { Text, type Tone } from './layout.tsx';
 
 const recentSeconds = 60;
@@ -18,20 +21,41 @@ interface Verdict {
 
 const frozen: Verdict = { tone: 'plain', word: 'Frozen', reasons: [] };
 
-export function Health({ server, always }: { server: Server; always: boolean }) {
-  const { tone, word, reasons } = useShared(isFrozen) ? frozen : verdictOf(server);
+interface Props {
+  server: Server;
+  findings: Loaded<Findings>;
+  /** Also when all is well. */
+  always: boolean;
+  listedMax: number;
+  /** The stream whose findings the view has itself. */
+  shownBelow: string | null;
+}
+
+export function Health({ server, findings, always, listedMax, shownBelow }: Props) {
+  const { tone, word, reasons } = useShared(isFrozen) ? frozen : verdictOf(server, findings);
   const { status, error } = server;
+  const { rows = [], total = 0 } = (error === undefined && findings.value) || {};
+  const listed = rows.filter(({ stream }) => stream !== shownBelow).slice(0, listedMax);
+  const isQuiet = tone === 'good' || (word === 'Loading' && status !== undefined);
   const title = `${tone === 'good' ? '' : `${word} · `}${visible(status?.name ?? '', 40)} · tnatsd`;
   useEffect(() => showInTab(title, tone), [title, tone]);
   return (
-    <div class={`health ${tone}`} hidden={!always && tone === 'good'}>
-      <div role="status">
-        <strong>{word}</strong>
-        {reasons.map((reason) => (
-          <p key={reason}>
-            <Text of={reason} whole />
-          </p>
-        ))}
+    <div class={`health ${tone}`} hidden={!always && isQuiet}>
+      <div>
+        <div role="status">
+          <strong>{word}</strong>
+          {reasons.map((reason) => (
+            <p key={reason}>
+              <Text of={reason} whole />
+            </p>
+          ))}
+        </div>
+        <FindingList rows={listed} />
+        {listedMax > 0 && total > listed.length && (
+          <a href={linkTo('findings')}>
+            {total === 1 ? '1 finding' : `All ${count(total)} findings`}
+          </a>
+        )}
       </div>
       {status && !error && (
         <span>
@@ -42,7 +66,7 @@ export function Health({ server, always }: { server: Server; always: boolean }) 
   );
 }
 
-function verdictOf({ status, error }: Server): Verdict {
+function verdictOf({ status, error }: Server, findings: Loaded<Findings>): Verdict {
   if (error !== undefined) {
     const age = status ? ` What you see is from ${time(status.nowMs)}.` : '';
     return {
@@ -51,23 +75,27 @@ function verdictOf({ status, error }: Server): Verdict {
       reasons: [`${visible(error, 200)}.${age} Trying again.`],
     };
   }
-  if (status === undefined) return { tone: 'plain', word: 'Loading', reasons: [] };
-  const reasons = [...status.problems, ...status.warnings, ...recentEvents(status)];
-  if (status.problems.length > 0) return { tone: 'bad', word: 'Unhealthy', reasons };
-  return reasons.length > 0
-    ? { tone: 'warn', word: 'Needs a look', reasons }
-    : { tone: 'good', word: 'Healthy', reasons };
+  const { status: found, rows = [], isPartial } = findings.value ?? {};
+  if (status === undefined || (found ?? findings.error) === undefined)
+    return { tone: 'plain', word: 'Loading', reasons: [] };
+  const hasSlow = rows.some(({ kind }) => kind === 'slow_consumers');
+  const reasons = [...recentEvents(status, hasSlow)];
+  if (findings.error) reasons.push(`The findings are not current: ${visible(findings.error, 200)}`);
+  if (found === 'critical') return { tone: 'bad', word: 'Unhealthy', reasons };
+  if (found === 'warning' || reasons.length > 0)
+    return { tone: 'warn', word: 'Needs a look', reasons };
+  return { tone: 'good', word: isPartial ? 'Healthy on this server' : 'Healthy', reasons };
 }
 
-function* recentEvents({
-  samples,
-  hasRestarted,
-  startMs,
-}: NonNullable<Server['status']>): Generator<string> {
+/** What only the history has. `hasSlow`: a finding tells of slow consumers. */
+function* recentEvents(
+  { samples, hasRestarted, startMs }: NonNullable<Server['status']>,
+  hasSlow: boolean,
+): Generator<string> {
   const recent = samples.slice(-recentSeconds);
   const slow = recent.reduce((sum, sample) => sum + sample.slowConsumers, 0);
   const delayMs = Math.max(...recent.map((sample) => sample.loopDelayMs));
-  if (slow > 0) yield `Slow consumers in the last minute: ${count(slow)}`;
+  if (slow > 0 && !hasSlow) yield `Slow consumers in the last minute: ${count(slow)}`;
   if (delayMs > loopDelayMsMax)
     yield `The event loop stood still for ${millis(delayMs)} in the last minute`;
   if (hasRestarted && samples.length < recentSeconds)

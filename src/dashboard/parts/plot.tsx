@@ -1,15 +1,16 @@
 /** Lines of the history. The legend has the last values, or those under the pointer, which all plots share. */
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import uPlot from 'uplot';
-import type { Sample, SeriesName } from '../../monitor/dashboard/documents.ts';
 import { time } from '../format.ts';
 import { useShared } from '../state/shared.ts';
 import { isDark } from '../state/theme.ts';
 import { Card } from './layout.tsx';
 
-export interface PlotSpec {
+type Sample<Name extends string> = Record<Name | 'timeMs', number>;
+
+export interface PlotSpec<Name extends string = string> {
   title: string;
-  lines: [name: SeriesName, label: string][];
+  lines: [name: Name, label: string][];
   format: (value: number) => string;
   /** The axis reaches at least this, so that noise looks like noise. */
   topMin: number;
@@ -23,7 +24,13 @@ const wholeSteps = Array.from({ length: 12 }, (_, power) =>
   [1, 2, 5].map((step) => step * 10 ** power),
 ).flat();
 
-export function Plot({ spec, samples }: { spec: PlotSpec; samples: Sample[] }) {
+export function Plot<Name extends string>({
+  spec,
+  samples,
+}: {
+  spec: PlotSpec<Name>;
+  samples: Sample<Name>[];
+}) {
   const [pointed, setPointed] = useState<number | undefined>(undefined);
   const box = usePlot(spec, samples, setPointed);
   const shown = samples.at(pointed ?? -1);
@@ -53,7 +60,11 @@ export function Plot({ spec, samples }: { spec: PlotSpec; samples: Sample[] }) {
   );
 }
 
-function usePlot(spec: PlotSpec, samples: Sample[], onPoint: (index: number | undefined) => void) {
+function usePlot<Name extends string>(
+  spec: PlotSpec<Name>,
+  samples: Sample<Name>[],
+  onPoint: (index: number | undefined) => void,
+) {
   const box = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot>(null);
   const dark = useShared(isDark);
@@ -78,7 +89,10 @@ function usePlot(spec: PlotSpec, samples: Sample[], onPoint: (index: number | un
   return box;
 }
 
-function dataOf({ lines }: PlotSpec, samples: Sample[]): uPlot.AlignedData {
+function dataOf<Name extends string>(
+  { lines }: PlotSpec<Name>,
+  samples: Sample<Name>[],
+): uPlot.AlignedData {
   const seconds = samples.map(({ timeMs }) => timeMs / 1000);
   return [seconds, ...lines.map(([name]) => samples.map((sample) => sample[name]))];
 }

@@ -1,15 +1,14 @@
 /** Asks the server again and again: one request at a time, less often when it is slow, not while nobody looks. */
 import { useEffect, useState } from 'preact/hooks';
-import type { Documents } from '../../monitor/dashboard/documents.ts';
+import { type Documents, surveyedNames } from '../../monitor/dashboard/documents.ts';
 import { reasonOf } from '../format.ts';
+import { askForCluster } from './cluster-line.ts';
 import { type Arguments, withArguments } from './route.ts';
 import { Shared } from './shared.ts';
 
 /** All ask on the same beat, so that numbers on the screen fit each other. */
 const beatMs = 1200;
 const restMsMax = 10_000;
-/** A rest is so many times as long as the answer took. */
-const restFactor = 10;
 const timeoutMs = 10_000;
 
 export const isFrozen = new Shared(false);
@@ -26,6 +25,10 @@ export async function fetchDocument<Name extends keyof Documents>(
   args: Arguments,
   signal: AbortSignal,
 ): Promise<Documents[Name]> {
+  if (surveyedNames.some((one) => one === name)) {
+    const ofCluster = await askForCluster<Documents[Name]>(withArguments(name, args));
+    if (ofCluster !== undefined) return ofCluster;
+  }
   const url = withArguments(`${location.pathname.replace(/\/$/, '')}/${name}`, args);
   const response = await fetch(url, { signal }).catch(() => {
     throw new Error('The server does not answer');
@@ -36,16 +39,19 @@ export async function fetchDocument<Name extends keyof Documents>(
 
 type Ask<Value> = (signal: AbortSignal, last: Value | undefined) => Promise<Value>;
 
+interface Pace {
+  /** Between two questions of a tab in the background; without it there are none. */
+  hiddenRestMs?: number;
+  /** A rest is so many times as long as the answer took. */
+  restFactor?: number;
+}
+
 /** Begins anew when `key` changes. */
-export function usePolled<Value>(
-  key: string,
-  ask: Ask<Value>,
-  hiddenRestMs = Number.POSITIVE_INFINITY,
-): Loaded<Value> {
+export function usePolled<Value>(key: string, ask: Ask<Value>, pace: Pace = {}): Loaded<Value> {
   const [loaded, setLoaded] = useState<Loaded<Value>>({});
   useEffect(() => {
     const stop = new AbortController();
-    void poll(ask, setLoaded, stop.signal, hiddenRestMs);
+    void poll(ask, setLoaded, stop.signal, pace);
     return () => stop.abort();
   }, [key]);
   return loaded;
@@ -55,7 +61,7 @@ async function poll<Value>(
   ask: Ask<Value>,
   tell: (loaded: Loaded<Value>) => void,
   stop: AbortSignal,
-  hiddenRestMs: number,
+  { hiddenRestMs = Number.POSITIVE_INFINITY, restFactor = 10 }: Pace,
 ): Promise<void> {
   let last: Loaded<Value> = {};
   while (!stop.aborted) {

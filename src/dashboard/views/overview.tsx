@@ -1,13 +1,15 @@
-import type { Usage } from '../../monitor/dashboard/documents.ts';
+import type { SeriesName, Usage } from '../../monitor/dashboard/documents.ts';
 import { bytes, compact, count, millis } from '../format.ts';
 import { Facts, Share } from '../parts/layout.tsx';
 import { Plot, type PlotSpec } from '../parts/plot.tsx';
 import { linkTo, type ViewProps } from '../state/route.ts';
-import { FurthestBehind } from './consumers.tsx';
+import { useShared } from '../state/shared.ts';
+import { findings } from '../state/use-findings.ts';
+import { FurthestBehind } from './consumer-list.tsx';
 
 const ofBytes = { format: bytes, topMin: 1024, isBytes: true };
 
-const plots: PlotSpec[] = [
+const plots: PlotSpec<SeriesName>[] = [
   {
     title: 'Messages/s',
     lines: [
@@ -42,12 +44,14 @@ const plots: PlotSpec[] = [
 
 export function Overview({ status }: ViewProps) {
   const { connections, subscriptions, jetstream, samples } = status;
+  const { streams = jetstream?.streams ?? 0, consumers = jetstream?.consumers ?? 0 } =
+    useShared(findings) ?? {};
   const counted = (view: string, value: number) => <a href={linkTo(view)}>{count(value)}</a>;
   const tiles = {
     Connections: counted('connections', connections),
     Subscriptions: counted('subjects', subscriptions),
-    Streams: jetstream && counted('streams', jetstream.streams),
-    Consumers: jetstream && counted('consumers', jetstream.consumers),
+    Streams: (jetstream || streams > 0) && counted('streams', streams),
+    Consumers: (jetstream || streams > 0) && counted('consumers', consumers),
     'Stored in files': jetstream && <Used {...jetstream.store} />,
     'Stored in memory': jetstream && <Used {...jetstream.memory} />,
   };
@@ -59,7 +63,7 @@ export function Overview({ status }: ViewProps) {
           <Plot key={spec.title} spec={spec} samples={samples} />
         ))}
       </div>
-      {Boolean(jetstream?.consumers) && <FurthestBehind status={status} />}
+      {consumers > 0 && <FurthestBehind status={status} />}
     </>
   );
 }

@@ -1,7 +1,13 @@
 /**
- * What the server and its page (src/dashboard) exchange below /ui/. Both import this file, so it imports nothing.
+ * What the server and its page (src/dashboard) exchange below /ui/. Both import this file, so it imports only types.
  * Times are milliseconds since 1970 by the server's clock, rates are per second.
  */
+
+import type { Finding, Severity } from '../findings/finding.ts';
+import type { Group } from '../survey/facts.ts';
+import type { ConsumerRow, Rate, ServerRow, StreamRow } from '../survey/rows.ts';
+
+export type { Rate };
 
 export const samplesMax = 900;
 export const rowsPerPage = 50;
@@ -30,9 +36,8 @@ export interface Status {
   version: string;
   startMs: number;
   nowMs: number;
-  /** Why /healthz fails. */
-  problems: string[];
-  warnings: string[];
+  /** Its users see the whole cluster. */
+  systemAccount: string | undefined;
   connections: number;
   subscriptions: number;
   jetstream: { streams: number; consumers: number; store: Usage; memory: Usage } | undefined;
@@ -52,9 +57,6 @@ export interface ListPage<Row> {
   offset: number;
   rows: Row[];
 }
-
-/** Undefined until it was looked at twice. */
-export type Rate = number | undefined;
 
 export interface ConnectionRow {
   /** As in /connz?auth=1. */
@@ -113,47 +115,22 @@ export interface SubjectRow {
   hasChildren: boolean;
 }
 
-/** A Raft group as this server sees it; only a leader knows how far the others are. */
-export interface Group {
-  leader?: string | undefined;
-  replicas?:
-    | { name: string; current: boolean; offline: boolean | undefined; lag: number | undefined }[]
-    | undefined;
+export interface Findings extends ListPage<Finding> {
+  /** Of all, whichever were asked for. Undefined: the first survey is not ready. */
+  status: 'ok' | Severity | undefined;
+  /** The cluster has other servers, and the survey is of this one only. */
+  isPartial: boolean;
+  /** Those of the survey. */
+  streams: number | undefined;
+  consumers: number | undefined;
 }
 
-export interface StreamRow {
-  account: string;
+/** A client that gets messages of a consumer. With `cid` 0 only the server is known behind which it is. */
+export interface ReceiverRow {
+  server: string;
+  cid: number;
   name: string;
-  subjects: readonly string[];
-  storage: string;
-  retention: string;
-  msgs: number;
-  bytes: number;
-  maxBytes: number;
-  firstSequence: number;
-  lastSequence: number;
-  lastMs: number | undefined;
-  rate: Rate;
-  consumers: number;
-  /** Of the consumer that is furthest behind. */
-  lag: number;
-  upstreams: { name: string; lag: number; error: string | undefined }[];
-  group: Group | undefined;
-}
-
-export interface ConsumerRow {
-  account: string;
-  stream: string;
-  name: string;
-  state: 'paused' | 'active' | 'idle' | 'follower';
-  /** Messages that it has not delivered yet; undefined until a follower has counted them. */
-  lag: number | undefined;
-  unacked: number;
-  redelivered: number;
-  rate: Rate;
-  /** When the oldest message was stored that is undelivered or unacknowledged. */
-  behindSinceMs: number | undefined;
-  group: Group | undefined;
+  address: string;
 }
 
 /** All connections to one other server, or to one other cluster. */
@@ -173,6 +150,13 @@ export interface Links extends ListPage<LinkRow> {
   meta: Group | undefined;
 }
 
+/** These have the whole cluster when a user of the system account asks for them on `dashboardSubject`. */
+export const surveyedNames = ['findings', 'servers', 'streams', 'consumers', 'receivers'] as const;
+export type SurveyedName = (typeof surveyedNames)[number];
+
+export const dashboardSubject = (serverId: string): string =>
+  `$SYS.REQ.SERVER.${serverId}.DASHBOARD`;
+
 /** By their path below /ui/. */
 export interface Documents {
   status: Status;
@@ -180,6 +164,9 @@ export interface Documents {
   subscriptions: ListPage<SubscriptionRow>;
   listeners: ListPage<ListenerRow>;
   subjects: ListPage<SubjectRow>;
+  findings: Findings;
+  servers: ListPage<ServerRow>;
+  receivers: ListPage<ReceiverRow>;
   streams: ListPage<StreamRow>;
   consumers: ListPage<ConsumerRow>;
   links: Links;

@@ -3,10 +3,12 @@
 import { joinHostPort } from '../../base/go-url.ts';
 import type { Connection } from '../../connection/connection.ts';
 import { clusterOf } from '../../jetstream/meta/cluster-of.ts';
-import type { MonitorContext } from '../context.ts';
 import type { Query } from '../query.ts';
+import type { Group } from '../survey/facts.ts';
+import { groupOf } from '../survey/jsz-facts.ts';
+import { lostGatewaysOf } from '../survey/own-server.ts';
 import type { Dashboard } from './dashboard.ts';
-import type { Group, LinkRow, Links } from './documents.ts';
+import type { LinkRow, Links } from './documents.ts';
 import { entriesPerStep, type ListRules, listPage, type Steps } from './list-page.ts';
 import { addRates } from './rate-meter.ts';
 
@@ -38,28 +40,20 @@ const rules: ListRules<LinkRow, LinkRow> = {
 export function buildLinks(from: Dashboard, query: Query): Steps<Links> {
   const page = listPage(rowsOf(from), rules, query);
   return (function* () {
-    return { ...(yield* page), meta: metaOf(from.context) };
+    return { ...(yield* page), meta: metaOf(from) };
   })();
 }
 
-function metaOf(context: MonitorContext): Group | undefined {
-  return clusterOf(context.jetstream?.())?.peers.status.buildMeta();
+function metaOf({ context, inspection }: Dashboard): Group | undefined {
+  const meta = clusterOf(context.jetstream?.())?.peers.status.buildMeta();
+  const group = groupOf(meta, 0);
+  const members = inspection.roll.members();
+  for (const replica of group?.replicas ?? [])
+    replica.offline = members.some(({ name, loss }) => name === replica.name && loss !== undefined);
+  return group;
 }
 
-/** Members of the JetStream cluster that are offline, and known clusters without a connection. */
-export function* missingLinks(context: MonitorContext): Generator<Link> {
-  const self = context.info().server_name;
-  for (const { name, offline } of metaOf(context)?.replicas ?? []) {
-    if (offline && name !== self) yield { kind: 'route', name };
-  }
-  const gateways = context.gateways?.();
-  for (const name of gateways?.clusters.keys() ?? []) {
-    if (!gateways?.outbound.some(({ cluster }) => cluster.name === name))
-      yield { kind: 'gateway', name };
-  }
-}
-
-function* linksOf(context: MonitorContext): Generator<Link> {
+function* linksOf({ context, inspection }: Dashboard): Generator<Link> {
   const named = (connection: Connection) => ({
     name: connection.link?.remoteName ?? '',
     connection,
@@ -74,13 +68,15 @@ function* linksOf(context: MonitorContext): Generator<Link> {
   for (const { connection } of context.leafNodes?.() ?? []) {
     yield { kind: connection.link?.spoke ? 'hub' : 'leaf node', ...named(connection) };
   }
-  yield* missingLinks(context);
+  for (const { name, loss } of inspection.roll.members())
+    if (loss !== undefined) yield { kind: 'route', name };
+  for (const name of lostGatewaysOf(context)) yield { kind: 'gateway', name };
 }
 
 function* rowsOf(from: Dashboard): Generator<LinkRow | undefined> {
   const rows = new Map<string, LinkRow>();
   let looked = 0;
-  for (const { kind, name, connection } of linksOf(from.context)) {
+  for (const { kind, name, connection } of linksOf(from)) {
     const row = rows.get(`${kind} ${name}`) ?? { kind, name, ...unconnected };
     rows.set(`${kind} ${name}`, row);
     if (connection !== undefined) addConnection(from, row, connection);

@@ -62,6 +62,7 @@ export class FakeContext implements MonitorContext {
     monotonicMs: () => this.nowMs,
   };
   readonly timers = timers;
+  readonly scheduler = { endOfTurn: queueMicrotask, yieldThen: queueMicrotask };
   readonly warnings: string[] = [];
   readonly notices: string[] = [];
   readonly logger = {

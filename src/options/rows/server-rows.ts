@@ -5,7 +5,7 @@ import { ConfigError, type ParseContext } from '../read/parse-context.ts';
 import { asString, readListen, setEntry } from '../read/readers.ts';
 import type { Options } from '../types.ts';
 import type { OptionRow } from './option-row.ts';
-import { boolRow, factsOf, intRow, stringRow } from './row-makers.ts';
+import { boolRow, durationRow, factsOf, intRow, stringRow } from './row-makers.ts';
 
 /** Who this server is, where it listens, and its monitoring. */
 export const serverRows: OptionRow<Options>[] = [
@@ -139,6 +139,32 @@ export const serverRows: OptionRow<Options>[] = [
     },
     (options, value) => {
       options.dashboard = value;
+    },
+  ),
+  boolRow(
+    ['monitor_cluster'],
+    {
+      doc: 'The dashboard and /findings show the servers, streams and consumers of the whole cluster to everybody who reaches the monitoring port. nats-server does not have it.',
+      byDefault: 'false',
+      reload: 'hot',
+      fields: ['monitorCluster'],
+      shownBy: 'test/dashboard/scope.test.ts: monitor_cluster',
+    },
+    (options, value) => {
+      options.monitorCluster = value;
+    },
+  ),
+  durationRow(
+    ['stalled_after'],
+    {
+      doc: 'A consumer whose messages wait so long without progress is a finding; at least 1s counts. nats-server does not have it.',
+      byDefault: '1m',
+      reload: 'hot',
+      fields: ['stalledAfterNs'],
+      shownBy: 'test/dashboard/findings.test.ts: stalled_after',
+    },
+    (options, ns) => {
+      options.stalledAfterNs = ns;
     },
   ),
   {

@@ -179,6 +179,10 @@ export interface ServerConfig {
   jsonp?: boolean;
   /** False: no dashboard under `/ui` of the monitoring port. */
   dashboard?: boolean;
+  /** The dashboard and `/findings` show the whole cluster without a login. */
+  monitorCluster?: boolean;
+  /** A duration: how long a consumer may make no progress before that is a finding. */
+  stalledAfter?: string;
   debug?: boolean;
   trace?: boolean;
   traceHeaders?: boolean;

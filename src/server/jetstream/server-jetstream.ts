@@ -21,7 +21,6 @@ import { JetStream } from '../../jetstream/local/jetstream.ts';
 import type { JetStreamClusterHost } from '../../jetstream/meta/cluster-host.ts';
 import { clusterOf } from '../../jetstream/meta/cluster-of.ts';
 import { formatDuration } from '../../options/duration.ts';
-import { joinHostPort } from '../../options/read/go-url.ts';
 import type { Disk } from '../../platform/disk.ts';
 import { makeDirectory } from '../../platform/files/replace-file.ts';
 import { makeTempDirectory, removeTempDirectory } from '../../platform/files/temp-directory.ts';
@@ -331,14 +330,7 @@ export class ServerJetStream {
           name: link.remoteName,
           hasJetStream: info.jetstream === true,
         })),
-      silentRoutes: () => {
-        const { routes, cluster } = server.options;
-        const reached = [...(links.routes?.all() ?? [])].map(({ url }) => url?.host);
-        const own = joinHostPort(cluster.host, cluster.port);
-        const isSilent = (host: string): boolean =>
-          host !== own && !reached.includes(host) && !links.routes?.dialer.isOwn(host);
-        return routes.map(({ host }) => host).filter(isSilent);
-      },
+      silentRoutes: () => links.silentRoutes(),
       otherClusters: () => server.otherClusters ?? [],
       mayExtend: mayExtendHub(server.options),
       hubDomains: () => hubs().map(({ remoteDomain }) => remoteDomain),

@@ -14,8 +14,10 @@ const restFactor = 9;
 const restMsMax = 2000;
 /** What was found before, about a consumer that has moved since, is not told. */
 const staleMs = 20_000;
+/** So long after the last question, the looks that are still wanted are dropped. */
+const unwantedMs = 30_000;
 
-interface Finding {
+interface Look {
   /** Where consumer and stream stood. */
   readonly position: string;
   readonly lag: number | undefined;
@@ -25,11 +27,11 @@ interface Finding {
 
 export class Backlogs {
   private readonly context: MonitorContext;
-  private readonly findings = new WeakMap<Consumer, Finding>();
+  private readonly looks = new WeakMap<Consumer, Look>();
   /** Each at most once, in their order. */
   private readonly wanted = new Set<Consumer>();
   private timer: Timer | undefined;
-  private stopped = false;
+  private askedMs = 0;
 
   constructor(context: MonitorContext) {
     this.context = context;
@@ -42,23 +44,25 @@ export class Backlogs {
     if (most <= 0) return unsent;
     const lag = consumer.isLeader
       ? Math.min(most, consumer.count.reported)
-      : this.findingOf(consumer)?.lag;
+      : this.lookOf(consumer)?.lag;
     return lag === undefined ? undefined : lag + unsent;
   }
 
   sinceMsOf(consumer: Consumer): number | undefined {
     const waits = consumer.state.pending.count > 0 || this.lagOf(consumer) !== 0;
-    return waits ? this.findingOf(consumer)?.sinceMs : undefined;
+    return waits ? this.lookOf(consumer)?.sinceMs : undefined;
   }
 
-  stop(): void {
-    this.stopped = true;
-    this.timer?.clear();
+  /** The same without waiting for its turn. */
+  async sinceMsNow(consumer: Consumer): Promise<number | undefined> {
+    if (this.looks.get(consumer)?.position !== positionOf(consumer)) await this.look(consumer);
+    return this.looks.get(consumer)?.sinceMs;
   }
 
-  private findingOf(consumer: Consumer): Finding | undefined {
-    const found = this.findings.get(consumer);
+  private lookOf(consumer: Consumer): Look | undefined {
+    const found = this.looks.get(consumer);
     const nowMs = this.context.clock.monotonicMs();
+    this.askedMs = nowMs;
     if (found?.position === positionOf(consumer)) found.validAtMs = nowMs;
     else this.wanted.add(consumer);
     this.lookAfter(0);
@@ -66,23 +70,30 @@ export class Backlogs {
   }
 
   private lookAfter(delayMs: number): void {
-    if (this.stopped || this.wanted.size === 0) return;
+    if (this.wanted.size === 0) return;
     this.timer ??= this.context.timers.after(delayMs, () => void this.lookAtNext());
   }
 
   private async lookAtNext(): Promise<void> {
-    const { clock, logger } = this.context;
+    const { clock } = this.context;
     const consumer = this.wanted.values().next().value!;
+    const startMs = clock.monotonicMs();
+    await this.look(consumer);
+    this.wanted.delete(consumer);
+    if (startMs - this.askedMs > unwantedMs) this.wanted.clear();
+    this.timer = undefined;
+    this.lookAfter(Math.min(restMsMax, (clock.monotonicMs() - startMs) * restFactor));
+  }
+
+  private async look(consumer: Consumer): Promise<void> {
+    const { clock, logger } = this.context;
     const validAtMs = clock.monotonicMs();
     try {
-      if (!consumer.closed) this.findings.set(consumer, { ...(await lookAt(consumer)), validAtMs });
+      if (!consumer.closed) this.looks.set(consumer, { ...(await lookAt(consumer)), validAtMs });
     } catch (error) {
       // The stream was deleted meanwhile, or is damaged, which the store reports itself.
-      logger.debug(`Dashboard: no backlog of '${consumer.name}': ${(error as Error).message}`);
+      logger.debug(`Monitoring: no backlog of '${consumer.name}': ${(error as Error).message}`);
     }
-    this.wanted.delete(consumer);
-    this.timer = undefined;
-    this.lookAfter(Math.min(restMsMax, (clock.monotonicMs() - validAtMs) * restFactor));
   }
 }
 
@@ -112,7 +123,7 @@ function positionOf(consumer: Consumer): string {
   ].join(' ');
 }
 
-async function lookAt(consumer: Consumer): Promise<Omit<Finding, 'validAtMs'>> {
+async function lookAt(consumer: Consumer): Promise<Omit<Look, 'validAtMs'>> {
   const { stream, settings, config, isLeader } = consumer;
   const position = positionOf(consumer);
   const lastOnly = config.deliver_policy === 'last_per_subject';

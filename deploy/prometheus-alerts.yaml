@@ -1,0 +1,151 @@
+# Alert rules for the findings of tnatsd; list this file under rule_files. Scrape every server: each tells what it leads, and
+# which servers it has lost. `tnatsd doctor <url>` has the cause of an alert in full.
+groups:
+  - name: tnatsd
+    rules:
+      - alert: NatsServerOffline
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="server_offline"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The server {{ $labels.server_name }} is offline"
+          description: Start it, or check the network to it; if it is gone for good, remove it from the cluster.
+      - alert: NatsNoLeader
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="no_leader"})
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ if $labels.stream_name }}{{ $labels.account }} > {{ $labels.stream_name }}{{ with $labels.consumer_name }} > {{ . }}{{ end }}{{ else }}The JetStream cluster{{ end }} has no leader"
+          description: Start the servers that are offline; if a majority is there, check their disks, logs and routes.
+      - alert: NatsReplicaDiffers
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="replica_differs"})
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The replica of {{ $labels.account }} > {{ $labels.stream_name }}{{ with $labels.consumer_name }} > {{ . }}{{ end }} on {{ $labels.server_name }} differs from its peers"
+          description: If it is not repaired by itself, read the log of that server and check its disk.
+      - alert: NatsServerUnhealthy
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="server_unhealthy"})
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The server {{ $labels.server_name }} fails its health check"
+          description: Read its log, and /healthz?details=true for every reason.
+      - alert: NatsRouteMissing
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="route_missing"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The server {{ $labels.server_name }} lacks a route that its configuration lists"
+          description: Start the server at that address, or take it out of routes.
+      - alert: NatsGatewayMissing
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="gateway_missing"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The server {{ $labels.server_name }} has no gateway to another cluster"
+          description: Check the servers of that cluster, and the network to them.
+      - alert: NatsLameDuck
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="lame_duck"})
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The server {{ $labels.server_name }} is still in lame duck mode"
+          description: Start it again when it has stopped.
+      - alert: NatsServerNearLimit
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="server_near_limit"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The disk, the storage or the connections of {{ $labels.server_name }} are near their limit"
+          description: Enlarge the disk, raise the limit, or remove messages.
+      - alert: NatsAccountNearLimit
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="account_near_limit"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The account {{ $labels.account }} is near its limit of storage or connections"
+          description: Raise the limit, or remove messages.
+      - alert: NatsCertificateEnds
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="certificate_ends"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "A TLS certificate of {{ $labels.server_name }} ends within 14 days"
+          description: Renew it, and reload the server.
+      - alert: NatsJwtEnds
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="jwt_ends"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The JWT of an operator, account or user ends soon"
+          description: Issue a new one; tnatsd doctor names it.
+      - alert: NatsDeadLettersWaiting
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="dead_letters_waiting"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.account }} > {{ $labels.stream_name }} > {{ $labels.consumer_name }} cannot store its dead letters"
+          description: Create the stream for its dead letters, or make room in it.
+      - alert: NatsConsumerKeyBlocks
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="consumer_key_blocks"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.account }} > {{ $labels.stream_name }} > {{ $labels.consumer_name }} holds messages behind a key"
+          description: Make its client acknowledge or terminate the first message of that key, or set max_deliver.
+      - alert: NatsConsumerAckPending
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="consumer_ack_pending"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.account }} > {{ $labels.stream_name }} > {{ $labels.consumer_name }} stays at its max_ack_pending"
+          description: Make its client acknowledge or terminate its messages, or set max_deliver.
+      - alert: NatsConsumerRedelivers
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="consumer_redelivers"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.account }} > {{ $labels.stream_name }} > {{ $labels.consumer_name }} delivers a message again and again"
+          description: Mend the client that fails on it, give it a longer ack_wait, or set max_deliver.
+      - alert: NatsConsumerNotPulled
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="consumer_not_pulled"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.account }} > {{ $labels.stream_name }} > {{ $labels.consumer_name }} has messages waiting, and no client"
+          description: Start its client and check its permissions, or delete the consumer.
+      - alert: NatsConsumerPaused
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="consumer_paused"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.account }} > {{ $labels.stream_name }} > {{ $labels.consumer_name }} is paused while messages wait"
+          description: Resume it, unless the pause is wanted.
+      - alert: NatsConsumerStalled
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="consumer_stalled"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.account }} > {{ $labels.stream_name }} > {{ $labels.consumer_name }} delivers nothing although a client asks"
+          description: Check its flow control, rate limit and replay policy, and the pulls.
+      - alert: NatsReplicaBehind
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="replica_behind"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The replica of {{ $labels.account }} > {{ $labels.stream_name }}{{ with $labels.consumer_name }} > {{ . }}{{ end }} on {{ $labels.server_name }} is behind its leader"
+          description: Check the disk of that server and its route to the leader.
+      - alert: NatsMirrorLags
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="mirror_lags"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.account }} > {{ $labels.stream_name }} is behind its origin, or gets nothing from it"
+          description: Check the origin, the links that lead to it, and the limits of this stream.
+      - alert: NatsSlowConsumers
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="slow_consumers"})
+        labels: { severity: warning }
+        annotations:
+          summary: "Clients of {{ $labels.server_name }} do not read as fast as it sends"
+          description: Make the client faster, share its work in a queue group, or let it pull from a stream.

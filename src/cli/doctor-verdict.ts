@@ -1,0 +1,99 @@
+/** What the doctor makes of the documents of /findings. They come from the network, and have names that users chose. */
+import { countOf, isObject, listOf, parseObject, textOf } from '../base/foreign-json.ts';
+
+const statuses = ['ok', 'warning', 'critical'] as const;
+type Status = (typeof statuses)[number];
+
+const findingFields = [
+  'kind',
+  'severity',
+  'server',
+  'account',
+  'stream',
+  'consumer',
+  'cause',
+  'remedy',
+] as const;
+type ToldFinding = Record<(typeof findingFields)[number], string>;
+
+export interface Verdict {
+  status: Status;
+  /** The names of servers. */
+  examined: string[];
+  unasked: string[];
+  findings: ToldFinding[];
+  /** Findings that a server has counted and not listed. */
+  unlisted: number;
+}
+
+export interface Checkup extends Verdict {
+  nowMs: number;
+  /** NaN: nothing is suspected. */
+  suspectedSinceMs: number;
+}
+
+/** Undefined: it is no such document. */
+export function decodeCheckup(json: string): Checkup | undefined {
+  const document = parseObject(json) ?? {};
+  const status = statuses.find((one) => one === document.status);
+  if (status === undefined || !Array.isArray(document.findings)) return undefined;
+  const servers = listOf(document.servers).filter(isObject);
+  const named = (wanted: string): string[] =>
+    servers.filter(({ state }) => state === wanted).map(({ name }) => textOf(name));
+  const findings = document.findings
+    .filter(isObject)
+    .map((one) => Object.fromEntries(findingFields.map((name) => [name, textOf(one[name])])));
+  return {
+    status,
+    examined: named('examined'),
+    unasked: named('unasked'),
+    findings: findings as ToldFinding[],
+    unlisted: Math.max(0, countOf(document.total) - findings.length),
+    nowMs: Date.parse(textOf(document.now)),
+    suspectedSinceMs: Date.parse(textOf(document.suspected_since)),
+  };
+}
+
+/** What several servers have found is told once. Their sentences differ in their numbers, which move. */
+export function joinCheckups(checkups: readonly Checkup[]): Verdict {
+  const examined = new Set(checkups.flatMap((one) => one.examined));
+  const unasked = new Set(checkups.flatMap((one) => one.unasked));
+  const findings: ToldFinding[] = [];
+  const told = new Set<string>();
+  for (const checkup of checkups) {
+    findings.push(...checkup.findings.filter((one) => !told.has(keyOf(one))));
+    for (const one of checkup.findings) told.add(keyOf(one));
+  }
+  return {
+    status: statuses[Math.max(...checkups.map(({ status }) => statuses.indexOf(status)))]!,
+    examined: [...examined].sort(),
+    unasked: [...unasked].filter((name) => !examined.has(name)).sort(),
+    findings,
+    unlisted: Math.max(...checkups.map(({ unlisted }) => unlisted)),
+  };
+}
+
+const keyOf = ({ kind, server, account, stream, consumer, cause }: ToldFinding): string =>
+  JSON.stringify([kind, server, account, stream, consumer, cause.replace(/ \d[\d,.]*/g, '')]);
+
+/** What would move the cursor, begin a line or turn the direction of writing is spelled out, as JSON does. */
+export function printable(text: string): string {
+  const spell = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;
+  return text.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, (char) => char.split('').map(spell).join(''));
+}
+
+export function verdictText({ examined, unasked, findings, unlisted }: Verdict): string {
+  const lines = findings.flatMap(({ severity, cause, remedy }) => [
+    `${severity.toUpperCase().padEnd(9)} ${cause}`,
+    `${' '.repeat(9)} ${remedy}`,
+  ]);
+  if (unlisted > 0) lines.push(`${unlisted} more are not listed.`);
+  const total = findings.length + unlisted;
+  const counted = `${total === 0 ? 'No' : total} finding${total === 1 ? '' : 's'}`;
+  lines.push(`${counted} on ${examined.join(', ')}.`);
+  if (unasked.length > 0)
+    lines.push(
+      `Not examined: ${unasked.join(', ')}. Add their addresses, or set monitor_cluster: true.`,
+    );
+  return lines.map((line) => `${printable(line)}\n`).join('');
+}

@@ -1,0 +1,89 @@
+/** `tnatsd doctor`: the findings of one or more servers, for the terminal and for scripts. */
+import { setTimeout as pause } from 'node:timers/promises';
+import { errorText } from '../base/error-text.ts';
+import { NodeHttpClient } from '../transport/http/http-client.ts';
+import {
+  type Checkup,
+  decodeCheckup,
+  joinCheckups,
+  printable,
+  verdictText,
+} from './doctor-verdict.ts';
+import { print } from './print.ts';
+
+/** As plugins of Nagios have them. */
+const exitCodes = { ok: 0, warning: 1, critical: 2, unknown: 3 } as const;
+
+const limits = { timeoutMs: 20_000, bytesMax: 16 << 20 };
+const askAgainMs = 1200;
+/** The server decides within ten seconds. */
+const askAgainMax = 12;
+
+const usageOf = (program: string): string => `Usage: ${program} doctor [--json] <url>...
+
+    <url>     The monitoring port of a server, such as http://127.0.0.1:8222
+    --json    Print the findings as JSON
+
+Exit code: 0 all is well, 1 warnings, 2 something is critical, 3 a server could not be asked.
+`;
+
+export async function doctorCommand(args: readonly string[], program: string): Promise<number> {
+  const flags = args.filter((arg) => arg.startsWith('-')).map((arg) => arg.replace(/^--/, '-'));
+  const urls = args.filter((arg) => !arg.startsWith('-'));
+  if (flags.includes('-h') || flags.includes('-help')) {
+    print(1, usageOf(program));
+    return 0;
+  }
+  if (urls.length === 0 || flags.some((flag) => flag !== '-json')) {
+    print(2, usageOf(program));
+    return exitCodes.unknown;
+  }
+  const client = new NodeHttpClient(undefined);
+  const results = await Promise.allSettled(urls.map((url) => examine(client, url)));
+  client.close();
+  const checkups: Checkup[] = [];
+  for (const result of results) {
+    if (result.status === 'fulfilled') checkups.push(result.value);
+    else print(2, `${program}: ${printable(errorText(result.reason))}\n`);
+  }
+  if (checkups.length === 0) return exitCodes.unknown;
+  const verdict = joinCheckups(checkups);
+  const json = () => `${printable(JSON.stringify(verdict))}\n`;
+  print(1, flags.includes('-json') ? json() : verdictText(verdict));
+  const isPartial = checkups.length < urls.length && verdict.status === 'ok';
+  return exitCodes[isPartial ? 'unknown' : verdict.status];
+}
+
+/** Takes `host:port`, and the address of the dashboard too. Throws. */
+export function findingsUrl(given: string): string {
+  const text = given.includes('://') ? given : `http://${given}`;
+  const url = URL.canParse(text) ? new URL(text) : undefined;
+  if (url === undefined || !/^https?:$/.test(url.protocol))
+    throw new Error('give the address of a monitoring port, such as http://127.0.0.1:8222');
+  url.pathname = url.pathname.replace(/(\/(ui|findings))?\/*$/, '/findings');
+  url.hash = '';
+  url.search = '';
+  return url.href;
+}
+
+/** Asks again while what the server suspected at first is neither a finding nor gone. */
+async function examine(client: NodeHttpClient, given: string): Promise<Checkup> {
+  const url = findingsUrl(given);
+  const first = await fetchCheckup(client, url);
+  let last = first;
+  for (let i = 0; i < askAgainMax && last.suspectedSinceMs <= first.nowMs; i++) {
+    await pause(askAgainMs);
+    last = await fetchCheckup(client, url);
+  }
+  return last;
+}
+
+async function fetchCheckup(client: NodeHttpClient, url: string): Promise<Checkup> {
+  const { status, statusText, body } = await client.get(url, limits);
+  const checkup = status === 200 ? decodeCheckup(body.toString()) : undefined;
+  if (checkup !== undefined) return checkup;
+  const { host, pathname } = new URL(url);
+  throw new Error(
+    `${host}${pathname} has no findings (${statusText}): is it the monitoring port of a tnatsd?`,
+  );
+}

@@ -1,0 +1,79 @@
+import type { Status } from '../../monitor/dashboard/documents.ts';
+import type { ConsumerRow } from '../../monitor/survey/rows.ts';
+import { compact, count, duration, time } from '../format.ts';
+import { Badge, Card, Link } from '../parts/layout.tsx';
+import { ServerList } from '../parts/server-list.tsx';
+import { type Column, minorColumn, Table, textColumn } from '../parts/table.tsx';
+import { type Arguments, linkTo } from '../state/route.ts';
+import { useDocument } from '../state/use-document.ts';
+import { noneOf, replicaColumns, reportedColumn, troubleOf } from './asset-columns.tsx';
+
+const furthestMax = 5;
+const lateMs = 60_000;
+
+function columnsOf(status: Status): Column<ConsumerRow>[] {
+  return [
+    textColumn(
+      'Consumer',
+      ({ account, stream, name }) => (
+        <Link to={linkTo('consumers', { account, stream, consumer: name })} text={name} />
+      ),
+      'name',
+    ),
+    textColumn(
+      'Stream',
+      ({ account, stream }) => <Link to={linkTo('streams', { account, stream })} text={stream} />,
+      'stream',
+    ),
+    minorColumn('Account', (row) => row.account),
+    textColumn('State', stateOf),
+    reportedColumn('Lag', (row) => count(row.lag), 'lag'),
+    reportedColumn('Behind since', behindOf, 'behind'),
+    reportedColumn('Unacked', (row) => count(row.unacked), 'unacked'),
+    reportedColumn('Redelivered', (row) => count(row.redelivered), 'redelivered'),
+    reportedColumn('Msgs/s', (row) => compact(row.rate), 'rate'),
+    ...replicaColumns(status),
+  ];
+}
+
+export function stateOf(row: ConsumerRow) {
+  const trouble = troubleOf(row);
+  if (trouble !== undefined) return trouble;
+  if (row.pausedUntilMs > 0) return <Badge tone="warn">paused</Badge>;
+  if (!row.leads) return <Badge>follower</Badge>;
+  return row.waiting || row.rate ? <Badge tone="good">active</Badge> : <Badge>idle</Badge>;
+}
+
+export function behindOf({ behindSinceMs, reportedMs }: ConsumerRow) {
+  if (behindSinceMs === undefined) return '–';
+  const ageMs = reportedMs - behindSinceMs;
+  return (
+    <>
+      {time(behindSinceMs)}{' '}
+      <Badge tone={ageMs > lateMs ? 'warn' : 'plain'}>{duration(ageMs)}</Badge>
+    </>
+  );
+}
+
+export function ConsumerList({ status, args }: { status: Status; args: Arguments }) {
+  return (
+    <ServerList
+      name="consumers"
+      label={args.down ? `Consumers that are down with ${args.down}` : 'Consumers'}
+      args={args}
+      columns={columnsOf(status)}
+      keyOf={({ account, stream, name }) => `${account} ${stream} ${name}`}
+      sort="-lag"
+      empty={noneOf('consumers', status)}
+    />
+  );
+}
+
+export function FurthestBehind({ status }: { status: Status }) {
+  const rows = useDocument('consumers', { sort: '-lag' }).value?.rows.slice(0, furthestMax);
+  return (
+    <Card title="Consumers with the largest lag">
+      <Table label="Largest lag" columns={columnsOf(status)} rows={rows} empty="There are none." />
+    </Card>
+  );
+}

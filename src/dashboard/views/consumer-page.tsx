@@ -1,0 +1,116 @@
+import type { Status } from '../../monitor/dashboard/documents.ts';
+import type { ConsumerRow } from '../../monitor/survey/rows.ts';
+import { compact, count, duration, millis, time } from '../format.ts';
+import { FindingsOf } from '../parts/findings.tsx';
+import { Card, Facts, Link, Note, Problem } from '../parts/layout.tsx';
+import { Plot, type PlotSpec } from '../parts/plot.tsx';
+import { Copies } from '../parts/replicas.tsx';
+import { linkTo } from '../state/route.ts';
+import { useDocument } from '../state/use-document.ts';
+import { type TrailPoint, useTrail } from '../state/use-trail.ts';
+import { limitOf } from './asset-columns.tsx';
+import { behindOf, stateOf } from './consumer-list.tsx';
+import { Receivers } from './receivers.tsx';
+
+const plots: PlotSpec<keyof TrailPoint>[] = [
+  { title: 'Delivered/s', lines: [['rate', '']], format: compact, topMin: 10, isLarge: true },
+  {
+    title: 'Waiting messages',
+    lines: [
+      ['lag', 'lag'],
+      ['unacked', 'unacked'],
+    ],
+    format: count,
+    topMin: 10,
+    isLarge: true,
+  },
+];
+
+interface Props {
+  status: Status;
+  args: { account: string; stream: string; consumer: string };
+}
+
+export function ConsumerPage({ status, args }: Props) {
+  const { value, error } = useDocument('consumers', args);
+  const row = value?.rows[0];
+  const trail = useTrail(row);
+  const { account, stream } = args;
+  const tools = (
+    <>
+      {row && stateOf(row)}
+      <a href={linkTo('data', { account, stream })}>Browse and edit</a>
+    </>
+  );
+  return (
+    <>
+      <FindingsOf args={args} />
+      <Card title={`Consumer ${args.consumer}`} tools={tools}>
+        <Problem text={error} />
+        {row && <Facts of={settingsOf(row, status)} />}
+        {value && !row && <Note>There is no such consumer in what this page shows.</Note>}
+      </Card>
+      {row?.presence === 'reported' && (
+        <>
+          <Card title="Progress">
+            <Facts of={progressOf(row)} />
+          </Card>
+          <div class="plots">
+            {plots.map((spec) => (
+              <Plot key={spec.title} spec={spec} samples={trail} />
+            ))}
+          </div>
+          <Receivers status={status} row={row} />
+        </>
+      )}
+    </>
+  );
+}
+
+function settingsOf(row: ConsumerRow, status: Status) {
+  const { account, stream, ackWaitMs } = row;
+  return {
+    Stream: <Link to={linkTo('streams', { account, stream })} text={stream} />,
+    Account: account,
+    Kind: `${row.isDurable ? 'durable' : 'ephemeral'}, ${row.isPush ? 'push' : 'pull'}`,
+    Filter: row.filters.join(', '),
+    'Wait for an ack': ackWaitMs > 0 && (ackWaitMs < 1000 ? millis : duration)(ackWaitMs),
+    'Limit of unacked': limitOf(row.maxAckPending),
+    'Limit of deliveries': limitOf(row.maxDeliver),
+    'Paused until': row.pausedUntilMs > 0 && time(row.pausedUntilMs),
+    Replicas: status.cluster && <Copies row={row} />,
+  };
+}
+
+function progressOf(row: ConsumerRow) {
+  const { blocking, deadLetters, leads, isPush } = row;
+  const ago = (ms: number) => ms > 0 && `${duration(row.reportedMs - ms)} ago`;
+  return {
+    Lag: count(row.lag),
+    'Behind since': row.behindSinceMs !== undefined && behindOf(row),
+    Unacked: count(row.unacked),
+    'Oldest unacked': oldestOf(row),
+    Redelivered: count(row.redelivered),
+    'Ack floor': count(row.ackFloor),
+    'Delivered up to': count(row.deliveredSequence),
+    'Waiting pulls': leads && !isPush && count(row.waiting),
+    'Last delivery': ago(row.lastDeliveredMs),
+    'Last ack': ago(row.lastAckedMs),
+    'Longest line of a key':
+      blocking && `${count(blocking.held)} behind message ${count(blocking.sequence)}`,
+    'Dead letters that wait': deadLetters && count(deadLetters.waiting),
+  };
+}
+
+function oldestOf({ oldest, unacked, ackFloor, account, stream }: ConsumerRow) {
+  if (oldest === undefined) return unacked > 0 && `the first after ${count(ackFloor)}`;
+  const { sequence, deliveries } = oldest;
+  return (
+    <>
+      <a class="inline" href={linkTo('data', { account, stream, sequence })}>
+        message {count(sequence)}
+      </a>
+      , delivered {deliveries === 1 ? 'once' : `${count(deliveries)} times`}
+    </>
+  );
+}

@@ -1,0 +1,151 @@
+/**
+ * Why a consumer makes no progress, from the facts of its leader. It has stalled when a message has waited for
+ * `stalled_after`, and nothing was acknowledged or newly delivered meanwhile. Of several causes the one is named that has to
+ * be mended first.
+ */
+import type { ConsumerFacts } from '../survey/facts.ts';
+import { type Finding, type FindingKind, finding } from './finding.ts';
+import type { Lasting } from './lasting.ts';
+import { isRedelivering, lastProgressMs } from './progress.ts';
+import { assetText, counted, digits, spanText } from './wording.ts';
+
+export interface ConsumerCase {
+  readonly facts: ConsumerFacts;
+  /** Both by the clock of its leader. */
+  readonly nowMs: number;
+  readonly startMs: number;
+  /** Of the last message of its stream; 0: unknown. */
+  readonly lastStoredMs: number;
+  readonly stalledAfterMs: number;
+  readonly lasting: Lasting;
+}
+
+type Diagnosis = [kind: FindingKind, cause: string, remedy: string];
+
+/** A message that has come so often is a finding also while others get through. */
+const deliveriesMax = 5;
+
+export function consumerFinding(one: ConsumerCase): Finding | undefined {
+  const { account, stream, name: consumer, lag, unacked, deadLetters } = one.facts;
+  if (!lag && unacked === 0 && deadLetters === undefined) return undefined;
+  const diagnosis = deadLettersWait(one) ?? (hasStalled(one) ? whyStalled(one) : heldUp(one));
+  if (diagnosis === undefined) return undefined;
+  const [kind, cause, remedy] = diagnosis;
+  const place = { account, stream, consumer };
+  return finding(kind, place, `The ${assetText(place)} ${cause}.`, remedy);
+}
+
+const keyOf = ({ facts }: ConsumerCase, what: string): string =>
+  `${what} ${facts.account} ${facts.stream} ${facts.name}`;
+
+const quietMsOf = ({ facts, nowMs, startMs }: ConsumerCase): number =>
+  nowMs - lastProgressMs(facts, startMs);
+
+function hasStalled(one: ConsumerCase): boolean {
+  return quietMsOf(one) >= one.stalledAfterMs && hasWaited(one);
+}
+
+/** Where the time of the oldest message is not known, it is no younger than the last one, or than our first look at it. */
+function hasWaited(one: ConsumerCase): boolean {
+  const { facts, nowMs, lastStoredMs, stalledAfterMs, lasting } = one;
+  if (facts.behindSinceMs !== undefined) return nowMs - facts.behindSinceMs >= stalledAfterMs;
+  const wasSeen = lasting.hasLasted(keyOf(one, `waits behind ${facts.ackFloor}`));
+  return wasSeen || (lastStoredMs > 0 && nowMs - lastStoredMs >= stalledAfterMs);
+}
+
+function whyStalled(one: ConsumerCase): Diagnosis | undefined {
+  const { facts } = one;
+  const { lag = 0, unacked, maxAckPending, blocking } = facts;
+  if (facts.pausedUntilMs > 0) return paused(one);
+  if (lag > 0 && maxAckPending > 0 && unacked >= maxAckPending) return ackPending(one);
+  if (facts.waiting === 0 && one.nowMs - facts.lastDeliveredMs >= one.stalledAfterMs)
+    return notPulled(one);
+  if (blocking !== undefined) return keyBlocks(blocking);
+  if (isRedelivering(facts)) return redelivers(facts);
+  return lag > 0 && unacked === 0 ? stalled(one) : undefined;
+}
+
+/** Others get through, and one message does not. */
+function heldUp(one: ConsumerCase): Diagnosis | undefined {
+  const { blocking, oldest } = one.facts;
+  const isFailing = oldest !== undefined && oldest.deliveries >= deliveriesMax && hasWaited(one);
+  if (blocking !== undefined) {
+    const hasLasted = one.lasting.hasLasted(keyOf(one, `blocked by ${blocking.sequence}`));
+    const isOldest = blocking.sequence === oldest?.sequence;
+    // In a long backlog the longest line may be one whose turn has not come.
+    if (isOldest && (hasLasted || isFailing)) return keyBlocks(blocking);
+  }
+  return isFailing ? redelivers(one.facts) : undefined;
+}
+
+function oldestText({ oldest, ackFloor }: ConsumerFacts): string {
+  if (oldest === undefined) return `the first message after ${digits(ackFloor)}`;
+  return `message ${digits(oldest.sequence)}, delivered ${counted(oldest.deliveries, 'time')}`;
+}
+
+function deadLettersWait(one: ConsumerCase): Diagnosis | undefined {
+  if (one.facts.deadLetters === undefined) return undefined;
+  const { waiting, sequence, error } = one.facts.deadLetters;
+  if (error === '' && !one.lasting.hasSettled(keyOf(one, `letter ${sequence}`))) return undefined;
+  return [
+    'dead_letters_waiting',
+    `cannot store ${counted(waiting, 'dead letter')}, the first of message ${digits(sequence)}: ${error || 'the target does not answer'}`,
+    'Create the stream for its dead letters, or make room in it.',
+  ];
+}
+
+function paused({ facts, nowMs }: ConsumerCase): Diagnosis {
+  return [
+    'consumer_paused',
+    `is paused for another ${spanText(facts.pausedUntilMs - nowMs)}, with ${counted((facts.lag ?? 0) + facts.unacked, 'message')} waiting`,
+    'Resume it, unless the pause is wanted.',
+  ];
+}
+
+function ackPending(one: ConsumerCase): Diagnosis {
+  const { facts } = one;
+  return [
+    'consumer_ack_pending',
+    `has been at its max_ack_pending of ${digits(facts.maxAckPending)} for ${spanText(quietMsOf(one))}; the oldest unacknowledged is ${oldestText(facts)}`,
+    'Make its client acknowledge or terminate these messages, or set max_deliver.',
+  ];
+}
+
+function notPulled(one: ConsumerCase): Diagnosis | undefined {
+  const { lag = 0, unacked, isPush, isDurable, stream, ackWaitMs } = one.facts;
+  // The one ends by itself, and a device may sleep.
+  if (!isDurable || stream.startsWith('$MQTT_')) return undefined;
+  // Its client may still be at work.
+  if (unacked > 0 && one.nowMs - one.facts.lastDeliveredMs < ackWaitMs) return undefined;
+  const nobody = isPush ? 'nobody listens on its deliver subject' : 'nobody pulls';
+  return [
+    'consumer_not_pulled',
+    `has ${counted(lag + unacked, 'message')} waiting, and ${nobody}`,
+    'Start its client and check its permissions, or delete the consumer.',
+  ];
+}
+
+function keyBlocks({ sequence, held, isFull }: NonNullable<ConsumerFacts['blocking']>): Diagnosis {
+  const others = isFull ? ', and no other key gets further' : '';
+  return [
+    'consumer_key_blocks',
+    `holds ${counted(held, 'message')} behind the key of message ${digits(sequence)}, which is not acknowledged${others}`,
+    'Make its client acknowledge or terminate that message, or set max_deliver.',
+  ];
+}
+
+function redelivers(facts: ConsumerFacts): Diagnosis {
+  return [
+    'consumer_redelivers',
+    `delivers ${counted(Math.min(facts.unacked, facts.redelivered), 'message')} again and again; the oldest is ${oldestText(facts)}`,
+    'Mend the client that fails on it, give it a longer ack_wait, or set max_deliver.',
+  ];
+}
+
+function stalled(one: ConsumerCase): Diagnosis {
+  return [
+    'consumer_stalled',
+    `has delivered none of ${counted(one.facts.lag ?? 0, 'message')} for ${spanText(quietMsOf(one))}, although a client asks`,
+    'Check its flow control, rate limit and replay policy, and the priority group and max_bytes of the pulls.',
+  ];
+}

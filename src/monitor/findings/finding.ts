@@ -1,0 +1,55 @@
+/** What can be found wrong. The page and the doctor import this file, so it imports nothing. */
+
+export type Severity = 'critical' | 'warning';
+
+/** By the name that /findings and the metrics have, in the order in which they are listed: causes before their effects. */
+export const findingKinds = {
+  server_offline: { severity: 'warning', title: 'server offline' },
+  no_leader: { severity: 'critical', title: 'no leader' },
+  stream_offline: { severity: 'critical', title: 'offline' },
+  consumer_offline: { severity: 'critical', title: 'offline' },
+  replica_differs: { severity: 'critical', title: 'replica differs' },
+  server_unhealthy: { severity: 'critical', title: 'unhealthy' },
+  report_missing: { severity: 'warning', title: 'no report' },
+  route_missing: { severity: 'warning', title: 'no route' },
+  gateway_missing: { severity: 'warning', title: 'no gateway' },
+  lame_duck: { severity: 'warning', title: 'lame duck' },
+  server_near_limit: { severity: 'warning', title: 'near a limit' },
+  account_near_limit: { severity: 'warning', title: 'near a limit' },
+  certificate_ends: { severity: 'warning', title: 'certificate' },
+  jwt_ends: { severity: 'warning', title: 'JWT' },
+  dead_letters_waiting: { severity: 'warning', title: 'dead letters wait' },
+  consumer_key_blocks: { severity: 'warning', title: 'a key blocks' },
+  consumer_ack_pending: { severity: 'warning', title: 'acks missing' },
+  consumer_redelivers: { severity: 'warning', title: 'redelivers' },
+  consumer_not_pulled: { severity: 'warning', title: 'no client' },
+  consumer_paused: { severity: 'warning', title: 'paused' },
+  consumer_stalled: { severity: 'warning', title: 'stalled' },
+  replica_behind: { severity: 'warning', title: 'replica behind' },
+  mirror_lags: { severity: 'warning', title: 'copy lags' },
+  slow_consumers: { severity: 'warning', title: 'slow consumers' },
+} as const satisfies Record<string, { severity: Severity; title: string }>;
+
+export type FindingKind = keyof typeof findingKinds;
+
+/** What a finding is about. */
+export interface Place {
+  server?: string | undefined;
+  account?: string | undefined;
+  stream?: string | undefined;
+  consumer?: string | undefined;
+}
+
+/** Both texts are one sentence, and contain names that users chose. */
+export interface Finding extends Place {
+  kind: FindingKind;
+  severity: Severity;
+  cause: string;
+  remedy: string;
+}
+
+export function finding(kind: FindingKind, place: Place, cause: string, remedy: string): Finding {
+  const { server, account, stream, consumer } = place;
+  const { severity } = findingKinds[kind];
+  return { kind, severity, server, account, stream, consumer, cause, remedy };
+}

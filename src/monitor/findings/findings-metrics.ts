@@ -1,0 +1,39 @@
+/** Findings in /metrics: those of this server alone, because Prometheus scrapes each. */
+import { type Labels, MetricsText } from '../metrics-text.ts';
+import { type Finding, findingKinds } from './finding.ts';
+import type { Inspection } from './inspection.ts';
+
+/** The others of that kind are only counted. */
+export const seriesPerKindMax = 100;
+
+export async function buildFindingsMetrics(inspection: Inspection): Promise<string> {
+  const findings = inspection.findingsOf(await inspection.surveyor('metrics').current());
+  const text = new MetricsText();
+  const server: Labels = [['server_id', inspection.context.info().server_id]];
+  for (const [kind, { severity }] of Object.entries(findingKinds)) {
+    const own = findings.filter((one) => one.kind === kind);
+    const labels: Labels = [...server, ['kind', kind], ['severity', severity]];
+    text.add('tnatsd_findings', 'gauge', 'Findings of this kind', own.length, labels);
+    for (const { place, count } of byPlace(own.slice(0, seriesPerKindMax))) {
+      const help = 'Findings of this kind about a server, account, stream or consumer';
+      text.add('tnatsd_finding', 'gauge', help, count, [...labels, ...place]);
+    }
+  }
+  return [...text.pieces()].join('');
+}
+
+/** Two series with the same labels would spoil the scrape. */
+function byPlace(findings: readonly Finding[]): Iterable<{ place: Labels; count: number }> {
+  const places = new Map<string, { place: Labels; count: number }>();
+  for (const { server = '', account = '', stream = '', consumer = '' } of findings) {
+    const place: Labels = [
+      ['server_name', server],
+      ['account', account],
+      ['stream_name', stream],
+      ['consumer_name', consumer],
+    ];
+    const key = JSON.stringify(place);
+    places.set(key, { place, count: (places.get(key)?.count ?? 0) + 1 });
+  }
+  return places.values();
+}

@@ -1,0 +1,73 @@
+/** What is about to run out: room, connections, or the time of a certificate or JWT. */
+import type { EndFacts, LimitFacts, ServerFacts } from '../survey/facts.ts';
+import { noticeMs } from '../survey/own-ends.ts';
+import { type Finding, finding } from './finding.ts';
+import { digits, sizeText, spanText } from './wording.ts';
+
+const fullShare = 0.9;
+/** However little the store has. */
+const freeBytesMin = 128 * 2 ** 20;
+
+const renewals = new Map([
+  ['operator', 'put it into the configuration'],
+  ['user', 'give it to its clients'],
+]);
+
+/** Several servers tell of one account: the first counts. */
+export function nearLimits(servers: ReadonlyMap<string, ServerFacts>): Iterable<Finding> {
+  const found = new Map<string, Finding>();
+  for (const [server, { limits }] of servers) {
+    for (const limit of limits.filter(isNear)) {
+      const key = JSON.stringify([limit.name, limit.account || [server]]);
+      if (!found.has(key)) found.set(key, nearLimit(server, limit));
+    }
+  }
+  return found.values();
+}
+
+/** The same for one JWT. */
+export function nearEnds(servers: ReadonlyMap<string, ServerFacts>): Iterable<Finding> {
+  const found = new Map<string, Finding>();
+  for (const [server, { ends: all, nowMs }] of servers) {
+    for (const end of all.filter((one) => endsSoon(one, nowMs))) {
+      const key = JSON.stringify([end.kind, end.name, end.kind === 'certificate' && server]);
+      if (!found.has(key)) found.set(key, ends(server, end, nowMs));
+    }
+  }
+  return found.values();
+}
+
+function isNear({ name, used, max }: LimitFacts): boolean {
+  return (name === 'disk' && max - used < freeBytesMin) || (max > 0 && used >= max * fullShare);
+}
+
+function nearLimit(server: string, { name, account, used, max }: LimitFacts): Finding {
+  if (name === 'disk') {
+    const cause = `The disk of ${server} has ${sizeText(Math.max(0, max - used))} left, and its streams take ${sizeText(used)}.`;
+    const remedy = 'Enlarge the disk, or remove messages; never delete files of the store.';
+    return finding('server_near_limit', { server }, cause, remedy);
+  }
+  const isCount = name === 'max_connections';
+  const text = isCount ? digits : sizeText;
+  const use = `uses ${Math.floor((used * 100) / max)} % of its ${name}: ${text(used)} of ${text(max)}`;
+  const remedy = `Raise the limit, or ${isCount ? 'look for clients that leak connections' : 'remove messages and give the streams a max_bytes or max_age'}.`;
+  return account === ''
+    ? finding('server_near_limit', { server }, `The server ${server} ${use}.`, remedy)
+    : finding('account_near_limit', { account }, `The account ${account} ${use}.`, remedy);
+}
+
+/** A JWT that is renewed every few days is not near its end all its life. */
+function endsSoon({ issuedMs, endMs }: EndFacts, nowMs: number): boolean {
+  return endMs - nowMs < Math.min(noticeMs, (endMs - issuedMs) / 4);
+}
+
+function ends(server: string, { kind, name, endMs }: EndFacts, nowMs: number): Finding {
+  const when =
+    endMs > nowMs ? `ends in ${spanText(endMs - nowMs)}` : `ended ${spanText(nowMs - endMs)} ago`;
+  if (kind === 'certificate') {
+    const cause = `The TLS certificate of ${server} for ${name} ${when}.`;
+    return finding('certificate_ends', { server }, cause, 'Renew it, and reload the server.');
+  }
+  const remedy = `Issue a new one, and ${renewals.get(kind) ?? 'push it to the servers'}.`;
+  return finding('jwt_ends', {}, `The JWT of the ${kind} ${name} ${when}.`, remedy);
+}

@@ -1,0 +1,81 @@
+/** What is wrong with a server. */
+import type { ServerFacts } from '../survey/facts.ts';
+import type { ServerRow } from '../survey/rows.ts';
+import { type Finding, finding } from './finding.ts';
+import type { Lasting } from './lasting.ts';
+import { counted, digits, namesText, spanText } from './wording.ts';
+
+/** `row` has what is down with it, if that is known. */
+export function serverOffline(server: string, loss: string, row: ServerRow | undefined): Finding {
+  const { downStreams = 0, downConsumers = 0 } = row ?? {};
+  const down = `; down with it: ${counted(downStreams, 'stream')} and ${counted(downConsumers, 'consumer')}`;
+  return finding(
+    'server_offline',
+    { server },
+    `The server ${server} is offline: ${loss}${downStreams + downConsumers > 0 ? down : ''}.`,
+    'Start it, or check the network to it; if it is gone for good, remove it from the cluster.',
+  );
+}
+
+export function reportMissing(server: string, reason: string): Finding {
+  return finding(
+    'report_missing',
+    { server },
+    `What runs on ${server} was not examined: ${reason}.`,
+    'Look at the monitoring port of that server.',
+  );
+}
+
+export function routeMissing(server: string, addresses: string[]): Finding {
+  return finding(
+    'route_missing',
+    { server },
+    `The server ${server} has no route to ${namesText(addresses)}.`,
+    'Start the server at that address, or take it out of routes.',
+  );
+}
+
+export function* serverFindings(
+  server: string,
+  facts: ServerFacts,
+  lasting: Lasting,
+  stalledAfterMs: number,
+): Generator<Finding> {
+  yield* unhealthy(server, facts, lasting);
+  if (facts.isLameDuck) {
+    const cause = `The server ${server} is in lame duck mode, and sends its clients away.`;
+    yield finding('lame_duck', { server }, cause, 'Start it again when it has stopped.');
+  }
+  for (const name of facts.lostGateways) {
+    const remedy = 'Check the servers of that cluster, and the network to them.';
+    yield finding('gateway_missing', { server }, `No gateway to ${name} on ${server}.`, remedy);
+  }
+  yield* slowConsumers(server, facts, stalledAfterMs);
+}
+
+/** A stream or consumer that was made a moment ago fails /healthz until it has a leader. */
+function* unhealthy(server: string, facts: ServerFacts, lasting: Lasting): Generator<Finding> {
+  const [first] = facts.errors.filter(
+    ({ text, isOfAsset }) => !isOfAsset || lasting.hasSettled(`health ${server} ${text}`),
+  );
+  if (first === undefined) return;
+  const more = facts.errorCount > 1 ? `, and ${digits(facts.errorCount - 1)} more` : '';
+  yield finding(
+    'server_unhealthy',
+    { server },
+    `The server ${server} fails its health check: ${first.text}${more}.`,
+    'Read its log, and /healthz?details=true for every reason.',
+  );
+}
+
+function* slowConsumers(server: string, facts: ServerFacts, withinMs: number): Generator<Finding> {
+  const recent = facts.slowClients.filter(({ atMs }) => facts.nowMs - atMs < withinMs);
+  const names = [...new Set(recent.map(({ name, account }) => `${name} (${account})`))];
+  if (names.length === 0) return;
+  yield finding(
+    'slow_consumers',
+    { server },
+    `In the last ${spanText(withinMs)}, ${namesText(names)} did not read as fast as ${server} sent.`,
+    'Make the client faster, share its work in a queue group, or let it pull from a stream.',
+  );
+}

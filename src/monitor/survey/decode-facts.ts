@@ -1,0 +1,119 @@
+/** Facts as another tnatsd has sent them. They may be anything: what has another type counts as empty, and all is cut to size. */
+import { isObject, listOf, objectOf, textOf } from '../../base/foreign-json.ts';
+import { amountOf } from './bare-facts.ts';
+import {
+  type ConsumerFacts,
+  type EndFacts,
+  type Group,
+  inboxesMax,
+  type LimitFacts,
+  listedMax,
+  type ReplicaFacts,
+  type ServerFacts,
+  type SlowClient,
+  type StreamFacts,
+  type UpstreamFacts,
+} from './facts.ts';
+
+export const textLengthMax = 1024;
+
+type Decode<Value> = (value: unknown) => Value;
+
+const text: Decode<string> = (value) => textOf(value).slice(0, textLengthMax);
+const flag: Decode<boolean> = (value) => value === true;
+const amount = amountOf;
+const knownAmount: Decode<number | undefined> = (value) =>
+  typeof value === 'number' ? amountOf(value) : undefined;
+
+function list<Item>(item: Decode<Item>, max = listedMax): Decode<Item[]> {
+  return (value) => listOf(value).slice(0, max).map(item);
+}
+
+function optional<Value>(decode: Decode<Value>): Decode<Value | undefined> {
+  return (value) => (isObject(value) ? decode(value) : undefined);
+}
+
+function record<Value>(members: { [Name in keyof Value]: Decode<Value[Name]> }): Decode<Value> {
+  const entries = Object.entries<Decode<unknown>>(members);
+  return (value) => {
+    const from = objectOf(value);
+    return Object.fromEntries(entries.map(([name, decode]) => [name, decode(from[name])])) as Value;
+  };
+}
+
+const replica = record<ReplicaFacts>({
+  name: text,
+  current: flag,
+  offline: flag,
+  lag: amount,
+  position: amount,
+});
+
+const group = optional(record<Group>({ leader: text, replicas: list(replica) }));
+
+export const decodeStream = record<StreamFacts>({
+  account: text,
+  name: text,
+  leads: flag,
+  differs: flag,
+  group,
+  subjects: list(text),
+  storage: text,
+  retention: text,
+  maxBytes: amount,
+  maxMsgs: amount,
+  maxAgeMs: amount,
+  msgs: amount,
+  bytes: amount,
+  firstSequence: amount,
+  lastSequence: amount,
+  lastMs: amount,
+  upstreams: list(
+    record<UpstreamFacts>({ name: text, lag: amount, error: text, silentMs: knownAmount }),
+  ),
+});
+
+export const decodeConsumer = record<ConsumerFacts>({
+  account: text,
+  name: text,
+  leads: flag,
+  differs: flag,
+  group,
+  stream: text,
+  createdMs: amount,
+  filters: list(text),
+  isPush: flag,
+  isDurable: flag,
+  ackWaitMs: amount,
+  maxAckPending: amount,
+  maxDeliver: amount,
+  pausedUntilMs: amount,
+  lag: knownAmount,
+  unacked: amount,
+  redelivered: amount,
+  waiting: amount,
+  inboxes: list(text, inboxesMax),
+  deliveries: amount,
+  deliveredSequence: amount,
+  ackFloor: amount,
+  lastDeliveredMs: amount,
+  lastAckedMs: amount,
+  behindSinceMs: knownAmount,
+  oldest: optional(record({ sequence: amount, deliveries: amount })),
+  blocking: optional(record({ sequence: amount, held: amount, isFull: flag })),
+  deadLetters: optional(record({ waiting: amount, sequence: amount, error: text })),
+});
+
+export const decodeServer = record<ServerFacts>({
+  nowMs: amount,
+  startMs: amount,
+  version: text,
+  connections: amount,
+  isLameDuck: flag,
+  errors: list(record({ text, isOfAsset: flag })),
+  errorCount: amount,
+  lostGateways: list(text),
+  limits: list(record<LimitFacts>({ name: text, account: text, used: amount, max: amount })),
+  ends: list(record<EndFacts>({ kind: text, name: text, issuedMs: amount, endMs: amount })),
+  slowClients: list(record<SlowClient>({ name: text, account: text, atMs: amount })),
+});

@@ -1,0 +1,144 @@
+/**
+ * What one server reports of itself, its streams and its consumers. Findings and the lists of the dashboard are made from
+ * these alone, so they are the same for this server, for another tnatsd and for a nats-server. The page imports this file,
+ * so it imports nothing. Times are milliseconds since 1970 by the clock of the server that reports; 0 is never, or no limit.
+ */
+
+export interface ReplicaFacts {
+  name: string;
+  current: boolean;
+  offline: boolean;
+  lag: number;
+  /** Changes when it gets further. */
+  position: number;
+}
+
+/** A Raft group as one member sees it; only a leader knows how far the others are. */
+export interface Group {
+  /** Empty: there is none. */
+  leader: string;
+  replicas: ReplicaFacts[];
+}
+
+/** The origin of a mirror or source. */
+export interface UpstreamFacts {
+  name: string;
+  lag: number;
+  /** Empty: none. */
+  error: string;
+  /** Since it was heard; undefined: never. */
+  silentMs: number | undefined;
+}
+
+export interface AssetFacts {
+  account: string;
+  name: string;
+  leads: boolean;
+  /** This replica has other data than its peers. */
+  differs: boolean;
+  /** Undefined: it has one copy. */
+  group: Group | undefined;
+}
+
+export interface StreamFacts extends AssetFacts {
+  subjects: string[];
+  storage: string;
+  retention: string;
+  maxBytes: number;
+  maxMsgs: number;
+  maxAgeMs: number;
+  msgs: number;
+  bytes: number;
+  firstSequence: number;
+  lastSequence: number;
+  lastMs: number;
+  upstreams: UpstreamFacts[];
+}
+
+export interface ConsumerFacts extends AssetFacts {
+  stream: string;
+  createdMs: number;
+  filters: string[];
+  isPush: boolean;
+  isDurable: boolean;
+  ackWaitMs: number;
+  maxAckPending: number;
+  maxDeliver: number;
+  /** 0 unless it is paused now. */
+  pausedUntilMs: number;
+  /** Messages that it has not delivered yet; undefined until a follower has counted them. */
+  lag: number | undefined;
+  unacked: number;
+  redelivered: number;
+  /** Pull requests; 1 for a push consumer that somebody listens to. */
+  waiting: number;
+  /** Where messages go, as wire subjects. They leave the system account in no document. */
+  inboxes: string[];
+  deliveries: number;
+  deliveredSequence: number;
+  ackFloor: number;
+  lastDeliveredMs: number;
+  lastAckedMs: number;
+  /** When the oldest message was stored that is undelivered or unacknowledged. */
+  behindSinceMs: number | undefined;
+  /** The oldest unacknowledged message. nats-server does not tell it. */
+  oldest: { sequence: number; deliveries: number } | undefined;
+  /** With order per key: the message behind whose key most are held. `isFull`: no more can be held. */
+  blocking: { sequence: number; held: number; isFull: boolean } | undefined;
+  deadLetters: { waiting: number; sequence: number; error: string } | undefined;
+}
+
+export interface LimitFacts {
+  /** The option that sets it, or `disk`. */
+  name: string;
+  /** Empty: of the server. */
+  account: string;
+  used: number;
+  max: number;
+}
+
+/** A certificate or JWT. */
+export interface EndFacts {
+  /** `certificate` for those of this server; `operator`, `account` or `user` for JWTs. */
+  kind: string;
+  /** The block of the configuration, or whose JWT it is. */
+  name: string;
+  /** 0: unknown. */
+  issuedMs: number;
+  endMs: number;
+}
+
+export interface SlowClient {
+  name: string;
+  account: string;
+  /** When it was closed; now for one that is still open. */
+  atMs: number;
+}
+
+export interface ServerFacts {
+  nowMs: number;
+  startMs: number;
+  /** With the name of the program. */
+  version: string;
+  connections: number;
+  isLameDuck: boolean;
+  /** The first reasons for which /healthz fails. `isOfAsset`: of a stream or consumer. */
+  errors: { text: string; isOfAsset: boolean }[];
+  errorCount: number;
+  /** Known clusters without a connection. */
+  lostGateways: string[];
+  limits: LimitFacts[];
+  ends: EndFacts[];
+  /** The latest first. */
+  slowClients: SlowClient[];
+}
+
+export interface Report {
+  server: ServerFacts;
+  streams: StreamFacts[];
+  consumers: ConsumerFacts[];
+}
+
+/** Of each list inside of facts. */
+export const listedMax = 32;
+export const inboxesMax = 8;

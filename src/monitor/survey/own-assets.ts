@@ -1,0 +1,105 @@
+/** The facts of the streams and consumers that run on this server. Nothing here reads the disk. */
+import { millisOf } from '../../base/nanos.ts';
+import type { Consumer } from '../../jetstream/consumer/consumer.ts';
+import type { ConsumerLeader } from '../../jetstream/consumer/leader/consumer-leader.ts';
+import type { GroupMembership } from '../../jetstream/context/membership.ts';
+import type { Stream } from '../../jetstream/local/stream.ts';
+import { clusterOf } from '../../jetstream/meta/cluster-of.ts';
+import type { ClusterInfo } from '../../jetstream/meta/status/cluster-info.ts';
+import { bareConsumer, bareStream } from './bare-facts.ts';
+import {
+  type ConsumerFacts,
+  type Group,
+  inboxesMax,
+  listedMax,
+  type StreamFacts,
+  type UpstreamFacts,
+} from './facts.ts';
+
+export function streamFacts(stream: Stream): StreamFacts {
+  const { account, name, config, replica } = stream;
+  const cluster = clusterOf(account.js);
+  const assignment = replica && cluster?.meta.applied.stream(account.name, name);
+  const state = stream.store.state();
+  const facts = bareStream(account.name, name, config);
+  facts.leads = stream.leads;
+  facts.differs = replica?.differs ?? false;
+  facts.group = groupOf(assignment && cluster?.peers.clusterInfo(assignment), replica);
+  facts.msgs = state.msgs;
+  facts.bytes = state.bytes;
+  facts.firstSequence = state.firstSequence;
+  facts.lastSequence = state.lastSequence;
+  facts.lastMs = state.msgs > 0 ? millisOf(state.lastTimeHi, state.lastTimeLo) : 0;
+  facts.upstreams = upstreamsOf(stream);
+  return facts;
+}
+
+function upstreamsOf({ mirror, sources }: Stream): UpstreamFacts[] {
+  const infos = mirror ? [mirror.info()] : sources.infos().slice(0, listedMax);
+  return infos.map(({ name, lag, error, active }) => ({
+    name,
+    lag,
+    error: error?.description ?? '',
+    silentMs: active < 0n ? undefined : Number(active) / 1e6,
+  }));
+}
+
+function groupOf(
+  info: ClusterInfo | undefined,
+  member: GroupMembership | undefined,
+): Group | undefined {
+  if (info === undefined || member === undefined) return undefined;
+  const replicas = (info.replicas ?? []).map(({ name, current, offline, lag = 0, peer }) => ({
+    name,
+    current,
+    offline: offline === true,
+    lag,
+    position: member.group.core.progressOf(peer)?.matchIndex ?? 0,
+  }));
+  return { leader: info.leader ?? '', replicas };
+}
+
+export function consumerFacts(consumer: Consumer): ConsumerFacts {
+  const { account, stream, name, config, state, marks, replica, leader } = consumer;
+  const facts = bareConsumer(account.name, stream.name, name, config);
+  facts.leads = consumer.leads;
+  facts.differs = replica?.differs ?? false;
+  facts.group = replica && groupOf(consumer.clusterInfo?.() as ClusterInfo | undefined, replica);
+  facts.createdMs = Number(consumer.createdNs / 1_000_000n);
+  facts.pausedUntilMs = consumer.isPaused ? consumer.settings.pauseUntilMs : 0;
+  facts.unacked = state.sentCount;
+  facts.redelivered = consumer.settings.maxDeliver === 1 ? 0 : state.redeliveries.size;
+  facts.deliveries = state.deliveredConsumer;
+  facts.deliveredSequence = state.deliveredStream;
+  facts.ackFloor = state.floorStream;
+  facts.lastDeliveredMs = marks.lastDeliveredMs;
+  facts.lastAckedMs = marks.lastAckedMs;
+  facts.oldest = oldestOf(consumer);
+  if (leader !== undefined) addLeader(facts, leader, state.pending.unsent);
+  return facts;
+}
+
+/** A message is held only behind an earlier one that was sent, or is about to be. */
+function oldestOf({ state: { pending, redeliveries } }: Consumer): ConsumerFacts['oldest'] {
+  if (pending.count === 0 || pending.isUnsent(0)) return undefined;
+  const sequence = pending.sequence(0);
+  return { sequence, deliveries: (redeliveries.get(sequence) ?? 0) + 1 };
+}
+
+function addLeader(facts: ConsumerFacts, leader: ConsumerLeader, held: number): void {
+  const { waiting, isBound } = leader.clients();
+  const { order, deadLetters } = leader.features;
+  facts.waiting = isBound ? 1 : waiting;
+  for (const reply of leader.pull?.waiting.replies() ?? []) {
+    if (facts.inboxes.push(reply) === inboxesMax) break;
+  }
+  if (order !== undefined && (held > 0 || order.isStalled)) {
+    const [line] = order.blockingKeys(1);
+    const sequence = line?.first ?? facts.oldest?.sequence ?? 0;
+    facts.blocking = { sequence, held: line?.behind ?? 0, isFull: order.isStalled };
+  }
+  if (deadLetters !== undefined && deadLetters.waitingCount > 0) {
+    const { waitingCount, firstWaiting, error } = deadLetters;
+    facts.deadLetters = { waiting: waitingCount, sequence: firstWaiting, error };
+  }
+}

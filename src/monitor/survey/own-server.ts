@@ -1,0 +1,67 @@
+/** The facts of this server itself. */
+import { globalAccountName } from '../../account/account.ts';
+import { closeReasons } from '../../connection/close-reason.ts';
+import type { MonitorContext } from '../context.ts';
+import { buildHealthz, healthzOptions } from '../healthz.ts';
+import { Query } from '../query.ts';
+import { listedMax, type ServerFacts, type SlowClient } from './facts.ts';
+import { endsOf } from './own-ends.ts';
+import { limitsOf } from './own-limits.ts';
+
+export const slowReasons: readonly string[] = [
+  closeReasons.slowConsumerPendingBytes,
+  closeReasons.slowConsumerWriteDeadline,
+];
+
+export const isOfAsset = (type: unknown): boolean => type === 'STREAM' || type === 'CONSUMER';
+
+export function serverFacts(context: MonitorContext): ServerFacts {
+  const { errors = [] } = buildHealthz(context, healthzOptions(new Query('details=true')));
+  return {
+    nowMs: context.clock.nowMs(),
+    startMs: context.startMs,
+    version: `tnatsd ${context.tnatsdVersion}`,
+    connections: context.openConnectionCount(),
+    isLameDuck: context.isLameDuck?.() ?? false,
+    errors: errors
+      .slice(0, listedMax)
+      .map(({ error, type }) => ({ text: error ?? type, isOfAsset: isOfAsset(type) })),
+    errorCount: errors.length,
+    lostGateways: lostGatewaysOf(context),
+    limits: limitsOf(context),
+    ends: endsOf(context),
+    slowClients: slowClientsOf(context).slice(0, listedMax),
+  };
+}
+
+export function lostGatewaysOf(context: MonitorContext): string[] {
+  const gateways = context.gateways?.();
+  return [...(gateways?.clusters.keys() ?? [])].filter(
+    (name) => !gateways?.outbound.some(({ cluster }) => cluster.name === name),
+  );
+}
+
+function slowClientsOf(context: MonitorContext): SlowClient[] {
+  const slow: SlowClient[] = [];
+  for (const {
+    reason,
+    name,
+    mqttClient,
+    cid,
+    account,
+    stopMs,
+  } of context.closedConnections.all()) {
+    if (!slowReasons.includes(reason)) continue;
+    const shown = name || mqttClient || `connection ${cid}`;
+    slow.push({ name: shown, account: account || globalAccountName, atMs: stopMs });
+  }
+  const routes = [...(context.routes?.() ?? [])].map(({ connection }) => connection);
+  for (const connections of [context.connections(), routes]) {
+    for (const { slowConsumer, link, options, id, account } of connections) {
+      if (!slowConsumer) continue;
+      const name = link?.remoteName || options.name || `connection ${id}`;
+      slow.push({ name, account: account.name, atMs: context.clock.nowMs() });
+    }
+  }
+  return slow.reverse();
+}

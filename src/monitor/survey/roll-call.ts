@@ -1,0 +1,144 @@
+/**
+ * Which other servers belong to the cluster, and which of them are lost. Members are those with a route and those of the
+ * JetStream meta group; without JetStream also those that had a route a while ago.
+ *
+ * A server that has crashed loses its routes at once. One that hangs, or is cut off, keeps them for minutes: so while somebody
+ * looks each is asked for its name once a second, and is lost when it neither answers nor sends anything else.
+ */
+import { nameHash } from '../../base/name-hash.ts';
+import { clusterOf } from '../../jetstream/meta/cluster-of.ts';
+import type { ReportedPeer } from '../../jetstream/meta/place/peer.ts';
+import type { MonitorContext } from '../context.ts';
+import { askServer, requestSubject } from './ask-server.ts';
+
+export interface Member {
+  readonly name: string;
+  /** Empty: unknown. */
+  readonly id: string;
+  /** How it is lost; undefined: it is there. */
+  readonly loss: string | undefined;
+}
+
+interface Response {
+  readonly isSilent: boolean;
+  readonly atMs: number;
+}
+
+const callEveryMs = 1000;
+const silentMs = 2000;
+/** Whoever wants to know for sure waits for a response that is not older. */
+const freshMs = 5000;
+/** A scrape a minute still learns from the one before. */
+const validMs = 150_000;
+/** A server that only routes knew may have been taken away on purpose. */
+export const rememberedMs = 600_000;
+const rememberedMax = 1024;
+
+export class RollCall {
+  private readonly context: MonitorContext;
+  /** When each had a route last, by name. */
+  private readonly routedMs = new Map<string, number>();
+  /** Both by id. */
+  private readonly responses = new Map<string, Response>();
+  private readonly calls = new Map<string, Promise<void>>();
+
+  constructor(context: MonitorContext) {
+    this.context = context;
+  }
+
+  /** As far as is known now, by name. Calls those that are due. */
+  members(): Member[] {
+    const members = new Map<string, Member>();
+    for (const member of [...this.routed(), ...this.ofMetaGroup(), ...this.remembered()]) {
+      if (!members.has(member.name)) members.set(member.name, this.called(member));
+    }
+    const ids = new Set([...members.values()].map(({ id }) => id));
+    for (const id of this.responses.keys()) if (!ids.has(id)) this.responses.delete(id);
+    return [...members.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
+  }
+
+  /** Resolves when each member has answered lately, or failed to. */
+  async settle(): Promise<void> {
+    const stale = this.members().filter(({ id }) => this.ageMsOf(id) > freshMs);
+    await Promise.all(stale.flatMap(({ id }) => this.calls.get(id) ?? []));
+  }
+
+  private *routed(): Generator<Member> {
+    const nowMs = this.context.clock.monotonicMs();
+    for (const { connection } of this.context.routes?.() ?? []) {
+      const { remoteName: name = '', remoteId: id = '' } = connection.link ?? {};
+      if (name === '') continue;
+      // A server without a name has another one after each start.
+      if (name !== id && (this.routedMs.has(name) || this.routedMs.size < rememberedMax))
+        this.routedMs.set(name, nowMs);
+      yield { name, id, loss: undefined };
+    }
+  }
+
+  /** Those without a route: they may be of another cluster. */
+  private *ofMetaGroup(): Generator<Member> {
+    const cluster = clusterOf(this.context.jetstream?.());
+    if (cluster === undefined) return;
+    const { table } = cluster.peers;
+    const routed = cluster.host.routedServers().map(({ name }) => name);
+    for (const peer of cluster.meta.group.core.members.peers) {
+      if (peer === cluster.self) continue;
+      const known = table.get(peer) as ReportedPeer | undefined;
+      const name = peerName(known?.name ?? routed.find((one) => nameHash(one) === peer), peer);
+      const isFar = known !== undefined && known.cluster !== cluster.name;
+      // The meta group knows when it has left for good.
+      this.routedMs.delete(name);
+      if (isFar && table.isOnline(peer)) yield { name, id: known.serverId, loss: undefined };
+      else yield { name, id: '', loss: isFar ? 'it is not heard' : noRoute };
+    }
+  }
+
+  private *remembered(): Generator<Member> {
+    const nowMs = this.context.clock.monotonicMs();
+    for (const [name, atMs] of this.routedMs) {
+      if (nowMs - atMs > rememberedMs) this.routedMs.delete(name);
+      else yield { name, id: '', loss: noRoute };
+    }
+  }
+
+  private ageMsOf(id: string): number {
+    const atMs = this.responses.get(id)?.atMs ?? Number.NEGATIVE_INFINITY;
+    return this.context.clock.monotonicMs() - atMs;
+  }
+
+  private called(member: Member): Member {
+    const { name, id } = member;
+    if (id === '') return member;
+    const ageMs = this.ageMsOf(id);
+    if (ageMs >= callEveryMs && !this.calls.has(id)) this.calls.set(id, this.call(id));
+    const isSilent = ageMs < validMs && this.responses.get(id)?.isSilent === true;
+    return isSilent ? { name, id, loss: 'it does not answer' } : member;
+  }
+
+  private async call(id: string): Promise<void> {
+    const { context } = this;
+    // What was under way when it fell silent has arrived by then.
+    let halfway: number | undefined;
+    const timer = context.timers.after(silentMs / 2, () => (halfway = this.msgsFrom(id)));
+    const question = { subject: requestSubject(id, 'IDZ'), payload: '' };
+    const outcome = await askServer(context, question, silentMs, () => true);
+    timer.clear();
+    const isSilent = outcome === 'late' && this.msgsFrom(id) === halfway;
+    this.responses.set(id, { isSilent, atMs: context.clock.monotonicMs() });
+    this.calls.delete(id);
+  }
+
+  private msgsFrom(id: string): number {
+    let count = 0;
+    for (const { connection } of this.context.routes?.() ?? []) {
+      if (connection.link?.remoteId === id) count += connection.inMsgs;
+    }
+    return count;
+  }
+}
+
+const noRoute = 'there is no route to it';
+
+/** A server that has not been heard since this one started is known by its peer id alone. */
+export const peerName = (name: string | undefined, peer: string): string =>
+  name || `Server name unknown at this time (peerID: ${peer})`;

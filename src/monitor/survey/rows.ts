@@ -1,0 +1,46 @@
+/** Servers, streams and consumers as a survey has put them together. The page imports this file, so it imports only types. */
+import type { FindingKind } from '../findings/finding.ts';
+import type { AssetFacts, ConsumerFacts, StreamFacts } from './facts.ts';
+
+/** Per second; undefined until it was looked at twice. */
+export type Rate = number | undefined;
+
+export interface ServerRow {
+  name: string;
+  /** `missing`: it is there, and its report is not. `unasked`: the survey is of this server only. */
+  state: 'examined' | 'offline' | 'missing' | 'unasked';
+  /** Of `offline` and `missing`. */
+  reason: string;
+  version: string;
+  startMs: number;
+  connections: number;
+  /** Those that it leads. */
+  streams: number;
+  consumers: number;
+  /** Those that nobody serves, and that have a copy on it. */
+  downStreams: number;
+  downConsumers: number;
+}
+
+export interface AssetRow extends AssetFacts {
+  /** Whose facts these are. Empty: nobody's, and only its configuration is known. */
+  server: string;
+  /** `offline`: all that have a copy are lost. `missing`: no report has it. */
+  presence: 'reported' | 'offline' | 'missing';
+  /** The servers that have a copy, and those of them that are lost. */
+  holders: string[];
+  lostHolders: string[];
+  /** When the facts were taken, by the clock of `server`. */
+  reportedMs: number;
+  rate: Rate;
+  /** The first that is about it. */
+  finding: FindingKind | undefined;
+}
+
+export interface StreamRow extends StreamFacts, AssetRow {
+  consumers: number;
+  /** Of the consumer that is furthest behind. */
+  lag: number;
+}
+
+export interface ConsumerRow extends ConsumerFacts, AssetRow {}

@@ -15,6 +15,8 @@ export const slowTests = [
   'replication/replica-check.test.ts',
   'replication/healing.test.ts',
   'replication/keys.test.ts',
+  'dashboard/findings.test.ts',
+  'dashboard/scope.test.ts',
   'convert-store.test.ts',
   'conformance/spawn.test.ts',
   'conformance/system/replay.test.ts',

@@ -6,6 +6,7 @@ import { History } from '../../src/monitor/dashboard/history.ts';
 import { entriesPerStep, listPage } from '../../src/monitor/dashboard/list-page.ts';
 import { pageAnswer } from '../../src/monitor/dashboard/page-answer.ts';
 import { RateMeter, readingsMax } from '../../src/monitor/dashboard/rate-meter.ts';
+import { Inspection } from '../../src/monitor/findings/inspection.ts';
 import { Query } from '../../src/monitor/query.ts';
 import { FakeContext } from '../../src/monitor/test-support/fake-context.ts';
 import { crowdOf } from './crowd.ts';
@@ -59,7 +60,7 @@ test('the history goes on in a process that has run out of descriptors', (t) => 
 
 test('one timer runs while nobody looks, and none when it is off', async () => {
   const { context, due, pass } = timedContext();
-  const dashboard = new DashboardSwitch(context);
+  const dashboard = new DashboardSwitch(context, async () => new Inspection(context));
   dashboard.followOptions();
   await dashboard.answer({ method: 'GET', target: '/ui/status' });
   pass(30_000);
@@ -110,16 +111,16 @@ test('a page is that of a plain stable sort; behind the end it is the last one',
   }
 });
 
-test('long lists are searched in many turns, and their answers are short', () => {
+test('long lists are searched in many turns, and their answers are short', async () => {
   const context = crowdOf(10 * entriesPerStep);
-  const dashboard = new Dashboard(context, new History(context));
+  const dashboard = new Dashboard(context, new History(context), new Inspection(context));
   const queries = {
     connections: 'search=device-77',
     subjects: 'account=$G',
     listeners: 'subject=devices.7',
   };
   for (const [name, query] of Object.entries(queries)) {
-    const { body } = dashboard.answer(name, query, { method: 'GET', target: '' })!;
+    const { body } = (await dashboard.answer(name, query, { method: 'GET', target: '' }))!;
     const pieces = typeof body === 'string' ? [body] : [...body];
     assert.ok(pieces.length > 10 && pieces.join('').length < 32_768, name);
   }

@@ -30,8 +30,11 @@ test('50,000 connections are paged, sorted and searched, 50 rows at a time', asy
   await tab.press('devices');
   await tab.sees('1–50 of 50,000');
   context.missing = 'not ready <b>yet</b>';
+  context.nowMs += 1000;
   await tab.press('Data');
-  await tab.sees(/Unhealthy not ready <b>yet<\/b> .* no WebSocket port/);
+  await tab.sees(
+    /Unhealthy .* fails its health check: not ready <b>yet<\/b>\. .* no WebSocket port/,
+  );
 });
 
 test('of 3,000 streams and consumers, the one that is behind comes first', async (t) => {

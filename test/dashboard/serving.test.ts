@@ -112,7 +112,10 @@ test('published subjects and payloads are not told, and limits that are near are
   ]) {
     assert.match(await text(`/ui/${path}`), /^(?!.*canary).*"msgs":1/);
   }
-  assert.deepEqual((await read('status')).warnings, ['100 % of max_connections are in use']);
+  assert.match(
+    (await read('findings')).rows.map(({ cause }) => cause).join(),
+    /^The server \S+ uses 100 % of its max_connections: 1 of 1\.$/,
+  );
 });
 
 test('a consumer is behind since its oldest open message was stored, also after a restart', async (t) => {

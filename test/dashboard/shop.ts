@@ -42,6 +42,7 @@ export class Shop {
     writeFileSync(
       join(this.folder, 'server.conf'),
       `server_name: shop-1, listen: "127.0.0.1:${port}", http_port: ${http}, http_base_path: /nats
+      stalled_after: "10m"
       websocket { listen: "127.0.0.1:${websocket}", no_tls: true }
       jetstream { store_dir: store, max_file_store: 1GB, max_memory_store: 256MB }
       ${accounts}`,

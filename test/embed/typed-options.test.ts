@@ -91,6 +91,8 @@ const all: Required<Omit<ServerConfig, 'tls'>> = {
   serverMetadata: { maxPayload: 'kept as it is' },
   jsonp: true,
   dashboard: false,
+  monitorCluster: true,
+  stalledAfter: '5m',
   debug: true,
   trace: true,
   traceHeaders: true,

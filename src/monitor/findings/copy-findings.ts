@@ -33,8 +33,8 @@ export function outage(row: AssetRow, place: Place, lasting: Lasting): Finding |
 
 export function noLeader(what: string, place: Place, size: number, lost: string[]): Finding {
   if (lost.length * 2 >= size) {
-    const cause = `${digits(lost.length)} of its ${counted(size, 'server')} ${lost.length === 1 ? 'is' : 'are'} offline (${namesText(lost)})`;
-    const remedy = 'Start one of them; only if they are gone for good, rescue the group.';
+    const cause = `${digits(lost.length)} of its ${counted(size, 'server')} ${lost.length === 1 ? 'is' : 'are'} offline (${namesText(lost.toSorted())})`;
+    const remedy = 'Start what is offline; rescue the group only if that is gone for good.';
     return finding('no_leader', place, `The ${what} has no leader: ${cause}.`, remedy);
   }
   return finding(

@@ -1,6 +1,7 @@
 /** What makes servers listen and ask. Nothing here expects an answer: any may be forged. */
 import { generate, type Packet } from 'mqtt-packet';
 import { publicKeyOf } from '../../conformance/keys.ts';
+import { findingsOf } from '../../dashboard/sim-findings.ts';
 import { decodePacket, firstPacket } from '../../mqtt/harness/packets.ts';
 import type { JsClient, Json } from '../../replication/harness/js-client.ts';
 import { SimJsCluster } from '../../replication/harness/sim-js-cluster.ts';
@@ -174,6 +175,7 @@ async function operations(v: Visitor, answers: string[]): Promise<void> {
   await system.ask('$SYS.REQ.ACCOUNT.A.INFO');
   await system.ask('$SYS.DEBUG.SUBSCRIBERS', 'work');
   if (v.replicas === 1) return;
+  await findingsOf(cluster, cluster.node('n1'));
   for (const num_replicas of [1, 3]) {
     await v.stream('i', { retention: 'interest', num_replicas }, 'UPDATE');
     await cluster.sleep(4000);

@@ -1,0 +1,70 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { mapConcurrently } from '../../src/base/concurrently.ts';
+import { pause } from '../patience.ts';
+import type { JsClient } from '../replication/harness/js-client.ts';
+import { ProcessJsCluster } from '../replication/harness/process-js-cluster.ts';
+import { openTab } from './browser.ts';
+
+/** Far above what is measured, and below what a survey in one piece takes on a busy machine. */
+const frozenMs = 1000;
+
+/** Pings until it is told to stop, and then tells the longest round trip. */
+function watch(client: JsClient): () => Promise<number> {
+  const state = { isOver: false, longestMs: 0 };
+  const done = (async () => {
+    while (!state.isOver) {
+      const startMs = performance.now();
+      await client.flush();
+      state.longestMs = Math.max(state.longestMs, performance.now() - startMs);
+      await pause(5);
+    }
+  })();
+  return () => {
+    state.isOver = true;
+    return done.then(() => Math.round(state.longestMs));
+  };
+}
+
+test('5,000 streams and 20,000 consumers that are all stuck freeze neither page nor servers', async (t) => {
+  const cluster = await ProcessJsCluster.start(t, ['tnatsd', 'tnatsd', 'nats-server'], {
+    own: (index) => (index === 2 ? '' : 'monitor_cluster: true, stalled_after: 1s'),
+  });
+  const client = await cluster.connect();
+  const slowly = { timeoutMs: 60_000 };
+  await mapConcurrently([...Array(5000).keys()], 64, async (i) => {
+    const name = `S${i}`;
+    await client.api(`STREAM.CREATE.${name}`, { name, storage: 'memory' }, slowly);
+    const consumers = ['a', 'b', 'c', 'd'].map((durable_name) => {
+      const request = { stream_name: name, config: { durable_name, ack_policy: 'explicit' } };
+      return client.api(`CONSUMER.CREATE.${name}.${durable_name}`, request, slowly);
+    });
+    await Promise.all(consumers);
+    await client.store(name, '', slowly);
+  });
+  await client.store('S4321');
+  const [n1, n2] = [cluster.node('n1'), cluster.node('n2')];
+  const tab = await openTab(t, `http://127.0.0.1:${n1.ports.http}/ui`);
+  const watches = [watch(await cluster.connect(n1)), watch(await cluster.connect(n2))];
+  await tab.page.evaluate(`window.longestMs = 0;
+    new PerformanceObserver((list) => {
+      for (const { duration } of list.getEntries()) longestMs = Math.max(longestMs, duration);
+    }).observe({ type: 'longtask' })`);
+  await tab.sees(/All 20,000 findings .* Streams 5,000 Consumers 20,000 .* a S4321 A no client 2/);
+  await tab.press('Findings');
+  await tab.press('Last');
+  await tab.sees('19,951–20,000 of 20,000');
+  await tab.press('Streams');
+  await tab.fill({ 'Search streams': 's432' });
+  await tab.press('S4321');
+  await tab.press('d');
+  await tab.sees(/S4321 > d has 2 messages waiting.* Lag 2/);
+  const longest = await Promise.all(watches.map((stop) => stop()));
+  longest.push(await tab.page.evaluate<number>('longestMs'));
+  t.diagnostic(`longest waits for n1, n2 and the page: ${longest.join(', ')} ms`);
+  assert.ok(Math.max(...longest) < frozenMs, longest.join());
+  const lostMs = performance.now();
+  n2.pause();
+  await tab.sees('The server n2 is offline');
+  assert.ok(performance.now() - lostMs < 5000);
+});

@@ -1,0 +1,63 @@
+/** The alert rules of deploy/, put to promtool with the series that a server has. */
+import assert from 'node:assert/strict';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { jetstreamManager } from '@nats-io/jetstream';
+import { connect } from '@nats-io/transport-node';
+import { parse } from 'yaml';
+import { findingKinds } from '../../src/monitor/findings/finding.ts';
+import { startTestServer } from '../../src/testing.ts';
+import { temporaryFolder } from '../conformance/spawned-server.ts';
+import { eventually } from '../patience.ts';
+import { inProject, run } from './programs.ts';
+
+const rulesFile = inProject('deploy/prometheus-alerts.yaml');
+
+test('each finding that metrics can have has its rule, with its severity', () => {
+  const rules: { expr: string; labels: { severity: string } }[] = parse(
+    readFileSync(rulesFile, 'utf8'),
+  ).groups[0].rules;
+  const ofSurveysOfTheCluster = ['stream_offline', 'consumer_offline', 'report_missing'];
+  assert.deepEqual(
+    rules.map(({ expr, labels }) => [/kind="(\w+)"/.exec(expr)?.[1], labels.severity]),
+    Object.entries(findingKinds)
+      .filter(([kind]) => !ofSurveysOfTheCluster.includes(kind))
+      .map(([kind, { severity }]) => [kind, severity]),
+  );
+  assert.match(run(['promtool', 'check', 'rules', rulesFile]), /SUCCESS: 21 rules/);
+});
+
+test('a finding of a server fires its alert after a minute, and ends it when it goes', async (t) => {
+  const { url, server, close } = await startTestServer({
+    jetstream: true,
+    http: -1,
+    stalledAfter: '1s',
+  });
+  const client = await connect({ servers: url });
+  t.after(() => client.close().then(close));
+  const jsm = await jetstreamManager(client);
+  await jsm.streams.add({ name: 'S' });
+  await jsm.consumers.add('S', { durable_name: 'say"hi', ack_policy: 'explicit' });
+  await jsm.jetstream().publish('S');
+  const series = await eventually('the finding', async () => {
+    const metrics = await (await fetch(`${server.monitoringUrl}/metrics`)).text();
+    return /^tnatsd_finding\{.*\}/m.exec(metrics)?.[0];
+  });
+  const alert = {
+    exp_labels: { severity: 'warning', account: '$G', stream_name: 'S', consumer_name: 'say"hi' },
+    exp_annotations: {
+      summary: '$G > S > say"hi has messages waiting, and no client',
+      description: 'Start its client and check its permissions, or delete the consumer.',
+    },
+  };
+  const alert_rule_test = Object.entries({ '0m': [], '2m': [alert], '4m': [] }).map(
+    ([eval_time, exp_alerts]) => ({ eval_time, alertname: 'NatsConsumerNotPulled', exp_alerts }),
+  );
+  // A scrape leaves out empty labels.
+  const input_series = [{ series: series.replace('server_name="",', ''), values: '1 1 1 stale' }];
+  const file = join(temporaryFolder(t), 'test.yaml');
+  const tests = [{ interval: '1m', input_series, alert_rule_test }];
+  writeFileSync(file, JSON.stringify({ rule_files: [rulesFile], tests }));
+  assert.match(run(['promtool', 'test', 'rules', file]), /SUCCESS/);
+});

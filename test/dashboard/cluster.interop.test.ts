@@ -33,7 +33,7 @@ test('a JetStream cluster: leaders, the lag that a follower counts, and a server
   await lost!.stop();
   const { name } = lost!.server;
   await tab.sees(
-    new RegExp(`server ${name} is offline .* Replicas .*${name} offline.* eu .*${name} offline`),
+    new RegExp(`server ${name} is offline: .* Replicas .*${name} offline.* eu .*${name} offline`),
   );
   await tab.audit();
   await tab.picture('replicas');

@@ -163,7 +163,7 @@ test('three servers of tnatsd', async (t) => {
       await n3.stop();
       n3.config += `tls { cert_file: "${cert}", key_file: "${key}" }, allow_non_tls: true\n`;
       await n3.start();
-      await cluster.ready();
+      await cluster.until('a place on n3', () => stream('QUOTA', on('n3'), b).catch(() => false));
       await stream('CACHE', { storage: 'memory', ...on('n2') });
       await stream('COPY', { subjects: [], mirror: { name: 'LATER' }, ...on('n3') });
       await a.store('CACHE.x', Buffer.alloc(960_000));

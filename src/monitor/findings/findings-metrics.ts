@@ -5,9 +5,13 @@ import type { Inspection } from './inspection.ts';
 
 /** The others of that kind are only counted. */
 export const seriesPerKindMax = 100;
+/** The other metrics do not wait longer for a survey, and do not fail with it. */
+const waitMsMax = 3000;
 
 export async function buildFindingsMetrics(inspection: Inspection): Promise<string> {
-  const findings = inspection.findingsOf(await inspection.surveyor('metrics').current());
+  const examination = await inspection.surveyor('metrics').within(waitMsMax);
+  if (examination === undefined) return '';
+  const findings = inspection.findingsOf(examination);
   const text = new MetricsText();
   const server: Labels = [['server_id', inspection.context.info().server_id]];
   for (const [kind, { severity }] of Object.entries(findingKinds)) {

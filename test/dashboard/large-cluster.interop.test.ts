@@ -6,8 +6,8 @@ import type { JsClient } from '../replication/harness/js-client.ts';
 import { ProcessJsCluster } from '../replication/harness/process-js-cluster.ts';
 import { openTab } from './browser.ts';
 
-/** Far above what is measured, and below what a survey in one piece takes on a busy machine. */
-const frozenMs = 1000;
+/** A server that stands still so long is taken for lost. That the work is cut into turns is counted in fetch-report.test.ts. */
+const frozenMs = 2000;
 
 /** Pings until it is told to stop, and then tells the longest round trip. */
 function watch(client: JsClient): () => Promise<number> {

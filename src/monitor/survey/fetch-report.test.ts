@@ -115,6 +115,20 @@ test('servers beyond those that are asked are shown as missing', async () => {
   );
 });
 
+test('a large survey gives the loop back in each of its three passes', async (t) => {
+  const parts = Array.from({ length: 100 }, (_, part) => ({
+    part,
+    consumers: Array.from({ length: itemsPerTurn }, (_, i) => ({ name: `c${part}-${i}` })),
+  }));
+  const context = contextWith(() => [...parts, { part: parts.length, facts: {} }]);
+  const link = { remoteName: peer.name, remoteId: peer.id };
+  Object.assign(context, { routes: () => [{ connection: { link, inMsgs: 0 } }] });
+  const turns = t.mock.method(context.scheduler, 'yieldThen').mock;
+  const { survey } = await new Surveyor(context, new RollCall(context), 'cluster').current();
+  assert.equal(survey.consumers.size, parts.length * itemsPerTurn);
+  assert.ok(turns.callCount() >= 3 * parts.length, `${turns.callCount()} turns`);
+});
+
 test('a flood of requests gets a bounded number of reports', async () => {
   const replies: string[] = [];
   const line = { respond: (reply: string) => replies.push(reply) } as unknown as SystemLine;

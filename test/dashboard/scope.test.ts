@@ -5,7 +5,7 @@ import { dashboardSubject } from '../../src/monitor/dashboard/documents.ts';
 import { openRequestsMax } from '../../src/monitor/dashboard/system-requests.ts';
 import { seriesPerKindMax } from '../../src/monitor/findings/findings-metrics.ts';
 import { freePort } from '../free-port.ts';
-import { until } from '../patience.ts';
+import { patienceMs, until } from '../patience.ts';
 import type { Json } from '../replication/harness/js-client.ts';
 import { ProcessJsCluster, type ProcessJsNode } from '../replication/harness/process-js-cluster.ts';
 import { doctor } from './doctor.ts';
@@ -24,10 +24,14 @@ test('a cluster of three', async (t) => {
   const [n1, n2, n3] = cluster.nodes as [ProcessJsNode, ProcessJsNode, ProcessJsNode];
   const client = await cluster.connect(n1);
   const addConsumer = (name: string, more = {}) =>
-    client.api(`CONSUMER.CREATE.FAR.${Buffer.from(name).latin1Slice()}`, {
-      stream_name: 'FAR',
-      config: { durable_name: name, ack_policy: 'explicit', ...more },
-    });
+    client.api(
+      `CONSUMER.CREATE.FAR.${Buffer.from(name).latin1Slice()}`,
+      {
+        stream_name: 'FAR',
+        config: { durable_name: name, ack_policy: 'explicit', ...more },
+      },
+      { timeoutMs: patienceMs },
+    );
   await client.api('STREAM.CREATE.FAR', {
     name: 'FAR',
     subjects: ['far.*'],

@@ -307,6 +307,8 @@ export function defaultOptions(): Options {
     dashboard: true,
     dashboardLogin: false,
     dashboardHosts: [],
+    monitorCluster: false,
+    stalledAfterNs: 60_000_000_000n,
     metricsPrefix: '',
     authTimeoutSeconds: 0,
     maxControlLine: 0,

@@ -479,6 +479,10 @@ export interface Options {
   dashboardLogin: boolean;
   /** Names under which it may do so, in lower case; addresses and `localhost` need none. */
   dashboardHosts: string[];
+  /** Ours: the dashboard and /findings show the whole cluster without a login. */
+  monitorCluster: boolean;
+  /** Ours: how long a consumer may make no progress before that is a finding. */
+  stalledAfterNs: bigint;
   /** In the place of `gnatsd` and `jetstream` in the names of metrics; empty: none. */
   metricsPrefix: string;
   authTimeoutSeconds: number;

@@ -95,6 +95,8 @@ const all: Required<Omit<ServerConfig, 'tls'>> = {
   dashboard: false,
   dashboardLogin: true,
   dashboardHosts: ['nats.example'],
+  monitorCluster: true,
+  stalledAfter: '5m',
   debug: true,
   trace: true,
   traceHeaders: true,

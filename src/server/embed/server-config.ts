@@ -185,6 +185,10 @@ export interface ServerConfig {
   dashboardLogin?: boolean;
   /** Host names under which it may do so; addresses and `localhost` need none. */
   dashboardHosts?: string[];
+  /** The dashboard and `/findings` show the whole cluster without a login. */
+  monitorCluster?: boolean;
+  /** A duration: how long a consumer may make no progress before that is a finding. */
+  stalledAfter?: string;
   debug?: boolean;
   trace?: boolean;
   traceHeaders?: boolean;

@@ -27,7 +27,8 @@ export function isAsOnOneServer(scenario: string, step: number): boolean {
 }
 
 const withoutMessages = (text: string, part: string): string =>
-  [...new Set(text.split(messageSeparator))].filter((message) => !message.includes(part))
+  [...new Set(text.split(messageSeparator))]
+    .filter((message) => !message.includes(part))
     .join(messageSeparator);
 
 /** What is expected in the place of the cluster's recording. */

@@ -69,7 +69,7 @@ test('a stream of the same name must be the same', () =>
     );
     assert.equal(
       create({ name: 'T', subjects: [], sources: [{ name: 'S', filter_subject: 'a..b' }] }),
-      "10049 subject filter 'a..b' for the source: invalid subject",
+      '10145 source transform source: invalid subject a..b',
     );
   }));
 

@@ -72,11 +72,8 @@ function checkFilter(account: JsAccount, source: StreamSource, kind: 'mirror' | 
   const filter = source.filter_subject ?? '';
   if (transforms.length === 0) {
     if (filter === '' || isValidSubject(wireSubject(filter))) return;
-    const colon = kind === 'mirror' ? '' : ':';
-    throw apiError(
-      'JSStreamCreate',
-      `subject filter '${filter}' for the ${kind}${colon} invalid subject`,
-    );
+
+    throw apiError('JSStreamCreate', `subject filter '${filter}' for the ${kind} invalid subject`);
   }
   for (const { src, dest } of transforms) {
     try {

@@ -53,8 +53,12 @@ function clockSkewOf(node: ConfNode): bigint {
   const { value } = node;
   if (typeof value !== 'bigint' && typeof value !== 'string')
     throw new ConfigError(node, `${failed}: unsupported type ${goTypeName(value)}`);
-  if (typeof value === 'string' && /^\d+$/.test(value))
-    throw new ConfigError(node, `${failed}: "${value}" has no unit: write it without quotes`);
+  if (typeof value === 'string' && /^[1-9]\d*$/.test(value))
+    throw new ConfigError(
+      node,
+      `${failed}: time: missing unit in duration "${value}"`,
+      ': write it without quotes',
+    );
   const ns =
     typeof value === 'bigint'
       ? value * second

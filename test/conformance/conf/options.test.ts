@@ -107,7 +107,15 @@ function sameLines(one: RecordedCase): boolean {
 }
 
 describe('configuration files judged as nats-server -t does', () => {
-  const cases = recorded.cases.filter((one) => !different.has(one.name) && !isReadOtherwise(one));
+  const lacksJetStream = ({ lines }: RecordedCase): boolean =>
+    lines[0]?.startsWith('mqtt requires JetStream') === true;
+  const cases = recorded.cases.filter(
+    (one) => !different.has(one.name) && !isReadOtherwise(one) && !lacksJetStream(one),
+  );
+  test('but mqtt switches JetStream on', () => {
+    const refused = recorded.cases.filter(lacksJetStream).filter((one) => !judge(one).accepted);
+    assert.deepEqual(refused.map(nameAndLines), []);
+  });
   test('the same files are accepted and refused', () => {
     const wrong = cases.filter((one) => judge(one).accepted !== one.accepted);
     assert.deepEqual(wrong.map(nameAndLines), []);

@@ -159,6 +159,11 @@ test('a cluster of three', async (t) => {
         /^WARNING +The stream A > COPY gets nothing from its origin GONE/,
       );
       await client.api('STREAM.DELETE.COPY');
+      // A survey serves all who ask within a second.
+      await until(
+        () => doctor(urlOf(n3)),
+        ({ code }) => code === 0,
+      );
     },
   );
 

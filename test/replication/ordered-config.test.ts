@@ -280,7 +280,10 @@ test('a consumer is not led by a member that has not heard of its new filter', a
 test('a STATSZ of a cluster names the features of tnatsd in a header', async () => {
   const { cluster, n1, n2 } = await withStream();
   const answer = await cluster.client(n1, 'SYS').request('$SYS.REQ.SERVER.PING.STATSZ');
-  assert.match(answer!.header, /Tnatsd-Features: ordered_config,replica_check\r\n/);
+  assert.match(
+    answer!.header,
+    /Tnatsd-Features: ordered_config,replica_check,order,dead_letter,read_consistency\r\n/,
+  );
   assert.ok(
     clusterOf(n1.jetstream)!.peers.table.hasFeature(clusterOf(n2.jetstream)!.self, 'replica_check'),
   );

@@ -8,7 +8,7 @@ const steps: [scenarios: RegExp, steps: string][] = [
   // `ack_floor`
   [/^r3-acks-retention-/, '39'],
   [/^r3-consumers-below-6$/, '22-23,35-36,47-48'],
-  [/^r3-stores-(?!features)/, '51,72,86,100'],
+  [/^r3-stores-(aes|chacha|first|plain|s2)$/, '51,72,86,100'],
   // The API level that a consumer requires
   [/^r1-consumers-fields-/, '642,644'],
   [/^r[13]-consumers-update-[0-2]$/, '96'],

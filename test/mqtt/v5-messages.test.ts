@@ -164,8 +164,8 @@ scenarios('MQTT 5 messages', { versions: [5] }, (it) => {
         await w.publish('t', 'other', qos);
         await device.gets(`t=other q${Math.min(qos, most)}`);
       }
-      if (w.isOurs) await w.holds('msgs', 0);
     }
+    if (w.isOurs) await w.holds('msgs', 0);
   });
 
   it('Retain As Published keeps the flag, from publishers of both versions', async (w) => {

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
 import { heldMax } from '../../src/jetstream/replication/consumer/held-deliveries.ts';
+import type { RaftGroup } from '../../src/jetstream/replication/driver/raft-group.ts';
 import { ConsumedStream, seconds, shown } from './consumed-stream.ts';
 import { consumerStories } from './consumer-stories.ts';
 import { raftGroupOf } from './harness/replica-of.ts';
@@ -20,11 +22,15 @@ const streamOn = (node: SimJsNode) => node.jetstream!.accounts.get('A')!.streams
 /** The group applies nothing on this server until the function returned is called. */
 function stall(node: SimJsNode, consumer = ''): () => void {
   const member = consumer === '' ? streamOn(node) : streamOn(node).consumers.get(consumer)!;
+  return pause(raftGroupOf(member));
+}
+
+function pause(group: RaftGroup): () => void {
   let resume = (): void => {};
   const resumed = new Promise<void>((resolve) => {
     resume = resolve;
   });
-  void raftGroupOf(member).queue.pause(() => resumed);
+  void group.queue.pause(() => resumed);
   return resume;
 }
 
@@ -126,6 +132,32 @@ test('a member that lost its disk begins where the group did, not at the end of 
   await s.leadBy(others[0]!, '');
   await s.leadBy(others[0]!);
   assert.deepEqual((await s.fetch(3)).map(shown), ['1', '2', '3']);
+});
+
+test('a message that comes while a consumer is made does not stay for it in vain', async () => {
+  const { cluster, s } = await begin({ filter_subject: 'S.other' }, { retention: 'interest' });
+  const metaLeader = await cluster.metaLeader();
+  await s.leadBy(metaLeader, '');
+  s.use(metaLeader);
+  for (let round = 0; round < 8; round++) {
+    const resumes = cluster
+      .others(metaLeader)
+      .map((node) => pause(clusterOf(node.jetstream)!.meta.group));
+    const config = { durable_name: `N${round}`, ack_policy: 'explicit', deliver_policy: 'new' };
+    s.client.publish(
+      `$JS.API.CONSUMER.CREATE.S.N${round}`,
+      { stream_name: 'S', config },
+      {},
+      'made',
+    );
+    await cluster.sleep(200);
+    await s.store(1);
+    for (const resume of resumes) resume();
+    await cluster.sleep(3000);
+    await s.ack(...(await s.fetch(1, 500, `N${round}`)));
+    await s.untilStored(0);
+    await s.client.api(`CONSUMER.DELETE.S.N${round}`);
+  }
 });
 
 test('a leader whose stream is behind keeps what is pending, and counts nothing twice', async () => {

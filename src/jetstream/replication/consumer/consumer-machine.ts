@@ -107,8 +107,10 @@ export class ConsumerMachine {
   }
 
   private beginAt(sequence: number): void {
-    const { committed } = this.consumer;
+    const { committed, retention } = this.consumer;
     if (committed.deliveredConsumer === 0) {
+      // What came between this member's guess and the group's beginning was stored for nobody.
+      if (sequence > committed.nextSequence) retention.sweeps.ask('acked');
       committed.start(sequence);
       if (!this.consumer.leads && committed.policy !== 'none')
         this.consumer.marks.groupFloor = sequence - 1;

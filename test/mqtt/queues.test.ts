@@ -2,8 +2,10 @@
 
 import assert from 'node:assert/strict';
 import { until } from '../patience.ts';
-import { kept, lineOf } from './harness/packets.ts';
+import { hashOf, kept, lineOf } from './harness/packets.ts';
 import { scenarios } from './harness/scenarios.ts';
+
+const properties = { responseTopic: 'r', contentType: 'text/plain' };
 
 scenarios('queues', { versions: [5] }, (it) => {
   it.ours('a queue keeps its order over filters, also over those that overlap', async (w) => {
@@ -62,6 +64,70 @@ scenarios('queues', { versions: [5] }, (it) => {
     await last.leave();
     await (await w.connect(kept('s'))).getsNothing();
     await other.getsNothing();
+  });
+
+  it.ours(
+    'a crash gives no other member a message of QoS 2 that was sent',
+    { server: { mqtt: 'ack_wait: "300ms"' } },
+    async (w) => {
+      const [lasting, clean] = [
+        await w.subscriber('$share/g/a', 2, kept('s')),
+        await w.subscriber('$share/g/b', 2),
+      ];
+      for (const topic of 'ab')
+        await (await w.subscriber(`$share/g/${topic}`, 2, kept('other'))).leave();
+      for (const topic of 'ab') await w.publish(topic, 'x', 2, { properties });
+      const { messageId } = await lasting.next('publish');
+      await clean.next('publish');
+      await w.broker.restart('SIGKILL');
+      const other = await w.connect(kept('other'));
+      await w.holds('msgs', 0);
+      await other.getsNothing();
+      const again = await (await w.connect(kept('s'))).message();
+      assert.deepEqual(
+        [lineOf(again), again.messageId, again.properties],
+        ['a=x q2 dup', messageId, properties],
+      );
+    },
+  );
+
+  // It is sent only when the group is done with it, so nobody has seen this one.
+  for (const [who, comer, itGets, otherGets] of [
+    ['its member', kept('s'), ['t=x q2 dup'], []],
+    ['nobody', undefined, [], []],
+    ['a clean start', { clientId: 's' }, [], ['t=x q2']],
+  ] as const) {
+    it.ours(
+      `one that a session and its group both have after a crash has one owner, when ${who} comes`,
+      { server: { mqtt: 'ack_wait: "500ms"' } },
+      async (w) => {
+        for (const id of ['s', 'other'])
+          await (await w.subscriber('$share/g/t', 2, kept(id))).leave();
+        const name = (await w.consumers(1))[0]!.durable_name;
+        const holder = await w.subscriber('$share/g/t', 1);
+        await w.publish('t', 'x', 2);
+        await holder.next('publish');
+        const copy = `share.${name.slice('$MQTT_SHARE_'.length)}.${hashOf('s')}.40000.1`;
+        const ack = `$JS.ACK.$MQTT_msgs.${name}.1.1.1.0.0`;
+        assert.ok(await w.nats.request(ack, '+WPI'));
+        await w.nats.store(`$MQTT.sess.${copy}`, 'x', {
+          headers: { 'Nmqtt-Subject': 't', 'Nmqtt-Ack': ack, 'Nmqtt-Pub': '2' },
+        });
+        await w.broker.restart('SIGKILL');
+        if (comer) await (await w.connect(comer)).getsOnly(...itGets);
+        const other = await w.connect(kept('other'));
+        await other.gets(...otherGets);
+        await w.holds('msgs', 0);
+        await other.getsNothing();
+      },
+    );
+  }
+
+  it.ours('what is too large for one member goes to another, also with QoS 2', async (w) => {
+    await w.subscriber('$share/g/t', 2, { properties: { maximumPacketSize: 50 } });
+    const large = await w.subscriber('$share/g/t', 2);
+    for (let i = 0; i < 10; i++) await w.publish('t', 'x'.repeat(100), 2);
+    await large.messages(10);
   });
 
   it.ours('what is too large for one member goes to another', async (w) => {

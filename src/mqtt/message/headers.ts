@@ -84,7 +84,7 @@ export function storedMessage(subject: string, lines: string, payload: Buffer | 
   });
   readLines(lines, message);
   message.lines = lines.replace(
-    /^(?:Nmqtt-(?:Pub|Subject|Mapped|Domain|R\w+)|Nats-[\w-]+):.*\r\n/gm,
+    /^(?:Nmqtt-(?:Pub|Ack|Subject|Mapped|Domain|R\w+)|Nats-[\w-]+):.*\r\n/gm,
     '',
   );
   return message;

@@ -13,6 +13,7 @@ import { afterDelivery } from '../mqtt-host.ts';
 import type { FilterPart } from '../session/filter.ts';
 import type { Shares } from '../session/shares.ts';
 import type { JsClient } from '../stored/js-client.ts';
+import { streams } from '../stored/names.ts';
 import { Span } from '../wire/span.ts';
 import type { InFlightMessage } from './in-flight-messages.ts';
 
@@ -52,8 +53,18 @@ export class Declines {
   /** It has expired; or it is too large for this client, and perhaps not for another member. */
   onUnfit(inFlight: InFlightMessage, { lines }: Message): void {
     const hasExpired = secondsLeft(lines, this.channel.host.clock.nowMs()) === 0;
-    if (!hasExpired && inFlight.deliveries < promptDeliveriesMax) this.giveBack(inFlight);
+    if (inFlight.begunSequence > 0) this.removeBegun(inFlight);
+    else if (!hasExpired && inFlight.deliveries < promptDeliveriesMax) this.giveBack(inFlight);
     else this.discard(inFlight.ackSubject);
+  }
+
+  /** Removes the copy that the session has of a message of a shared subscription, if there is one. */
+  removeBegun({ begunSequence }: InFlightMessage): void {
+    const { js } = this;
+    if (begunSequence === 0) return;
+    afterDelivery(() => {
+      js.remove(streams.sessions, begunSequence).catch(js.complain('remove a message'));
+    });
   }
 
   onForbidden(

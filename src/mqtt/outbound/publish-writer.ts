@@ -29,6 +29,8 @@ export class PublishWriter {
   private readonly bytesMax: number;
   private readonly aliasesMax: number;
   private readonly aliases: Map<string, number> | undefined;
+  /** Nothing is appended. */
+  private isTrial = false;
 
   constructor(channel: Channel) {
     const { limits } = channel;
@@ -57,11 +59,19 @@ export class PublishWriter {
     properties.messageExpiry = expiry;
     properties.subscriptionId = subscriptionId || undefined;
     if (reply !== '') properties.responseTopic = topicOfSubject(reply);
-    connection.responses?.onDelivered(reply);
+    if (!this.isTrial) connection.responses?.onDelivered(reply);
     return (
       this.appendAliased(first, packetId, properties, payload) ||
       this.append(first, packetId, encodeProperties(properties), payload)
     );
+  }
+
+  /** Would `write` succeed, with QoS 1 or 2 and without an alias? */
+  fits(message: Message, subscriptionId: number): boolean {
+    this.isTrial = true;
+    const fits = this.write(message, 0, 1, subscriptionId);
+    this.isTrial = false;
+    return fits;
   }
 
   private appendAliased(
@@ -71,7 +81,7 @@ export class PublishWriter {
     payload: Span,
   ): boolean {
     const { aliases } = this;
-    if (aliases === undefined || topic.length > aliasedBytesMax) return false;
+    if (aliases === undefined || this.isTrial || topic.length > aliasedBytesMax) return false;
     const name = topic.text();
     const known = aliases.get(name);
     const topicAlias = known ?? aliases.size + 1;
@@ -100,6 +110,7 @@ export class PublishWriter {
     let length = 2 + name.length + (packetId === 0 ? 0 : 2) + properties.length + payload.length;
     const size = 1 + varintSize(length) + length;
     if (size > this.bytesMax) return false;
+    if (this.isTrial) return true;
     if (!out.closed && out.limit - out.pos < size) out.makeRoom(size);
     // It counts as sent, so that it is not acknowledged.
     if (out.closed) return true;

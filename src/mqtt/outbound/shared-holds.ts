@@ -9,7 +9,7 @@ import type { JsClient } from '../stored/js-client.ts';
 import { Span } from '../wire/span.ts';
 import type { InFlightMessage } from './in-flight-messages.ts';
 
-const inProgress = Span.of('+WPI');
+export const inProgress = Span.of('+WPI');
 const everyMs = { least: 10, most: 10_000 };
 
 const keyOf = (consumer: string, sequence: number): string => `${consumer} ${sequence}`;

@@ -42,6 +42,7 @@ export function deliverStored(
   } else if (known.state === 'sent' && !channel.v5 && !channel.connection.outbound.crowded) {
     // After `ack_wait`. MQTT 5 repeats nothing on the same connection.
     known.isRepeat = true;
+    if (known.subscription!.part.group !== '' && known.qos === 2) return;
     if (!known.subscription!.closed && !window.write(known, current))
       afterDelivery(() => window.advance());
   }
@@ -71,8 +72,29 @@ function begin(window: Window, inFlight: InFlightMessage, receivers: MqttSubscri
   } else if (holds.has(inFlight.consumer, inFlight.sequence)) window.end(inFlight);
   else {
     holds.add(inFlight);
-    offer(window, first, inFlight);
+    if (inFlight.deliveries > 1 && current.qos === 2) offerUnlessTaken(window, first, inFlight);
+    else offer(window, first, inFlight);
   }
+}
+
+/** Another member may have begun to receive it; see handovers.ts. */
+function offerUnlessTaken(
+  window: Window,
+  subscription: MqttSubscription,
+  inFlight: InFlightMessage,
+): void {
+  const { handovers, channel } = window.parts;
+  assign(subscription, inFlight);
+  window.holdBack([], inFlight, current);
+  handovers.isTaken(inFlight).then(
+    (isTaken) => {
+      if (inFlight.state !== 'waiting') return;
+      if (isTaken) window.drop(inFlight);
+      else window.enqueue(inFlight);
+      window.advance();
+    },
+    (error: unknown) => channel.fail(error),
+  );
 }
 
 /** They have new packet identifiers, so with QoS 2 none is repeated. */
@@ -84,14 +106,18 @@ function offerCopies(window: Window, receivers: MqttSubscription[], isRepeat: bo
   }
 }
 
-function offer(window: Window, subscription: MqttSubscription, inFlight: InFlightMessage): void {
+function assign(subscription: MqttSubscription, inFlight: InFlightMessage): void {
   const { filter } = subscription;
-  const consumer = subscription.consumer!;
-  if (!consumer.holder?.held) consumer.holder = subscription;
-  const { held } = consumer.holder;
   inFlight.subscription = subscription;
   inFlight.qos ||= Math.min(current.qos, filter.qos);
   inFlight.retain = filter.retainAsPublished && current.retain;
+}
+
+function offer(window: Window, subscription: MqttSubscription, inFlight: InFlightMessage): void {
+  const consumer = subscription.consumer!;
+  if (!consumer.holder?.held) consumer.holder = subscription;
+  const { held } = consumer.holder;
+  assign(subscription, inFlight);
   if (held === null) window.offer(inFlight, current);
   else window.holdBack(held, inFlight, current);
 }

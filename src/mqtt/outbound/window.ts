@@ -18,7 +18,8 @@ import type { JsClient } from '../stored/js-client.ts';
 import { prefixes, streams } from '../stored/names.ts';
 import { packetName, packetTypes, protocolError } from '../wire/codes.ts';
 import type { Declines } from './declines.ts';
-import type { InFlightMessage, InFlightMessages } from './in-flight-messages.ts';
+import type { Handovers } from './handovers.ts';
+import { InFlightMessage, type InFlightMessages } from './in-flight-messages.ts';
 import type { MqttSubscription } from './mqtt-subscriptions.ts';
 import { PublishWriter } from './publish-writer.ts';
 import type { SharedHolds } from './shared-holds.ts';
@@ -31,12 +32,16 @@ export interface WindowParts {
   readonly inFlightMessages: InFlightMessages;
   readonly declines: Declines;
   readonly holds: SharedHolds;
+  readonly handovers: Handovers;
   /** The session outlives its connection. */
   readonly lasts: boolean;
 }
 
 const isUnpassable = ({ qos, consumer, retain, begunSequence }: InFlightMessage): boolean =>
   consumer === '' && begunSequence === 0 && (qos === 0 || retain);
+
+const leavesGroup = ({ qos, consumer, subscription }: InFlightMessage): boolean =>
+  qos === 2 && consumer !== '' && subscription!.part.group !== '';
 
 export class Window {
   readonly parts: WindowParts;
@@ -106,17 +111,31 @@ export class Window {
 
   /** Writes the packet; for one that was sent, again. False: the client is not to have it, and it is ended. */
   write(inFlight: InFlightMessage, message: Message): boolean {
+    return (
+      this.isAllowed(inFlight, message) &&
+      (this.writePacket(inFlight, message) || this.endUnfit(inFlight, message))
+    );
+  }
+
+  private isAllowed(inFlight: InFlightMessage, message: Message): boolean {
     const { declines } = this.parts;
-    const { qos, retain, isRepeat, packetId } = inFlight;
     const subscription = inFlight.subscription!;
-    const flags = (isRepeat && qos > 0 ? 8 : 0) | (qos << 1) | (retain ? 1 : 0);
-    const { subscriptionId } = subscription.filter;
     if (subscription.closed) declines.giveBack(inFlight);
-    else if (!subscription.mayRead(message.subject))
-      declines.onForbidden(inFlight, subscription.part, message.subject.text());
-    else if (this.writer.write(message, flags, qos === 0 ? 0 : packetId, subscriptionId))
-      return true;
-    else declines.onUnfit(inFlight, message);
+    else if (subscription.mayRead(message.subject)) return true;
+    else declines.onForbidden(inFlight, subscription.part, message.subject.text());
+    this.end(inFlight);
+    return false;
+  }
+
+  private writePacket(inFlight: InFlightMessage, message: Message): boolean {
+    const { qos, retain, isRepeat, packetId, subscription } = inFlight;
+    const flags = (isRepeat && qos > 0 ? 8 : 0) | (qos << 1) | (retain ? 1 : 0);
+    const { subscriptionId } = subscription!.filter;
+    return this.writer.write(message, flags, qos === 0 ? 0 : packetId, subscriptionId);
+  }
+
+  private endUnfit(inFlight: InFlightMessage, message: Message): false {
+    this.parts.declines.onUnfit(inFlight, message);
     this.end(inFlight);
     return false;
   }
@@ -135,10 +154,9 @@ export class Window {
   /** The client has it. Not in the middle of a delivery. */
   acknowledge(inFlight: InFlightMessage): void {
     this.end(inFlight);
-    const { js } = this.parts;
+    const { js, declines } = this.parts;
     if (inFlight.ackSubject !== '') js.acks.send(inFlight.consumer, inFlight.ackSubject);
-    else if (inFlight.begunSequence > 0)
-      js.remove(streams.sessions, inFlight.begunSequence).catch(js.complain('remove a message'));
+    else declines.removeBegun(inFlight);
     this.advance();
   }
 
@@ -181,7 +199,7 @@ export class Window {
   }
 
   private makeWay(inFlight: InFlightMessage): boolean {
-    const { channel, inFlightMessages, lasts } = this.parts;
+    const { channel, inFlightMessages, handovers, lasts } = this.parts;
     const size = Math.min(
       channel.limits.receiveMaximum ?? 0xffff,
       maxAckPending(channel.host.options),
@@ -189,6 +207,7 @@ export class Window {
     return (
       this.openCount < size &&
       !channel.connection.outbound.crowded &&
+      !handovers.isBusy &&
       inFlightMessages.identify(inFlight, lasts, this.releases)
     );
   }
@@ -203,15 +222,61 @@ export class Window {
   }
 
   private send(inFlight: InFlightMessage, message: Message | undefined): void {
-    if (message !== undefined && !this.write(inFlight, message)) return;
+    if (message !== undefined) {
+      const goesOn = leavesGroup(inFlight)
+        ? this.handOver(inFlight, message)
+        : this.write(inFlight, message);
+      if (!goesOn) return;
+    }
     if (message === undefined || inFlight.qos === 0) {
       this.drop(inFlight);
       return;
     }
+    this.onSent(inFlight);
+  }
+
+  private onSent(inFlight: InFlightMessage): void {
     inFlight.state = 'sent';
     inFlight.isOpen = true;
     this.openCount++;
     if (inFlight.consumer !== '') this.forgetMessage(inFlight);
+  }
+
+  /** Like `write`; but the packet follows when the message has left its group. */
+  private handOver(inFlight: InFlightMessage, message: Message): boolean {
+    if (!this.isAllowed(inFlight, message)) return false;
+    if (!this.writer.fits(message, inFlight.subscription!.filter.subscriptionId))
+      return this.endUnfit(inFlight, message);
+    const copy = message.copy();
+    this.parts.handovers.take(inFlight, copy).then(
+      (begunSequence) => this.onHandedOver(inFlight, copy, begunSequence),
+      (error: unknown) => this.parts.channel.fail(error),
+    );
+    return true;
+  }
+
+  private onHandedOver(
+    ofGroup: InFlightMessage,
+    message: Message,
+    begunSequence: number | undefined,
+  ): void {
+    const { packetId, subscription, qos, retain, state } = ofGroup;
+    let inFlight = ofGroup;
+    if (begunSequence !== undefined) {
+      const own = { packetId, subscription, qos, retain, begunSequence };
+      inFlight = Object.assign(new InFlightMessage(), own);
+    }
+    // The client has acknowledged what it has not got.
+    if (state !== 'sent') this.parts.declines.removeBegun(inFlight);
+    else {
+      if (inFlight !== ofGroup) {
+        this.end(ofGroup);
+        this.parts.inFlightMessages.byId.set(packetId, inFlight);
+        this.onSent(inFlight);
+      }
+      if (!this.writePacket(inFlight, message)) this.endUnfit(inFlight, message);
+    }
+    this.advance();
   }
 
   private async load(inFlight: InFlightMessage): Promise<void> {

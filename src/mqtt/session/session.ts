@@ -7,6 +7,7 @@ import { Publisher } from '../inbound/publisher.ts';
 import type { MqttAccount } from '../mqtt-account.ts';
 import { isStrict, within } from '../mqtt-host.ts';
 import { Declines } from '../outbound/declines.ts';
+import { Handovers } from '../outbound/handovers.ts';
 import { Receiver } from '../outbound/receiver.ts';
 import { Replay } from '../outbound/replay.ts';
 import { giveBackShared, takeBegunShared } from '../outbound/shared-messages.ts';
@@ -50,8 +51,10 @@ export class Session implements SubscribeTarget {
     const { js, parked, sessions, retained, holds, router } = account;
     const { record, connect } = tenant;
     const inFlightMessages = parked.take(record.hash, resumed);
-    const declines = new Declines(channel, js, sessions.store.shares, record.owner === tenant.user);
+    const { shares } = sessions.store;
+    const declines = new Declines(channel, js, shares, record.owner === tenant.user);
     const lasts = record.expirySeconds > 0;
+    const handovers = new Handovers(js, shares, record.hash, lasts);
     this.channel = channel;
     this.account = account;
     this.tenant = tenant;
@@ -60,7 +63,7 @@ export class Session implements SubscribeTarget {
     this.publisher = new Publisher(channel, account, record.id);
     this.publisher.held.mayHaveMore = resumed > 0;
     this.receiver = new Receiver(
-      { channel, js, inFlightMessages, declines, holds, lasts },
+      { channel, js, inFlightMessages, declines, holds, handovers, lasts },
       record.hash,
       router,
     );
@@ -123,7 +126,7 @@ export class Session implements SubscribeTarget {
       record.will === undefined &&
       !record.isUnsaved;
     record.expirySeconds = this.expirySeconds;
-    await giveBackShared(receiver.window, account.sessions.store.shares, record);
+    await giveBackShared(receiver.window);
     await publisher.responses.settled();
     if (this.tenant.evicted) return;
     if (!isUnchanged) await account.sessions.leave(record, !publisher.held.isEmpty);

@@ -1,13 +1,14 @@
 /**
  * Shared subscriptions in JetStream. Each has one consumer for all members. Each member has a mark in `$MQTT_sess`, with
  * what it may read; who removes the last mark deletes the consumer. Below its mark lie the messages of QoS 2 that a
- * member had begun to receive when its connection ended: they must go to no other.
+ * member has begun to receive, as `<packet identifier>.<sequence in $MQTT_msgs>`; see outbound/handovers.ts.
  */
 
 import { InvalidPermission, PermissionSet } from '../../auth/permissions.ts';
 import { countOf, isTexts, objectOf, parseObject } from '../../base/foreign-json.ts';
 import { nameHash } from '../../base/name-hash.ts';
-import { line } from '../message/headers.ts';
+import { isSendable, line, lineValue, pubLine, storedLines } from '../message/headers.ts';
+import type { Message } from '../message/message.ts';
 import { nothing } from '../message/msg-writer.ts';
 import type { ConsumerConfig, ConsumerRequests } from '../stored/consumer-requests.ts';
 import type { JsClient, Loaded } from '../stored/js-client.ts';
@@ -19,6 +20,12 @@ import type { FilterPart } from './filter.ts';
 export const sharedConsumerPrefix = '$MQTT_SHARE_';
 
 const shareName = ({ sid }: FilterPart): string => nameHash(sid) + nameHash(`${sid} `);
+
+interface Begun {
+  readonly packetId: number;
+  /** In `$MQTT_sess`. */
+  readonly begunSequence: number;
+}
 
 export class Shares {
   /** The shortest `ack_wait` that one of the consumers has. */
@@ -63,7 +70,7 @@ export class Shares {
     const { js } = this;
     const hasMembers = async (): Promise<boolean> =>
       (await js.loadNext(streams.sessions, this.markOf(part, '*'))) !== undefined;
-    await js.purge(streams.sessions, this.markOf(part, `${hash}.*`));
+    await js.purge(streams.sessions, this.markOf(part, `${hash}.>`));
     await js.purge(streams.sessions, this.markOf(part, hash));
     if (await hasMembers()) return;
     await this.requests.delete(this.configOf(part));
@@ -77,30 +84,45 @@ export class Shares {
     return false;
   }
 
-  /** Copies a message of `$MQTT_msgs` to the member. */
-  async keepBegun(
+  /** Copies a message of `$MQTT_msgs` to the member. Resolves with its sequence in `$MQTT_sess`. */
+  keepBegun(
     part: FilterPart,
     hash: string,
-    packetId: number,
-    sequence: number,
-  ): Promise<void> {
-    const { js } = this;
-    const found = await js.load(streams.messages, { seq: sequence });
-    if (found === undefined) return;
-    const subject = line('Nmqtt-Subject', found.subject.slice(prefixes.messages.length));
-    const lines = subject + found.lines.replace(/^Nats-.*\r\n/gim, '');
-    await js.put(this.markOf(part, `${hash}.${packetId}`), lines, Span.of(found.payload));
+    { packetId, sequence, ackSubject }: { packetId: number; sequence: number; ackSubject: string },
+    message: Message,
+  ): Promise<number> {
+    const lines =
+      line('Nmqtt-Subject', message.subject.text()) +
+      line('Nmqtt-Ack', ackSubject) +
+      pubLine(message, true) +
+      storedLines(message).replace(/^Nats-.*\r\n/gim, '');
+    return this.js.put(
+      this.markOf(part, `${hash}.${packetId}.${sequence}`),
+      lines,
+      message.payload,
+    );
   }
 
-  /** What `keepBegun` has stored, with its sequence in `$MQTT_sess`. */
-  async *begun(
-    part: FilterPart,
-    hash: string,
-  ): AsyncGenerator<[packetId: number, sequence: number]> {
-    for await (const { subject, sequence } of this.stored(this.markOf(part, `${hash}.*`))) {
-      const packetId = Number(subject.slice(subject.lastIndexOf('.') + 1));
-      if (packetId > 0 && (packetId & 0xffff) === packetId) yield [packetId, sequence];
+  async isBegun(part: FilterPart, sequence: number): Promise<boolean> {
+    const copy = await this.js.loadNext(streams.sessions, this.markOf(part, `*.*.${sequence}`));
+    return copy !== undefined;
+  }
+
+  /** What `keepBegun` has stored. When this resolves, the group's consumer is done with all of it. */
+  async settleBegun(part: FilterPart, hash: string): Promise<Begun[]> {
+    const prefix = this.markOf(part, `${hash}.`);
+    const consumer = `.${sharedConsumerPrefix}${shareName(part)}.`;
+    const begun: Begun[] = [];
+    const acks: string[] = [];
+    for await (const { subject, sequence, lines } of this.stored(`${prefix}>`)) {
+      const packetId = Number(subject.slice(prefix.length).split('.', 1)[0]);
+      const ack = lineValue(lines, 'Nmqtt-Ack') ?? '';
+      if (packetId > 0 && (packetId & 0xffff) === packetId)
+        begun.push({ packetId, begunSequence: sequence });
+      if (ack.startsWith('$JS.ACK.') && ack.includes(consumer) && isSendable(ack)) acks.push(ack);
     }
+    await Promise.all(acks.map((ack) => this.js.acknowledge(ack)));
+    return begun;
   }
 
   private async *stored(filter: string): AsyncGenerator<Loaded> {

@@ -163,8 +163,8 @@ export class JsClient {
   }
 
   /** Resolves when the acknowledgement is stored. */
-  async acknowledge(subject: string): Promise<void> {
-    await this.patiently(() => this.request('MA', subject, nothing, nothing));
+  async acknowledge(subject: string, payload = nothing): Promise<void> {
+    await this.patiently(() => this.request('MA', subject, nothing, payload));
   }
 
   /** Asks another server. Rejects at once if nobody listens. */

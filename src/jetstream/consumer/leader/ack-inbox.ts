@@ -89,7 +89,7 @@ export class AckInbox {
         break;
       case ackVerbs.progress:
         this.progress();
-        this.respond(known, msg);
+        if (known && msg.hasReply) this.respondWhenSettled(msg.reply());
         break;
       case ackVerbs.term:
         this.terminate(msg, msg.payload().utf8Slice(5).trim());
@@ -105,6 +105,17 @@ export class AckInbox {
     if (!known || !msg.hasReply) return;
     const reply = msg.reply();
     this.afterwards(() => this.consumer.account.publish(reply, noPayload));
+  }
+
+  /** The answer says that the delivery outlives a crash. Without one the client asks again. */
+  private respondWhenSettled(reply: string): void {
+    const { account } = this.consumer;
+    this.afterwards(() => {
+      this.leader.log.settled().then(
+        () => account.publish(reply, noPayload),
+        () => {},
+      );
+    });
   }
 
   private afterwards(action: () => void): void {

@@ -1,31 +1,11 @@
 /** Real MQTT clients: on tnatsd, and beside it on nats-server (3.1.1) and mosquitto (5). Needs Go, Python and mosquitto's tools. */
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
-import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { promisify } from 'node:util';
 import { useMqttJs } from './clients/javascript.ts';
+import { goClient, run, sources } from './clients/paho.ts';
 import { Broker } from './harness/broker.ts';
 import { World } from './harness/world.ts';
-
-const sources = join(__PROJECT_ROOT__, 'test/mqtt/clients');
-const paho = 'paho-mqtt==2.1.0';
-const packages = join(__PROJECT_ROOT__, '.cache/python', paho);
-const goClient = join(__PROJECT_ROOT__, '.cache/interop-mqtt-go');
-
-async function run(program: string, args: string[], timeout = 60_000): Promise<string> {
-  const env = { ...process.env, PYTHONPATH: packages };
-  return (await promisify(execFile)(program, args, { env, timeout, cwd: join(sources, 'go') }))
-    .stdout;
-}
-
-await Promise.all([
-  run('go', ['build', '-o', goClient, '.'], 240_000),
-  existsSync(join(packages, 'paho'))
-    ? Promise.resolve()
-    : run('python3', ['-m', 'pip', 'install', '-q', '--target', packages, paho], 240_000),
-]);
 
 /** They do not speak WebSocket. */
 async function useMosquittoTools(w: World): Promise<void> {

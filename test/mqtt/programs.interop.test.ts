@@ -1,10 +1,11 @@
-/** Programs that people run against mosquitto, with their default settings. Needs mosquitto and Paho C from Debian. */
+/** Programs that people run against mosquitto, with their default settings. Needs mosquitto and Paho C from Debian, Go and Python. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { describe, it } from 'node:test';
 import { connect } from 'mqtt';
 import type { Cleanup } from '../conformance/spawned-server.ts';
 import { eventually } from '../patience.ts';
+import { env, goClient, sources } from './clients/paho.ts';
 import { Broker } from './harness/broker.ts';
 import { startMqttCluster } from './harness/cluster.ts';
 import { World } from './harness/world.ts';
@@ -14,6 +15,8 @@ const recoveryMsMax = 90_000;
 /** Returns what it has printed so far. */
 function run(t: Cleanup, program: string, words: string): () => string {
   const child = spawn('stdbuf', ['-oL', program, ...words.split(' ')], {
+    env,
+    cwd: sources,
     stdio: ['ignore', 'pipe', 'pipe'],
   });
   t.after(() => void child.kill('SIGKILL'));
@@ -80,6 +83,14 @@ describe('programs', { concurrency: true }, () => {
       client.on('error', () => {}).on('message', (_topic, payload) => (text += payload));
       client.subscribe('state');
       heard.set(`MQTT.js, level ${protocolVersion}`, () => text);
+      heard.set(
+        `Paho for Python, level ${protocolVersion}`,
+        run(t, 'python3', `paho_listener.py ${port} ${protocolVersion} state`),
+      );
+      heard.set(
+        `Paho for Go, level ${protocolVersion}`,
+        run(t, goClient, `mqtt://127.0.0.1:${port} ${protocolVersion} state listen`),
+      );
     }
     heard.set('mosquitto_sub', run(t, 'mosquitto_sub', `-h 127.0.0.1 -p ${port} -t state`));
     // It does not subscribe again, so the server is asked whether it is back.

@@ -1,4 +1,4 @@
-// Paho's two Go clients in ordinary use: <url> <protocol level> <name>.
+// Paho's two Go clients in ordinary use: <url> <protocol level> <name> [listen].
 package main
 
 import (
@@ -94,6 +94,9 @@ func expect(want message) {
 }
 
 func main() {
+	if len(os.Args) > 4 {
+		listen()
+	}
 	connect := map[string]func(string) device{"4": connect3, "5": connect5}[level]
 	sensor, app := connect("-sensor"), connect("-app")
 	sensor.publish(message{"state", 1, true})

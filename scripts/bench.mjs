@@ -172,14 +172,18 @@ async function compare(options, chosen) {
 /** Runs only the tested server, under V8's profiler. */
 async function profile(options, chosen) {
   const context = await prepare({ ...options, 'no-noise': true });
-  for (const row of chosen.filter((one) => one.guess)) {
+  for (const row of chosen) {
+    const work = row.guess ? { count: row.guess * 10, warmup: row.guess } : row.work;
+    if (work?.count === undefined) {
+      console.log(`\n${row.name}: not profiled, as it measures no rate`);
+      continue;
+    }
     const folder = mkdtempSync(join(scratch(), 'profile-'));
     const [plain] = testedArms(options, ['--cpu-prof', `--cpu-prof-dir=${folder}`]);
     const arms = row.jetstream ? jetStreamArms(row, [context.arms[0], plain]) : [plain];
     const arm = arms.find(({ id }) => id === 'tested');
     const server = await startFor(context, row, arm);
-    const count = row.guess * 10;
-    const result = await runGenerator(context, server, row, { count, warmup: row.guess });
+    const result = await runGenerator(context, server, row, work);
     await server.stop();
     console.log(
       `\n${row.name}: ${row.title}, ${Math.round(result.rate)} msgs/s under the profiler`,

@@ -6,7 +6,7 @@
  * one change durable with the next batch and then calls back: for acknowledgements that are answered, and for those
  * that cause a deletion.
  */
-import type { ConsumerState } from './format/consumer-state.ts';
+import type { ConsumerState, ConsumerStateView } from './format/consumer-state.ts';
 
 /** A change of a consumer's state, to be applied by `applyConsumerDelta` after a crash; idempotent. */
 export interface ConsumerDelta {
@@ -23,7 +23,7 @@ export interface ConsumerStore {
   /** The state that was found; undefined for a new consumer. */
   readonly recovered: ConsumerState | undefined;
   /** Set by whoever makes the consumer: asked for the state that is to be written. Without it none is. */
-  encode: (() => ConsumerState) | undefined;
+  encode: (() => ConsumerStateView) | undefined;
   /** The state changed: write it within `consumerFlushMs`, or `withinMs`. `encode` is asked when the time has come. */
   markDirty(withinMs?: number): void;
   /**

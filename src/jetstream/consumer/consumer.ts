@@ -9,7 +9,7 @@
 
 import { errorText } from '../../base/error-text.ts';
 import type { ConsumerStore } from '../../store/consumer-store.ts';
-import type { ConsumerState } from '../../store/format/consumer-state.ts';
+import type { ConsumerState, ConsumerStateView } from '../../store/format/consumer-state.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
 import { reportedConfig } from '../config/consumer-definition.ts';
 import type { ConsumerSettings } from '../config/consumer-settings.ts';
@@ -30,7 +30,7 @@ import { PendingCount } from './pending-count.ts';
 import type { Retention } from './retention.ts';
 import { DeliveryState } from './state/delivery-state.ts';
 import { InfoMarks } from './state/info-marks.ts';
-import { recoveredStart } from './state/recovered-state.ts';
+import { copyOfView, recoveredStart } from './state/recovered-state.ts';
 import { SkipList } from './state/skip-list.ts';
 import type { StartPosition } from './state/start-position.ts';
 
@@ -233,8 +233,13 @@ export class Consumer implements ConsumerContext {
   }
 
   /** What is to be written of it. */
+  viewState(): ConsumerStateView {
+    return this.localLog.viewState();
+  }
+
+  /** A copy of that. */
   encodeState(): ConsumerState {
-    return this.localLog.encodeState();
+    return copyOfView(this.viewState());
   }
 
   complain(error: unknown): void {

@@ -5,11 +5,11 @@
 
 import { type Nanos, setNanos } from '../../base/nanos.ts';
 import type { ConsumerDelta } from '../../store/consumer-store.ts';
-import type { ConsumerState } from '../../store/format/consumer-state.ts';
+import type { ConsumerStateView } from '../../store/format/consumer-state.ts';
 import type { CommitLog, Outlet } from './commit-log.ts';
 import type { ConsumerContext } from './consumer-context.ts';
 import { DeliveryState } from './state/delivery-state.ts';
-import { encodedState } from './state/recovered-state.ts';
+import { stateView } from './state/recovered-state.ts';
 
 type ConsumerView = Pick<
   ConsumerContext,
@@ -35,8 +35,8 @@ export class LocalCommitLog implements CommitLog {
   }
 
   /** What the consumer's store is to write. */
-  encodeState(): ConsumerState {
-    const state = encodedState(this.afterReset ?? this.state);
+  viewState(): ConsumerStateView {
+    const state = stateView(this.afterReset ?? this.state);
     if (this.consumer.retention.active) return state;
     // Such entries keep no message here, and tnatsd 0.5 cannot read them.
     for (const sequence of state.redelivered.keys())

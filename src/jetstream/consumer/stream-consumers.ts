@@ -164,7 +164,7 @@ export class StreamConsumers implements StreamPart {
       retention: this.retention,
       consumers: this,
     });
-    if (store !== undefined) store.encode = () => consumer.encodeState();
+    if (store !== undefined) store.encode = () => consumer.viewState();
     const release = consumer.hold();
     this.add(consumer);
     try {

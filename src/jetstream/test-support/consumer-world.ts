@@ -48,7 +48,7 @@ export class FakeConsumerStore implements ConsumerStore {
   flushes = 0;
   destroyed = false;
   failure: Error | undefined;
-  encode: (() => ConsumerState) | undefined;
+  encode: ConsumerStore['encode'];
   private readonly time: SimTime;
 
   constructor(time: SimTime, recovered?: ConsumerState) {

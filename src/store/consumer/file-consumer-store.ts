@@ -29,6 +29,7 @@ import {
 import { keyContexts, type StoreKey } from '../format/cipher.ts';
 import {
   type ConsumerState,
+  type ConsumerStateView,
   decodeConsumerState,
   encodeConsumerState,
   untouchedConsumer,
@@ -210,7 +211,7 @@ type Done = (error?: Error) => void;
 export class FileConsumerStore implements ConsumerStore, CommitParticipant {
   readonly recovered: ConsumerState | undefined;
   /** Asked for what is to be written; nothing is written without it. */
-  encode: (() => ConsumerState) | undefined;
+  encode: (() => ConsumerStateView) | undefined;
   private readonly files: ConsumerFiles;
   private dirty = false;
   private timer: Timer | undefined;
@@ -240,7 +241,7 @@ export class FileConsumerStore implements ConsumerStore, CommitParticipant {
     if (this.hasNotes) this.markDirty();
   }
 
-  private noteKnown(state: ConsumerState): void {
+  private noteKnown(state: ConsumerStateView): void {
     this.knownConsumer = state.deliveredConsumer;
     this.knownStream = state.deliveredStream;
     this.pendingCount = state.pending.size;
@@ -351,7 +352,7 @@ export class FileConsumerStore implements ConsumerStore, CommitParticipant {
     this.definition = undefined;
   }
 
-  private collectState(batch: CommitBatch, state: ConsumerState): void {
+  private collectState(batch: CommitBatch, state: ConsumerStateView): void {
     const { files } = this;
     const plain = encodeConsumerState(state, files.parts.clock.nowMs());
     batch.replace(`${files.path}/${storeNames.consumerState}`, files.seal(plain));

@@ -4,13 +4,13 @@
  */
 import type { CommitParticipant, Committer } from '../committer.ts';
 import type { ConsumerDelta, ConsumerStore } from '../consumer-store.ts';
-import type { ConsumerState } from '../format/consumer-state.ts';
+import type { ConsumerStateView } from '../format/consumer-state.ts';
 
 type Done = (error?: Error) => void;
 
 export class MemoryConsumerStore implements ConsumerStore, CommitParticipant {
   readonly recovered = undefined;
-  encode: (() => ConsumerState) | undefined;
+  encode: (() => ConsumerStateView) | undefined;
   private readonly committer: Committer;
   private staged: Done[] = [];
   private collected: Done[] = [];

@@ -24,6 +24,14 @@ export interface ConsumerState {
   redelivered: Map<number, number>;
 }
 
+/** A state for encoding at once. It need not be a copy, and may show each entry in the same object. */
+export interface ConsumerStateView extends Omit<ConsumerState, 'pending'> {
+  readonly pending: {
+    readonly size: number;
+    forEach(visit: (entry: PendingDelivery, sequence: number) => void): void;
+  };
+}
+
 const magic = 22;
 const givenUpMagic = 0x47;
 const version = 2;
@@ -47,7 +55,7 @@ export function untouchedConsumer(firstSequence = 1): ConsumerState {
  * nats-server writes them modulo 2^64, which tnatsd 0.5 refuses; `behind` puts them after the end, where it looks for nothing.
  */
 export function encodeConsumerState(
-  state: ConsumerState,
+  state: ConsumerStateView,
   nowMs: number,
   givenUp: 'within' | 'behind' = 'within',
 ): Buffer {
@@ -59,16 +67,20 @@ export function encodeConsumerState(
   to.uvarint(floor);
   to.uvarint(state.deliveredConsumer);
   to.uvarint(state.deliveredStream);
-  const pending = [...state.pending].filter(([sequence]) => sequence > floor);
-  to.uvarint(pending.length);
-  if (pending.length > 0) {
+  let count = 0;
+  state.pending.forEach((_entry, sequence) => {
+    if (sequence > floor) count++;
+  });
+  to.uvarint(count);
+  if (count > 0) {
     const base = Math.round(nowMs / 1000);
     to.varint(base);
-    for (const [sequence, { consumerSequence, timeMs }] of pending) {
+    state.pending.forEach(({ consumerSequence, timeMs }, sequence) => {
+      if (sequence <= floor) return;
       to.uvarint(sequence - floor);
       to.difference(consumerSequence - consumerFloor);
       to.varint(base - Math.floor(timeMs / 1000));
-    }
+    });
   }
   const all = [...state.redelivered];
   const behind = givenUp === 'behind' ? all.filter(([sequence]) => sequence <= floor) : [];

@@ -1,16 +1,23 @@
 /** A consumer's state as it is written, and what becomes of one that was found. */
-import type { ConsumerState } from '../../../store/format/consumer-state.ts';
+import type { ConsumerState, ConsumerStateView } from '../../../store/format/consumer-state.ts';
 import type { StreamStore } from '../../../store/stream-store.ts';
 import type { DeliveryState } from './delivery-state.ts';
 
-export function encodedState(state: DeliveryState): ConsumerState {
-  const pending: ConsumerState['pending'] = new Map();
+/** Good until the state changes. */
+export function stateView(state: DeliveryState): ConsumerStateView {
   const ring = state.pending;
-  for (let slot = 0; slot < ring.slots; slot++) {
-    if (!ring.isLive(slot)) continue;
-    const entry = { consumerSequence: ring.delivery(slot), timeMs: ring.stamp(slot) };
-    pending.set(ring.sequence(slot), entry);
-  }
+  const pending: ConsumerStateView['pending'] = {
+    size: ring.count,
+    forEach(visit) {
+      const entry = { consumerSequence: 0, timeMs: 0 };
+      for (let slot = 0; slot < ring.slots; slot++) {
+        if (!ring.isLive(slot)) continue;
+        entry.consumerSequence = ring.delivery(slot);
+        entry.timeMs = ring.stamp(slot);
+        visit(entry, ring.sequence(slot));
+      }
+    },
+  };
   return {
     deliveredConsumer: state.deliveredConsumer,
     deliveredStream: state.deliveredStream,
@@ -19,6 +26,14 @@ export function encodedState(state: DeliveryState): ConsumerState {
     pending,
     redelivered: new Map(state.redeliveries),
   };
+}
+
+export const encodedState = (state: DeliveryState): ConsumerState => copyOfView(stateView(state));
+
+export function copyOfView(view: ConsumerStateView): ConsumerState {
+  const pending: ConsumerState['pending'] = new Map();
+  view.pending.forEach((entry, sequence) => void pending.set(sequence, { ...entry }));
+  return { ...view, pending };
 }
 
 export function restoreState(state: DeliveryState, found: ConsumerState): void {

@@ -12,7 +12,7 @@ import {
   encodeConsumerState,
 } from '../../../store/format/consumer-state.ts';
 import type { Consumer } from '../../consumer/consumer.ts';
-import { encodedState, restoreState } from '../../consumer/state/recovered-state.ts';
+import { restoreState, stateView } from '../../consumer/state/recovered-state.ts';
 import { applyAcked, applyDelivered, applySkip } from './apply-ops.ts';
 import { ConsumerOp, consumerOps } from './consumer-ops.ts';
 import type { LoggedSettings } from './logged-settings.ts';
@@ -148,10 +148,6 @@ export class ConsumerMachine {
   }
 
   encodeState(): Buffer {
-    return encodeConsumerState(
-      encodedState(this.consumer.committed),
-      this.consumer.nowMs,
-      'behind',
-    );
+    return encodeConsumerState(stateView(this.consumer.committed), this.consumer.nowMs, 'behind');
   }
 }

@@ -12,6 +12,7 @@ import { matchesSubject } from '../../subject/match.ts';
 import { Message } from '../message/message.ts';
 import type { JsClient } from '../stored/js-client.ts';
 import { sessionSubject, streams } from '../stored/names.ts';
+import { LoadAverages } from './load-averages.ts';
 import type { MqttSubscription } from './mqtt-subscriptions.ts';
 import type { Receiver } from './receiver.ts';
 
@@ -36,6 +37,8 @@ export class BrokerTopics {
   private readonly watchers = new Set<Receiver>();
   /** Of the connections that have ended. */
   private readonly past = { inMsgs: 0, outMsgs: 0, inBytes: 0, outBytes: 0 };
+  private readonly load: LoadAverages;
+  private connectCount = 0;
   private connectedCount = 0;
   private connectedMax = 0;
   private latest: { atMs: number; messages: Promise<Message[]> } | undefined;
@@ -48,9 +51,11 @@ export class BrokerTopics {
     this.js = js;
     this.facts = facts;
     this.startMs = startMs;
+    this.load = new LoadAverages(startMs);
   }
 
   onConnected(): void {
+    this.connectCount++;
     this.connectedMax = Math.max(this.connectedMax, ++this.connectedCount);
   }
 
@@ -113,7 +118,7 @@ export class BrokerTopics {
     const connections = facts.connections();
     const sum = (of: (connection: Connection) => number): number =>
       connections.reduce((total, connection) => total + of(connection), 0);
-    const [inMsgs, outMsgs, inBytes, outBytes] = trafficFields.map(
+    const [inMsgs = 0, outMsgs = 0, inBytes = 0, outBytes = 0] = trafficFields.map(
       (field) => this.past[field] + sum((connection) => connection[field]),
     );
     const total = Math.max(countOf(sessions.total), this.connectedCount);
@@ -134,6 +139,16 @@ export class BrokerTopics {
       'publish.messages.received': inMsgs,
       'publish.messages.sent': outMsgs,
       'publish.messages.dropped': facts.droppedCount(),
+      ...this.load.update(js.host.clock.monotonicMs(), {
+        connections: this.connectCount,
+        'messages.received': inMsgs,
+        'messages.sent': outMsgs,
+        'bytes.received': inBytes,
+        'bytes.sent': outBytes,
+        'publish.received': inMsgs,
+        'publish.sent': outMsgs,
+        'publish.dropped': facts.droppedCount(),
+      }),
     };
     const rest = { qos: 0, retain: true, reply: '', lines: '' };
     return Object.entries(values).map(([name, value]) =>

@@ -120,6 +120,8 @@ test('the topics below $SYS/broker come at once, and again when they change', as
   assert.deepEqual(valuesOf(watcher, 'clients/total'), ['4 q0 retain', '5 q0']);
   assert.equal(valuesOf(watcher, 'retained messages/count')[0], '0 q0 retain');
   assert.equal(valuesOf(guest, 'uptime').length, 4);
+  const load = valuesOf(watcher, 'load/connections/1min').map((line) => Number.parseFloat(line!));
+  assert.ok(load[0]! > 3.9 && load[1]! > load[0]! && load[3]! < load[1]!, `${load}`);
   assert.deepEqual([valuesOf(guest, 'clients/connected'), all.heard()], [[], []]);
 });
 

@@ -1,6 +1,6 @@
 /**
  * Numbered messages at QoS 1 and 2 between clients of MQTT.js, which reconnect and repeat as the standard says, while a
- * test does harm to the servers. One subscriber is connected all the time, another only at the end.
+ * test does harm to the servers. One subscriber is connected all the time, another only at the end, and two share the messages.
  */
 import assert from 'node:assert/strict';
 import { connect, type MqttClient } from 'mqtt';
@@ -17,7 +17,11 @@ export class Traffic {
   private readonly version: Version;
   /** `q2-17` is the 17th message, and has QoS 2. */
   private readonly sent: string[] = [];
-  private readonly received = { online: [] as string[], offline: [] as string[] };
+  private readonly received = {
+    online: [] as string[],
+    offline: [] as string[],
+    group: [] as string[],
+  };
   private readonly problems: string[] = [];
   private readonly sessions = new Set<string>();
   private finished = 0;
@@ -29,9 +33,13 @@ export class Traffic {
     this.version = version;
   }
 
-  private async open(role: string, received: string[] = []): Promise<MqttClient> {
+  private async open(
+    role: string,
+    received: string[] = [],
+    ports = this.ports,
+  ): Promise<MqttClient> {
     const client = connect({
-      servers: this.ports.map((port) => ({ host: '127.0.0.1', port })),
+      servers: ports.map((port) => ({ host: '127.0.0.1', port })),
       clientId: `${role}${this.version}`,
       protocolVersion: this.version,
       clean: false,
@@ -52,9 +60,16 @@ export class Traffic {
   }
 
   async start(): Promise<this> {
-    for (const [role, received] of Object.entries(this.received)) {
-      const client = await this.open(role, received);
-      await client.subscribeAsync(`load/${this.version}`, { qos: 2 });
+    const { online, offline, group } = this.received;
+    const topic = `load/${this.version}`;
+    for (const [role, received, filter, ports] of [
+      ['online', online, topic, this.ports],
+      ['offline', offline, topic, this.ports],
+      ['member', group, `$share/g/${topic}`, this.ports],
+      ['other-member', group, `$share/g/${topic}`, this.ports.toReversed()],
+    ] as const) {
+      const client = await this.open(role, received, ports);
+      await client.subscribeAsync(filter, { qos: 2 });
       if (role === 'offline') await client.endAsync();
     }
     const publisher = await this.open('publisher');

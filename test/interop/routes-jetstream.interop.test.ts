@@ -20,9 +20,9 @@ class JsClient {
     this.client = client;
   }
 
-  static async open(port: number): Promise<JsClient> {
+  static async open(port: number, subscription = '_INBOX.js.* 1'): Promise<JsClient> {
     const client = await LineClient.login(port, { user: 'a', pass: 'p' });
-    await client.flush('SUB _INBOX.js.* 1\r\nSUB deliver 2\r\n');
+    await client.flush(`SUB ${subscription}\r\n`);
     return new JsClient(client);
   }
 
@@ -91,8 +91,10 @@ test('a client of ours uses streams of a real cluster', { timeout: 80_000 }, asy
   assert.match(await js.ask(ack, '+ACK'), /MSG \S+ 1 0\r\n/);
 
   const push = { durable_name: 'D', ack_policy: 'explicit', deliver_subject: 'deliver' };
+  // A client of its own: the delivery may come before the answer.
+  const receiver = await JsClient.open(ours.port, 'deliver 2');
   await js.api('CONSUMER.DURABLE.CREATE.S.D', { stream_name: 'S', config: push });
-  assert.match(await js.next('s\\.one'), /^MSG s\.one 2 \$JS\.ACK\.S\.D\.\S+ 5\r\nhello/);
+  assert.match(await receiver.next('s\\.one'), /^MSG s\.one 2 \$JS\.ACK\.S\.D\.\S+ 5\r\nhello/);
 
   const direct = await js.ask('$JS.API.DIRECT.GET.S', '{"seq":1}');
   assert.match(direct, /Nats-Subject: s\.one[\s\S]*hello/);

@@ -68,8 +68,12 @@ export class JwtFolder {
     }
   }
 
-  async write(key: string, jwt: Buffer): Promise<void> {
-    const path = this.pathOf(key);
+  write(key: string, jwt: Buffer): Promise<void> {
+    return this.replace(key, '', jwt);
+  }
+
+  private async replace(key: string, suffix: string, jwt: Buffer): Promise<void> {
+    const path = this.pathOf(key) + suffix;
     if (this.shard) await makeDirectory(this.disk, dirname(path), folderPermissions);
     await replaceFile(this.disk, path, jwt, filePermissions);
   }
@@ -79,10 +83,8 @@ export class JwtFolder {
     return this.read(this.pathOf(key) + deletedSuffix);
   }
 
-  async writeDeletion(key: string, jwt: string): Promise<void> {
-    const path = this.pathOf(key) + deletedSuffix;
-    if (this.shard) await makeDirectory(this.disk, dirname(path), folderPermissions);
-    await replaceFile(this.disk, path, Buffer.from(jwt, 'latin1'), filePermissions);
+  writeDeletion(key: string, jwt: string): Promise<void> {
+    return this.replace(key, deletedSuffix, Buffer.from(jwt, 'latin1'));
   }
 
   /** Resolves with false when there was no file. */

@@ -23,7 +23,7 @@ const jwtOf = (key: string, id = 'id', issuedAt = 1, expires = 0): string =>
 
 const request = jwtOf('operator', 'delete', 5);
 
-function factsOf(jwt: string): JwtFacts {
+function factsOf(jwt: string): JwtFacts & { id: string } {
   const [subject = '', id, issuedAt, expires] = jwt.split(':');
   if (id === undefined) throw new Error('expected 3 chunks');
   return { subject, id, issuedAt: Number(issuedAt), expires: Number(expires) };

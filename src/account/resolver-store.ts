@@ -24,7 +24,6 @@ export const pendingBytesMax = 64 * 1024 * 1024;
 
 /** What the store looks at in a JWT. Times are seconds since 1970; 0 is none. */
 export interface JwtFacts {
-  readonly id: string;
   readonly subject: string;
   readonly issuedAt: number;
   readonly expires: number;

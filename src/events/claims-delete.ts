@@ -1,8 +1,7 @@
 import type { JwtStore } from '../account/resolver-store.ts';
-import { decodeGenericClaims, type GenericClaims } from '../auth/jwt/token.ts';
+import { decodeGenericClaims, type GenericClaims, memberOf } from '../auth/jwt/token.ts';
 import { isPublicNkey } from '../auth/nkeys.ts';
 import { errorText } from '../base/error-text.ts';
-import { JsonObject } from '../base/json-tree.ts';
 import type { Outcome } from './claims-update.ts';
 
 export interface DeleteContext {
@@ -50,14 +49,10 @@ export function isDeletion(key: string, jwt: string, context: DeleteContext): bo
   }
 }
 
-function memberOf({ nats }: GenericClaims, name: string): unknown {
-  return nats instanceof JsonObject
-    ? nats.members.findLast(([key]) => key === name)?.[1]
-    : undefined;
-}
-
 function isOtherType(claims: GenericClaims): boolean {
-  return ['operator', 'account', 'user', 'activation'].includes(memberOf(claims, 'type') as string);
+  return ['operator', 'account', 'user', 'activation'].includes(
+    memberOf(claims.nats, 'type') as string,
+  );
 }
 
 /** Throws an Error with nats-server's text for a request that is not granted. */
@@ -69,7 +64,7 @@ function accountsToDelete(
   if (isOtherType(claims)) throw new Error('malformed request');
   if (claims.sub !== claims.iss) throw new Error('not self signed');
   if (claims.nbf > nowSeconds) throw new Error('delete claim is not yet valid');
-  const list = memberOf(claims, 'accounts');
+  const list = memberOf(claims.nats, 'accounts');
   if (!Array.isArray(list)) throw new Error('malformed request');
   return list.map((key) => {
     if (typeof key !== 'string' || !isPublicNkey(key, 'account')) {

@@ -169,7 +169,7 @@ function checkSignature(
 }
 
 /** Of several members of that name the last counts. */
-function memberOf(tree: JsonTree, name: string): JsonTree {
+export function memberOf(tree: JsonTree, name: string): JsonTree {
   if (!(tree instanceof JsonObject)) return null;
   return tree.members.findLast(([known]) => known === name)?.[1] ?? null;
 }

@@ -8,7 +8,8 @@ import type { ServerCounters } from '../../connection/connection-host.ts';
 import type { Options } from '../../options/types.ts';
 import type { AuthCalloutsHost } from './auth-callouts.ts';
 import { LateCallouts } from './late-callouts.ts';
-import { isOperatorMode, trustedKeysOf } from './operator-mode.ts';
+import { isOperatorMode } from './operator-mode.ts';
+import { trustedKeysOf } from './trusted-keys.ts';
 
 export interface AuthenticationHost extends AuthCalloutsHost {
   readonly counters: ServerCounters;

@@ -10,7 +10,7 @@ import type { Accounts } from '../../account/accounts.ts';
 import { ClaimAccounts } from '../../account/claim-accounts.ts';
 import type { KnownAccounts } from '../../account/resolver.ts';
 import { decodeOperatorClaims } from '../../auth/jwt/token.ts';
-import { checkOperatorTimes, TrustedKeys, verifyAccountJwt } from '../../auth/jwt/trust.ts';
+import { checkOperatorTimes, type TrustedKeys, verifyAccountJwt } from '../../auth/jwt/trust.ts';
 import { goQuote } from '../../base/go-quote.ts';
 import { timeText } from '../../base/go-time.ts';
 import { onAccountExpired, onClaimsChanged } from '../../client/account-changes.ts';
@@ -24,6 +24,7 @@ import type { HttpClient } from '../../platform/http-client.ts';
 import type { Logger } from '../../platform/logger.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { Resolvers } from './resolvers.ts';
+import { trustedKeysOf } from './trusted-keys.ts';
 
 export interface OperatorModeParts {
   readonly options: Options;
@@ -40,15 +41,6 @@ export interface OperatorModeParts {
 /** Do operators decide who is who? */
 export function isOperatorMode({ operatorJwts, trustedKeys }: Options): boolean {
   return operatorJwts.length > 0 || trustedKeys.length > 0;
-}
-
-/** The keys that may sign accounts. */
-export function trustedKeysOf({
-  operatorJwts,
-  trustedKeys,
-  allowedAlgorithms,
-}: Options): TrustedKeys {
-  return new TrustedKeys(operatorJwts.map(decodeOperatorClaims), trustedKeys, allowedAlgorithms);
 }
 
 export class OperatorMode implements KnownAccounts {

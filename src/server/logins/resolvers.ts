@@ -18,12 +18,8 @@ import { MemoryResolver } from '../../account/resolver-memory.ts';
 import type { JwtFacts } from '../../account/resolver-store.ts';
 import { UrlResolver } from '../../account/resolver-url.ts';
 import { validateAccountClaims } from '../../auth/jwt/account-validation.ts';
-import {
-  decodeAccountClaims,
-  decodeGenericClaims,
-  decodeOperatorClaims,
-} from '../../auth/jwt/token.ts';
-import { TrustedKeys } from '../../auth/jwt/trust.ts';
+import { decodeAccountClaims, decodeGenericClaims } from '../../auth/jwt/token.ts';
+import type { TrustedKeys } from '../../auth/jwt/trust.ts';
 import { isPublicNkey } from '../../auth/nkeys.ts';
 import { errorText } from '../../base/error-text.ts';
 import type { InternalClient } from '../../deliver/internal-client.ts';
@@ -36,6 +32,7 @@ import type { Timer } from '../../platform/clock.ts';
 import type { HttpClient } from '../../platform/http-client.ts';
 import type { Logger } from '../../platform/logger.ts';
 import type { Platform } from '../../platform/platform.ts';
+import { trustedKeysOf } from './trusted-keys.ts';
 
 /** A fetch that takes longer is worth a warning. */
 const slowFetchMs = 1_000;
@@ -129,13 +126,7 @@ export class Resolvers {
 
   private get trustedKeys(): TrustedKeys {
     const { options } = this;
-    if (this.trusted?.options !== options) {
-      const keys = new TrustedKeys(
-        options.operatorJwts.map(decodeOperatorClaims),
-        options.trustedKeys,
-      );
-      this.trusted = { options, keys };
-    }
+    if (this.trusted?.options !== options) this.trusted = { options, keys: trustedKeysOf(options) };
     return this.trusted.keys;
   }
 
@@ -272,6 +263,6 @@ function directoryOptions(
 }
 
 function factsOf(jwt: string): JwtFacts {
-  const { jti, sub, iat, exp } = decodeGenericClaims(jwt);
-  return { id: jti, subject: sub, issuedAt: iat, expires: exp };
+  const { sub, iat, exp } = decodeGenericClaims(jwt);
+  return { subject: sub, issuedAt: iat, expires: exp };
 }

@@ -3,70 +3,18 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { createConnection } from 'node:net';
 import { join } from 'node:path';
-import { type TestContext, test } from 'node:test';
+import { test } from 'node:test';
 import { encodeAccount, encodeOperator, encodeUser } from '@nats-io/jwt';
 import { createAccount, createOperator, createUser } from '@nats-io/nkeys';
 import { connect, jwtAuthenticator } from '@nats-io/transport-node';
 import { temporaryFolder } from '../conformance/spawned-server.ts';
-import type { TargetKind } from '../conformance/target.ts';
-import { freePort } from '../free-port.ts';
 import { makeCertificate } from '../ocsp/authority.ts';
 import { pause } from '../patience.ts';
-import { ProcessJsCluster, type ProcessJsNode } from '../replication/harness/process-js-cluster.ts';
-import { makesManual, openTab, type Tab } from './browser.ts';
+import { ProcessJsCluster } from '../replication/harness/process-js-cluster.ts';
+import { makesManual, openTab } from './browser.ts';
+import { isWell, on, open, overflow, pageOf, seesAll } from './watched-cluster.ts';
 
 const dayMs = 86_400_000;
-const accounts = `accounts {
-  A { jetstream: enabled, users: [{ user: a, password: a }] }
-  B { jetstream: { max_file: 100KB }, users: [{ user: b, password: b }] }
-  SYS { users: [{ user: sys, password: sys }, { user: admin, password: secret }] }
-}
-system_account: SYS`;
-
-const pageOf = ({ ports }: ProcessJsNode): string => `http://127.0.0.1:${ports.http}/ui`;
-
-/** The page is that of n1, where a user of the system account has logged in. */
-async function open(t: TestContext, kinds: TargetKind[]) {
-  const websocket = `websocket { listen: "127.0.0.1:${await freePort()}", no_tls: true }`;
-  const cluster = await ProcessJsCluster.start(t, kinds, {
-    accounts,
-    jetstream: 'max_memory_store: 1MB',
-    own: (index) =>
-      `server_tags: [n${index + 1}${index > 0 ? ', far' : ''}]\nmax_pending: 2MB\n${index === 0 ? `stalled_after: 2s\n${websocket}` : ''}`,
-  });
-  const [n1, n2, n3] = cluster.nodes as [ProcessJsNode, ProcessJsNode, ProcessJsNode];
-  const [a, b] = [await cluster.connect(n1), await cluster.connect(n1, 'B')];
-  const tab = await openTab(t, pageOf(n1));
-  await tab.sees(/Healthy on this server .* other servers of the cluster are not examined/);
-  await tab.logIn('messages', 'admin');
-  await tab.press('Findings');
-  const stream = (name: string, more: object = {}, client = a) =>
-    client.api(`STREAM.CREATE.${name}`, { name, subjects: [`${name}.*`], ...more });
-  const consumer = (on: string, name: string, more: object = {}) => {
-    const config = { durable_name: name, ack_policy: 'explicit', ...more };
-    return a.api(`CONSUMER.CREATE.${on}.${name}`, { stream_name: on, config });
-  };
-  /** Asks for many messages, and answers each with what `reply` gives, if anything. */
-  const work = (on: string, name: string, reply: () => string, client = a) => {
-    const inbox = `work.${on}.${name}`;
-    client.subscribe(inbox, (msg) => msg.reply && reply() && client.publish(msg.reply, reply()));
-    client.publish(`$JS.API.CONSUMER.MSG.NEXT.${on}.${name}`, '100000', {}, inbox);
-  };
-  return { cluster, n1, n2, n3, a, b, tab, stream, consumer, work };
-}
-
-const on = (tag: string) => ({ placement: { tags: [tag] } });
-
-async function isWell(tab: Tab): Promise<void> {
-  await tab.press('Overview');
-  await tab.sees(/^Overview Healthy up /);
-  await tab.press('Findings');
-}
-
-async function seesAll(tab: Tab, causes: RegExp[]): Promise<void> {
-  for (const cause of causes) await tab.sees(cause);
-  assert.equal(await tab.page.locator('.findings li').count(), causes.length, await tab.text());
-}
 
 test('three servers of tnatsd', async (t) => {
   const { cluster, n1, n2, n3, a, b, tab, stream, consumer, work } = await open(t, [
@@ -302,13 +250,21 @@ test('what nats-server members run is shown and examined, too', async (t) => {
   await consumer('FAR', 'idle');
   await consumer('FAR', 'full', { max_ack_pending: 1, ack_wait: 1e9 });
   await consumer('FAR', 'asleep', { pause_until: new Date(Date.now() + 2.5 * dayMs) });
+  await consumer('FAR', 'failing', { ack_wait: 1e9 });
+  await consumer('FAR', 'spare', overflow);
   await consumer('FAR', 'pushed', { deliver_subject: 'pushed', ack_policy: 'none' });
   (await cluster.connect(n2)).subscribe('pushed', () => {});
   for (let i = 0; i < 3; i++) await a.store('FAR.x');
   await a.store('CACHE.x', Buffer.alloc(960_000));
   work('FAR', 'full', () => reply);
   work('FAR', 'asleep', () => '+ACK');
+  work('FAR', 'failing', () => reply);
+  work('FAR', 'spare', () => '+ACK', a, { group: 'g', min_pending: 1000 });
+  for (const name of ['idle', 'full', 'asleep', 'failing', 'spare'])
+    assert.equal((await cluster.leaderOf('FAR', name)).kind, 'nats-server');
   await seesAll(tab, [
+    /failing delivers 3 messages again and again; the oldest is the first message after 0/,
+    /spare has delivered none of 3 messages for \d+ seconds, although a client asks/,
     /idle has 3 messages waiting, and nobody pulls/,
     /full has been at its max_ack_pending of 1 .* the first message after 0/,
     /asleep is paused for another 2 days/,
@@ -317,17 +273,22 @@ test('what nats-server members run is shown and examined, too', async (t) => {
   await tab.press('Servers');
   await tab.sees(/n2 up nats-server 2\.15\.4 .* n3 up nats-server/);
   await tab.press('Streams');
-  await tab.sees(/FAR A FAR.\* 3 .* 4 3 n[23] leads ?n[23]/);
+  await tab.sees(/FAR A FAR.\* 3 .* 6 3 n[23] leads ?n[23]/);
   await tab.press('FAR');
   await tab.press('pushed');
   await tab.sees(/durable, push .* Delivered up to 3 .* Who consumes .* c\d+ n2 127/);
   reply = '+ACK';
   work('FAR', 'idle', () => reply);
+  work('FAR', 'spare', () => reply, a, { group: 'g' });
   await a.api('CONSUMER.PAUSE.FAR.asleep');
   await a.api('STREAM.PURGE.CACHE');
   await isWell(tab);
+  await cluster.connect(n3);
+  n3.target!.signal('SIGUSR2');
+  await tab.sees('The server n3 is in lame duck mode');
+  assert.doesNotMatch(await tab.text(), /n3 fails its health check/);
   await n3.kill();
-  await tab.sees(/n3 is offline: .* down with it: 2 streams and 4 consumers.* CACHE is offline/);
+  await tab.sees(/n3 is offline: .* down with it: 2 streams and 6 consumers.* CACHE is offline/);
 });
 
 test('JWTs of the operator, an account and a user that end soon', async (t) => {

@@ -163,6 +163,63 @@ test('without JetStream a lost server is remembered for a while, then its route 
   assert.deepEqual(await causesOn(cluster), ['The server n1 has no route to 10.0.0.3:6222.']);
 });
 
+test('a mirror that refuses messages lags, until its origin has them no more', async () => {
+  const cluster = await SimJsCluster.start();
+  const client = cluster.client();
+  await addStream(client, 'S');
+  for (let i = 0; i < 9; i++) await client.store('S');
+  await addStream(client, 'COPY', { mirror: { name: 'S' }, max_msgs: 2, discard: 'new' });
+  await cluster.sleep(5000);
+  assert.deepEqual(await causesOn(cluster), []);
+  await cluster.sleep(10_000);
+  assert.deepEqual(await causesOn(cluster), [
+    'The stream A > COPY is 7 messages behind its origin S, and refuses the next: maximum messages exceeded.',
+  ]);
+  await client.api('STREAM.PURGE.S');
+  for (let look = 0; look < 2; look++) {
+    await cluster.sleep(11_000);
+    assert.deepEqual(await causesOn(cluster), []);
+  }
+});
+
+test('a mirror that gets further is a finding when it is far behind for a minute', async () => {
+  const cluster = await SimJsCluster.alone();
+  const client = cluster.client();
+  await addStream(client, 'S', { num_replicas: 1 });
+  for (let i = 0; i < 1200; i++) await client.store('S').then(() => cluster.sleep(500));
+  // It delivers as slowly as they were stored.
+  const slow = { deliver_subject: 'copy', ack_policy: 'flow_control', replay_policy: 'original' };
+  await addConsumer(client, 'S', 'slow', { ...slow, flow_control: true, idle_heartbeat: 1e9 });
+  const mirror = { name: 'S', consumer: { name: 'slow', deliver_subject: 'copy' } };
+  await addStream(client, 'COPY', { num_replicas: 1, mirror });
+  const seen: boolean[] = [];
+  for (let look = 0; look < 6; look++) {
+    await cluster.sleep(look === 0 ? 2000 : 22_000);
+    seen.push(
+      /COPY is 1,\d+ messages behind its origin S\.$/m.test((await causesOn(cluster)).join('\n')),
+    );
+  }
+  assert.deepEqual(seen, [false, false, false, true, true, false]);
+});
+
+test('pulls that are refused stall a consumer; a minute after the last one, nobody pulls', async () => {
+  const cluster = await SimJsCluster.alone();
+  const client = cluster.client();
+  await addStream(client, 'S', { num_replicas: 1 });
+  await addConsumer(client, 'S', 'c', { max_batch: 5 });
+  await client.store('S');
+  await cluster.sleep(55_000);
+  client.publish('$JS.API.CONSUMER.MSG.NEXT.S.c', { batch: 6 }, {}, 'refused');
+  assert.deepEqual(await causesOn(cluster), []);
+  await cluster.sleep(58_000);
+  assert.match(
+    (await causesOn(cluster)).join(),
+    /c has delivered none of 1 message .* a client asks/,
+  );
+  await cluster.sleep(3000);
+  assert.match((await causesOn(cluster)).join(), /c has 1 message waiting, and nobody pulls/);
+});
+
 test('a disk that others fill is a finding', async (t) => {
   const cluster = await SimJsCluster.alone();
   const free = t.mock.method(cluster.platform.machine, 'availableBytes', () => 100 * 2 ** 20);

@@ -21,7 +21,8 @@ export class Workshop {
   client!: NatsConnection;
   jsm!: JetStreamManager;
 
-  constructor() {
+  /** `more`: lines of the configuration. */
+  constructor(more = '') {
     before(async () => {
       const mqtt = { port: -1 };
       this.cluster = await startTestCluster({
@@ -29,7 +30,7 @@ export class Workshop {
         http: -1,
         dashboardLogin: true,
         mqtt,
-        config,
+        config: `${config}\n${more}`,
       });
       this.client = await connect({
         servers: this.cluster.urls[0]!,
@@ -41,8 +42,12 @@ export class Workshop {
     after(() => this.client.close().then(this.cluster.close));
   }
 
+  get url(): string {
+    return `${this.cluster.servers[0]!.server.monitoringUrl}/ui`;
+  }
+
   async open(t: TestContext, address: string, user = 'admin'): Promise<Tab> {
-    const tab = await openTab(t, `${this.cluster.servers[0]!.server.monitoringUrl}/ui`);
+    const tab = await openTab(t, this.url);
     await tab.logIn(address, user);
     return tab;
   }

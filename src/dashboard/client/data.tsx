@@ -67,7 +67,7 @@ function Chosen({ args }: Pick<ViewProps, 'args'>) {
   if (meant && meant !== own)
     return (
       <Problem
-        text={`This stream is in the account ${meant}, and you are in ${own}. Log out, and in as a user of ${meant}.`}
+        text={`This is in the account ${meant}, and you are in ${own}. Log out, and in as a user of ${meant}.`}
       />
     );
   const start = /^[1-9]\d{0,14}$/.exec(args.get('seq') ?? '')?.[0];

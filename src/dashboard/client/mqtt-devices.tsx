@@ -6,7 +6,7 @@ import { dialog } from '../parts/dialog.tsx';
 import { Badge, Button, Card, Facts, Note, Problem, Text } from '../parts/layout.tsx';
 import { type Column, numberColumn, Pager, Search, Table, textColumn } from '../parts/table.tsx';
 import { fetchDocument } from '../state/use-document.ts';
-import { api, type ConsumerInfo, getMessage } from './jetstream-api.ts';
+import { api, type ConsumerInfo } from './jetstream-api.ts';
 import { LastMessages } from './last-messages.tsx';
 import { Loading } from './loading.tsx';
 import type { Message } from './message.ts';
@@ -21,7 +21,7 @@ import {
   topicOf,
 } from './mqtt-records.ts';
 import { connected, session, timeoutMs } from './session.ts';
-import { useAnswer, useEach, useNames } from './use-answer.ts';
+import { useEach, useNames } from './use-answer.ts';
 import { useScan } from './use-scan.ts';
 
 const devicesMax = 100_000;
@@ -149,24 +149,6 @@ async function isConnectedHere(id: string): Promise<boolean> {
   const args = { search: `\n${id.slice(0, 1024)}${id.length > 1024 ? '' : `\n${own}`}` };
   const { rows } = await fetchDocument('connections', args, AbortSignal.timeout(timeoutMs));
   return rows.some(({ info, account }) => info.mqtt_client === id && account === own);
-}
-
-/** The client id behind the name of a consumer, which begins with its hash. */
-export function DeviceOfConsumer({ name }: { name: string }) {
-  const { value: device } = useAnswer(name, async () => {
-    const [, hash] = /^([a-z\d]{8})_/i.exec(name) ?? [];
-    if (hash === undefined) return undefined;
-    const last = (subject: string) =>
-      getMessage(sessionsStream, { last_by_subj: subject }, Number.POSITIVE_INFINITY);
-    // In a JetStream domain its name stands before the hash.
-    const record = (await last(`$MQTT.sess.${hash}`)) ?? (await last(`$MQTT.sess.*.${hash}`));
-    return record && deviceOf(record);
-  });
-  return device?.consumers.includes(name) ? (
-    <Badge>
-      <Text of={device.id} />
-    </Badge>
-  ) : null;
 }
 
 const retainedTopicOf = (subject: string): string => topicOf(subject.slice(retainedPrefix.length));

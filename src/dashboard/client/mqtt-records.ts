@@ -3,6 +3,7 @@ import type { Message } from './message.ts';
 
 export const sessionsStream = '$MQTT_sess';
 export const queuesStream = '$MQTT_msgs';
+export const releasesStream = '$MQTT_out';
 export const retainedStream = '$MQTT_rmsgs';
 export const retainedPrefix = '$MQTT.rmsgs.';
 

@@ -7,11 +7,11 @@ import { Badge, Card, Note, Problem, Text } from '../parts/layout.tsx';
 import { type Column, numberColumn, Pager, Table, textColumn } from '../parts/table.tsx';
 import { type Config, consumerFields } from './config-fields.ts';
 import { EditConfig, NewConfig } from './config-form.tsx';
+import { DeviceOfConsumer, isOfMqtt } from './consumer-device.tsx';
 import { api, type ConsumerInfo } from './jetstream-api.ts';
 import { Loading } from './loading.tsx';
-import { DeviceOfConsumer } from './mqtt-devices.tsx';
-import { queuesStream } from './mqtt-records.ts';
 import { parseDuration } from './quantities.ts';
+import { session } from './session.ts';
 import { StartFields, startOf } from './start-fields.tsx';
 import { useAnswer } from './use-answer.ts';
 
@@ -26,7 +26,10 @@ interface ConsumerPage {
 const columns: Column<ConsumerInfo>[] = [
   textColumn('Consumer', ({ name, paused, config, stream_name: stream }) => (
     <>
-      <Text of={name} /> {stream === queuesStream && <DeviceOfConsumer name={name} />}
+      <Text of={name} />{' '}
+      {isOfMqtt(stream) && (
+        <DeviceOfConsumer account={session.value.account} stream={stream} name={name} />
+      )}
       {paused && <Badge tone="warn">paused until {time(config.pause_until)}</Badge>}
     </>
   )),

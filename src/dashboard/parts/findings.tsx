@@ -14,12 +14,14 @@ export function KindBadge({ kind }: { kind: Finding['kind'] }) {
 }
 
 /** Where one looks next. */
-function targetOf({ kind, server, account = '', stream, consumer }: Finding) {
+function targetOf({ kind, server, account = '', stream, consumer, cause }: Finding) {
   if (stream && consumer)
     return ['Open the consumer', linkTo('consumers', { account, stream, consumer })];
   if (stream) return ['Open the stream', linkTo('streams', { account, stream })];
   if (kind === 'slow_consumers')
     return ['Closed connections', linkTo('connections', { state: 'closed' })];
+  if (/ of its max_connections: [^:]*$/.test(cause))
+    return ['Open the connections', linkTo('connections')];
   if (kind === 'account_near_limit') return ['Open the streams', linkTo('streams')];
   return server && kind !== 'certificate_ends' ? ['Open the servers', linkTo('servers')] : [];
 }

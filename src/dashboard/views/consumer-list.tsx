@@ -1,5 +1,6 @@
 import type { Status } from '../../monitor/dashboard/documents.ts';
 import type { ConsumerRow } from '../../monitor/survey/rows.ts';
+import { isOfMqtt, useDeviceId } from '../client/consumer-device.tsx';
 import { compact, count, duration, time } from '../format.ts';
 import { Badge, Card, Link } from '../parts/layout.tsx';
 import { ServerList } from '../parts/server-list.tsx';
@@ -11,13 +12,24 @@ import { noneOf, replicaColumns, reportedColumn, troubleOf } from './asset-colum
 const furthestMax = 5;
 const lateMs = 60_000;
 
+const pageOf = ({ account, stream, name }: ConsumerRow): string =>
+  linkTo('consumers', { account, stream, consumer: name });
+
+function DeviceLink({ row }: { row: ConsumerRow }) {
+  const id = useDeviceId(row) ?? row.device;
+  return (
+    <>
+      <Link to={pageOf(row)} text={id ?? row.name} /> {id !== undefined && <Badge>device</Badge>}
+    </>
+  );
+}
+
 function columnsOf(status: Status): Column<ConsumerRow>[] {
   return [
     textColumn(
       'Consumer',
-      ({ account, stream, name }) => (
-        <Link to={linkTo('consumers', { account, stream, consumer: name })} text={name} />
-      ),
+      (row) =>
+        isOfMqtt(row.stream) ? <DeviceLink row={row} /> : <Link to={pageOf(row)} text={row.name} />,
       'name',
     ),
     textColumn(
@@ -62,7 +74,7 @@ export function ConsumerList({ status, args }: { status: Status; args: Arguments
       label={args.down ? `Consumers that are down with ${args.down}` : 'Consumers'}
       args={args}
       columns={columnsOf(status)}
-      keyOf={({ account, stream, name }) => `${account} ${stream} ${name}`}
+      keyOf={pageOf}
       sort="-lag"
       empty={noneOf('consumers', status)}
     />
@@ -73,7 +85,13 @@ export function FurthestBehind({ status }: { status: Status }) {
   const rows = useDocument('consumers', { sort: '-lag' }).value?.rows.slice(0, furthestMax);
   return (
     <Card title="Consumers with the largest lag">
-      <Table label="Largest lag" columns={columnsOf(status)} rows={rows} empty="There are none." />
+      <Table
+        label="Largest lag"
+        columns={columnsOf(status)}
+        rows={rows}
+        keyOf={pageOf}
+        empty="There are none."
+      />
     </Card>
   );
 }

@@ -1,5 +1,6 @@
 import type { Status } from '../../monitor/dashboard/documents.ts';
 import type { ConsumerRow } from '../../monitor/survey/rows.ts';
+import { useDeviceId } from '../client/consumer-device.tsx';
 import { compact, count, duration, millis, time } from '../format.ts';
 import { FindingsOf } from '../parts/findings.tsx';
 import { Card, Facts, Link, Note, Problem } from '../parts/layout.tsx';
@@ -36,6 +37,7 @@ export function ConsumerPage({ status, args }: Props) {
   const row = value?.rows[0];
   const trail = useTrail(row);
   const { account, stream } = args;
+  const device = useDeviceId({ account, stream, name: args.consumer }) ?? row?.device;
   const tools = (
     <>
       {row && stateOf(row)}
@@ -47,7 +49,7 @@ export function ConsumerPage({ status, args }: Props) {
       <FindingsOf args={args} />
       <Card title={`Consumer ${args.consumer}`} tools={tools}>
         <Problem text={error} />
-        {row && <Facts of={settingsOf(row, status)} />}
+        {row && <Facts of={settingsOf(row, status, device)} />}
         {value && !row && <Note>There is no such consumer in what this page shows.</Note>}
       </Card>
       {row?.presence === 'reported' && (
@@ -67,9 +69,10 @@ export function ConsumerPage({ status, args }: Props) {
   );
 }
 
-function settingsOf(row: ConsumerRow, status: Status) {
+function settingsOf(row: ConsumerRow, status: Status, device: string | undefined) {
   const { account, stream, ackWaitMs } = row;
   return {
+    'MQTT device': device,
     Stream: <Link to={linkTo('streams', { account, stream })} text={stream} />,
     Account: account,
     Kind: `${row.isDurable ? 'durable' : 'ephemeral'}, ${row.isPush ? 'push' : 'pull'}`,

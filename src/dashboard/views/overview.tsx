@@ -6,6 +6,7 @@ import { linkTo, type ViewProps } from '../state/route.ts';
 import { useShared } from '../state/shared.ts';
 import { findings } from '../state/use-findings.ts';
 import { FurthestBehind } from './consumer-list.tsx';
+import { DataLinks } from './data-links.tsx';
 
 const ofBytes = { format: bytes, topMin: 1024, isBytes: true };
 
@@ -58,6 +59,7 @@ export function Overview({ status }: ViewProps) {
   return (
     <>
       <Facts of={tiles} large />
+      <DataLinks status={status} streams={streams} />
       <div class="plots">
         {plots.map((spec) => (
           <Plot key={spec.title} spec={spec} samples={samples} />

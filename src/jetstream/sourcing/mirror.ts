@@ -24,8 +24,8 @@ export class Mirror implements StreamPart, UpstreamRules {
   readonly identity = '';
   readonly source: StreamSource;
   readonly consumerName: string;
+  upstream: Upstream;
   private readonly stream: StreamView;
-  private upstream: Upstream;
   private readonly transforms: SourceTransforms;
   private readonly time = { hi: 0, lo: 0 };
 

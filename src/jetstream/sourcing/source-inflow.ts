@@ -30,6 +30,11 @@ export class SourceInflow implements Inflow {
     this.events = events;
   }
 
+  /** Messages that were handed over, and not taken. */
+  get untaken(): number {
+    return this.handed - this.validated;
+  }
+
   close(): void {
     this.open = false;
     this.waiting.length = 0;

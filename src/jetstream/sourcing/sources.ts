@@ -219,6 +219,10 @@ export class Sources implements StreamPart {
     await this.positions.close(deleted);
   }
 
+  upstreams(): Upstream[] {
+    return [...this.sources.values()].map(({ upstream }) => upstream);
+  }
+
   infos(): StreamSourceInfo[] {
     return [...this.sources.values()].map(({ source, upstream, position }) =>
       sourceInfoOf(source, upstream, position),

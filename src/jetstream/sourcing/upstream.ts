@@ -100,6 +100,10 @@ export class Upstream {
   readonly rules: UpstreamRules;
   lag = 0;
   error: ApiErrorBody | undefined;
+  /** Why this stream does not take the next message, and how many it lacks with that one. */
+  refusal: { reason: string; lag: number } | undefined;
+  /** Messages of the origin behind the last delivery. */
+  private pending = 0;
   /** What is needed no more: the last sequence of the upstream stream that came, or that was known before. */
   private streamSequence = 0;
   /** The last delivery of the consumer, in both numberings. It may be behind what is known here. */
@@ -339,7 +343,10 @@ export class Upstream {
     this.flow.restart();
     this.lastContactMs = this.host.clock.monotonicMs();
     this.inflow = new SourceInflow(this.stream, {
-      onTaken: (origin, sequence) => this.rules.onTaken(origin, sequence),
+      onTaken: (origin, sequence) => {
+        this.refusal = undefined;
+        this.rules.onTaken(origin, sequence);
+      },
       onRefused: (error) => this.onRefused(error),
     });
     this.streamSequence = this.rules.onOpen(delivered, identity);
@@ -382,6 +389,7 @@ export class Upstream {
     this.consumerSequence = ack.consumerSequence;
     this.deliveredSequence = ack.streamSequence;
     if (!isNew) return;
+    this.pending = ack.pending;
     this.lag = Math.max(0, ack.pending - 1);
     this.flow.onMessage();
     this.streamSequence = ack.streamSequence;
@@ -393,6 +401,7 @@ export class Upstream {
   private onRefused({ message }: Error): void {
     const { account, config } = this.stream;
     const { kind, source } = this.rules;
+    this.refusal = { reason: message, lag: this.pending + (this.inflow?.untaken ?? 1) };
     if (kind === 'mirror' || config.discard === 'old') {
       account.js.warnOfLimits(
         `JetStream stream '${account.name} > ${config.name}' could not take a message of ${kind} '${source.name}': ${message}`,
@@ -402,6 +411,8 @@ export class Upstream {
   }
 
   private onHeartbeat(header: Buffer): void {
+    // What was refused has not come again: the origin does not have it any more.
+    if (this.refusal !== undefined) [this.refusal, this.lag] = [undefined, 0];
     const last = Number(headerValue(header, 'Nats-Last-Consumer') ?? '0');
     if (last > 0 && last !== this.consumerSequence) this.again();
     else this.flow.onHeartbeat(headerValue(header, 'Nats-Consumer-Stalled') ?? '');

@@ -42,6 +42,16 @@ export async function findReceivers(
   );
 }
 
+/** Only of a device that is connected here, whose id /connz tells as well. */
+export function deviceOf(context: MonitorContext, row: ConsumerRow): string | undefined {
+  if (!row.stream.startsWith('$MQTT_')) return undefined;
+  const ids = new Set<string>();
+  for (const { owner } of subscriptionsOf(context, row)) {
+    if (owner instanceof Connection && owner.dialect) ids.add(owner.dialect.clientId);
+  }
+  return ids.size === 1 ? [...ids][0] : undefined;
+}
+
 function* subscriptionsOf(context: MonitorContext, row: ConsumerRow): Generator<Subscription> {
   const sublist = context.account(row.account)?.sublist;
   for (const inbox of row.inboxes.filter(isValidLiteralSubject)) {
@@ -73,10 +83,10 @@ async function clientsOf(
   const connz = await askDocument(context, requestSubject(remoteId, 'CONNZ'), options);
   const clients = listOf(connz?.connections).slice(0, rowsPerPage).filter(isObject);
   if (clients.length === 0) return [behind(remoteName)];
-  return clients.map(({ cid, name, ip, port }) => ({
+  return clients.map(({ cid, name, mqtt_client, ip, port }) => ({
     server: remoteName,
     cid: amountOf(cid),
-    name: textOf(name).slice(0, textLengthMax),
+    name: (textOf(name) || textOf(mqtt_client)).slice(0, textLengthMax),
     address: joinHostPort(textOf(ip).slice(0, textLengthMax), amountOf(port)),
   }));
 }

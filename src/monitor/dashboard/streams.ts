@@ -1,8 +1,10 @@
 /** /ui/streams and /ui/consumers, from a survey. `account`, `stream` and `consumer` choose some; so does `down`, a lost server. */
+import type { MonitorContext } from '../context.ts';
 import type { Query } from '../query.ts';
 import type { AssetRow, ConsumerRow, StreamRow } from '../survey/rows.ts';
 import { consumerKey, isDown, type Survey, streamKey } from '../survey/survey.ts';
 import { type ListRules, listPage } from './list-page.ts';
+import { deviceOf } from './receivers.ts';
 
 const placeText = ({ holders, presence, finding }: AssetRow): string =>
   [...holders, presence === 'reported' ? '' : presence, finding ?? ''].join('\n');
@@ -20,7 +22,7 @@ const streamRules: ListRules<StreamRow, StreamRow> = {
   rowOf: (row) => row,
 };
 
-const consumerRules: ListRules<ConsumerRow, ConsumerRow> = {
+const consumerRulesOf = (context: MonitorContext): ListRules<ConsumerRow, ConsumerRow> => ({
   keys: {
     name: ({ name }) => name,
     stream: ({ stream }) => stream,
@@ -32,8 +34,8 @@ const consumerRules: ListRules<ConsumerRow, ConsumerRow> = {
   },
   textOf: (row) => [row.account, row.stream, row.name, placeText(row)].join('\n'),
   // Whoever knows an inbox can publish to it.
-  rowOf: (row) => ({ ...row, inboxes: [] }),
-};
+  rowOf: (row) => ({ ...row, inboxes: [], device: deviceOf(context, row) }),
+});
 
 export function buildStreams({ streams }: Survey, query: Query) {
   const name = query.text('stream');
@@ -42,7 +44,8 @@ export function buildStreams({ streams }: Survey, query: Query) {
   return listPage(named === undefined ? [] : [named], streamRules, query);
 }
 
-export function buildConsumers(survey: Survey, query: Query) {
+export function buildConsumers(context: MonitorContext, survey: Survey, query: Query) {
+  const consumerRules = consumerRulesOf(context);
   const [account, stream] = [query.text('account'), query.text('stream')];
   if (query.text('consumer') !== '') {
     const named = namedConsumer(survey, query);

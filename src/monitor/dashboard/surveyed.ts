@@ -26,7 +26,8 @@ export const surveyed: {
   servers: async (viewer, query) =>
     listPage((await surveyOf(viewer)).servers.values(), serverRules, query),
   streams: async (viewer, query) => buildStreams(await surveyOf(viewer), query),
-  consumers: async (viewer, query) => buildConsumers(await surveyOf(viewer), query),
+  consumers: async (viewer, query) =>
+    buildConsumers(viewer.inspection.context, await surveyOf(viewer), query),
   receivers: buildReceivers,
 };
 

@@ -112,11 +112,13 @@ function ackPending(one: ConsumerCase): Diagnosis {
 }
 
 function notPulled(one: ConsumerCase): Diagnosis | undefined {
-  const { lag = 0, unacked, isPush, isDurable, stream, ackWaitMs } = one.facts;
-  // The one ends by itself, and a device may sleep.
-  if (!isDurable || stream.startsWith('$MQTT_')) return undefined;
+  const { lag = 0, unacked, isPush, isDurable, stream, ackWaitMs, pulledAgoMs } = one.facts;
   // Its client may still be at work.
   if (unacked > 0 && one.nowMs - one.facts.lastDeliveredMs < ackWaitMs) return undefined;
+  // A pull that is refused never waits.
+  if (pulledAgoMs !== undefined && pulledAgoMs < one.stalledAfterMs) return stalled(one);
+  // The one ends by itself, and a device may sleep.
+  if (!isDurable || stream.startsWith('$MQTT_')) return undefined;
   const nobody = isPush ? 'nobody listens on its deliver subject' : 'nobody pulls';
   return [
     'consumer_not_pulled',
@@ -143,9 +145,12 @@ function redelivers(facts: ConsumerFacts): Diagnosis {
 }
 
 function stalled(one: ConsumerCase): Diagnosis {
+  const { lag = 0, unacked, isPush } = one.facts;
   return [
     'consumer_stalled',
-    `has delivered none of ${counted(one.facts.lag ?? 0, 'message')} for ${spanText(quietMsOf(one))}, although a client asks`,
-    'Check its flow control, rate limit and replay policy, and the priority group and max_bytes of the pulls.',
+    `has delivered none of ${counted(lag + unacked, 'message')} for ${spanText(quietMsOf(one))}, although a client asks`,
+    isPush
+      ? 'Check that its client answers flow control, and its rate limit and replay policy.'
+      : 'Check the priority group, batch and max_bytes of the pulls, and its replay policy.',
   ];
 }

@@ -81,17 +81,25 @@ export function* upstreamsBehind(row: StreamRow, lasting: Lasting): Generator<Fi
         ? lasting.hasLasted(`${key} far`)
         : upstream.lag > 0 && lasting.hasSettled(`${key} at ${row.lastSequence}`);
     if (cut === undefined ? !lags() : !lasting.hasSettled(key)) continue;
-    const how =
-      cut === undefined ? `is ${counted(upstream.lag, 'message')} behind` : 'gets nothing from';
-    yield finding(
-      'mirror_lags',
-      place,
-      `The ${assetText(place)} ${how} its origin ${upstream.name}${cut === undefined ? '' : `: ${cut}`}.`,
-      cut === undefined
-        ? 'Check its limits, its disk, and the speed of the connection to the origin.'
-        : 'Check that the origin exists and has a leader, and the imports and links that lead to it.',
-    );
+    const [how, remedy] = diagnosisOf(upstream, cut);
+    yield finding('mirror_lags', place, `The ${assetText(place)} ${how}.`, remedy);
   }
+}
+
+function diagnosisOf(
+  { name, lag, refusal }: UpstreamFacts,
+  cut: string | undefined,
+): [how: string, remedy: string] {
+  if (cut !== undefined) {
+    return [
+      `gets nothing from its origin ${name}: ${cut}`,
+      'Check that the origin exists and has a leader, and the imports and links that lead to it.',
+    ];
+  }
+  const behind = `is ${counted(lag, 'message')} behind its origin ${name}`;
+  return refusal === ''
+    ? [behind, 'Check its limits, its disk, and the speed of the connection to the origin.']
+    : [`${behind}, and refuses the next: ${refusal}`, 'Raise that limit, or make room.'];
 }
 
 function whyCutOff({ error, silentMs }: UpstreamFacts): string | undefined {

@@ -41,14 +41,15 @@ export function* serverFindings(
   lasting: Lasting,
   stalledAfterMs: number,
 ): Generator<Finding> {
-  yield* unhealthy(server, facts, lasting);
+  // Its /healthz fails on purpose then, and says nothing else.
   if (facts.isLameDuck) {
     const cause = `The server ${server} is in lame duck mode, and sends its clients away.`;
     yield finding('lame_duck', { server }, cause, 'Start it again when it has stopped.');
-  }
+  } else yield* unhealthy(server, facts, lasting);
   for (const name of facts.lostGateways) {
     const remedy = 'Check the servers of that cluster, and the network to them.';
-    yield finding('gateway_missing', { server }, `No gateway to ${name} on ${server}.`, remedy);
+    const cause = `The server ${server} has no gateway to the cluster ${name}.`;
+    yield finding('gateway_missing', { server }, cause, remedy);
   }
   yield* slowConsumers(server, facts, stalledAfterMs);
 }

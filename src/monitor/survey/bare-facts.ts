@@ -65,6 +65,7 @@ export function bareConsumer(
     unacked: 0,
     redelivered: 0,
     waiting: 0,
+    pulledAgoMs: undefined,
     inboxes: deliverSubject === '' ? [] : [wireSubject(deliverSubject)],
     deliveries: 0,
     deliveredSequence: 0,

@@ -69,7 +69,13 @@ export const decodeStream = record<StreamFacts>({
   lastSequence: amount,
   lastMs: amount,
   upstreams: list(
-    record<UpstreamFacts>({ name: text, lag: amount, error: text, silentMs: knownAmount }),
+    record<UpstreamFacts>({
+      name: text,
+      lag: amount,
+      error: text,
+      refusal: text,
+      silentMs: knownAmount,
+    }),
   ),
 });
 
@@ -92,6 +98,7 @@ export const decodeConsumer = record<ConsumerFacts>({
   unacked: amount,
   redelivered: amount,
   waiting: amount,
+  pulledAgoMs: knownAmount,
   inboxes: list(text, inboxesMax),
   deliveries: amount,
   deliveredSequence: amount,

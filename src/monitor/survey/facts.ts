@@ -26,6 +26,8 @@ export interface UpstreamFacts {
   lag: number;
   /** Empty: none. */
   error: string;
+  /** Why the stream does not take its next message. Empty: it does; nats-server does not tell. */
+  refusal: string;
   /** Since it was heard; undefined: never. */
   silentMs: number | undefined;
 }
@@ -72,6 +74,8 @@ export interface ConsumerFacts extends AssetFacts {
   redelivered: number;
   /** Pull requests; 1 for a push consumer that somebody listens to. */
   waiting: number;
+  /** Since the last pull request, also one that was refused. Undefined: none came; nats-server does not tell. */
+  pulledAgoMs: number | undefined;
   /** Where messages go, as wire subjects. They leave the system account in no document. */
   inboxes: string[];
   deliveries: number;

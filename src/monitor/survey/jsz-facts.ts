@@ -44,6 +44,7 @@ function streamOf(facts: StreamFacts, detail: Json, server: string): StreamFacts
     name: textOf(one.name),
     lag: amountOf(one.lag),
     error: textOf(objectOf(one.error).description),
+    refusal: '',
     silentMs: one.active === -1 ? undefined : amountOf(one.active) / 1e6,
   }));
   return decodeStream(facts);
@@ -81,6 +82,9 @@ export function groupOf(cluster: unknown, position: number): Group | undefined {
   return replicas.length === 0 ? undefined : { leader: textOf(leader), replicas };
 }
 
+/** No document tells of lame duck mode. But a server that has routes, and does not listen for clients, is in it. */
+const closedListener = /^failed to be ready for connections after \w+: (.*, )?server(,|$)/;
+
 /** `closed`: /connz of the connections that were closed last. */
 export function serverOfVarz(varz: Json, healthz: Json, closed: Json): ServerFacts {
   const { config, stats } = objectOf(varz.jetstream);
@@ -92,6 +96,7 @@ export function serverOfVarz(varz: Json, healthz: Json, closed: Json): ServerFac
     startMs: timeMsOf(varz.start),
     version: own === '' ? `nats-server ${textOf(varz.version)}` : `tnatsd ${own}`,
     connections: varz.connections,
+    isLameDuck: errors.some(({ error }) => closedListener.test(textOf(error))),
     errors: errors.map(({ error, type }) => ({ text: error, isOfAsset: isOfAsset(type) })),
     errorCount: errors.length,
     limits: [

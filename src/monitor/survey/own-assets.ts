@@ -35,12 +35,13 @@ export function streamFacts(stream: Stream): StreamFacts {
 }
 
 function upstreamsOf({ mirror, sources }: Stream): UpstreamFacts[] {
-  const infos = mirror ? [mirror.info()] : sources.infos().slice(0, listedMax);
-  return infos.map(({ name, lag, error, active }) => ({
-    name,
-    lag,
+  const upstreams = mirror ? [mirror.upstream] : sources.upstreams().slice(0, listedMax);
+  return upstreams.map(({ rules, lag, error, refusal, activeNs }) => ({
+    name: rules.source.name,
+    lag: refusal?.lag ?? lag,
     error: error?.description ?? '',
-    silentMs: active < 0n ? undefined : Number(active) / 1e6,
+    refusal: refusal?.reason ?? '',
+    silentMs: activeNs < 0n ? undefined : Number(activeNs) / 1e6,
   }));
 }
 
@@ -75,6 +76,8 @@ export function consumerFacts(consumer: Consumer): ConsumerFacts {
   facts.lastDeliveredMs = marks.lastDeliveredMs;
   facts.lastAckedMs = marks.lastAckedMs;
   facts.oldest = oldestOf(consumer);
+  const pulledMs = leader?.pull?.lastRequestMs;
+  if (pulledMs !== undefined) facts.pulledAgoMs = consumer.steadyMs - pulledMs;
   if (leader !== undefined) addLeader(facts, leader, state.pending.unsent);
   return facts;
 }

@@ -43,4 +43,7 @@ export interface StreamRow extends StreamFacts, AssetRow {
   lag: number;
 }
 
-export interface ConsumerRow extends ConsumerFacts, AssetRow {}
+export interface ConsumerRow extends ConsumerFacts, AssetRow {
+  /** In documents: the client id of the MQTT device that listens to it on this server. */
+  device?: string | undefined;
+}

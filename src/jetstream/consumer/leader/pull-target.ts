@@ -65,6 +65,8 @@ export class PullTarget {
   readonly pin: PinnedClient;
   /** The last sign of somebody who uses the consumer. */
   lastActivityMs: number;
+  /** When the last request came, also one that was refused; undefined: none has. */
+  lastRequestMs: number | undefined;
   private sub: Subscription | undefined;
   private timer: Timer | null = null;
   private timerAtMs = 0;
@@ -125,6 +127,8 @@ export class PullTarget {
   // ---- requests ----
 
   request(reply: string, payload: Buffer): void {
+    const nowMs = this.consumer.steadyMs;
+    this.lastRequestMs = nowMs;
     const body = decodePull(payload);
     if (isStatus(body)) {
       this.status(reply, body.code, body.text);
@@ -135,7 +139,6 @@ export class PullTarget {
       this.status(reply, refusal.code, refusal.text);
       return;
     }
-    const nowMs = this.consumer.steadyMs;
     if (this.waiting.isFull && nowMs - this.sweptMs > sweepMs) this.sweep(false);
     if (body.noWait && !this.takesAtOnce(reply, body, nowMs)) return;
     if (this.waiting.isFull) {

@@ -60,7 +60,7 @@ function App() {
           findings={findings}
           always={current === 'Overview'}
           listedMax={listedOnTop.get(current) ?? 1}
-          shownBelow={surveyedViews.includes(current) ? args.get('stream') : null}
+          isOfAsset={surveyedViews.includes(current) && args.has('stream')}
         />
         {surveyedViews.includes(current) && <ScopeNote />}
         {server.status && <View key={address} name={current} status={server.status} args={args} />}

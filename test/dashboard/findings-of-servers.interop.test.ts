@@ -18,13 +18,13 @@ test('three servers with JetStream', async (t) => {
   await t.test('consumers that deliver nothing although a client asks', async () => {
     await stream('JOBS', on('n2'));
     await consumer('JOBS', 'spare', overflow);
-    await consumer('JOBS', 'narrow');
+    await consumer('JOBS', 'narrow', { max_bytes: 10_000 });
     for (let i = 0; i < 3; i++) await a.store('JOBS.x', Buffer.alloc(2000));
     work('JOBS', 'spare', () => '+ACK', a, { group: 'g', min_pending: 1000 });
     // Each is refused at once, so none ever waits.
-    const small = { batch: 1, max_bytes: 1000 };
+    const large = { batch: 1, max_bytes: 20_000 };
     const pulls = setInterval(
-      () => a.publish('$JS.API.CONSUMER.MSG.NEXT.JOBS.narrow', small, {}, 'refused'),
+      () => a.publish('$JS.API.CONSUMER.MSG.NEXT.JOBS.narrow', large, {}, 'refused'),
       100,
     );
     a.subscribe('refused', () => {});
@@ -127,6 +127,7 @@ test('three servers with JetStream', async (t) => {
     n2.config = `${config.replace('max_memory_store', 'max_file_store: 1MB, max_memory_store')}max_connections: 10\n`;
     await n2.start();
     await cluster.until('a place on n2', () => stream('FILES', on('n2')).catch(() => false));
+    await isWell(tab);
     await a.store('FILES.x', Buffer.alloc(950_000));
     const clients = await Promise.all(Array.from({ length: 9 }, () => cluster.connect(n2)));
     await seesAll(tab, [

@@ -64,6 +64,7 @@ test('three servers of tnatsd', async (t) => {
     await tab.sees(
       /max_ack_pending of 2 .* Limit of unacked 2 .* Replicas n2 Progress Lag 3 Behind since .* Unacked 2 Oldest unacked message 1, delivered \d+ times .* Ack floor 0 .* Waiting pulls 1 .* Delivered\/s \d.* lag 3 unacked 2 Who consumes .* c\d+ n3 127\.0\.0\.1:\d+/,
     );
+    assert.doesNotMatch(await tab.text(), /resize/);
     if (makesManual) await pause(45_000);
     await tab.audit();
     await tab.picture('consumer');
@@ -82,6 +83,23 @@ test('three servers of tnatsd', async (t) => {
     );
     await tab.audit();
     await tab.picture('stream');
+    await tab.page.emulateMedia({ colorScheme: 'dark' });
+    for (const width of [375, 1280]) {
+      await tab.page.setViewportSize({ width, height: 720 });
+      for (const [view, wanted] of Object.entries({
+        Overview: /largest lag .* invoices/,
+        Findings: /archive is paused/,
+        Streams: /Largest lag .*ORDERS/,
+        Consumers: /Redelivered .* invoices/,
+        Servers: /n3 up .* Links .* n3/,
+      })) {
+        await tab.press(view);
+        await tab.sees(wanted);
+        await tab.audit();
+        await tab.picture(`trouble-${view.toLowerCase()}-dark-${width}`);
+      }
+    }
+    await tab.page.emulateMedia({ colorScheme: 'light' });
 
     isMended = true;
     work('ORDERS', 'invoices', () => '+ACK');

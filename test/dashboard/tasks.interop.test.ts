@@ -135,6 +135,7 @@ test('consumers of MQTT have the client id, for those who may know it', async (t
   await task(t, tab, 'see the consumer of a device', 2, async () => {
     await tab.press('Consumers');
     for (const stream of ['msgs', 'out']) await tab.sees(`valve device $MQTT_${stream}`);
+    assert.doesNotMatch(await tab.text(), /_\w{20}/);
     await inspect(tab, 'consumers-mqtt');
     await tab.press('valve');
     await tab.sees('MQTT device valve');

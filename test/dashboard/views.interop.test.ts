@@ -19,7 +19,7 @@ const views: [string, string, RegExp][] = [
   [
     'overview',
     'overview',
-    /Streams 2 Consumers 3 .*Messages\/s in [1-9]\S* out [1-9].*Disk syncs\/s [1-9].*Memory [\d.]+ MiB.* invoices/,
+    /Streams 2 Consumers 3 .*Messages\/s in [1-9]\S* out [1-9].*Disk syncs\/s [1-9].*Memory [\d.]+ MiB.* invoices ORDERS (SHOP )?idle \S+ [\d -]+:/,
   ],
   ['connections', 'connections', /checkout (SHOP \/ admin 127.0.0.1:\d+ )?[1-9]/],
   ['closed', 'connections?state=closed', /nightly-report .*Client Closed/],

@@ -27,40 +27,36 @@ interface Props {
   /** Also when all is well. */
   always: boolean;
   listedMax: number;
-  /** The stream whose findings the view has itself. */
-  shownBelow: string | null;
+  /** The view is of one stream or consumer. It has its own findings, and those of others would be taken for them. */
+  isOfAsset: boolean;
 }
 
-export function Health({ server, findings, always, listedMax, shownBelow }: Props) {
+export function Health({ server, findings, always, listedMax, isOfAsset }: Props) {
   const { tone, word, reasons } = useShared(isFrozen) ? frozen : verdictOf(server, findings);
   const { status, error } = server;
   const { rows = [], total = 0 } = (error === undefined && findings.value) || {};
-  const listed = rows.filter(({ stream }) => stream !== shownBelow).slice(0, listedMax);
+  const listed = rows.filter(({ stream }) => !isOfAsset || !stream).slice(0, listedMax);
   const isQuiet = tone === 'good' || (word === 'Loading' && status !== undefined);
   const title = `${tone === 'good' ? '' : `${word} · `}${visible(status?.name ?? '', 40)} · tnatsd`;
   useEffect(() => showInTab(title, tone), [title, tone]);
   return (
     <div class={`health ${tone}`} hidden={!always && isQuiet}>
-      <div>
-        <div role="status">
-          <strong>{word}</strong>
-          {reasons.map((reason) => (
-            <p key={reason}>
-              <Text of={reason} whole />
-            </p>
-          ))}
-        </div>
-        <FindingList rows={listed} />
-        {listedMax > 0 && total > listed.length && (
-          <a href={linkTo('findings')}>
-            {total === 1 ? '1 finding' : `All ${count(total)} findings`}
-          </a>
-        )}
+      <div role="status">
+        <strong>{word}</strong>
+        {reasons.map((reason) => (
+          <p key={reason}>
+            <Text of={reason} whole />
+          </p>
+        ))}
       </div>
       {status && !error && (
         <span>
           up {duration(status.nowMs - status.startMs)} · v{status.version}
         </span>
+      )}
+      <FindingList rows={listed} />
+      {listedMax > 0 && total > listed.length && (
+        <a href={linkTo('findings')}>{total === 1 ? '1 finding' : `All ${count(total)} findings`}</a>
       )}
     </div>
   );

@@ -1,6 +1,7 @@
 import type { Status } from '../../monitor/dashboard/documents.ts';
 import type { ConsumerRow } from '../../monitor/survey/rows.ts';
 import { isOfMqtt, useDeviceId } from '../client/consumer-device.tsx';
+import { retainedStream } from '../client/mqtt-records.ts';
 import { compact, count, duration, time } from '../format.ts';
 import { Badge, Card, Link } from '../parts/layout.tsx';
 import { ServerList } from '../parts/server-list.tsx';
@@ -15,6 +16,12 @@ const lateMs = 60_000;
 const pageOf = ({ account, stream, name }: ConsumerRow): string =>
   linkTo('consumers', { account, stream, consumer: name });
 
+function nameOf(row: ConsumerRow) {
+  if (isOfMqtt(row.stream)) return <DeviceLink row={row} />;
+  const isReader = row.stream === retainedStream && row.name.startsWith(`${retainedStream}_`);
+  return <Link to={pageOf(row)} text={isReader ? 'a server that reads retained messages' : row.name} />;
+}
+
 function DeviceLink({ row }: { row: ConsumerRow }) {
   const id = useDeviceId(row) ?? row.device;
   return (
@@ -28,8 +35,7 @@ function columnsOf(status: Status): Column<ConsumerRow>[] {
   return [
     textColumn(
       'Consumer',
-      (row) =>
-        isOfMqtt(row.stream) ? <DeviceLink row={row} /> : <Link to={pageOf(row)} text={row.name} />,
+      nameOf,
       'name',
     ),
     textColumn(

@@ -1,4 +1,5 @@
 /** This server in the middle, and around it all that it is linked to. */
+import { useLayoutEffect, useRef } from 'preact/hooks';
 import type { LinkRow, Links, Status } from '../../monitor/dashboard/documents.ts';
 import { compact, count, millis, visible } from '../format.ts';
 import { Note } from '../parts/layout.tsx';
@@ -17,10 +18,16 @@ export function ServerMap({ status, links }: { status: Status; links: Links }) {
   const placed = place(links.rows.slice(0, nodesMax));
   const top = Math.min(0, ...placed.map(({ y }) => y)) - rowHeight / 2;
   const left = -columnX - box.width / 2 - 4;
+  const frame = useRef<HTMLElement>(null);
+  // On a narrow screen it begins with this server in sight.
+  useLayoutEffect(() => {
+    const { scrollWidth, clientWidth } = frame.current!;
+    frame.current!.scrollLeft = (scrollWidth - clientWidth) / 2;
+  }, []);
   return (
     <>
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: it scrolls, also by keyboard */}
-      <section class="scrolls" aria-label="Map" tabIndex={0}>
+      <section ref={frame} class="scrolls" aria-label="Map" tabIndex={0}>
         <svg
           class="map"
           viewBox={`${left} ${top} ${-2 * left} ${-2 * top}`}

@@ -79,7 +79,7 @@ test('three servers of tnatsd', async (t) => {
     await passedOn.page.close();
     await tab.press('ORDERS');
     await tab.sees(
-      /Stream ORDERS .* Limit of age none Replicas n2 Stored\/s 0 Largest lag 5 .* invoices/,
+      /Stream ORDERS .* Limit of age none Replicas n2 Stored\/s 0 Largest lag of a consumer 5 .* invoices/,
     );
     await tab.audit();
     await tab.picture('stream');

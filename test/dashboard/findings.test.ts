@@ -220,6 +220,25 @@ test('pulls that are refused stall a consumer; a minute after the last one, nobo
   assert.match((await causesOn(cluster)).join(), /c has 1 message waiting, and nobody pulls/);
 });
 
+test('a server in lame duck mode is one warning: it is not unhealthy, and its replicas are not behind', async () => {
+  const cluster = await SimJsCluster.start({ own: () => 'lame_duck_grace_period: 90s' });
+  const n3 = cluster.node('n3');
+  await addStream(cluster.client(), 'S');
+  await addConsumer(cluster.client(), 'S', 'c');
+  await cluster.connect(n3);
+  n3.program!.lameDuck();
+  for (let look = 0; look < 4; look++) {
+    await cluster.sleep(11_000);
+    assert.deepEqual(await causesOn(cluster), [
+      'The server n3 is in lame duck mode, and sends its clients away.',
+    ]);
+    for (const node of cluster.others(n3)) {
+      const own = inspectionOf(node).surveyor('server');
+      assert.deepEqual((await cluster.time.drive(own.current())).findings, []);
+    }
+  }
+});
+
 test('a disk that others fill is a finding', async (t) => {
   const cluster = await SimJsCluster.alone();
   const free = t.mock.method(cluster.platform.machine, 'availableBytes', () => 100 * 2 ** 20);

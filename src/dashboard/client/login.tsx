@@ -78,7 +78,8 @@ export function WithLogin({
       <Card title="Log in">
         <Note>
           To read messages or change something, this page connects as a NATS client, with the
-          permissions of your user. It does not store your credentials, so it asks again after a reload.
+          permissions of your user. It does not store your credentials, so it asks again after a
+          reload.
         </Note>
         <Problem text={problem} />
         {address ? (

@@ -56,7 +56,9 @@ export function Health({ server, findings, always, listedMax, isOfAsset }: Props
       )}
       <FindingList rows={listed} />
       {listedMax > 0 && total > listed.length && (
-        <a href={linkTo('findings')}>{total === 1 ? '1 finding' : `All ${count(total)} findings`}</a>
+        <a href={linkTo('findings')}>
+          {total === 1 ? '1 finding' : `All ${count(total)} findings`}
+        </a>
       )}
     </div>
   );

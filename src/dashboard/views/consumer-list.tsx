@@ -19,7 +19,9 @@ const pageOf = ({ account, stream, name }: ConsumerRow): string =>
 function nameOf(row: ConsumerRow) {
   if (isOfMqtt(row.stream)) return <DeviceLink row={row} />;
   const isReader = row.stream === retainedStream && row.name.startsWith(`${retainedStream}_`);
-  return <Link to={pageOf(row)} text={isReader ? 'a server that reads retained messages' : row.name} />;
+  return (
+    <Link to={pageOf(row)} text={isReader ? 'a server that reads retained messages' : row.name} />
+  );
 }
 
 function DeviceLink({ row }: { row: ConsumerRow }) {
@@ -33,11 +35,7 @@ function DeviceLink({ row }: { row: ConsumerRow }) {
 
 function columnsOf(status: Status): Column<ConsumerRow>[] {
   return [
-    textColumn(
-      'Consumer',
-      nameOf,
-      'name',
-    ),
+    textColumn('Consumer', nameOf, 'name'),
     textColumn(
       'Stream',
       ({ account, stream }) => <Link to={linkTo('streams', { account, stream })} text={stream} />,

@@ -16,7 +16,11 @@ const columns: Column<LinkRow>[] = [
   numberColumn('Connections', (row) => count(row.connections)),
   numberColumn('In/s', (row) => compact(row.inRate), 'inRate'),
   numberColumn('Out/s', (row) => compact(row.outRate), 'outRate'),
-  numberColumn('Pending', (row) => (row.connections > 0 ? bytes(row.pendingBytes) : '–'), 'pending'),
+  numberColumn(
+    'Pending',
+    (row) => (row.connections > 0 ? bytes(row.pendingBytes) : '–'),
+    'pending',
+  ),
   numberColumn('RTT', (row) => (row.connections > 0 ? millis(row.rttMs) : '–'), 'rtt'),
 ];
 

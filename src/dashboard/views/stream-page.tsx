@@ -13,7 +13,13 @@ import { ConsumerList } from './consumer-list.tsx';
 
 const plots: PlotSpec<keyof TrailPoint>[] = [
   { title: 'Stored/s', lines: [['rate', '']], format: compact, topMin: 10, isLarge: true },
-  { title: 'Largest lag', lines: [['lag', '']], format: count, topMin: 10, isLarge: true },
+  {
+    title: 'Largest lag of a consumer',
+    lines: [['lag', '']],
+    format: count,
+    topMin: 10,
+    isLarge: true,
+  },
 ];
 
 export const sizeOf = (row: StreamRow): string =>

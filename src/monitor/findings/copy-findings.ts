@@ -54,10 +54,15 @@ export function replicaDiffers(place: Place): Finding {
   );
 }
 
-/** Of a leader. One that is offline is a finding of its server. */
-export function* replicasBehind(row: AssetRow, place: Place, lasting: Lasting): Generator<Finding> {
+/** Of a leader. One that is offline, or whose server leaves, is a finding of that server. */
+export function* replicasBehind(
+  row: AssetRow,
+  place: Place,
+  lasting: Lasting,
+  isLeaving: (server: string) => boolean,
+): Generator<Finding> {
   for (const { name, current, offline, lag, position } of row.group?.replicas ?? []) {
-    if (current || offline) continue;
+    if (current || offline || isLeaving(name)) continue;
     const asset = assetText(place);
     if (!lasting.hasSettled(`behind ${asset} ${name} ${lag < farBehind ? position : ''}`)) continue;
     const how = lag > 0 ? `is ${digits(lag)} behind` : 'does not answer';

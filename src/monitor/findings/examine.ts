@@ -1,4 +1,5 @@
 /** All findings of a survey but those of lost servers, which must not wait for one. */
+import { nameHash } from '../../base/name-hash.ts';
 import { clusterOf } from '../../jetstream/meta/cluster-of.ts';
 import type { MonitorContext } from '../context.ts';
 import { inTurns } from '../survey/in-turns.ts';
@@ -24,6 +25,8 @@ interface Examined {
   readonly survey: Survey;
   readonly lasting: Lasting;
   readonly stalledAfterMs: number;
+  /** That server has announced lame duck mode or its shutdown. No leader calls its replicas current then. */
+  readonly isLeaving: (server: string) => boolean;
 }
 
 /** In the order of their kinds. Each row learns of its first one. */
@@ -32,7 +35,15 @@ export async function examine(
   survey: Survey,
   lasting: Lasting,
 ): Promise<Finding[]> {
-  const from = { context, survey, lasting, stalledAfterMs: stalledAfterMs(context.options) };
+  const peers = clusterOf(context.jetstream?.())?.peers.table;
+  const isLeaving = (server: string): boolean => peers?.isLeaving(nameHash(server)) === true;
+  const from = {
+    context,
+    survey,
+    lasting,
+    stalledAfterMs: stalledAfterMs(context.options),
+    isLeaving,
+  };
   const byKind = new Map(Object.keys(findingKinds).map((kind) => [kind, [] as Finding[]]));
   const keep = (findings: Iterable<Finding>, row?: AssetRow): void => {
     for (const one of findings) {
@@ -81,12 +92,12 @@ function* ofCluster({ context, survey, lasting }: Examined): Generator<Finding> 
     yield noLeader('JetStream cluster', {}, members.size, lost);
 }
 
-function* ofStream({ lasting }: Examined, row: StreamRow): Generator<Finding> {
+function* ofStream({ lasting, isLeaving }: Examined, row: StreamRow): Generator<Finding> {
   const place = { account: row.account, stream: row.name };
   const down = outage(row, place, lasting);
   if (down !== undefined) yield down;
   else if (row.leads) {
-    yield* replicasBehind(row, place, lasting);
+    yield* replicasBehind(row, place, lasting, isLeaving);
     yield* upstreamsBehind(row, lasting);
   }
 }
@@ -110,7 +121,7 @@ function* ofConsumer(from: Examined, row: ConsumerRow): Generator<Finding> {
     lasting,
   });
   if (stalled !== undefined) yield stalled;
-  yield* replicasBehind(row, place, lasting);
+  yield* replicasBehind(row, place, lasting, from.isLeaving);
 }
 
 function* ofDiffering({ differing }: Survey): Generator<Finding> {

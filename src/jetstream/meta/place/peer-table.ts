@@ -101,6 +101,11 @@ export class PeerTable {
     return cluster !== undefined && (cluster === name || host.otherClusters().includes(cluster));
   }
 
+  /** It has announced lame duck mode or its shutdown. */
+  isLeaving(id: PeerId): boolean {
+    return this.heard.get(id)?.isLeaving === true;
+  }
+
   isOnline(id: PeerId): boolean {
     const peer = this.heard.get(id);
     if (peer === undefined) return id === this.self;

@@ -154,8 +154,10 @@ test('of many streams the overview has the first, and finds the others', async (
   }
   await tab.press('Log out');
   await tab.logIn('data', 'other');
+  await tab.press('New stream');
+  await tab.answer('Create', { Name: 'OWN', Subjects: 'own' });
   await tab.press('Overview');
-  await tab.sees(/^$/, links);
+  await tab.sees(/^Browse and edit OWN$/, links);
   for (let i = 10; i < 22; i++) await shop.jsm.streams.delete(`A${i}`);
 });
 

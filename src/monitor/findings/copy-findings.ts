@@ -54,10 +54,15 @@ export function replicaDiffers(place: Place): Finding {
   );
 }
 
-/** Of a leader. One that is offline is a finding of its server. */
-export function* replicasBehind(row: AssetRow, place: Place, lasting: Lasting): Generator<Finding> {
+/** Of a leader. One that is offline, or whose server leaves, is a finding of that server. */
+export function* replicasBehind(
+  row: AssetRow,
+  place: Place,
+  lasting: Lasting,
+  isLeaving: (server: string) => boolean,
+): Generator<Finding> {
   for (const { name, current, offline, lag, position } of row.group?.replicas ?? []) {
-    if (current || offline) continue;
+    if (current || offline || isLeaving(name)) continue;
     const asset = assetText(place);
     if (!lasting.hasSettled(`behind ${asset} ${name} ${lag < farBehind ? position : ''}`)) continue;
     const how = lag > 0 ? `is ${digits(lag)} behind` : 'does not answer';
@@ -81,17 +86,25 @@ export function* upstreamsBehind(row: StreamRow, lasting: Lasting): Generator<Fi
         ? lasting.hasLasted(`${key} far`)
         : upstream.lag > 0 && lasting.hasSettled(`${key} at ${row.lastSequence}`);
     if (cut === undefined ? !lags() : !lasting.hasSettled(key)) continue;
-    const how =
-      cut === undefined ? `is ${counted(upstream.lag, 'message')} behind` : 'gets nothing from';
-    yield finding(
-      'mirror_lags',
-      place,
-      `The ${assetText(place)} ${how} its origin ${upstream.name}${cut === undefined ? '' : `: ${cut}`}.`,
-      cut === undefined
-        ? 'Check its limits, its disk, and the speed of the connection to the origin.'
-        : 'Check that the origin exists and has a leader, and the imports and links that lead to it.',
-    );
+    const [how, remedy] = diagnosisOf(upstream, cut);
+    yield finding('mirror_lags', place, `The ${assetText(place)} ${how}.`, remedy);
   }
+}
+
+function diagnosisOf(
+  { name, lag, refusal }: UpstreamFacts,
+  cut: string | undefined,
+): [how: string, remedy: string] {
+  if (cut !== undefined) {
+    return [
+      `gets nothing from its origin ${name}: ${cut}`,
+      'Check that the origin exists and has a leader, and the imports and links that lead to it.',
+    ];
+  }
+  const behind = `is ${counted(lag, 'message')} behind its origin ${name}`;
+  return refusal === ''
+    ? [behind, 'Check its limits, its disk, and the speed of the connection to the origin.']
+    : [`${behind}, and refuses the next: ${refusal}`, 'Raise that limit, or make room.'];
 }
 
 function whyCutOff({ error, silentMs }: UpstreamFacts): string | undefined {

@@ -1,4 +1,4 @@
-// The rows of order per key and strong reads. Each compares tnatsd with itself: `against` has the flags of the other arm.
+// The rows of order per key, strong reads and the dashboard. Each compares tnatsd with itself: `against` has the flags of the other arm.
 import { row } from './jetstream-rows.mjs';
 
 const compared = (name, title, load, flags, against, least, more) =>
@@ -61,5 +61,17 @@ export const featureRows = [
     { flags: { strong: false } },
     0.5,
     { work: { count: 80_000, warmup: 60_000 } },
+  ),
+  compared(
+    'js-r3-dashboard',
+    'R3, fetch by 500, a dashboard that nobody opens, against none',
+    'js-keyed',
+    { order: false, replicas: 3 },
+    { flags: {} },
+    0.95,
+    {
+      config: 'http: "127.0.0.1:-1"\ndashboard_login: true\nmonitor_cluster: true\n',
+      work: { count: 300_000, warmup: 100_000 },
+    },
   ),
 ];

@@ -30,7 +30,7 @@ const variants = {
 /** The arms of a row of JetStream, out of those of the run. */
 export function jetStreamArms(row, arms) {
   const known = Object.fromEntries(arms.map((arm) => [arm.id, arm]));
-  if (row.against) return ownArms(row.against, known.tested);
+  if (row.against) return ownArms(row, known.tested);
   known.floor = { label: 'one fdatasync per round trip', floor: true };
   // In a cluster tnatsd always syncs.
   const third = row.flags.replicas ? 'always' : 'interval';
@@ -50,10 +50,13 @@ export function jetStreamArms(row, arms) {
   return [...made, ...others.map((arm) => ({ ...arm, config: storeConfig() }))];
 }
 
-/** A row of what nats-server does not have compares tnatsd with itself, under other flags. */
-function ownArms({ flags, share = 1 }, tested) {
-  const arm = { ...tested, config: storeConfig() };
-  return [{ ...arm, id: 'reference', label: `${tested.label} to compare`, flags, share }, arm];
+/** A row of what nats-server does not have compares tnatsd with itself, under other flags or without its `config`. */
+function ownArms({ against: { flags, share = 1 }, config = '' }, tested) {
+  const label = `${tested.label} to compare`;
+  return [
+    { ...tested, config: storeConfig(), id: 'reference', label, flags, share },
+    { ...tested, config: (place) => storeConfig()(place) + config },
+  ];
 }
 
 /** At least so many times what the other arm does, in the same rounds. */

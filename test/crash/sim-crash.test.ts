@@ -9,7 +9,8 @@ import { withoutSync } from './disks.ts';
 import { livePowerCuts, PowerWorld } from './power-cut.ts';
 
 async function powerCuts(faults: boolean): Promise<PowerWorld[]> {
-  return eachSeed(5, async (seed) => {
+  // Not every fault meets a publish.
+  return eachSeed(faults ? 12 : 5, async (seed) => {
     const world = new PowerWorld(seed);
     await livePowerCuts(world, faults);
     return world;

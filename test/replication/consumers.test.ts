@@ -230,6 +230,36 @@ test('nothing is removed or refused for lack of interest while a consumer may be
   await s.untilStored(0);
 });
 
+for (const replicas of [3, 1]) {
+  test(`what was stored in such a doubt goes although all servers fail, with ${replicas} replicas`, async (t) => {
+    const stream = { retention: 'interest', num_replicas: replicas };
+    const { cluster, s } = await begin({ filter_subject: 'S.a' }, stream);
+    t.mock.method((await s.leader('')).jetstream!.cluster!, 'knowsAll', () => false);
+    await s.store(2, 'b');
+    await s.store(1);
+    for (const node of cluster.nodes) node.powerCut();
+    await cluster.startAll();
+    s.use(await s.leader(''));
+    await s.untilStored(1);
+    assert.deepEqual((await s.fetch(1)).map(shown), ['3']);
+  });
+}
+
+test('a new leader keeps what is older than all consumers, as after a restore without them', async (t) => {
+  const cluster = await SimJsCluster.start();
+  const s = new ConsumedStream(cluster, 'S');
+  const config = { name: 'S', subjects: ['S.*'], num_replicas: 3, retention: 'interest' };
+  await s.client.api('STREAM.CREATE.S', config);
+  const first = await s.leader('');
+  t.mock.method(first.jetstream!.cluster!, 'knowsAll', () => false);
+  await s.store(2, 'b');
+  await cluster.sleep(1000);
+  await s.configure({ filter_subject: 'S.a' });
+  await s.leadBy(cluster.others(first)[0]!, '');
+  await cluster.sleep(3000);
+  assert.equal(await s.stored(), 2);
+});
+
 test('pause and priority groups hold under the next leader, which pins anew', async () => {
   const { cluster, s } = await begin({ priority_groups: ['g'], priority_policy: 'pinned_client' });
   const advisories = s.client.collect('$JS.EVENT.ADVISORY.CONSUMER.PAUSE.>');

@@ -12,13 +12,18 @@ import type { StreamContext } from '../stream/stream-context.ts';
 import type { ConsumerCluster } from './consumer-cluster.ts';
 import type { DeliveryState } from './state/delivery-state.ts';
 
-/** `acked`: what consumers have passed. `unwanted`: also what is for none of them. */
-export type SweepKind = 'acked' | 'unwanted';
+/**
+ * Each covers those before it. `acked`: what consumers have passed. `inherited`: what an earlier leader, or this server before its
+ * start, may have owed. `unwanted`: all that is for no consumer.
+ */
+const sweepKinds = ['acked', 'inherited', 'unwanted'] as const;
+export type SweepKind = (typeof sweepKinds)[number];
 
 /** A consumer, as far as it keeps messages in its stream. */
 export interface Retaining {
   readonly committed: DeliveryState;
   readonly settings: ConsumerSettings;
+  readonly createdNs: bigint;
 }
 
 /** Looks at the messages from a sequence on; resolves when their removal is durable. */
@@ -33,7 +38,7 @@ class Debt {
 
   add(kind: SweepKind, from: number): void {
     if (this.kind === undefined || from < this.from) this.from = from;
-    if (this.kind !== 'unwanted') this.kind = kind;
+    if (sweepKinds.indexOf(kind) >= sweepKinds.indexOf(this.kind ?? kind)) this.kind = kind;
   }
 
   clear(): void {
@@ -69,7 +74,7 @@ export class PendingSweeps {
     this.stream = stream;
     this.cluster = cluster;
     this.sweep = sweep;
-    if (this.cluster !== undefined) this.pending.add('acked', 1);
+    if (this.cluster !== undefined) this.pending.add('inherited', 1);
   }
 
   get mayRemove(): boolean {

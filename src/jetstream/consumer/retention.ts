@@ -4,6 +4,7 @@
  * causes. So it is on disk when the message is gone. Of a replicated consumer only committed acknowledgements count.
  */
 
+import { setNanosFromBigInt } from '../../base/nanos.ts';
 import { StoredMsg } from '../../store/stored-msg.ts';
 import type { StreamContext } from '../stream/stream-context.ts';
 import type { ConsumerCluster } from './consumer-cluster.ts';
@@ -132,19 +133,39 @@ export class Retention {
   private async makeUpFor(kind: SweepKind, from: number): Promise<void> {
     const { stream } = this;
     const { all } = this.consumers;
-    const { firstSequence, lastSequence } = stream.store.state();
+    const { lastSequence } = stream.store.state();
     if (kind === 'acked' || stream.config.retention !== 'interest') await this.onRecovered(from);
-    else if (all.size === 0) {
+    else if (kind === 'inherited') {
+      await this.onRecovered(from);
+      const needsSearch = all.size > 0 && [...all].every(({ settings }) => settings.filtered);
+      if (needsSearch) await this.sweepAll(kind, Math.max(from, await this.firstOfConsumers()));
+    } else if (all.size > 0) await this.sweepAll(kind, from);
+    else {
       if (lastSequence > 0) await stream.purge({ filter: '', below: lastSequence + 1, keep: 0 });
       stream.onEmptied();
-    } else {
-      let through = lastSequence;
-      for (const { settings, committed } of all) {
-        if (!settings.filtered) through = Math.min(through, committed.deliveredStream);
-      }
-      await this.sweep(kind, Math.max(from, firstSequence), ['>'], through);
     }
     await stream.store.settled();
+  }
+
+  private sweepAll(kind: SweepKind, from: number): Promise<void> {
+    const { firstSequence, lastSequence } = this.stream.store.state();
+    let through = lastSequence;
+    for (const { settings, committed } of this.consumers.all) {
+      if (!settings.filtered) through = Math.min(through, committed.deliveredStream);
+    }
+    return this.sweep(kind, Math.max(from, firstSequence), ['>'], through);
+  }
+
+  /** The first message that came when the stream had one of its consumers. Older ones may be of a backup, and wait for theirs. */
+  private firstOfConsumers(): Promise<number> {
+    const { store, createdNs } = this.stream;
+    let sinceNs = -1n;
+    for (const consumer of this.consumers.all)
+      if (sinceNs < 0n || consumer.createdNs < sinceNs) sinceNs = consumer.createdNs;
+    if (sinceNs < createdNs) sinceNs = createdNs;
+    const time = { hi: 0, lo: 0 };
+    setNanosFromBigInt(time, sinceNs);
+    return store.sequenceFromTime(time.hi, time.lo);
   }
 
   /** Where a consumer of a cluster stands is no guess any more, or does not matter. */

@@ -364,7 +364,7 @@ export class StreamConsumers implements StreamPart {
   }
 
   onLeader(leads: boolean): void {
-    if (leads && this.cluster !== undefined) this.retention.sweeps.ask('acked');
+    if (leads && this.cluster !== undefined) this.retention.sweeps.ask('inherited');
   }
 
   onCommitted(): void {

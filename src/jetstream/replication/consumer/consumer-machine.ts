@@ -30,6 +30,7 @@ type Applied = Pick<
   | 'isLeader'
   | 'leads'
   | 'nowMs'
+  | 'createdNs'
 >;
 
 const reader = new ConsumerOp();

@@ -10,11 +10,13 @@ interface Entry {
   readonly pattern: SubjectPattern;
   /** Messages up to this sequence are older than the subscription. */
   readonly since: number;
+  /** The list of only its subscription. */
+  readonly alone: readonly MqttSubscription[];
 }
 
 /** So many are compared one by one; further ones without wildcards are looked up. */
 const comparedMax = 4;
-const found: MqttSubscription[] = [];
+const none: readonly MqttSubscription[] = [];
 
 export class ConsumerSubscriptions {
   readonly name: string;
@@ -32,7 +34,12 @@ export class ConsumerSubscriptions {
 
   add(subscription: MqttSubscription, since: number): void {
     const { subject, pattern } = subscription.part;
-    const entry = { subscription, pattern: new SubjectPattern(pattern), since };
+    const entry = {
+      subscription,
+      pattern: new SubjectPattern(pattern),
+      since,
+      alone: [subscription],
+    };
     if (++this.size <= comparedMax || hasWildcard(subject)) this.compared.push(entry);
     else
       (this.bySubject ??= new Map()).set(subject, [...(this.bySubject.get(subject) ?? []), entry]);
@@ -48,19 +55,27 @@ export class ConsumerSubscriptions {
     this.size--;
   }
 
-  /** Those for which a stored message is, whatever the permissions say. The list is valid until the next call. */
-  matching(subject: Span, sequence: number): MqttSubscription[] {
-    if (found.length > 0) found.length = 0;
-    collect(this.compared, subject, sequence);
+  /** Those for which a stored message is, whatever the permissions say. */
+  matching(subject: Span, sequence: number): readonly MqttSubscription[] {
+    const found = collect(none, this.compared, subject, sequence);
     const named = this.bySubject?.get(subject.text());
-    if (named !== undefined) collect(named, subject, sequence);
-    return found;
+    return named === undefined ? found : collect(found, named, subject, sequence);
   }
 }
 
-function collect(entries: readonly Entry[], subject: Span, sequence: number): void {
-  for (const { subscription, pattern, since } of entries) {
-    if (sequence > since && pattern.matches(subject) && subscription.covers(subject))
-      found.push(subscription);
+/** Makes no list for a single match. */
+function collect(
+  before: readonly MqttSubscription[],
+  entries: readonly Entry[],
+  subject: Span,
+  sequence: number,
+): readonly MqttSubscription[] {
+  let first = before;
+  let several: MqttSubscription[] | undefined;
+  for (const { subscription, pattern, since, alone } of entries) {
+    if (sequence <= since || !pattern.matches(subject) || !subscription.covers(subject)) continue;
+    if (first.length === 0) first = alone;
+    else (several ??= [...first]).push(subscription);
   }
+  return several ?? first;
 }

@@ -49,7 +49,7 @@ export function deliverStored(
 }
 
 /** The one whose copy is acknowledged comes first. */
-function receiversOf(consumer: ConsumerSubscriptions, hash: string): MqttSubscription[] {
+function receiversOf(consumer: ConsumerSubscriptions, hash: string): readonly MqttSubscription[] {
   const matching = consumer.matching(current.subject, ack.sequence);
   const isOwn = current.lines !== '' && lineValue(current.lines, 'Nmqtt-Client') === hash;
   const receivers = isOwn ? matching.filter(({ filter }) => !filter.noLocal) : matching;
@@ -59,7 +59,11 @@ function receiversOf(consumer: ConsumerSubscriptions, hash: string): MqttSubscri
 const rankOf = (one: MqttSubscription): number =>
   one.mayRead(current.subject) ? one.filter.qos : -1;
 
-function begin(window: Window, inFlight: InFlightMessage, receivers: MqttSubscription[]): void {
+function begin(
+  window: Window,
+  inFlight: InFlightMessage,
+  receivers: readonly MqttSubscription[],
+): void {
   const { holds } = window.parts;
   const first = receivers[0];
   const wasSent = inFlight.state === 'absent';

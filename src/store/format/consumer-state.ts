@@ -67,21 +67,7 @@ export function encodeConsumerState(
   to.uvarint(floor);
   to.uvarint(state.deliveredConsumer);
   to.uvarint(state.deliveredStream);
-  let count = 0;
-  state.pending.forEach((_entry, sequence) => {
-    if (sequence > floor) count++;
-  });
-  to.uvarint(count);
-  if (count > 0) {
-    const base = Math.round(nowMs / 1000);
-    to.varint(base);
-    state.pending.forEach(({ consumerSequence, timeMs }, sequence) => {
-      if (sequence <= floor) return;
-      to.uvarint(sequence - floor);
-      to.difference(consumerSequence - consumerFloor);
-      to.varint(base - Math.floor(timeMs / 1000));
-    });
-  }
+  writePending(to, state, Math.round(nowMs / 1000));
   const all = [...state.redelivered];
   const behind = givenUp === 'behind' ? all.filter(([sequence]) => sequence <= floor) : [];
   writeRedelivered(
@@ -94,6 +80,24 @@ export function encodeConsumerState(
     writeRedelivered(to, behind, floor);
   }
   return to.finish();
+}
+
+/** One walk: the count comes first, but is known last. */
+function writePending(to: ByteWriter, state: ConsumerStateView, baseSeconds: number): void {
+  const { ackFloorConsumer: consumerFloor, ackFloorStream: floor } = state;
+  const entries = new ByteWriter(16 * state.pending.size);
+  let count = 0;
+  state.pending.forEach(({ consumerSequence, timeMs }, sequence) => {
+    if (sequence <= floor) return;
+    count++;
+    entries.uvarint(sequence - floor);
+    entries.difference(consumerSequence - consumerFloor);
+    entries.varint(baseSeconds - Math.floor(timeMs / 1000));
+  });
+  to.uvarint(count);
+  if (count === 0) return;
+  to.varint(baseSeconds);
+  to.bytes(entries.finish());
 }
 
 function writeRedelivered(

@@ -31,6 +31,9 @@ export class Device {
   readonly socket: Duplex;
   readonly version: Version;
   isClosed = false;
+  clientId = '';
+  /** `leave` and `drop` wait for it. */
+  afterLeaving: () => Promise<unknown> = async () => {};
   private readonly untaken: Heard[] = [];
   private unread: Buffer = Buffer.alloc(0);
   private lastId = 0;
@@ -111,6 +114,7 @@ export class Device {
   }
 
   async login(hello: Hello = {}): Promise<this> {
+    this.clientId = hello.clientId ?? '';
     this.send(encodeHello({ ...hello, version: this.version }));
     assert.equal(lineOf(await this.next()), 'connack');
     return this;
@@ -246,12 +250,18 @@ export class Device {
   }
 
   leave(reasonCode = 0, properties = {}): Promise<string> {
-    return this.send({ cmd: 'disconnect', reasonCode, properties }).end();
+    return this.send({ cmd: 'disconnect', reasonCode, properties }).left();
   }
 
   /** Ends the connection without DISCONNECT. */
   drop(): Promise<string> {
     this.socket.end();
-    return this.end();
+    return this.left();
+  }
+
+  private async left(): Promise<string> {
+    const rest = await this.end();
+    await this.afterLeaving();
+    return rest;
   }
 }

@@ -10,7 +10,7 @@ import { after, describe, test } from 'node:test';
 import type { Cleanup } from '../../conformance/spawned-server.ts';
 import { Broker, type BrokerKind, type BrokerSetup } from './broker.ts';
 import type { Version } from './packets.ts';
-import { World } from './world.ts';
+import { isClustered, World } from './world.ts';
 
 interface Needs {
   /** A server of its own. */
@@ -39,7 +39,6 @@ const spoken: Record<BrokerKind, Version[]> = {
   mosquitto: [5],
 };
 const scenariosAtOnce = 8;
-const isClustered = (): boolean => process.env.MQTT_CLUSTER !== undefined;
 
 function playedOn(): BrokerKind[] {
   const kinds = (process.env.MQTT_SERVER ?? 'tnatsd').split(',');

@@ -17,6 +17,8 @@ export const as = (username: string): Hello => ({ username, password: username }
 /** The lines of a NATS header without the first. */
 export const headerLines = (header: string): string[] => header.trimEnd().split('\r\n').slice(1);
 
+export const isClustered = (): boolean => process.env.MQTT_CLUSTER !== undefined;
+
 let clientCount = 0;
 
 export class World {
@@ -50,7 +52,19 @@ export class World {
     version = this.version,
   ): Device {
     this.t.after(() => void socket.destroy());
-    return new Device(socket, version);
+    const device = new Device(socket, version);
+    if (isClustered()) device.afterLeaving = () => this.knowsAway(device.clientId);
+    return device;
+  }
+
+  /** Until the leaders of its consumers know that a device has left, they send to it, and later say DUP. */
+  private async knowsAway(clientId: string): Promise<void> {
+    const isServed = ({ name, push_bound }: Json) =>
+      push_bound && name.startsWith(hashOf(clientId));
+    await until(
+      () => this.nats.api('CONSUMER.LIST.$MQTT_msgs'),
+      ({ consumers }) => !consumers.some(isServed),
+    );
   }
 
   tls(options: ConnectionOptions = {}): TLSSocket {

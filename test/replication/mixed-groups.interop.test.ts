@@ -98,7 +98,7 @@ for (const servers of [1, 3]) {
       await Promise.all(nodes.map((node) => node.stop()));
       await Promise.all(nodes.map((node) => node.start(next)));
       await cluster.ready();
-      if (servers > 1) await cluster.leaderOf('S', 'C');
+      if (servers > 1) await Promise.all([cluster.leaderOf('S'), cluster.leaderOf('S', 'C')]);
       await cluster.sleep(1500);
       assert.equal((await cluster.client().api('STREAM.INFO.S')).state.messages, round + 1, next);
     }

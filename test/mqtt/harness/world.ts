@@ -62,8 +62,8 @@ export class World {
     const isServed = ({ name, push_bound }: Json) =>
       push_bound && name.startsWith(hashOf(clientId));
     await until(
-      () => this.nats.api('CONSUMER.LIST.$MQTT_msgs'),
-      ({ consumers }) => !consumers.some(isServed),
+      () => this.consumerInfos('msgs'),
+      (infos) => !infos.some(isServed),
     );
   }
 
@@ -172,11 +172,12 @@ export class World {
 
   /** Waits until a stream has so many consumers; resolves with their configurations. */
   consumers(count: number, stream = 'msgs'): Promise<Json[]> {
-    const ask = async () =>
-      (await this.nats.api(`CONSUMER.LIST.$MQTT_${stream}`)).consumers.map(
-        ({ config }: Json) => config,
-      );
+    const ask = async () => (await this.consumerInfos(stream)).map(({ config }) => config);
     return until(ask, ({ length }) => length === count);
+  }
+
+  private async consumerInfos(stream: string): Promise<Json[]> {
+    return (await this.nats.api(`CONSUMER.LIST.$MQTT_${stream}`)).consumers;
   }
 
   async monitor(path: string): Promise<Json> {

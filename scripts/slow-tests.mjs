@@ -1,6 +1,8 @@
 // The test files that `npm test` leaves out because they take more than about eight seconds beside others, the longest first.
 // Each entry is the end of the path of exactly one file; otherwise no test runs.
 export const slowTests = [
+  'replication/crash-while-moving.test.ts',
+  'replication/crash-while-scaling.test.ts',
   'conformance/replay-rest.test.ts',
   'conformance/jetstream/replay-rest.test.ts',
   'mqtt/across-servers.test.ts',
@@ -61,6 +63,7 @@ export const slowTests = [
   'replication/two-leaders.test.ts',
   'jetstream/follow-hub.test.ts',
   'replication/meta-churn.test.ts',
+  'replication/former-log.test.ts',
   'replication/key-order.test.ts',
   'replication/dead-letters.test.ts',
   'sim/replication/promises.test.ts',

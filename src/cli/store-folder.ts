@@ -2,11 +2,17 @@
 
 import { basename, dirname } from 'node:path';
 import { isAssetName } from '../jetstream/config/asset-names.ts';
+import {
+  encodeDetached,
+  encodeOwner,
+  logNameIn,
+  ownerFileName,
+} from '../jetstream/context/owner-file.ts';
 import { foldersIn, storedStreams } from '../jetstream/context/stored-streams.ts';
 import { moveTree } from '../jetstream/replication/move-tree.ts';
-import { detach, orphanPlace, orphansFolder } from '../jetstream/replication/quarantine.ts';
+import { orphanPlace, orphansFolder, writeOwner } from '../jetstream/replication/quarantine.ts';
 import type { Disk } from '../platform/disk.ts';
-import { namesIn, removeTree } from '../platform/files/read-if-there.ts';
+import { namesIn, readIfThere, removeTree } from '../platform/files/read-if-there.ts';
 import { silentLogger } from '../platform/logger.ts';
 import type { Platform } from '../platform/platform.ts';
 import { lockStoreOf } from '../server/jetstream/jetstream-start.ts';
@@ -107,19 +113,23 @@ export class StoreFolder {
         if (!replaces) throw new Error(`${to} exists: --replace takes it into quarantine`);
         await moveTree(disk, to, orphanPlace(this.directory, home, this.platform.clock.nowNs()));
       }
-      if (kind === 'stream') await detach(disk, from);
+      if (kind === 'stream') await writeOwner(disk, from, encodeOwner('detached'));
       await moveTree(disk, from, to);
     });
     await this.removeEmptyParents(id);
     return to;
   }
 
+  /** The next server that opens it applies the rest of its Raft log first. */
   async detach(account: string, stream: string): Promise<void> {
     const path = `${this.directory}/${account}/${storeNames.streams}/${stream}`;
     const isListed = (await namesIn(this.disk, this.directory)).includes(account);
     if (!isListed || !isAssetName(stream) || (await this.disk.stat(path)) === undefined)
       throw new Error(`no such stream: ${path}`);
-    await this.whileStopped((disk) => detach(disk, path));
+    await this.whileStopped(async (disk) => {
+      const logName = logNameIn(await readIfThere(disk, `${path}/${ownerFileName}`));
+      await writeOwner(disk, path, encodeDetached(logName));
+    });
   }
 
   /**
@@ -133,7 +143,7 @@ export class StoreFolder {
     await this.whileStopped(async (disk) => {
       const groups = await this.raftGroups(leavesCluster);
       for (const { account, stream, path } of await storedStreams(disk, this.directory)) {
-        await detach(disk, path, 'offered');
+        await writeOwner(disk, path, encodeOwner('offered'));
         labels.push(`${account} > ${stream}`);
       }
       const nowNs = this.platform.clock.nowNs();

@@ -43,6 +43,11 @@ export interface ConsumerStore {
    * may not be durable.
    */
   flush(done?: (error?: Error) => void): Promise<void>;
+  /**
+   * The same with another small file of the consumer. No later state is on disk without that file, also if this one
+   * fails.
+   */
+  flushWith(name: string, bytes: Buffer): Promise<void>;
   close(): Promise<void>;
   /** Removes everything, durably. */
   destroy(): Promise<void>;

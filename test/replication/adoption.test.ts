@@ -8,6 +8,7 @@ import { SimJsCluster } from './harness/sim-js-cluster.ts';
 import type { SimJsNode } from './harness/sim-js-node.ts';
 import { untilStored } from './hub-stories.ts';
 import { addConsumer, addStream } from './meta-steps.ts';
+import { PromisedLoad } from './promised-load.ts';
 import { folderOf } from './reconcile-world.ts';
 
 /** n1 has run alone, and its streams are offered. Nothing runs. */
@@ -64,6 +65,28 @@ test('an adoption that a crash interrupts loses no consumer and no message', asy
     const { state } = await cluster.client().api('STREAM.INFO.JOBS');
     assert.deepEqual([state.messages, state.consumer_count], [2, 150]);
     assert.deepEqual(await cluster.time.drive(folderOf(cluster, single).list()), []);
+  }
+});
+
+test('an adoption under load loses nothing when the power fails at any of its steps', async () => {
+  for (let isAdopted = false, ms = 0; !isAdopted; ms += 2) {
+    const { cluster, single } = await offered(async (client) => {
+      await addStream(client, 'S', { num_replicas: 1 });
+      await addConsumer(client, 'S', 'C', { ack_wait: 2e9 });
+      await client.store('S', 'of the single server');
+    });
+    const load = new PromisedLoad(cluster, 'S');
+    load.stored.set('of the single server', 1);
+    await cluster.startAll();
+    await cluster.until('the offer', () => adoptionError(single), 20_000, 1);
+    load.start([single], 1);
+    await cluster.sleep(ms);
+    isAdopted = load.done.size > 1;
+    for (const node of ms % 4 === 0 ? cluster.nodes : [single]) node.powerCut();
+    await load.stop();
+    await cluster.form();
+    await cluster.leaderOf('S', 'C');
+    await load.check(cluster.client(single));
   }
 });
 

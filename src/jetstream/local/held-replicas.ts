@@ -6,9 +6,22 @@
 import { namesIn } from '../../platform/files/read-if-there.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
 import { commitFile } from '../context/commit-file.ts';
-import { decodeOwner, encodeOwner, ownerFileName } from '../context/owner-file.ts';
+import {
+  decodeOwner,
+  encodeOwner,
+  logNameIn,
+  ownerFileName,
+  type RecordedOwner,
+} from '../context/owner-file.ts';
 import type { JetStream } from './jetstream.ts';
 import type { JsAccount } from './js-account.ts';
+
+/** A replica that was taken out of its cluster, and whose Raft log may have more than its files. */
+export interface DetachedCopy {
+  readonly config: StreamConfig;
+  readonly createdNs: bigint;
+  readonly logName: string;
+}
 
 /** The system account of the cluster may have had any name. */
 async function hasRaftGroups({ host: { disk }, storeDir }: JetStream): Promise<boolean> {
@@ -28,11 +41,24 @@ export class HeldReplicas {
     this.account = account;
   }
 
-  /** Rejects with the reason for which the stream must stay offline. */
-  async check({ name, num_replicas }: StreamConfig): Promise<void> {
+  /** Resolves with the configuration to serve it with. Rejects with the reason for which the stream must stay offline. */
+  async admit(config: StreamConfig, createdNs: bigint): Promise<StreamConfig> {
+    const { account } = this;
+    const file = await account.readSideFile(config.name, ownerFileName);
+    const owner = decodeOwner(file);
+    const logName = logNameIn(file);
+    if (owner === 'detached' && logName !== undefined)
+      return account.js.completeCopy(account, { config, createdNs, logName });
+    await this.check(config, owner);
+    return config;
+  }
+
+  private async check(
+    { name, num_replicas }: StreamConfig,
+    owner: RecordedOwner | undefined,
+  ): Promise<void> {
     const { account } = this;
     const { js } = account;
-    const owner = decodeOwner(await account.readSideFile(name, ownerFileName));
     // One that is being scaled down says 1 while its group still runs.
     if (typeof owner === 'string' || (num_replicas <= 1 && owner?.isReplicated !== true)) return;
     this.isMember ??= hasRaftGroups(js);

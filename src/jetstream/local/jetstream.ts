@@ -14,6 +14,7 @@ import type { Timer } from '../../platform/clock.ts';
 import type { Committer } from '../../store/committer.ts';
 import { BlockCache } from '../../store/file/block-cache.ts';
 import type { FileStoreParts, StoreEncryption } from '../../store/file/store-parts.ts';
+import type { StreamConfig } from '../config/stream-config.ts';
 import type { DeclaredStatus } from '../context/declared-status.ts';
 import type { JetStreamContext } from '../context/jetstream-context.ts';
 import type { JetStreamHost } from '../context/jetstream-host.ts';
@@ -21,6 +22,7 @@ import { Upstreams } from '../context/upstreams.ts';
 import { ApiListener, type ApiRequest } from './api-listener.ts';
 import type { ClusterHooks } from './cluster-hooks.ts';
 import { configuredKeys } from './configured-keys.ts';
+import type { DetachedCopy } from './held-replicas.ts';
 import { JsAccount } from './js-account.ts';
 import { StreamTurns } from './stream-turns.ts';
 
@@ -73,6 +75,9 @@ export class JetStream implements JetStreamContext {
   readonly syncsAlways: boolean;
   /** Answers API requests; set by whoever puts JetStream together (api/dispatch.ts). */
   processRequest: (request: ApiRequest) => void = () => {};
+  /** See replication/complete-copy.ts; set in the same way on a single server. */
+  completeCopy: (account: JsAccount, copy: DetachedCopy) => Promise<StreamConfig> = () =>
+    Promise.reject(new Error('it was detached from a cluster, and its Raft log cannot be applied'));
   private readonly ids: Nuid;
   /** When a warning was said last. */
   private readonly warnings = new Map<string, number>();

@@ -88,10 +88,10 @@ async function recoverStream(
   let stream: Stream | undefined;
   try {
     if (config === undefined) throw new Error(failure);
-    await held?.check(config);
+    const admitted = (await held?.admit(config, createdNs)) ?? config;
     logger.notice(`  Starting restore for stream ${label}`);
     const beganMs = clock.monotonicMs();
-    stream = await openStream(account, config, createdNs);
+    stream = await openStream(account, admitted, createdNs);
     warnOfKeys(stream);
     await recoverConsumers(stream);
     const { msgs } = stream.store.state();

@@ -54,7 +54,7 @@ async function makeStream(
 ): Promise<Stream> {
   const { createdNs = account.host.clock.nowNs(), begins = true } = birth;
   const clear = () => clearPlace(account, config);
-  const stream = await openStream(account, config, createdNs, clear).catch(
+  const stream = await openStream(account, config, createdNs, { clear }).catch(
     async (error: unknown) => {
       // What is left when this fails as well is no stream, and goes before the next one of the name.
       await clear().catch(() => {});
@@ -108,9 +108,9 @@ export async function openStream(
   account: JsAccount,
   config: StreamConfig,
   createdNs: bigint,
-  clear?: () => Promise<void>,
+  { clear, isReplica }: { clear?: () => Promise<void>; isReplica?: true } = {},
 ): Promise<Stream> {
-  const stream = new Stream(account, config, createdNs);
+  const stream = new Stream(account, config, createdNs, isReplica);
   if (config.persist_mode === 'async' && account.js.committer.mode === 'always')
     account.host.logger.warn(
       `Stream '${account.name} > ${config.name}': persist_mode async has no effect; to acknowledge before the sync, set sync_interval`,

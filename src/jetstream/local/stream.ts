@@ -66,14 +66,19 @@ export class Stream implements StreamContext, StoreListener {
   /** Damage that was found, for health and monitoring; bounded. */
   readonly damage: DamageReport[] = [];
 
-  constructor(account: JsAccount, config: StreamConfig, createdNs: bigint) {
+  /** `isReplica`: it may have to apply a Raft log. */
+  constructor(
+    account: JsAccount,
+    config: StreamConfig,
+    createdNs: bigint,
+    isReplica = account.js.cluster !== undefined,
+  ) {
     this.account = account;
     this.host = account.host;
     this.config = config;
     this.createdNs = createdNs;
     const { committer, host } = account.js;
-    const isAlone = account.js.cluster === undefined;
-    this.committer = isAlone ? committer : new DeferredCommitter(committer, host);
+    this.committer = isReplica ? new DeferredCommitter(committer, host) : committer;
     this.beginsGiven = (config.first_seq ?? 0n) > 0n;
   }
 

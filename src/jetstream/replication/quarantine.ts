@@ -34,14 +34,9 @@ export function orphanPlace(storeDir: string, path: string, nowNs: bigint): stri
   return `${storeDir}.quarantine/${orphansFolder}/${time}/${path}`;
 }
 
-/** From now on the stream in this folder belongs to no assignment, and a single server serves it. */
-export function detach(
-  disk: Disk,
-  directory: string,
-  as: 'detached' | 'offered' = 'detached',
-): Promise<void> {
-  const file = `${directory}/${ownerFileName}`;
-  return replaceFile(disk, file, encodeOwner(as), filePermissions);
+/** Replaces the owner file of a stream that nobody has open. */
+export function writeOwner(disk: Disk, directory: string, owner: Buffer): Promise<void> {
+  return replaceFile(disk, `${directory}/${ownerFileName}`, owner, filePermissions);
 }
 
 export class Quarantine {
@@ -55,7 +50,8 @@ export class Quarantine {
   async takeStream(path: string, why: string): Promise<void> {
     const to = await this.take(path, why);
     // For who moves it back by hand; `tnatsd store restore` does not rely on it.
-    if (to !== undefined) await detach(this.parts.disk, to).catch(() => {});
+    if (to !== undefined)
+      await writeOwner(this.parts.disk, to, encodeOwner('detached')).catch(() => {});
   }
 
   /** Resolves with where it is now; undefined: there is nothing at `path`. */

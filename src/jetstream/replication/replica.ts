@@ -4,6 +4,7 @@ import type { Feature } from '../../base/features.ts';
 import type { InternalClient } from '../../deliver/internal-client.ts';
 import type { PeerId } from '../../raft/words.ts';
 import type { GroupMembership } from '../context/membership.ts';
+import type { FormerLog } from './driver/former-log.ts';
 import type { RaftGroupRules } from './driver/group-rules.ts';
 import type { RaftGroup } from './driver/raft-group.ts';
 import type { RaftGroups } from './driver/raft-groups.ts';
@@ -42,6 +43,9 @@ export interface ReplicaParts {
 export interface Replica extends GroupMembership {
   readonly group: RaftGroup;
 
-  /** Destroys the group and keeps the data. Nobody is served until it begins alone, or joins another group. */
-  dissolve(): Promise<void>;
+  /**
+   * Ends the group and keeps its log. What was applied is durable in the store. Nobody is served until it begins alone, or
+   * joins another group. Rejects with the error of the disk; it can be tried again.
+   */
+  leave(): Promise<FormerLog>;
 }

@@ -76,6 +76,10 @@ export class FakeConsumerStore implements ConsumerStore {
     done?.();
   }
 
+  flushWith(): Promise<void> {
+    return this.flush();
+  }
+
   async close(): Promise<void> {}
 
   async destroy(): Promise<void> {

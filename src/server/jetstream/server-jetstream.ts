@@ -384,6 +384,10 @@ function serveAlone(jetstream: JetStream): void {
   const dispatch = new ApiDispatch(jetstream);
   const system = new SystemApi(jetstream, dispatch);
   const { host } = jetstream;
+  jetstream.completeCopy = async (account, copy) => {
+    const { completeCopy } = await import('../../jetstream/replication/complete-copy.ts');
+    return completeCopy(account, copy);
+  };
   jetstream.processRequest = (request) => {
     if (request.account !== host.systemAccount) return dispatch.process(request);
     // Accounts of a leaf node that was to extend its hub ask through the system account.

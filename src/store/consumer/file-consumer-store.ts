@@ -208,6 +208,11 @@ async function reportDamage(
 
 type Done = (error?: Error) => void;
 
+interface SideFile {
+  readonly name: string;
+  readonly bytes: Buffer;
+}
+
 export class FileConsumerStore implements ConsumerStore, CommitParticipant {
   readonly recovered: ConsumerState | undefined;
   /** Asked for what is to be written; nothing is written without it. */
@@ -219,11 +224,14 @@ export class FileConsumerStore implements ConsumerStore, CommitParticipant {
   private wantsState = false;
   /** Goes into the next batch. */
   private definition: Buffer | undefined;
+  /** Goes along with every state, until one is committed. */
+  private sideFile: SideFile | undefined;
   private deltas: ConsumerDelta[] = [];
   private waiting: Done[] = [];
   /** What is in the batch under way. */
   private collected: Done[] = [];
   private collectedState = false;
+  private collectedSideFile: SideFile | undefined;
   /** How far the state in the journal knows deliveries, by consumer and stream sequence. */
   private knownConsumer = -1;
   private knownStream = -1;
@@ -325,6 +333,11 @@ export class FileConsumerStore implements ConsumerStore, CommitParticipant {
     return this.withNextBatch(done);
   }
 
+  flushWith(name: string, bytes: Buffer): Promise<void> {
+    this.sideFile = { name, bytes };
+    return this.flush();
+  }
+
   // ---- batches ----
 
   collect(batch: CommitBatch): void {
@@ -353,10 +366,12 @@ export class FileConsumerStore implements ConsumerStore, CommitParticipant {
   }
 
   private collectState(batch: CommitBatch, state: ConsumerStateView): void {
-    const { files } = this;
+    const { files, sideFile } = this;
     const plain = encodeConsumerState(state, files.parts.clock.nowMs());
     batch.replace(`${files.path}/${storeNames.consumerState}`, files.seal(plain));
     if (this.hasNotes) batch.voidNotes(files.path);
+    if (sideFile !== undefined) batch.replace(`${files.path}/${sideFile.name}`, sideFile.bytes);
+    this.collectedSideFile = sideFile;
     this.collectedState = true;
     this.wantsState = false;
     this.dirty = false;
@@ -367,6 +382,7 @@ export class FileConsumerStore implements ConsumerStore, CommitParticipant {
     const done = this.collected;
     this.collected = [];
     if (this.collectedState) this.hasNotes = false;
+    if (this.collectedState && this.sideFile === this.collectedSideFile) this.sideFile = undefined;
     this.collectedState = false;
     for (const one of done) one();
   }

@@ -116,7 +116,8 @@ export async function findConsumers(
  * end. A removal takes meta.inf away first.
  */
 function isRemains(files: readonly string[]): boolean {
-  const known: readonly string[] = [storeNames.consumerState, storeNames.sum, storeNames.key];
+  const { consumerState, sum, key, owner } = storeNames;
+  const known: readonly string[] = [consumerState, sum, key, owner];
   return files.every((name) => known.includes(name));
 }
 

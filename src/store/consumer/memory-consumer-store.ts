@@ -51,6 +51,8 @@ export class MemoryConsumerStore implements ConsumerStore, CommitParticipant {
     done?.();
   }
 
+  async flushWith(): Promise<void> {}
+
   async close(): Promise<void> {}
 
   async destroy(): Promise<void> {

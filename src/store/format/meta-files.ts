@@ -30,6 +30,8 @@ export const storeNames = {
   /** Only here: what is being restored; a restart removes the directory. */
   unfinished: 'restore.unfinished',
   consumerState: 'o.dat',
+  /** Only here: what a cluster knows of a stream or consumer. */
+  owner: 'owner.tnatsd',
   /** A full purge is under way (III.1). */
   newMessages: '__new_msgs__',
   oldMessages: '__msgs__',

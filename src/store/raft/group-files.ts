@@ -113,6 +113,10 @@ export class GroupFiles {
     return { files, found: isNew ? nothingFound : await files.read() };
   }
 
+  get directory(): string {
+    return this.parts.directory;
+  }
+
   /** nats-server wants a definition, as of a stream. */
   private define(keys: StoreKeys): void {
     const { name, clock, random, writes, path } = this.parts;

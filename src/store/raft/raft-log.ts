@@ -111,8 +111,10 @@ export class RaftLog {
   private async readBlock(number: number): Promise<{ block: LogBlock; bytes: Buffer }> {
     const cipher = (await this.keys.openBlock(number))?.blockCipher();
     const block = this.blockOf(number, cipher);
-    const buffer = Buffer.allocUnsafeSlow(await block.file.size());
-    const bytes = buffer.subarray(0, await block.file.read(buffer, 0, buffer.length, 0));
+    // A group that was closed a moment ago may still be removing what its last snapshot covers.
+    const buffer = Buffer.allocUnsafeSlow(await block.file.size().catch(notThere));
+    const count = await block.file.read(buffer, 0, buffer.length, 0).catch(notThere);
+    const bytes = buffer.subarray(0, count);
     cipher?.apply(bytes, 0);
     return { block, bytes };
   }

@@ -96,6 +96,7 @@ export abstract class JsCluster<Node extends JsNode = JsNode> {
     what: string,
     look: () => T | Promise<T>,
     limitMs = waitMsMax,
+    apartMs = askAgainMs,
   ): Promise<Exclude<T, undefined | false | null>> {
     const endMs = this.time.nowMs() + limitMs;
     for (;;) {
@@ -103,7 +104,7 @@ export abstract class JsCluster<Node extends JsNode = JsNode> {
       if (found) return found as Exclude<T, undefined | false | null>;
       if (this.time.nowMs() > endMs)
         throw new Error(`waited in vain for: ${what}\n${this.lastLines}`);
-      await this.sleep(askAgainMs);
+      await this.sleep(apartMs);
     }
   }
 

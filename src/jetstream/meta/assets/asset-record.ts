@@ -100,6 +100,10 @@ export class AssetRecord<A extends Assignment = Assignment> {
     parts.retryLater();
   }
 
+  retryLater(): void {
+    this.parts.retryLater();
+  }
+
   /** For questions of other servers, as long as it is assigned to this one. */
   private listen(): void {
     const { wanted, cluster } = this;

@@ -4,7 +4,7 @@ import type { ConsumerConfig } from '../../config/consumer-config.ts';
 import { streamConfigOf } from '../../config/decode-config.ts';
 import type { StreamConfig } from '../../config/stream-config.ts';
 import type { Assigned } from '../../replication/replica.ts';
-import type { ConfigSource } from '../../replication/stream/ordered-config.ts';
+import type { ConfigSource } from '../../replication/stream/applied-config.ts';
 import type { Assignment, StreamAssignment } from '../group/assignment.ts';
 import { isSameAsset } from '../group/assignments.ts';
 import type { MetaGroup } from '../group/meta-group.ts';

@@ -14,10 +14,17 @@ import { reportUnused } from '../assign/member-requests.ts';
 import type { AssetDirectory, ClusterContext } from '../cluster-context.ts';
 import type { LocalAsset } from '../cluster-part.ts';
 import { isOffline } from '../disposition.ts';
-import { type Assignment, accountOf, isReplicated, type MetaOp } from '../group/assignment.ts';
+import {
+  type Assignment,
+  accountOf,
+  isReplicated,
+  logNameOf,
+  type MetaOp,
+} from '../group/assignment.ts';
 import type { AssignmentFollower, OpOrigin } from '../group/assignment-follower.ts';
 import type { Assignments } from '../group/assignments.ts';
 import { isConfirmed, mayFollow } from '../group/meta-state.ts';
+import { isOnlyHolder } from '../place/peer-sets.ts';
 import { GroupFolders } from '../reconcile/group-folders.ts';
 import type { ClusterKnowledge } from '../reconcile/run.ts';
 import { type ReconcilerParts, StreamReconciler } from '../reconcile/stream-reconciler.ts';
@@ -33,6 +40,7 @@ export class LocalAssets implements AssetDirectory, ConsumerCluster, AssignmentF
   private readonly cluster: ClusterContext;
   private readonly reconcilers = new Map<string, StreamReconciler>();
   private readonly due = new Set<StreamReconciler>();
+  private working = 0;
   /** Those that were told to wait for the meta group. */
   private readonly doubting = new Set<StreamContext>();
 
@@ -50,6 +58,8 @@ export class LocalAssets implements AssetDirectory, ConsumerCluster, AssignmentF
       storeDir,
       path: cluster.groupsPath,
       inUse: () => groupsInUse(cluster),
+      isBusy: () => this.working > 0,
+      mayNeedFormerLogs: () => this.mayNeedFormerLogs(),
     });
     this.parts = {
       cluster,
@@ -201,7 +211,9 @@ export class LocalAssets implements AssetDirectory, ConsumerCluster, AssignmentF
     if (isStopped || !mayFollow(meta.state)) return;
     for (const reconciler of this.due) {
       this.due.delete(reconciler);
-      if (!reconciler.isWorking) void reconciler.work().then(() => this.onWorked(reconciler));
+      if (reconciler.isWorking) continue;
+      this.working++;
+      void reconciler.work().then(() => this.onWorked(reconciler));
     }
     this.groupFolders.sweepIfDue();
     if (meta.state !== 'current') return;
@@ -211,14 +223,26 @@ export class LocalAssets implements AssetDirectory, ConsumerCluster, AssignmentF
   }
 
   private onWorked(reconciler: StreamReconciler): void {
+    this.working--;
     this.cluster.changes.notify();
     if (reconciler.isWorking) return;
-    this.groupFolders.sweepIfDue();
     if (reconciler.isMarked) {
       this.due.add(reconciler);
       this.proceed();
     } else if (reconciler.isEmpty)
       this.reconcilers.delete(keyOf(reconciler.accountName, reconciler.name));
+    this.groupFolders.sweepIfDue();
+  }
+
+  /** What does not run has not said yet which log its files name. */
+  private mayNeedFormerLogs(): boolean {
+    const { meta, self } = this.cluster;
+    for (const assignment of meta.applied.all()) {
+      if (!isOnlyHolder(assignment.group, self)) continue;
+      const running = this.recordOf(assignment)?.running;
+      if (running === undefined || running.logName !== logNameOf(assignment.group)) return true;
+    }
+    return false;
   }
 
   // ---- ConsumerCluster ----

@@ -4,19 +4,23 @@ import { raftTimes } from '../../../raft/rules.ts';
 import type { Consumer } from '../../consumer/consumer.ts';
 import type { Stream } from '../../local/stream.ts';
 import { begin, updateStream } from '../../local/stream-life.ts';
+import { recordLog, replayConsumerLog } from '../../replication/consumer/consumer-log.ts';
 import { ConsumerReplica } from '../../replication/consumer/consumer-replica.ts';
+import type { FormerLog } from '../../replication/driver/former-log.ts';
 import type { RaftGroupRules } from '../../replication/driver/group-rules.ts';
 import type { RaftTransport } from '../../replication/driver/raft-transport.ts';
 import type { Replica, ReplicaParts } from '../../replication/replica.ts';
 import { configText } from '../../replication/stream/config-store.ts';
+import { replayStreamLog } from '../../replication/stream/replay-stream-log.ts';
 import { StreamReplica } from '../../replication/stream/stream-replica.ts';
 import type { LocalAsset } from '../cluster-part.ts';
 import {
   type Assignment,
   accountOf,
-  isReplicated,
+  logNameOf,
   type StreamAssignment,
 } from '../group/assignment.ts';
+import { isOnlyHolder } from '../place/peer-sets.ts';
 import type { AssetRecord } from './asset-record.ts';
 import { assignedConsumerConfig, runningConfig, streamConfigSource } from './assigned-config.ts';
 
@@ -24,6 +28,10 @@ export class RunningAsset implements LocalAsset {
   assignment: Assignment;
   readonly stream: Stream;
   readonly consumer: Consumer | undefined;
+  /** The group whose log may have more than the files. It need not be open, nor assigned any more. */
+  logName: string | undefined;
+  /** That log, once its group has ended here. */
+  private formerLog: FormerLog | undefined;
   private readonly record: AssetRecord;
   /** It was not made empty for this assignment. */
   private readonly wasThere: boolean;
@@ -31,13 +39,14 @@ export class RunningAsset implements LocalAsset {
   constructor(
     record: AssetRecord,
     assignment: Assignment,
-    what: { stream: Stream; consumer?: Consumer; wasThere: boolean },
+    what: { stream: Stream; consumer?: Consumer; wasThere: boolean; logName: string | undefined },
   ) {
     this.record = record;
     this.assignment = assignment;
     this.stream = what.stream;
     this.consumer = what.consumer;
     this.wasThere = what.wasThere;
+    this.logName = what.logName;
   }
 
   get replica(): Replica | undefined {
@@ -51,12 +60,40 @@ export class RunningAsset implements LocalAsset {
     return (this.consumer ?? this.stream).leads;
   }
 
-  /** Leaves a group that is not its own any more, and joins the one that is. */
+  /**
+   * Leaves a group that is not its own any more. Its log is removed when the files have all that only this server knows
+   * of it. Rejects with the error of the disk; it can be tried again.
+   */
+  async leaveFormerGroup(assignment: Assignment): Promise<void> {
+    const { logName, consumer } = this;
+    const { groups, assets, self } = this.record.cluster;
+    if (logName === undefined || logName === logNameOf(assignment.group)) return;
+    this.assignment = assignment;
+    await assets.groupFolders.idle();
+    this.formerLog ??= await (this.replica?.leave() ?? groups.openFormerLog(logName));
+    const { formerLog } = this;
+    if (formerLog?.isApplied === false && isOnlyHolder(assignment.group, self))
+      await this.replay(formerLog);
+    if (consumer !== undefined && !consumer.isLeader) await recordLog(consumer, undefined);
+    await formerLog?.destroy();
+    assets.groupFolders.forget(logName);
+    this.logName = undefined;
+    this.formerLog = undefined;
+  }
+
+  private async replay(log: FormerLog): Promise<void> {
+    const { stream, consumer } = this;
+    const source = streamConfigSource(this.record.cluster.meta, () => this.assignment);
+    if (consumer === undefined) await replayStreamLog(stream, log, source);
+    // One that has gone on alone is ahead of its log.
+    else if (!consumer.isLeader) await replayConsumerLog(consumer, log);
+  }
+
+  /** Runs alone, or joins the group that is its own. It has left any other. */
   async follow(assignment: Assignment): Promise<void> {
     const { group } = assignment;
-    const name = isReplicated(group) ? group.name : undefined;
+    const name = logNameOf(group);
     this.assignment = assignment;
-    if (this.replica?.group.name !== name) await this.replica?.dissolve();
     const isAlone = this.replica === undefined && (name === undefined || this.leads);
     if (isAlone && assignment.kind === 'stream') await this.configureAlone(assignment);
     if (name === undefined) this.beginAlone();
@@ -94,6 +131,10 @@ export class RunningAsset implements LocalAsset {
       onChange: () => this.onChange(),
     };
     await assets.groupFolders.claim(rules.name);
+    // It is staged before anything of the log, and a write that fails is repeated.
+    if (consumer !== undefined && this.logName !== rules.name)
+      recordLog(consumer, rules.name).catch(() => {});
+    this.logName = rules.name;
     if (assignment.kind === 'stream') {
       const source = streamConfigSource(meta, () => this.assignment);
       const whenWithdrawn = () => responses.whenWithdrawn(stream.account.name);

@@ -92,6 +92,11 @@ export function isReplicated({ peers, desired }: AssignedGroup): boolean {
   return peers.length > 1 || desired !== undefined;
 }
 
+/** The name of its Raft group. Undefined: it has none. */
+export function logNameOf(group: AssignedGroup): string | undefined {
+  return isReplicated(group) ? group.name : undefined;
+}
+
 /** As the log names it: `account > stream > consumer`. */
 export function labelOf(assignment: Assignment): string {
   const ofStream = `${accountOf(assignment)} > ${assignment.stream}`;

@@ -30,6 +30,11 @@ export function holdersOf({ peers, desired }: AssignedGroup): Peers {
   return desired?.members ?? peers;
 }
 
+/** No other server is known to have its data. */
+export function isOnlyHolder(group: AssignedGroup, peer: PeerId): boolean {
+  return isSameSet(holdersOf(group), [peer]);
+}
+
 /** The stream is on its way, and not yet far enough for consumers to follow. */
 export function holdsConsumersBack({ peers, desired }: AssignedGroup): boolean {
   if (desired?.members === undefined || desired.scale_down) return false;

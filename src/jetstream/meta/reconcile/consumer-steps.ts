@@ -1,4 +1,5 @@
 /** Keeps, makes, deletes and quarantines the consumer of one name, of a stream that runs on this server. */
+
 import { storeNames } from '../../../store/format/meta-files.ts';
 import { consumerStateOf } from '../../backup/restored-consumer.ts';
 import { sameConsumerConfig } from '../../config/check-consumer-update.ts';
@@ -7,6 +8,7 @@ import { consumerConfigOf } from '../../config/decode-config.ts';
 import type { Consumer } from '../../consumer/consumer.ts';
 import { updateConsumer } from '../../local/add-consumer.ts';
 import type { Stream } from '../../local/stream.ts';
+import { recordedLogOf } from '../../replication/consumer/consumer-log.ts';
 import type { Quarantine } from '../../replication/quarantine.ts';
 import type { AssetRecord } from '../assets/asset-record.ts';
 import { RunningAsset } from '../assets/running-asset.ts';
@@ -86,14 +88,23 @@ export class ConsumerSteps implements Steps<ConsumerAssignment> {
     const { stream, record, clusterInfo } = this.parts;
     const found = this.consumer;
     const consumer = found ?? (await this.make(wanted));
-    const running =
-      record.running ??
-      new RunningAsset(record, wanted, { stream, consumer, wasThere: found !== undefined });
-    record.running = running;
+    const running = record.running ?? (await this.adopt(consumer, wanted, found !== undefined));
     consumer.clusterInfo = () => clusterInfo(running.assignment);
     if (!sameConsumerConfig(reportedConfig(wanted.config), reportedConfig(consumer.config)))
       await updateConsumer(stream, consumer, wanted.config);
+    await running.leaveFormerGroup(wanted);
     await running.follow(wanted);
+  }
+
+  private async adopt(
+    consumer: Consumer,
+    wanted: ConsumerAssignment,
+    wasThere: boolean,
+  ): Promise<RunningAsset> {
+    const { stream, name, record } = this.parts;
+    const logName = wasThere ? await recordedLogOf(stream, name) : undefined;
+    record.running = new RunningAsset(record, wanted, { stream, consumer, wasThere, logName });
+    return record.running;
   }
 
   private make(wanted: ConsumerAssignment): Promise<Consumer> {

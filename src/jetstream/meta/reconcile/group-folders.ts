@@ -1,6 +1,7 @@
 /**
  * Folders of Raft groups that are not open. A log has the messages of its stream, so the folder of a group that is not
  * assigned to this server shares the fate of other files: deleted if there is a tombstone, else taken into quarantine.
+ * It stays while a stream or consumer may still have to apply it.
  */
 import { errorText } from '../../../base/error-text.ts';
 import type { Disk } from '../../../platform/disk.ts';
@@ -20,6 +21,10 @@ export interface GroupFoldersParts {
   readonly path: string;
   /** The groups that are assigned to this server, or are open. */
   inUse(): ReadonlySet<string>;
+  /** Streams or consumers are being reconciled. */
+  isBusy(): boolean;
+  /** One whose data only this server has may need the log of a group that it has left. */
+  mayNeedFormerLogs(): boolean;
 }
 
 export class GroupFolders {
@@ -75,16 +80,22 @@ export class GroupFolders {
 
   sweepIfDue(): void {
     const { view } = this.parts;
-    if (!this.isSweepDue || !view.isCaughtUp() || !view.mayAct()) return;
+    if (!this.isSweepDue || !view.isCaughtUp() || !view.mayAct() || this.parts.isBusy()) return;
     this.isSweepDue = false;
     if (this.unclaimed.size === 0) return;
     const inUse = this.parts.inUse();
-    for (const name of [...this.unclaimed].filter((one) => !inUse.has(one))) this.sweep(name);
+    const names = [...this.unclaimed].filter((one) => !inUse.has(one));
+    this.isSweepDue = names.length > 0 && this.parts.mayNeedFormerLogs();
+    for (const name of names) if (!this.isSweepDue || this.isDeleted(name)) this.sweep(name);
+  }
+
+  private isDeleted(name: string): boolean {
+    return this.parts.view.tombstoneOf('', { createdNs: 0n, group: name, sync: '' }) !== undefined;
   }
 
   private sweep(name: string): void {
     const { view, quarantine, logger } = this.parts;
-    const isDeleted = view.tombstoneOf('', { createdNs: 0n, group: name, sync: '' }) !== undefined;
+    const isDeleted = this.isDeleted(name);
     if (!isDeleted && !view.hasAskedForTombstones()) {
       void view.askForTombstones().then(() => {
         this.askForSweep();
@@ -101,7 +112,8 @@ export class GroupFolders {
       );
   }
 
-  private forget(name: string): void {
+  /** Its folder is gone. */
+  forget(name: string): void {
     this.foundAtStart.delete(name);
     this.unclaimed.delete(name);
   }

@@ -183,8 +183,9 @@ export class StreamReconciler {
     const { groupFolders } = this.parts;
     for (const record of this.records().reverse()) {
       if (record.running?.stream !== stream) continue;
-      const group = record.running.replica?.group.name;
-      if (group !== undefined && !isDeleted) groupFolders.release(group);
+      const { logName, replica } = record.running;
+      const isDestroyed = isDeleted && replica !== undefined;
+      if (logName !== undefined && !isDestroyed) groupFolders.release(logName);
       record.release();
     }
   }

@@ -1,14 +1,16 @@
 /** Keeps, makes, deletes and quarantines the stream of one name in an account that has JetStream here. */
 
+import { errorText } from '../../../base/error-text.ts';
 import { isAssetName } from '../../config/asset-names.ts';
 import type { StreamConfig } from '../../config/stream-config.ts';
 import { commitFile } from '../../context/commit-file.ts';
-import { decodeOwner, encodeOwner, ownerFileName } from '../../context/owner-file.ts';
+import { decodeOwner, encodeOwner, logNameIn, ownerFileName } from '../../context/owner-file.ts';
 import { checkServerCapacity } from '../../local/account-limits.ts';
 import { deleteStream } from '../../local/delete-stream.ts';
 import type { JsAccount } from '../../local/js-account.ts';
 import type { Stream } from '../../local/stream.ts';
 import { createStream } from '../../local/stream-life.ts';
+import { completeCopy } from '../../replication/complete-copy.ts';
 import type { Quarantine } from '../../replication/quarantine.ts';
 import type { AssetRecord } from '../assets/asset-record.ts';
 import { runningConfig } from '../assets/assigned-config.ts';
@@ -147,6 +149,8 @@ export class StreamSteps implements Steps<StreamAssignment> {
     if (found === undefined && this.parts.beginsRestore(wanted)) return;
     const stream = found ?? (await this.make(wanted, runningConfig(wanted)));
     const running = record.running ?? this.adopt(stream, wanted, found !== undefined);
+    // Until then the owner file names the log that a start would have to apply.
+    await running.leaveFormerGroup(wanted);
     await this.recordOwner(stream, wanted);
     await running.follow(wanted);
   }
@@ -165,14 +169,15 @@ export class StreamSteps implements Steps<StreamAssignment> {
 
   private adopt(stream: Stream, wanted: StreamAssignment, wasThere: boolean): RunningAsset {
     const { parts } = this;
-    const running = new RunningAsset(parts.record, wanted, { stream, wasThere });
+    const logName = logNameIn(ownerFiles.get(stream));
+    const running = new RunningAsset(parts.record, wanted, { stream, wasThere, logName });
     parts.record.running = running;
     parts.record.isOffered = false;
     stream.add({ stop: (isDeleted) => parts.onStopped(stream, isDeleted) });
     return running;
   }
 
-  /** A disk that refuses it does not keep the stream from running: the next assignment or start tries again. */
+  /** A disk that refuses it does not keep the stream from running: it is tried again later. */
   private async recordOwner(stream: Stream, wanted: StreamAssignment): Promise<void> {
     if (stream.config.storage !== 'file') return;
     const file = encodeOwner({ ...idOf(wanted), isReplicated: isReplicated(wanted.group) });
@@ -180,6 +185,7 @@ export class StreamSteps implements Steps<StreamAssignment> {
     const { committer } = this.parts.account.js;
     if (await commitFile(committer, `${this.path}/${ownerFileName}`, file))
       ownerFiles.set(stream, file);
+    else this.parts.record.retryLater();
   }
 
   /** A consumer that is not understood may need messages that the stream would remove. */
@@ -215,14 +221,28 @@ export class StreamSteps implements Steps<StreamAssignment> {
 
   async quarantine(): Promise<void> {
     const { record, quarantine, groupFolders } = this.parts;
+    const { stream } = this;
+    const logName = record.running?.logName ?? (stream && logNameIn(ownerFiles.get(stream)));
     // Until its files are gone no other stream may be made over them.
     await this.stop('its files have no assignment, and could not be taken into quarantine');
+    if (stream?.config.storage === 'file' && logName !== undefined)
+      await this.applyLogs(stream, logName);
     // The logs go first: one that outlived its store would pass for the owner of the next.
     for (const { group } of [...(record.wanted ? [record.wanted] : []), ...this.parts.consumers()])
       await groupFolders.quarantine(group.name);
     const why = record.wanted ? 'is not the one that is assigned' : 'is not assigned';
     await quarantine.takeStream(this.path, `Stream '${record.label}' ${why} to this server`);
     this.forgetOffline();
+  }
+
+  /** So that the copy in quarantine is whole. The logs go there in any case. */
+  private async applyLogs({ config, createdNs, label }: Stream, logName: string): Promise<void> {
+    const { account } = this.parts;
+    await completeCopy(account, { config, createdNs, logName }).catch((error: unknown) =>
+      account.host.logger.warn(
+        `Stream ${label} may lack its last changes, which are in the log of Raft group ${logName}: ${errorText(error)}`,
+      ),
+    );
   }
 
   private async stop(reason: string): Promise<void> {

@@ -140,6 +140,13 @@ export class ConsumerMachine {
     if (!this.isAgreed || !isOlder) this.restoreSnapshot(state);
   }
 
+  /** A snapshot of the group. */
+  restore(state: Buffer, annex: Buffer): void {
+    this.settings.apply(annex);
+    this.waiting.clear();
+    this.restoreSnapshot(decodeConsumerState(state));
+  }
+
   restoreSnapshot(state: ConsumerState): void {
     const { committed, store, retention } = this.consumer;
     restoreState(committed, state);

@@ -26,10 +26,12 @@ import type { Condition } from '../../context/condition.ts';
 import { LeadershipLost } from '../../errors/leadership-lost.ts';
 import type { CheckExchange } from '../check/check-exchange.ts';
 import { ConsumerChecks } from '../check/consumer-checks.ts';
+import type { FormerLog } from '../driver/former-log.ts';
 import type { RaftGroup } from '../driver/raft-group.ts';
 import type { StateMachine } from '../driver/state-machine.ts';
 import { MemberFeatures } from '../member-features.ts';
 import type { Assigned, Replica, ReplicaParts } from '../replica.ts';
+import { recordLog } from './consumer-log.ts';
 import { ConsumerMachine } from './consumer-machine.ts';
 import { encodePosition } from './consumer-ops.ts';
 import { LoggedSettings } from './logged-settings.ts';
@@ -45,7 +47,7 @@ export interface ConsumerReplicaParts extends ReplicaParts {
 
 const noPayload = Buffer.alloc(0);
 const leadershipChange = statusHeader(409, 'Leadership Change');
-/** The log has every change: o.dat counts only without the group. */
+/** The log has every change: o.dat counts only without it (consumer-log.ts). */
 const writeWithinMs = 2000;
 const drainMsMax = 500;
 /** How long a new consumer waits for the leader of its stream to know it. */
@@ -137,10 +139,7 @@ export class ConsumerReplica implements Replica, StateMachine {
     const count = this.machine.apply(entry, (other) =>
       this.applyOther(other, entry.previousIndex + 1),
     );
-    const { store } = this.consumer;
-    // The next start may find the group dissolved. A write that fails is repeated.
-    if (this.isOnlyMember) store?.flush().catch(() => {});
-    else if (count > 0) store?.markDirty(writeWithinMs);
+    if (count > 0) this.consumer.store?.markDirty(writeWithinMs);
     this.log?.onApplied(count);
     // Its settings, or its members, may be others.
     if (this.log !== undefined && !entry.entries.areNormal)
@@ -170,9 +169,7 @@ export class ConsumerReplica implements Replica, StateMachine {
   }
 
   restoreSnapshot(state: Buffer, _index: number, annex: Buffer): void {
-    this.settings.apply(annex);
-    this.machine.waiting.clear();
-    this.machine.restoreSnapshot(decodeConsumerState(state));
+    this.machine.restore(state, annex);
   }
 
   onChange(): void {
@@ -294,21 +291,25 @@ export class ConsumerReplica implements Replica, StateMachine {
 
   // ---- the end ----
 
-  async dissolve(): Promise<void> {
+  /** The leader that is the only member goes on serving. */
+  async leave(): Promise<FormerLog> {
     const { consumer, group } = this;
     await this.drain();
-    // Answered acknowledgements are in the log only.
-    const flushed = consumer.store?.flush();
     const { log } = this;
     if (log !== undefined && this.isOnlyMember) this.goOnAlone();
     else this.machine.waiting.clear();
+    // What it does alone must not be on disk while the log still counts: a start would take it back.
+    const isAlone = consumer.isLeader && this.isOnlyMember;
+    const flushed = isAlone ? recordLog(consumer, undefined) : consumer.store?.flush();
     await Promise.all([group.queue.stop(), group.abstain('dissolved'), flushed]);
     if (consumer.isLeader) log?.held.release(Number.POSITIVE_INFINITY);
-    await group.destroy();
+    await group.end();
     consumer.replica = undefined;
-    if (consumer.isLeader || consumer.closed) return;
-    consumer.skipList.clear();
-    await consumer.count.recount();
+    if (!consumer.isLeader && !consumer.closed) {
+      consumer.skipList.clear();
+      await consumer.count.recount();
+    }
+    return group.formerLog;
   }
 
   private goOnAlone(): void {

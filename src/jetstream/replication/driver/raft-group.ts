@@ -24,6 +24,7 @@ import { Condition } from '../../context/condition.ts';
 import { ApplyQueue } from './apply-queue.ts';
 import { CatchUps } from './catch-ups.ts';
 import { CommitPace } from './commit-pace.ts';
+import { FormerLog } from './former-log.ts';
 import type { GroupBudgets } from './group-budgets.ts';
 import type { RaftGroupRules } from './group-rules.ts';
 import { GroupSnapshots } from './group-snapshots.ts';
@@ -475,6 +476,13 @@ export class RaftGroup implements Sleeper {
     await this.abstain('closing');
     await this.snapshots.take();
     await this.end();
+  }
+
+  /** Of a group that has ended. */
+  get formerLog(): FormerLog {
+    const { name, files, core, applied } = this;
+    invariant(this.isClosed, 'a former log does not change');
+    return new FormerLog(name, files, { lastIndex: core.lastIndex, applied });
   }
 
   /** Ends it without a successor, and removes its files. Rejects with the error of the disk. */

@@ -1,17 +1,19 @@
 /** All Raft groups of this server: what they share, and where their files are. */
 
 import type { InternalClient } from '../../../deliver/internal-client.ts';
-import type { Clock, Random, Scheduler, Timers } from '../../../platform/clock.ts';
-import type { Disk } from '../../../platform/disk.ts';
-import type { Logger } from '../../../platform/logger.ts';
+import type { Scheduler } from '../../../platform/clock.ts';
 import type { PeerId } from '../../../raft/words.ts';
-import type { Committer } from '../../../store/committer.ts';
-import type { StoreEncryption } from '../../../store/file/store-parts.ts';
 import { storeNames } from '../../../store/format/meta-files.ts';
-import { GroupFiles } from '../../../store/raft/group-files.ts';
 import { StagedWrites } from '../../../store/raft/staged-writes.ts';
+import type { FormerLog } from './former-log.ts';
 import { GroupBudgets } from './group-budgets.ts';
 import type { RaftGroupRules } from './group-rules.ts';
+import {
+  type GroupStore,
+  groupQuarantine,
+  openFormerLog,
+  openGroupFiles,
+} from './open-group-files.ts';
 import { RaftAlarms } from './raft-alarms.ts';
 import { RaftGroup, type RaftGroupHost } from './raft-group.ts';
 import type { RaftTransport } from './raft-transport.ts';
@@ -20,29 +22,17 @@ import { SnapshotTurns } from './snapshot-turns.ts';
 import { StallLog } from './stall-log.ts';
 import type { StateMachine } from './state-machine.ts';
 
-export interface RaftGroupsParts {
+export interface RaftGroupsParts extends GroupStore {
   readonly self: PeerId;
-  readonly clock: Clock;
-  readonly timers: Timers;
   readonly scheduler: Scheduler;
-  readonly random: Random;
-  readonly logger: Logger;
-  readonly disk: Disk;
-  readonly committer: Committer;
   readonly transport: RaftTransport;
   /** In the system account. Without it every group sends its own heartbeats. */
   readonly system?: InternalClient;
-  /** Absolute. */
-  readonly storeDir: string;
-  /** Of the system account: groups are below its folder. */
-  readonly accountName: string;
-  readonly encryption: Omit<StoreEncryption, 'account'> | undefined;
 }
 
 export const metaGroupName = storeNames.metaGroup;
 /** Out of step with the other groups, or they would fail together again. */
 const metaRetryMs = 70;
-const blockBytesMax = { meta: 1 << 20, others: 4 << 20 } as const;
 
 export class RaftGroups {
   private readonly parts: RaftGroupsParts;
@@ -82,30 +72,27 @@ export class RaftGroups {
 
   /** Opens a group, or makes its files. It does nothing before `start`. Rejects with the error of the disk. */
   async open(rules: RaftGroupRules, machine: StateMachine): Promise<RaftGroup> {
-    const { storeDir, accountName, encryption } = this.parts;
     const { name } = rules;
     const host = name === metaGroupName ? this.metaHost : this.host;
-    const path = `${accountName}/${storeNames.groups}/${name}`;
-    const { files, found } = await GroupFiles.open({
-      ...this.parts,
+    const { files, found } = await openGroupFiles(this.parts, {
       name,
-      path,
-      writes: host.writes,
       inMemory: rules.inMemory === true,
-      directory: `${storeDir}/${path}`,
-      quarantine: `${storeDir}.quarantine/${path}`,
-      encryption: encryption && { ...encryption, account: name },
-      blockBytesMax: name === metaGroupName ? blockBytesMax.meta : blockBytesMax.others,
+      writes: host.writes,
     });
     const group = new RaftGroup(host, rules, { files, found, machine });
     if (found.isDamaged) {
       this.parts.logger.error(
-        `Raft group ${name} has a damaged log or snapshot, kept in ${storeDir}.quarantine/${path}: it is repaired from its peers`,
+        `Raft group ${name} has a damaged log or snapshot, kept in ${groupQuarantine(this.parts, name)}: it is repaired from its peers`,
       );
     }
     this.all.set(name, group);
     if (this.isLeaving) void group.abstain('leaving');
     return group;
+  }
+
+  /** The log of a group that is not open. Undefined: this server has none. Rejects with the error of the disk. */
+  openFormerLog(name: string): Promise<FormerLog | undefined> {
+    return openFormerLog(this.parts, name);
   }
 
   /** The server is about to stop: hands over all that it leads, and leads nothing again. */

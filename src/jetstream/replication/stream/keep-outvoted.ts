@@ -1,10 +1,12 @@
 /** Takes the messages of a replica that differed from its peers into quarantine, as a stream that `tnatsd store` can restore. */
+
 import { dirname } from 'node:path';
 import { readIfThere } from '../../../platform/files/read-if-there.ts';
 import { replaceFile } from '../../../platform/files/replace-file.ts';
 import { type FileStoreParts, filePermissions } from '../../../store/file/store-parts.ts';
 import { storeNames } from '../../../store/format/meta-files.ts';
-import { detach, Quarantine, type QuarantineParts } from '../quarantine.ts';
+import { encodeOwner } from '../../context/owner-file.ts';
+import { Quarantine, type QuarantineParts, writeOwner } from '../quarantine.ts';
 
 /** The store is closed. Resolves with where they are; undefined: there are none. */
 export async function keepOutvoted(
@@ -19,6 +21,6 @@ export async function keepOutvoted(
     const file = await readIfThere(disk, `${directory}/${name}`);
     if (file !== undefined) await replaceFile(disk, `${to}/${name}`, file, filePermissions);
   }
-  await detach(disk, to);
+  await writeOwner(disk, to, encodeOwner('detached'));
   return to;
 }

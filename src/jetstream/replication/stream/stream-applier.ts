@@ -23,9 +23,8 @@ import { emptyPayload } from '../../stream/candidate.ts';
 import { HeaderScan, headers } from '../../stream/header-scan.ts';
 import { IngestRules, transformed } from '../../stream/ingest-rules.ts';
 import { endedSchedule, StagedMsg } from '../../stream/stager.ts';
-import type { StreamChecks } from '../check/stream-checks.ts';
+import type { AppliedConfig } from './applied-config.ts';
 import { Correction } from './correction.ts';
-import type { OrderedConfig } from './ordered-config.ts';
 import { validatedReply } from './proposals.ts';
 import type { ReplicatedStore } from './replicated-store.ts';
 import {
@@ -42,8 +41,9 @@ export interface ApplierHost {
   readonly stream: Stream;
   readonly store: ReplicatedStore;
   readonly committer: DeferredCommitter;
-  readonly config: OrderedConfig;
-  readonly checks: StreamChecks;
+  readonly config: Pick<AppliedConfig, 'apply' | 'applyAnnex' | 'beforeEntry'>;
+  /** An entry that has the replicas compare their messages. */
+  applyCheck(entry: Buffer, index: number): Promise<void> | undefined;
   isMixed(): boolean;
   /** Resolves when the store has everything through this sequence, from a leader that has applied `index`. */
   fetch(through: number, index: number): Promise<void>;
@@ -150,7 +150,7 @@ export class StreamApplier {
     if (kind !== -1) throw new Error(`unknown stream entry op type: ${kind}`);
     if (type === entryTypes.config) return this.host.config.apply(data, this.index);
     if (type === entryTypes.expire) return this.host.store.expiry.apply(this.local, data);
-    if (type === entryTypes.check) return this.host.checks.member.apply(data, this.index);
+    if (type === entryTypes.check) return this.host.applyCheck(data, this.index);
     const isState = type === entryTypes.snapshot || type === entryTypes.oldSnapshot;
     return isState ? this.restoreSnapshot(data, this.index) : undefined;
   }

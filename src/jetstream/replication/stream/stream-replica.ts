@@ -20,12 +20,14 @@ import { settledSoon } from '../../stream/settled-soon.ts';
 import type { StreamPart } from '../../stream/stream-context.ts';
 import type { CheckExchange } from '../check/check-exchange.ts';
 import { StreamChecks } from '../check/stream-checks.ts';
+import type { FormerLog } from '../driver/former-log.ts';
 import type { RaftGroup } from '../driver/raft-group.ts';
 import type { StateMachine } from '../driver/state-machine.ts';
 import { MemberFeatures } from '../member-features.ts';
 import type { Replica, ReplicaParts } from '../replica.ts';
+import type { ConfigSource } from './applied-config.ts';
 import { MessageFetch } from './fetch-messages.ts';
-import { type ConfigSource, OrderedConfig } from './ordered-config.ts';
+import { OrderedConfig } from './ordered-config.ts';
 import { Proposals } from './proposals.ts';
 import { ReadBarrier } from './read-barrier.ts';
 import { ReplicatedStore } from './replicated-store.ts';
@@ -200,6 +202,10 @@ export class StreamReplica implements Replica, StateMachine {
     return waiting === undefined
       ? this.onApplied(index)
       : waiting.then(() => this.onApplied(index));
+  }
+
+  applyCheck(entry: Buffer, index: number): Promise<void> | undefined {
+    return this.checks.member.apply(entry, index);
   }
 
   private async awaitDisk(): Promise<void> {
@@ -447,17 +453,16 @@ export class StreamReplica implements Replica, StateMachine {
     if (deleted) await this.group.destroy();
   }
 
-  async dissolve(): Promise<void> {
+  async leave(): Promise<FormerLog> {
     const { stream, store, group } = this;
     await this.end(false);
-    // The log goes when the store needs it no more.
     stream.sources.positions.writeFile();
     await this.committer.pass();
     stream.remove(this.part);
     stream.replica = undefined;
     stream.store = store.local;
     stream.directGet.stop();
-    await group.destroy();
+    return group.formerLog;
   }
 
   private async end(deleted: boolean): Promise<void> {

@@ -1,0 +1,81 @@
+/**
+ * A replica that is taken out of its cluster, by `tnatsd store detach` or into quarantine, gets what only its Raft logs
+ * have. The logs stay where they are, and the owner file no longer names them afterwards.
+ */
+import type { StreamConfig } from '../config/stream-config.ts';
+import { commitFile } from '../context/commit-file.ts';
+import { encodeDetached, encodeOwner, ownerFileName } from '../context/owner-file.ts';
+import { foldersIn } from '../context/stored-streams.ts';
+import type { DetachedCopy } from '../local/held-replicas.ts';
+import type { JetStream } from '../local/jetstream.ts';
+import type { JsAccount } from '../local/js-account.ts';
+import { recoverConsumers } from '../local/recover-consumers.ts';
+import type { Stream } from '../local/stream.ts';
+import { openStream, prepareStream } from '../local/stream-life.ts';
+import { recordedLogOf, recordLog, replayConsumerLog } from './consumer/consumer-log.ts';
+import type { FormerLog } from './driver/former-log.ts';
+import { openFormerLog } from './driver/open-group-files.ts';
+import { replayStreamLog } from './stream/replay-stream-log.ts';
+
+/**
+ * Nobody has the stream or its logs open. Resolves with its configuration, which the log may have changed. Rejects with the
+ * error of the disk or of an entry; it can be tried again.
+ */
+export async function completeCopy(account: JsAccount, copy: DetachedCopy): Promise<StreamConfig> {
+  const { js } = account;
+  // It is no replica any more, should a crash come in between: it may get entries that were never committed.
+  await writeOwner(account, copy, encodeDetached(copy.logName));
+  // Consumers are opened when the stream is whole, or they would be taken back to its earlier end.
+  const config = await whileOpen(account, copy, async (stream) => {
+    const log = await findLog(js, copy.logName);
+    await prepareStream(stream);
+    if (log !== undefined) await replayStreamLog(stream, log);
+  });
+  await whileOpen(account, { ...copy, config }, completeConsumers);
+  await writeOwner(account, copy, encodeOwner('detached'));
+  return config;
+}
+
+async function completeConsumers(stream: Stream): Promise<void> {
+  await recoverConsumers(stream);
+  await prepareStream(stream);
+  for (const consumer of [...stream.consumers]) {
+    const name = await recordedLogOf(stream, consumer.name);
+    if (name === undefined) continue;
+    const log = await findLog(stream.account.js, name);
+    if (log !== undefined) await replayConsumerLog(consumer, log);
+    await recordLog(consumer, undefined);
+  }
+}
+
+async function whileOpen(
+  account: JsAccount,
+  { config, createdNs }: DetachedCopy,
+  work: (stream: Stream) => Promise<void>,
+): Promise<StreamConfig> {
+  const stream = await openStream(account, config, createdNs, { isReplica: true });
+  try {
+    await work(stream);
+  } finally {
+    await stream.stop(false);
+  }
+  return stream.config;
+}
+
+/** The system account of the cluster may have had any name. */
+async function findLog(js: JetStream, name: string): Promise<FormerLog | undefined> {
+  const { committer, storeDir, encryption } = js;
+  const { disk, clock, timers, random, logger } = js.host;
+  const store = { disk, clock, timers, random, logger, committer, storeDir, encryption };
+  for (const accountName of await foldersIn(disk, storeDir)) {
+    const log = await openFormerLog({ ...store, accountName }, name);
+    if (log !== undefined) return log;
+  }
+  return undefined;
+}
+
+async function writeOwner(account: JsAccount, copy: DetachedCopy, bytes: Buffer): Promise<void> {
+  const path = `${account.storeParts(copy.config.name).path}/${ownerFileName}`;
+  if (!(await commitFile(account.js.committer, path, bytes)))
+    throw new Error(`${path} could not be written`);
+}

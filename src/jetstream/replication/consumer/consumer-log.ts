@@ -1,0 +1,42 @@
+/**
+ * A consumer's files say which Raft log may be ahead of them, in an owner file like that of its stream. A start needs it
+ * when the consumer has lost its group meanwhile.
+ */
+import { storeNames } from '../../../store/format/meta-files.ts';
+import type { Consumer } from '../../consumer/consumer.ts';
+import { encodeOwner, logNameIn, ownerFileName } from '../../context/owner-file.ts';
+import type { Stream } from '../../local/stream.ts';
+import type { FormerLog } from '../driver/former-log.ts';
+import { ConsumerMachine } from './consumer-machine.ts';
+import { LoggedSettings } from './logged-settings.ts';
+
+/** The name of the group. Undefined: its files have all of its state. */
+export async function recordedLogOf(stream: Stream, name: string): Promise<string | undefined> {
+  const path = `${storeNames.consumers}/${name}/${ownerFileName}`;
+  return logNameIn(await stream.account.readSideFile(stream.name, path));
+}
+
+/**
+ * Writes the state and the name of its log together; without a name no log counts any more. Rejects with the error of the
+ * disk, and is then repeated with the next state.
+ */
+export async function recordLog(consumer: Consumer, group: string | undefined): Promise<void> {
+  const { createdNs, store } = consumer;
+  const owner = { createdNs, group: group ?? '', sync: '', isReplicated: group !== undefined };
+  await store?.flushWith(ownerFileName, encodeOwner(owner));
+}
+
+/** Brings all of a former log into the state of a consumer that serves nobody. `recordLog` makes it durable. */
+export async function replayConsumerLog(consumer: Consumer, log: FormerLog): Promise<void> {
+  const settings = new LoggedSettings(consumer, () => undefined);
+  const machine = new ConsumerMachine(consumer, settings);
+  await log.replay(
+    {
+      apply: (entry) => void machine.apply(entry, () => {}),
+      restoreSnapshot: (state, _index, annex) => machine.restore(state, annex),
+    },
+    consumer.host.scheduler,
+  );
+  if (machine.isAgreed) consumer.skipList.clear();
+  await consumer.count.recount();
+}

@@ -1,0 +1,79 @@
+/** Where the files of a Raft group are in a store, and how they are opened. */
+import type { Clock, Random, Timers } from '../../../platform/clock.ts';
+import type { Disk } from '../../../platform/disk.ts';
+import type { Logger } from '../../../platform/logger.ts';
+import type { Committer } from '../../../store/committer.ts';
+import type { StoreEncryption } from '../../../store/file/store-parts.ts';
+import { storeNames } from '../../../store/format/meta-files.ts';
+import { type FoundGroup, GroupFiles } from '../../../store/raft/group-files.ts';
+import { StagedWrites } from '../../../store/raft/staged-writes.ts';
+import { FormerLog } from './former-log.ts';
+
+export interface GroupStore {
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly random: Random;
+  readonly logger: Logger;
+  readonly disk: Disk;
+  readonly committer: Committer;
+  /** Absolute. */
+  readonly storeDir: string;
+  /** Of the system account: groups are below its folder. */
+  readonly accountName: string;
+  readonly encryption: Omit<StoreEncryption, 'account'> | undefined;
+}
+
+const blockBytesMax = { meta: 1 << 20, others: 4 << 20 } as const;
+
+const pathOf = ({ accountName }: GroupStore, name: string): string =>
+  `${accountName}/${storeNames.groups}/${name}`;
+
+/** Where damaged files of the group are kept. */
+export const groupQuarantine = (store: GroupStore, name: string): string =>
+  `${store.storeDir}.quarantine/${pathOf(store, name)}`;
+
+/** Makes them if they are not there. Rejects with the error of the disk. */
+export function openGroupFiles(
+  store: GroupStore,
+  { name, inMemory, writes }: { name: string; inMemory: boolean; writes: StagedWrites },
+): Promise<{ files: GroupFiles; found: FoundGroup }> {
+  const { disk, clock, random, storeDir, encryption } = store;
+  const path = pathOf(store, name);
+  return GroupFiles.open({
+    disk,
+    clock,
+    random,
+    name,
+    path,
+    writes,
+    inMemory,
+    directory: `${storeDir}/${path}`,
+    quarantine: groupQuarantine(store, name),
+    encryption: encryption && { ...encryption, account: name },
+    blockBytesMax: name === storeNames.metaGroup ? blockBytesMax.meta : blockBytesMax.others,
+  });
+}
+
+/** The log of a group that is not open. Undefined: the store has none. Rejects with the error of the disk. */
+export async function openFormerLog(
+  store: GroupStore,
+  name: string,
+): Promise<FormerLog | undefined> {
+  if ((await store.disk.stat(`${store.storeDir}/${pathOf(store, name)}`)) === undefined)
+    return undefined;
+  const writes = new StagedWrites(store.committer, store.timers);
+  try {
+    const { files, found } = await openGroupFiles(store, { name, inMemory: false, writes });
+    await writes.settled();
+    if (found.isDamaged) {
+      store.logger.error(
+        `Raft group ${name} has a damaged log or snapshot, kept in ${groupQuarantine(store, name)}. ` +
+          'No other server can repair it, so the last changes before the server stopped may be lost',
+      );
+    }
+    const lastIndex = (found.snapshot?.index ?? 0) + found.log.length;
+    return new FormerLog(name, files, { lastIndex, applied: 0 });
+  } finally {
+    writes.close();
+  }
+}

@@ -1,0 +1,145 @@
+/**
+ * The configuration of a replica's store, as the log changes it. Every member applies each operation under the
+ * configuration under which it was accepted; ordered-config.ts has the leader's side.
+ *
+ * A leader that is no tnatsd proposes no configuration. Then a member takes what the meta group has assigned, before it
+ * applies the next entry of that leader.
+ */
+import { decodeStrictly } from '../../../base/go-struct-decode.ts';
+import { streamConfigShape } from '../../config/config-shapes.ts';
+import { streamConfigOf } from '../../config/decode-config.ts';
+import type { StreamConfig } from '../../config/stream-config.ts';
+import type { Stream } from '../../local/stream.ts';
+import { decodeLoggedConfig, encodeLoggedConfig, type LoggedConfig } from '../logged-config.ts';
+import { type Assigned, isBefore } from '../replica.ts';
+import { ConfigStore, configText } from './config-store.ts';
+import type { ReplicatedStore } from './replicated-store.ts';
+
+export interface ConfigSource {
+  /** Undefined: the meta group passes through states of the past, or has no such stream any more. */
+  assigned(): Assigned<StreamConfig> | undefined;
+  /** This server may know in a moment of assignments that it does not know yet. */
+  isBehind(): boolean;
+  /** Resolves when it is not any more, or after so long. */
+  catchUp(withinMs: number): Promise<unknown>;
+}
+
+export interface AppliedConfigParts {
+  readonly stream: Stream;
+  readonly store: ReplicatedStore;
+  readonly source: ConfigSource;
+  /** After a start the store has messages that the log has not reached yet. */
+  isStoreAhead(): boolean;
+}
+
+const metaWaitMs = 2000;
+/** After so long without an entry this server may have stood still, and gives its routes a moment. */
+const hangMs = 50;
+const readRoutesMs = 3;
+
+export class AppliedConfig<Parts extends AppliedConfigParts = AppliedConfigParts> {
+  readonly files: ConfigStore;
+  protected readonly parts: Parts;
+  /** What holds where the log is applied. */
+  protected logged: LoggedConfig | undefined;
+  /** What was compared last under a leader that orders nothing. */
+  private compared: StreamConfig | undefined;
+  private waitsForMeta = true;
+  /** When the last entry of such a leader came up. */
+  private unorderedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(parts: Parts, groupName: string) {
+    this.parts = parts;
+    this.files = new ConfigStore(parts.stream, groupName);
+  }
+
+  /** Before the first entry is applied. */
+  open(): Promise<void> {
+    return this.files.open();
+  }
+
+  /** What is assigned, unless the log has something newer. */
+  protected get assigned(): Assigned<StreamConfig> | undefined {
+    const assigned = this.parts.source.assigned();
+    const { logged } = this;
+    return assigned && logged && isBefore(assigned.position, logged.position)
+      ? undefined
+      : assigned;
+  }
+
+  /** An entry of the log. Undefined: it is done. Throws for what is no configuration. */
+  apply(bytes: Buffer, index: number): Promise<void> | undefined {
+    const logged = decodeLoggedConfig(bytes);
+    return logged && this.applyLogged(logged, index);
+  }
+
+  /** Before the state of a snapshot. */
+  applyAnnex(annex: Buffer, index: number): Promise<void> | undefined {
+    const logged = decodeLoggedConfig(annex);
+    this.logged = undefined;
+    return logged ? this.applyLogged(logged, index) : this.beforeEntry(0, index);
+  }
+
+  /** `own`: the configuration itself, if this member has proposed it and waits for it. */
+  protected applyLogged(
+    logged: LoggedConfig,
+    index: number,
+    own?: StreamConfig,
+  ): Promise<void> | undefined {
+    const config = own ?? streamConfigOf(decodeStrictly(logged.json, streamConfigShape));
+    this.logged = logged;
+    this.compared = undefined;
+    if (own === undefined && (this.hasSeen(index) || this.files.has(config))) return undefined;
+    return this.use(config, index);
+  }
+
+  private hasSeen(index: number): boolean {
+    return index <= this.files.index || this.parts.isStoreAhead();
+  }
+
+  /** Limits have taken what the old ones take before the new ones count. */
+  private async use(config: StreamConfig, index: number): Promise<void> {
+    await this.parts.store.local.settled();
+    await this.files.change(config, index);
+  }
+
+  /** Before the operations of an entry. Undefined: they may be applied. */
+  beforeEntry(term: number, index: number): Promise<void> | undefined {
+    if (term === this.logged?.term || this.hasSeen(index)) return undefined;
+    const { source, stream } = this.parts;
+    const nowMs = stream.host.clock.monotonicMs();
+    const mayHaveHung = nowMs - this.unorderedMs > hangMs;
+    this.unorderedMs = nowMs;
+    if (!source.isBehind()) this.waitsForMeta = true;
+    if (!mayHaveHung && !(source.isBehind() && this.waitsForMeta))
+      return this.takeAssigned(index - 1);
+    return this.awaitMeta().then(() => this.takeAssigned(index - 1));
+  }
+
+  /** What the meta leader has sent before may lie unread on another route. A meta group that stays behind is waited for once. */
+  private async awaitMeta(): Promise<void> {
+    const { source, stream } = this.parts;
+    const { timers, clock, scheduler } = stream.host;
+    // The timer may be due before the sockets are looked at again.
+    await new Promise<void>((resolve) =>
+      timers.after(readRoutesMs, () => scheduler.yieldThen(resolve)),
+    );
+    if (this.waitsForMeta) await source.catchUp(metaWaitMs);
+    this.waitsForMeta = !source.isBehind();
+    this.unorderedMs = clock.monotonicMs();
+  }
+
+  protected takeAssigned(index: number): Promise<void> | undefined {
+    const { assigned } = this;
+    if (assigned === undefined || assigned.config === this.compared) return undefined;
+    const { config, position } = assigned;
+    this.compared = config;
+    if (this.files.has(config)) return undefined;
+    this.logged = { term: 0, position, json: Buffer.from(configText(config)) };
+    return this.use(config, Math.max(index, this.files.index));
+  }
+
+  encodeAnnex(): Buffer | undefined {
+    return this.logged && encodeLoggedConfig(this.logged);
+  }
+}

@@ -1,0 +1,67 @@
+/** Real processes: the last member of a stream that is scaled down is killed before it hears that the change is complete. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { buildRelease, hasHistory, lastRelease } from '../earlier-release.ts';
+import { ProcessJsCluster } from './harness/process-js-cluster.ts';
+import { addConsumer, addStream } from './meta-steps.ts';
+import { settled } from './peers-world.ts';
+import { ackWaitMs, PromisedLoad } from './promised-load.ts';
+import { lead } from './stream-works.ts';
+
+/** The server comes back as this version of tnatsd. */
+async function killWhileScaledDown(cluster: ProcessJsCluster): Promise<void> {
+  const node = cluster.node('n1');
+  const others = cluster.others(node);
+  await cluster.startAll();
+  await cluster.ready();
+  await addStream(cluster.client(), 'S');
+  await addConsumer(cluster.client(), 'S', 'C', { ack_wait: ackWaitMs * 1e6 });
+  const client = await lead(cluster, 'S', node);
+  const system = await cluster.connect(node, 'SYS');
+  while ((await cluster.metaLeader()) === node) await system.api('META.LEADER.STEPDOWN');
+  const reported = new Promise<void>((resolve) =>
+    system.subscribe('$SYS.JSC.STREAM.ASSIGNMENT.RECONCILE', ({ payload }) => {
+      if (!payload.includes('"match":true')) return;
+      for (const other of others) other.pause();
+      resolve();
+    }),
+  );
+  await system.flush();
+  client.publish('$JS.API.STREAM.UPDATE.S', { name: 'S', num_replicas: 1 }, {}, 'nobody');
+  await reported;
+  const load = new PromisedLoad(cluster, 'S');
+  await cluster.until('messages', async () => {
+    await load.publish(client, { timeoutMs: 1000 });
+    return load.stored.size >= 5;
+  });
+  await node.kill();
+  for (const other of others) other.resume();
+  node.under = [];
+  await node.start();
+  await settled(cluster, 'S', ['n1']);
+  await settled(cluster, 'S.C', ['n1']);
+  await cluster.until('health', async () => (await node.ailment()) === undefined);
+  await load.check(cluster.client(node));
+  assert.deepEqual(
+    node.log.filter((line) => /quarantine|\[ERR\].*(JetStream|Raft)/.test(line)),
+    [],
+  );
+}
+
+test('a stream that is scaled down keeps what its last member acknowledged before a kill', async (t) => {
+  await killWhileScaledDown(await ProcessJsCluster.prepare(t, ['tnatsd', 'tnatsd', 'tnatsd']));
+});
+
+test('it does so under a meta leader that is a nats-server', async (t) => {
+  const kinds = ['tnatsd', 'nats-server', 'nats-server'] as const;
+  await killWhileScaledDown(await ProcessJsCluster.prepare(t, kinds));
+});
+
+test(`it does so when ${lastRelease} was killed, and this version starts`, {
+  skip: !hasHistory,
+}, async (t) => {
+  const cluster = await ProcessJsCluster.prepare(t, ['tnatsd', 'tnatsd', 'tnatsd']);
+  const asRelease = buildRelease(t, lastRelease);
+  for (const node of cluster.nodes) node.under = asRelease;
+  await killWhileScaledDown(cluster);
+});

@@ -1,0 +1,293 @@
+/** A Raft log is not given up before the files of its stream or consumer have all of it. */
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { foldStore } from '../../src/cli/fold-store.ts';
+import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
+import { silentLogger } from '../../src/platform/logger.ts';
+import { GroupFiles } from '../../src/store/raft/group-files.ts';
+import { Patches } from '../sim/replication/patches.ts';
+import type { SimJsCluster, SimJsClusterOptions } from './harness/sim-js-cluster.ts';
+import type { SimJsNode } from './harness/sim-js-node.ts';
+import { addConsumer, addStream } from './meta-steps.ts';
+import { settled } from './peers-world.ts';
+import { ackWaitMs, PromisedLoad } from './promised-load.ts';
+import {
+  compact,
+  folderOf,
+  healthOf,
+  metaOf,
+  quarantined,
+  remove,
+  store,
+  streamOf,
+  tagged,
+} from './reconcile-world.ts';
+
+const key = 'a key of the tests';
+const groupsOf = (node: SimJsNode) => clusterOf(node.jetstream)!.groups.all;
+const assetsOf = (node: SimJsNode) => [...clusterOf(node.jetstream)!.assets.all()];
+const consumerConfig = { ack_wait: ackWaitMs * 1e6 };
+
+async function leadOn(cluster: SimJsCluster, node: SimJsNode, consumer = ''): Promise<void> {
+  const subject = consumer ? `CONSUMER.LEADER.STEPDOWN.S.${consumer}` : 'STREAM.LEADER.STEPDOWN.S';
+  while ((await cluster.leaderOf('S', consumer)) !== node)
+    await cluster.client().api(subject, { placement: { preferred: node.name } });
+}
+
+/** `node` leads S and C, and not the meta group. */
+async function started(stream: object = {}, options: SimJsClusterOptions = {}) {
+  const cluster = await tagged(options);
+  const metaLeader = await cluster.metaLeader();
+  const node = cluster.others(metaLeader)[0]!;
+  const client = cluster.client(metaLeader);
+  await addStream(client, 'S', stream);
+  await addConsumer(client, 'S', 'C', consumerConfig);
+  await leadOn(cluster, node);
+  await leadOn(cluster, node, 'C');
+  const load = new PromisedLoad(cluster, 'S');
+  const work = async (messages = 4): Promise<void> => {
+    const own = cluster.client(node);
+    const before = [load.stored.size + messages, load.done.size + 2];
+    for (let i = 0; i < messages; i++) await load.publish(own);
+    await load.consume(own, 2);
+    assert.deepEqual([load.stored.size, load.done.size], before);
+  };
+  await work();
+  return { cluster, node, client, load, work };
+}
+
+type World = Awaited<ReturnType<typeof started>>;
+
+/** From its report that it is the only member on, the server hears nothing, works, and loses its power. */
+async function crashAsOnlyMember({ cluster, node, work }: World, kind: string): Promise<void> {
+  await cluster.time.drive(
+    new Promise<void>((resolve) => {
+      const { system } = clusterOf(node.jetstream)!;
+      const sub = system.subscribe(
+        '$SYS.JSC.*.ASSIGNMENT.RECONCILE',
+        (subject, _reply, _header, report) => {
+          if (!subject.includes(kind) || !report.includes('"match":true')) return;
+          for (const other of cluster.others(node)) cluster.block(other, node);
+          system.unsubscribe(sub);
+          resolve();
+        },
+      );
+    }),
+  );
+  // While only the consumer is scaled down, the stream needs the others.
+  await work(kind === 'STREAM' ? 4 : 0);
+  node.powerCut();
+  cluster.heal();
+  await cluster.sleep(1000);
+}
+
+async function scaledDown(stream: object = {}, options: SimJsClusterOptions = {}): Promise<World> {
+  const world = await started(stream, options);
+  world.client.publish(
+    '$JS.API.STREAM.UPDATE.S',
+    { name: 'S', ...stream, num_replicas: 1 },
+    {},
+    'r',
+  );
+  await crashAsOnlyMember(world, 'STREAM');
+  return world;
+}
+
+async function assertKept({ cluster, node, load }: World, replicas = 1): Promise<void> {
+  await cluster.form();
+  await settled(cluster, 'S', replicas);
+  await cluster.sleep(5000);
+  await load.check(cluster.client());
+  assert.deepEqual(await quarantined(cluster, node), []);
+  const folders = await cluster.time.drive(node.disk.readdir(`${store}/SYS/_js_`));
+  assert.deepEqual(folders.sort(), [...groupsOf(node).keys()].sort());
+}
+
+test('the last member of a stream that is scaled down applies its log after a crash', async () => {
+  await assertKept(await scaledDown());
+});
+
+test('it does so in an encrypted store, and when it learns of the change by a snapshot', async () => {
+  const world = await scaledDown({}, { jetstream: `key: "${key}"` });
+  await compact(world.cluster);
+  await assertKept(world);
+});
+
+test('it does so when the stream was scaled up again meanwhile', async () => {
+  const world = await scaledDown();
+  const { meta } = clusterOf((await world.cluster.metaLeader()).jetstream)!;
+  world.client.publish('$JS.API.STREAM.UPDATE.S', { name: 'S', num_replicas: 3 }, {}, 'r');
+  await world.cluster.until('the update', () => meta.applied.stream('A', 'S')?.group.desired);
+  await compact(world.cluster);
+  await assertKept(world, 3);
+});
+
+test('it does so when it crashes again at any moment of its start', async () => {
+  const world = await scaledDown({ retention: 'workqueue' });
+  const { cluster, node } = world;
+  const servesAlone = () => assetsOf(node).filter((one) => one.leads && !one.replica).length === 2;
+  for (let isDone = false, ms = 0; !isDone; ms++) {
+    await node.start();
+    await cluster.until(
+      'the new assignment',
+      () =>
+        metaOf(node).applied.stream('A', 'S')?.group.desired === undefined &&
+        metaOf(node).state !== 'replaying',
+      60_000,
+      1,
+    );
+    await cluster.sleep(ms);
+    isDone = servesAlone();
+    node.powerCut();
+  }
+  await assertKept(world);
+});
+
+test('the log is kept while the account of its stream has no JetStream', async () => {
+  const world = await scaledDown();
+  const { cluster, node } = world;
+  const { config } = node;
+  node.config = config.replace('A { jetstream: enabled,', 'A {');
+  await node.start();
+  await cluster.sleep(20_000);
+  await node.stop();
+  node.config = config;
+  await assertKept(world);
+});
+
+test('a stream whose log cannot be applied is offline, says why, and goes on when it can', async () => {
+  const world = await scaledDown();
+  const { cluster, node, client } = world;
+  await node.start();
+  node.disk.fail('write', 'ENOSPC', { path: '/streams/S/', times: 1e9 });
+  node.disk.fail('rename', 'EIO', { path: '/_js_/S-', times: 1e9 });
+  await cluster.sleep(20_000);
+  assert.equal(await client.ask('S', 'too early'), undefined);
+  assert.match(await healthOf(cluster, node), /'A > S'.*(ENOSPC|EIO)/);
+  node.mendDisk();
+  await cluster.until('the stream', () => streamOf(node, 'S')?.leads);
+  await assertKept(world);
+});
+
+test('the last member of a consumer that is scaled down applies its log after a crash', async () => {
+  const world = await started();
+  const config = { durable_name: 'C', ack_policy: 'explicit', ...consumerConfig, num_replicas: 1 };
+  world.client.publish('$JS.API.CONSUMER.CREATE.S.C', { stream_name: 'S', config }, {}, 'r');
+  await crashAsOnlyMember(world, 'CONSUMER');
+  await assertKept(world, 3);
+});
+
+function patchesOf(t: TestContext): Patches {
+  const patches = new Patches();
+  t.after(() => patches.undo());
+  return patches;
+}
+
+test('a consumer that has gone on alone is not taken back by a log that a crash has left', async (t) => {
+  const { cluster, node, client, load, work } = await started();
+  const patches = patchesOf(t);
+  patches.around(GroupFiles, 'destroy', (files, destroy) =>
+    files['parts'].name.startsWith('C-') &&
+    assetsOf(node).some(
+      (one) => one.consumer?.isLeader && one.consumer.host.disk === files['parts'].disk,
+    )
+      ? new Promise(() => {})
+      : destroy(),
+  );
+  await addConsumer(client, 'S', 'C', { ...consumerConfig, num_replicas: 1 });
+  await cluster.until('it is alone', () =>
+    assetsOf(node).some((one) => one.consumer && !one.replica),
+  );
+  await work();
+  node.powerCut();
+  patches.undo();
+  await cluster.form();
+  await settled(cluster, 'S.C', 1);
+  await cluster.leaderOf('S');
+  await load.check(client);
+});
+
+for (const storage of ['file', 'memory']) {
+  test(`a follower that an older meta leader leaves a ${storage} stream to applies what it did not know to be committed`, async () => {
+    const { cluster, node, load } = await started({ storage });
+    const metaLeader = await cluster.metaLeader();
+    const { meta, self } = clusterOf(metaLeader.jetstream)!;
+    const { core } = assetsOf(metaLeader)[0]!.replica!.group;
+    const own = cluster.client(node);
+    const { lastIndex } = core;
+    const publishing = load.publish(own);
+    await cluster.until('the entry', () => core.lastIndex > lastIndex, 1000, 0.05);
+    cluster.block(node, metaLeader);
+    await publishing;
+    assert.ok(load.stored.size === 5 && core.commitIndex < core.lastIndex);
+    for (const one of [...meta.applied.all()]) {
+      const group = { ...one.group, peers: [self] };
+      const config = one.kind === 'stream' ? { ...one.config, num_replicas: 1 } : one.config;
+      meta.propose({ op: 'assign', assignment: { ...one, group, config } as typeof one });
+    }
+    await cluster.sleep(1000);
+    cluster.heal();
+    await settled(cluster, 'S', [metaLeader.name]);
+    await load.check(cluster.client(metaLeader));
+  });
+}
+
+// ---- copies that leave their cluster ----
+
+async function checkAlone({ cluster, node, load }: World): Promise<void> {
+  node.config = node.config.replace(/^cluster \{[^}]*\}/m, '');
+  for (let start = 0; start < 2; start++) {
+    await node.start();
+    await load.check(cluster.client(node));
+    await node.stop();
+  }
+}
+
+for (const retention of ['limits', 'interest', 'workqueue']) {
+  test(`a replica (${retention}) that is detached after a crash has what only its logs had`, async () => {
+    const world = await started({ retention }, { jetstream: `key: "${key}"` });
+    const { cluster, node } = world;
+    for (const one of cluster.nodes) one.powerCut();
+    const folded = foldStore({
+      platform: { ...cluster.platform, disk: node.disk },
+      logger: silentLogger,
+      storeDir: '/data',
+      encryption: { key, oldKey: '', cipher: 'chacha' },
+    });
+    await cluster.time.drive(folded);
+    await cluster.time.drive(folderOf(cluster, node).detach('A', 'S'));
+    await checkAlone(world);
+  });
+}
+
+for (const wasRunning of [false, true]) {
+  test(`a replica that goes to quarantine after a crash has what only its logs had${wasRunning ? ', also if it has run' : ''}`, async () => {
+    const world = await started({}, { jetstream: `key: "${key}"` });
+    const { cluster, node } = world;
+    for (const one of cluster.nodes) one.powerCut();
+    if (wasRunning) {
+      await node.start();
+      await cluster.until('the stream', () => groupsOf(node).size === 3);
+      // As if a meta leader had sent a snapshot without it.
+      const meta = metaOf(node);
+      meta['recovery'] = 'confirmed';
+      meta.restoreSnapshot(Buffer.alloc(0), meta.group.applied);
+    } else {
+      // The journal is replayed, or it would bring the meta group back.
+      await node.start();
+      await node.stop();
+      await remove(cluster, node, 'SYS/_js_/_meta_');
+      for (const other of cluster.others(node)) await other.wipe();
+    }
+    if (!wasRunning) await cluster.startAll();
+    await cluster.until(
+      'the quarantine',
+      async () => (await quarantined(cluster, node)).length === 3,
+    );
+    await node.stop();
+    const folder = folderOf(cluster, node);
+    const { id } = (await cluster.time.drive(folder.list())).find(({ kind }) => kind === 'stream')!;
+    await cluster.time.drive(folder.restore(id, false));
+    await checkAlone(world);
+  });
+}

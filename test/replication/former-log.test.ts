@@ -1,8 +1,10 @@
 /** A Raft log is not given up before the files of its stream or consumer have all of it. */
+
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { foldStore } from '../../src/cli/fold-store.ts';
 import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
+import { MessageFetch } from '../../src/jetstream/replication/stream/fetch-messages.ts';
 import { silentLogger } from '../../src/platform/logger.ts';
 import { GroupFiles } from '../../src/store/raft/group-files.ts';
 import { Patches } from '../sim/replication/patches.ts';
@@ -234,8 +236,21 @@ for (const storage of ['file', 'memory']) {
 
 // ---- copies that leave their cluster ----
 
-async function checkAlone({ cluster, node, load }: World): Promise<void> {
+function leaveCluster(node: SimJsNode): void {
   node.config = node.config.replace(/^cluster \{[^}]*\}/m, '');
+}
+
+/** As the log of a member that runs alone advises it. */
+async function detach({ cluster, node }: World): Promise<void> {
+  leaveCluster(node);
+  await node.start();
+  await node.stop();
+  await cluster.time.drive(folderOf(cluster, node).detach('A', 'S'));
+  await node.start();
+}
+
+async function checkAlone({ cluster, node, load }: World): Promise<void> {
+  leaveCluster(node);
   for (let start = 0; start < 2; start++) {
     await node.start();
     await load.check(cluster.client(node));
@@ -259,6 +274,54 @@ for (const retention of ['limits', 'interest', 'workqueue']) {
     await checkAlone(world);
   });
 }
+
+test('a detached replica follows the limits, purges, expiries and message ids in its log', async () => {
+  const config = {
+    subjects: ['S', 'brief'],
+    max_msgs: 4,
+    allow_msg_ttl: true,
+    subject_delete_marker_ttl: 60e9,
+    allow_rollup_hdrs: true,
+  };
+  const world = await started(config);
+  const { cluster, node } = world;
+  const client = cluster.client(node);
+  // The disk takes the log, and the store holds back all that follows.
+  Object.assign(streamOf(node, 'S')!.committer, { timer: { clear() {} }, flush() {} });
+  await client.api('STREAM.UPDATE.S', { name: 'S', num_replicas: 3, ...config, max_msgs: 100 });
+  await client.api('STREAM.PURGE.S', { keep: 3 });
+  await client.store('brief', '', { headers: { 'Nats-TTL': '60s' } });
+  await cluster.sleep(62_000);
+  for (const id of ['a', 'b']) await client.store('S', id, { headers: { 'Nats-Msg-Id': id } });
+  const before = await client.api('STREAM.INFO.S');
+  for (const one of cluster.nodes) one.powerCut();
+  await detach(world);
+  const alone = cluster.client(node);
+  const { config: now, state } = await alone.api('STREAM.INFO.S');
+  assert.deepEqual([now.max_msgs, state.messages, state], [100, 6, before.state]);
+  assert.equal((await alone.ask('S', 'a', { headers: { 'Nats-Msg-Id': 'a' } })).duplicate, true);
+});
+
+test('a detached replica that was still fetching says what it lacks, and gives no sequence twice', async (t) => {
+  const world = await started();
+  const { cluster, node, client } = world;
+  await node.stop();
+  const leader = await cluster.leaderOf('S');
+  for (let i = 0; i < 3; i++) await client.store('S', 'missed');
+  await cluster.time.drive(assetsOf(leader)[0]!.replica!.group.snapshots.take());
+  patchesOf(t).around(MessageFetch, 'take', () => false);
+  await node.start();
+  await cluster.until('the fetch', () => streamOf(node, 'S')?.replica?.lag);
+  await cluster.sleep(3000);
+  assert.equal(await client.store('S', 'in its log'), 8);
+  await cluster.sleep(100);
+  for (const one of cluster.nodes) one.powerCut();
+  await detach(world);
+  const alone = cluster.client(node);
+  assert.ok(node.log.some((line) => /'A > S' lacks sequences 5 to 7/.test(line)));
+  assert.equal(atob((await alone.api('STREAM.MSG.GET.S', { seq: 8 })).message.data), 'in its log');
+  assert.equal(await alone.store('S'), 9);
+});
 
 for (const wasRunning of [false, true]) {
   test(`a replica that goes to quarantine after a crash has what only its logs had${wasRunning ? ', also if it has run' : ''}`, async () => {

@@ -15,3 +15,12 @@ export function matchesPinnedCert(
   connection.logDebug(`Failed pinned cert test for key id: ${own.spkiSha256}`);
   return false;
 }
+
+/** The keys that two tls blocks both allow. Undefined: all. */
+export function pinnedByBoth(
+  one: readonly string[] | undefined,
+  other: readonly string[] | undefined,
+): readonly string[] | undefined {
+  if (one === undefined || other === undefined) return one ?? other;
+  return one.filter((pin) => other.includes(pin));
+}

@@ -57,6 +57,7 @@ export interface RemoteLeafVarz {
   tls_timeout: Omit0<number>;
   urls: Omit0<string[]>;
   deny: Omit0<{ exports: Omit0<string[]>; imports: Omit0<string[]> }>;
+  tls_ocsp_peer_verify: Omit0<boolean>;
 }
 
 export interface LeafVarz extends WriteVarz {
@@ -67,6 +68,7 @@ export interface LeafVarz extends WriteVarz {
   tls_required: Omit0<boolean>;
   tls_verify: Omit0<boolean>;
   remotes: Omit0<RemoteLeafVarz[]>;
+  tls_ocsp_peer_verify: Omit0<boolean>;
 }
 
 export interface MqttVarz {
@@ -186,6 +188,7 @@ export function buildLeafVarz(options: Options, notAfter: NotAfter): LeafVarz {
     tls_required: omitEmpty(leafNode.tls !== undefined),
     tls_verify: omitEmpty(leafNode.tls?.verify ?? false),
     remotes: omitEmpty(leafNode.remotes.map(remoteLeaf)),
+    tls_ocsp_peer_verify: omitEmpty(leafNode.tls?.ocspPeer?.verify ?? false),
     ...writeFields(options, notAfter(leafNode.tls)),
   };
 }
@@ -198,6 +201,7 @@ function remoteLeaf(remote: RemoteLeafOptions): RemoteLeafVarz {
     tls_timeout: remote.tls === undefined ? undefined : tlsTimeout(remote.tls, 1),
     urls: hostsOf(remote.urls),
     deny: exports === undefined && imports === undefined ? undefined : { exports, imports },
+    tls_ocsp_peer_verify: omitEmpty(remote.tls?.ocspPeer?.verify ?? false),
   };
 }
 

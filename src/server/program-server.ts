@@ -158,13 +158,14 @@ export class ProgramServer {
     await this.startMonitoring();
     await bindPorts(options, this.server.listeners);
     if (options.pidFile !== '') writePidFile(platform.disk, options.pidFile, this.parts.pid);
+    // The first peer that is checked opens the cache, also in a start that fails later.
+    this.server.onShutdown(() => this.ocsp.stop());
     await this.open();
     await this.server.start();
     this.gate.open();
     await this.writePorts();
     this.server.onShutdown(() => this.removePorts(this.server.options));
     logger.notice('Server is ready');
-    this.server.onShutdown(() => this.ocsp.stop());
     await this.ocsp.start();
   }
 
@@ -240,7 +241,7 @@ export class ProgramServer {
   private monitorOcsp(): NonNullable<MonitorListenOptions['ocsp']> {
     const { tls } = this.server.options;
     return {
-      requestCert: this.ocsp.verifiesPeers && tls?.verify === true,
+      requestCert: this.ocsp.verifiesUsers && tls?.verify === true,
       of: () => {
         const block = this.server.options.tls;
         return block && this.ocsp.of(block);

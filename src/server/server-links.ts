@@ -9,7 +9,7 @@ import type { Routes } from '../cluster/route/routes.ts';
 import type { Connection } from '../connection/connection.ts';
 import type { GatewayLinks } from '../events/events-host.ts';
 import type { RouteFacts } from '../monitor/routez.ts';
-import type { ListenerName, Options } from '../options/types.ts';
+import type { ListenerName, Options, TlsOptions } from '../options/types.ts';
 import { createGateways, createLeafNodes, createRouteReload, createRoutes } from './late-links.ts';
 import { listenError } from './listeners/listen-error.ts';
 
@@ -88,6 +88,17 @@ export class ServerLinks {
   *allGateways(): Iterable<Connection> {
     const { outbound = [], inbound = [] } = this.gateways ?? {};
     for (const { connection } of [...outbound, ...inbound]) yield connection;
+  }
+
+  *dialledWithTls(): Iterable<[Connection, TlsOptions]> {
+    const { gateways } = this.host.options.gateway;
+    for (const { cluster, connection } of this.gateways?.outbound ?? []) {
+      const tls = gateways.find(({ name }) => name === cluster.name)?.tls;
+      if (tls !== undefined) yield [connection, tls];
+    }
+    for (const { connection, remote } of this.leafNodes?.solicited() ?? []) {
+      if (remote.options.tls !== undefined) yield [connection, remote.options.tls];
+    }
   }
 
   allLeafNodes(): Iterable<LeafNode> {

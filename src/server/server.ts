@@ -159,7 +159,7 @@ export class Server implements ClusterHost, ClientListenerHost {
     this.saidLines = new SaidLines(this.clock);
     this.leaving = new LeavingConnections(this.timers, platform.scheduler);
     this.network = parts.network;
-    this.listeners = new SecuredListeners(parts.network, parts.logger);
+    this.listeners = new SecuredListeners(this);
     this.flushQueue = new FlushQueue(platform.scheduler);
     this.startMs = this.clock.nowMs();
     this.configLoadMs = this.startMs;

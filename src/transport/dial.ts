@@ -6,6 +6,7 @@ import type { Stream } from '../platform/network.ts';
 import { connectByName } from '../platform/sockets/connect-by-name.ts';
 import { lookUp } from '../platform/sockets/look-up.ts';
 import type { SecureState } from './node-network.ts';
+import type { BlockOcsp } from './ocsp/ocsp.ts';
 import type { ProxyTarget } from './proxy/http-tunnel.ts';
 import { readArea } from './read-area.ts';
 import { LateStream, PlainStream, type SocketStream } from './tcp.ts';
@@ -74,6 +75,8 @@ function dialError(host: string, port: number, cause: NodeJS.ErrnoException): Er
 export class DialledSocket {
   readonly stream: SocketStream;
   private readonly socket: net.Socket;
+  /** Tells what OCSP does in the handshakes of a tls block. */
+  ocspOf: ((tls: TlsOptions) => BlockOcsp | undefined) | undefined;
 
   constructor(socket: net.Socket, stream: SocketStream) {
     this.socket = socket;
@@ -89,6 +92,10 @@ export class DialledSocket {
     const { secureDialled } = await import('./tls/tls-upgrade.ts');
     // What told of the plain socket must not tell of what becomes of it.
     this.stream.handler = { onBytes() {}, onDrain() {}, onClose() {} };
-    return secureDialled(this.socket, options, { serverName, timeoutMs });
+    return secureDialled(this.socket, options, {
+      serverName,
+      timeoutMs,
+      ocsp: this.ocspOf?.(options),
+    });
   }
 }

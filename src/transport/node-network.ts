@@ -153,11 +153,13 @@ export class NodeNetwork {
   /** Rejects in nats-server's words when a certificate or key cannot be used. */
   async openHttp(tls: TlsOptions | undefined): Promise<HttpClient> {
     const { NodeHttpClient } = await import('./http/http-client.ts');
-    return new NodeHttpClient(tls);
+    return new NodeHttpClient(tls, tls && this.ocspOf?.(tls));
   }
 
-  dial(target: DialOptions): Promise<DialledSocket> {
-    return dial(target);
+  async dial(target: DialOptions): Promise<DialledSocket> {
+    const dialled = await dial(target);
+    dialled.ocspOf = this.ocspOf;
+    return dialled;
   }
 
   resolve(host: string): Promise<readonly string[]> {

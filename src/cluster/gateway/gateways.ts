@@ -9,6 +9,7 @@ import { goQuote } from '../../base/go-quote.ts';
 import { peerProtocol } from '../../base/version.ts';
 import { closeReasons } from '../../connection/close-reason.ts';
 import { Connection, connectionKinds } from '../../connection/connection.ts';
+import { pinnedByBoth } from '../../connection/pinned-certs.ts';
 import type { Accepted, Dialled, ServerListener } from '../../connection/server-network.ts';
 import { joinHostPort, splitHostPort } from '../../options/read/go-url.ts';
 import type { OptionUrl } from '../../options/types.ts';
@@ -202,7 +203,7 @@ export class Gateways implements GatewayRegistry {
     if (tls !== undefined) {
       const serverName = cluster.serverName(url);
       const run = () => dialled.upgrade(tls, serverName, tls.timeoutSeconds * 1000);
-      const pinnedCerts = host.options.gateway.tls?.pinnedCerts;
+      const pinnedCerts = pinnedByBoth(host.options.gateway.tls?.pinnedCerts, tls.pinnedCerts);
       const handshake = { type: 'gateway', side: 'client', pinnedCerts, run } as const;
       const forget = (error: Error & { code?: string }): void => {
         if (error.code === 'ERR_TLS_CERT_ALTNAME_INVALID') cluster.forgetServerName(serverName);

@@ -134,6 +134,11 @@ export class LeafNodes implements LeafRegistry {
     return this.leafs;
   }
 
+  /** The connections that this server has dialled. */
+  solicited(): SolicitedLeaf[] {
+    return [...this.leafs].filter((leaf) => leaf instanceof SolicitedLeaf);
+  }
+
   /** In the words of /healthz. */
   unconnectedRemotes(): string[] {
     const connected = new Set(

@@ -11,6 +11,7 @@ import { natsVersion } from '../../base/version.ts';
 import { closeReasons } from '../../connection/close-reason.ts';
 import type { Connection } from '../../connection/connection.ts';
 import { refuseMember } from '../../connection/login-result.ts';
+import { pinnedByBoth } from '../../connection/pinned-certs.ts';
 import type { Dialled } from '../../connection/server-network.ts';
 import { OwnedWebSocket } from '../../connection/websocket-owner.ts';
 import { emptyTls } from '../../options/default-options.ts';
@@ -69,18 +70,23 @@ export class SolicitedLeaf extends LeafNode {
     const first = remote.options.tls?.handshakeFirst === true || remote.webSocket;
     if (first && remote.needsTls && !(await this.secure())) return;
     if (connection.closed) return;
+    this.awaitInfo();
+    if (remote.webSocket) await this.becomeWebSocket(url);
+    else connection.stream.resume();
+  }
+
+  private awaitInfo(): void {
+    const { connection, remote } = this;
     this.timer = this.host.timers.after(remote.infoTimeoutMs, () => {
       connection.close(closeReasons.readError);
     });
-    if (remote.webSocket) await this.becomeWebSocket(url);
-    else connection.stream.resume();
   }
 
   private secure(): Promise<boolean> {
     const { connection, host, remote, url } = this;
     const tls = remote.options.tls ?? emptyTls();
     const timeoutMs = (tls.timeoutSeconds || tlsTimeoutDefaultSeconds) * 1000;
-    const { pinnedCerts } = host.options.leafNode.tls ?? {};
+    const pinnedCerts = pinnedByBoth(host.options.leafNode.tls?.pinnedCerts, tls.pinnedCerts);
     return secureLink(connection, {
       type: 'leafnode',
       side: 'client',
@@ -139,8 +145,12 @@ export class SolicitedLeaf extends LeafNode {
   private greetSecured(info: PeerInfo): void {
     const { connection, remote } = this;
     if (remote.needsTls) {
+      // The handshake and the OCSP responder have time limits of their own.
+      this.timer?.clear();
       this.holdFor(this.secure(), (secured) => {
-        if (secured) this.greet(info);
+        if (!secured) return;
+        this.awaitInfo();
+        this.greet(info);
       });
       return;
     }

@@ -80,7 +80,7 @@ export const unsupportedOptions: readonly Unsupported[] = [
   ),
   ignored(
     [
-      ...within(diallingTls, 'verify', 'verify_and_map', 'pinned_certs'),
+      ...within(diallingTls, 'verify', 'verify_and_map'),
       'gateway.gateways.tls.verify_cert_and_check_known_urls',
     ],
     'it belongs into the block of the listener',
@@ -89,12 +89,14 @@ export const unsupportedOptions: readonly Unsupported[] = [
     within(tlsBut('tls', hubTls, remoteTls), 'handshake_first'),
     'it is for the client port and for leaf nodes',
   ),
-  ignored(within(tlsBut('tls'), 'connection_rate_limit'), 'it is for the client port'),
+  ignored(
+    within(diallingTls, 'connection_rate_limit'),
+    'it belongs into the block of the listener',
+  ),
   ignored(
     within(['websocket.tls', 'resolver_tls', proxyTls], 'timeout'),
     'the time for the whole connection counts',
   ),
-  ignored(within(serverTls, 'ocsp_peer'), 'certificates of other servers are not checked by OCSP'),
 ];
 
 export function unsupportedAt(path: string): Unsupported | undefined {

@@ -3,6 +3,7 @@
  * them all anew before it changes anything, and then exchanges them in one step.
  */
 
+import { RateCounter } from '../../connection/rate-counter.ts';
 import type {
   Accepted,
   ListenAddress,
@@ -11,21 +12,31 @@ import type {
 } from '../../connection/server-network.ts';
 import { joinHostPort } from '../../options/read/go-url.ts';
 import type { Options, TlsOptions } from '../../options/types.ts';
+import type { Clock } from '../../platform/clock.ts';
 import type { Logger } from '../../platform/logger.ts';
 import type { BoundPort } from '../../transport/addresses/bound-port.ts';
 
 type TlsOf = (options: Options) => TlsOptions | undefined;
 
+export interface SecuredListenersHost {
+  readonly network: ServerNetwork;
+  readonly logger: Logger;
+  readonly clock: Clock;
+  mayLog(line: string): boolean;
+}
+
 export class SecuredListeners {
+  private readonly host: SecuredListenersHost;
   private readonly network: ServerNetwork;
   private readonly logger: Logger;
   private readonly open = new Map<ServerListener, TlsOf>();
   /** Addresses that are taken, and wait for their listeners. */
   private readonly bound = new Map<string, BoundPort>();
 
-  constructor(network: ServerNetwork, logger: Logger) {
-    this.network = network;
-    this.logger = logger;
+  constructor(host: SecuredListenersHost) {
+    this.host = host;
+    this.network = host.network;
+    this.logger = host.logger;
   }
 
   /** Takes the address of a listener that opens later. Rejects as `ServerNetwork.listen`. */
@@ -51,8 +62,15 @@ export class SecuredListeners {
     const bound = this.bound.get(name);
     this.bound.delete(name);
     const onTrouble = (reason: string): void => this.tellTrouble(name, reason);
+    const tls = tlsOf(options);
+    // The client port counts handshakes itself, because it tells a client why it is turned away.
+    const isAllowed = this.throttle(name, tls === options.tls ? undefined : tls);
+    const accept = (accepted: Accepted): void => {
+      if (isAllowed()) onAccept(accepted);
+      else accepted.stream.destroy();
+    };
     const listener = await this.network
-      .listen({ ...where, bound, onTrouble }, tlsOf(options), onAccept)
+      .listen({ ...where, bound, onTrouble }, tls, accept)
       .finally(() => bound?.close());
     this.open.set(listener, tlsOf);
     this.warn(listener.missing);
@@ -84,6 +102,19 @@ export class SecuredListeners {
       this.open.delete(listener);
       listener.close();
     }
+  }
+
+  /** Applies `connection_rate_limit`. It is fixed at the start, like that of the client port. */
+  private throttle(address: string, tls: TlsOptions | undefined): () => boolean {
+    const limit = tls?.connectionRateLimit ?? 0;
+    if (limit <= 0) return () => true;
+    const rate = new RateCounter(limit, this.host.clock);
+    const line = `Rejecting connections to ${address} due to TLS rate limiting`;
+    return () => {
+      const isAllowed = rate.allow();
+      if (!isAllowed && this.host.mayLog(line)) this.logger.warn(line);
+      return isAllowed;
+    };
   }
 
   private tellTrouble(address: string, reason: string): void {

@@ -1,6 +1,7 @@
-/** OCSP as the composition sees it. The code of it is loaded when there is a tls block for clients. */
+/** OCSP as the composition sees it. The code of it is loaded when there is a tls block. */
 import type { Options, TlsOptions } from '../../options/types.ts';
 import type { BlockOcsp, Ocsp, OcspParts, PreparedOcsp } from '../../transport/ocsp/ocsp.ts';
+import { ocspBlocks } from '../../transport/ocsp/ocsp-blocks.ts';
 import type { CacheStats } from '../../transport/ocsp/response-cache.ts';
 
 export class ServerOcsp {
@@ -16,8 +17,9 @@ export class ServerOcsp {
     return this.ocsp?.of(tls);
   }
 
-  get verifiesPeers(): boolean {
-    return this.ocsp?.verifiesPeers === true;
+  /** Clients or leaf nodes are checked. */
+  get verifiesUsers(): boolean {
+    return this.ocsp?.verifiesUsers === true;
   }
 
   get cacheStats(): CacheStats | undefined {
@@ -41,9 +43,8 @@ export class ServerOcsp {
 
   /** For a reload; rejects when the options contradict each other. */
   async prepare(options: Options): Promise<PreparedOcsp | undefined> {
-    const { tls, websocket, mqtt } = options;
     if (this.ocsp === undefined) {
-      if ((tls ?? websocket.tls ?? mqtt.tls) === undefined) return undefined;
+      if (ocspBlocks(options).length === 0) return undefined;
       const module = await import('../../transport/ocsp/ocsp.ts');
       this.ocsp ??= new module.Ocsp(this.parts);
     }

@@ -13,6 +13,8 @@ interface ReloadedServer {
   readonly links: {
     routeConnections(): Iterable<Connection>;
     allGateways(): Iterable<Connection>;
+    /** Connections to hubs and gateways that have a tls block of their own, each with that block of now. */
+    dialledWithTls(): Iterable<[Connection, TlsOptions]>;
   };
   readonly logger: { notice(text: string): void };
 }
@@ -51,8 +53,8 @@ function pins(pinned: readonly string[] | undefined): string[] {
 }
 
 /**
- * Who is connected by a listener whose pinned certificates changed must have one of the new ones. Those of leaf nodes
- * change by a restart only.
+ * Who is connected by a listener whose pinned certificates changed must have one of the new ones. Those of the
+ * listener for leaf nodes change by a restart only.
  */
 export function recheckPinnedCerts(server: ReloadedServer, old: Options): void {
   const { options, logger } = server;
@@ -77,6 +79,9 @@ export function recheckPinnedCerts(server: ReloadedServer, old: Options): void {
   judge(({ websocket }) => websocket.tls, clients.filter(isWeb));
   judge(({ cluster }) => cluster.tls, server.links.routeConnections());
   judge(({ gateway }) => gateway.tls, server.links.allGateways());
+  for (const [one, { pinnedCerts }] of server.links.dialledWithTls()) {
+    if (!matchesPinnedCert(one, pinnedCerts)) unwelcome.add(one);
+  }
   if (unwelcome.size === 0) return;
   logger.notice(`Disconnect ${unwelcome.size} clients due to pinned certs reload`);
   for (const connection of unwelcome) connection.close(closeReasons.tlsHandshakeError);

@@ -56,5 +56,11 @@ async function connect(
           tls !== undefined,
         );
   if (tls === undefined) return socket;
-  return connectSecure({ ...tls(), socket, serverName: host }, timeoutMs);
+  const settings = tls();
+  const secured = await connectSecure({ ...settings, socket, serverName: host }, timeoutMs);
+  await settings.checkServer?.(secured).catch((error: unknown) => {
+    secured.destroy();
+    throw error;
+  });
+  return secured;
 }

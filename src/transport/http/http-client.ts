@@ -14,6 +14,8 @@ import { joinHostPort, parseGoUrl, redactUrl } from '../../options/read/go-url.t
 import type { TlsOptions } from '../../options/types.ts';
 import type { HttpClient, HttpLimits, HttpResponse } from '../../platform/http-client.ts';
 import { nodeTimers } from '../../platform/node/node-timers.ts';
+import type { BlockOcsp } from '../ocsp/ocsp.ts';
+import { checkServerPin, checkServerStatus } from '../tls/check-server.ts';
 import { buildTlsClient } from '../tls/tls-context.ts';
 import type { TlsClientSettings } from '../tls/tls-dial.ts';
 import { type ConnectLimit, reachingAll } from './http-agents.ts';
@@ -38,8 +40,14 @@ export class NodeHttpClient implements HttpClient {
   private agents: Promise<Agents> | undefined;
 
   /** Throws in nats-server's words when a certificate or key cannot be used. */
-  constructor(tls: TlsOptions | undefined) {
-    this.tls = tls && buildTlsClient(tls);
+  constructor(tls: TlsOptions | undefined, ocsp?: BlockOcsp) {
+    this.tls = tls && {
+      ...buildTlsClient(tls),
+      checkServer: async (secured) => {
+        checkServerPin(secured, tls);
+        await checkServerStatus(secured, tls, ocsp);
+      },
+    };
   }
 
   async get(url: string, limits: HttpLimits): Promise<HttpResponse> {

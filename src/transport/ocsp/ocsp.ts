@@ -8,13 +8,15 @@
  */
 
 import { readFileSync } from 'node:fs';
+import { defaultOcspPeer, type OcspPeerOptions } from '../../options/rows/ocsp-peer-block.ts';
 import { localOcspCache } from '../../options/rows/ocsp-rows.ts';
-import type { Options, TlsOptions } from '../../options/types.ts';
+import type { TlsOptions } from '../../options/types.ts';
 import type { Clock, Timers } from '../../platform/clock.ts';
 import type { Disk } from '../../platform/disk.ts';
 import type { Logger } from '../../platform/logger.ts';
 import { Trust } from '../trust/trust.ts';
-import { type OcspEvents, OcspPeerVerifier } from './peer-verifier.ts';
+import { type OcspBlock, type OcspOptions, ocspBlocks, verifiesPeers } from './ocsp-blocks.ts';
+import { type OcspEvents, OcspPeerVerifier, type VerifierParts } from './peer-verifier.ts';
 import { ResponderClient } from './responder-client.ts';
 import { type CacheStats, ResponseCache } from './response-cache.ts';
 import { certificateBundles, findIssuer, staplePolicy } from './staple-certificate.ts';
@@ -33,26 +35,25 @@ export interface OcspParts {
 /** What one tls block does in handshakes. */
 export interface BlockOcsp {
   readonly stapler: OcspStapler | undefined;
+  /** Judges who connects to the block's listener. */
   readonly verifier: OcspPeerVerifier | undefined;
+  /** Makes the judge of a server that is dialled. Like the handshake, it reads the authorities anew each time. */
+  readonly serverVerifier?: (() => OcspPeerVerifier) | undefined;
 }
+
+type Verifiers = Omit<BlockOcsp, 'stapler'>;
 
 /** Made, and watching nothing yet. */
 export interface PreparedOcsp {
   readonly staplers: readonly OcspStapler[];
   readonly cache: ResponseCache | undefined;
+  readonly verifiesUsers: boolean;
   /** Why something is not stapled that should be; ends a start, is a warning at a reload. */
   readonly problem: Error | undefined;
 }
 
-type OcspOptions = Pick<Options, 'tls' | 'websocket' | 'mqtt' | 'ocsp' | 'ocspCache' | 'storeDir'>;
-
-/** The tls blocks of clients, in nats-server's order. */
-function clientBlocks(options: OcspOptions): TlsOptions[] {
-  const { tls, websocket, mqtt } = options;
-  return [tls, websocket.tls, mqtt.tls].filter((block) => block !== undefined);
-}
-
-const kind = 'Client';
+/** Shorter than the time that a route or gateway has to log in, which runs at the other end meanwhile. */
+const standInTimeoutSeconds = 1;
 
 export class Ocsp {
   private readonly parts: OcspParts;
@@ -60,6 +61,9 @@ export class Ocsp {
   private readonly known = new WeakMap<TlsOptions, BlockOcsp>();
   private staplers: readonly OcspStapler[] = [];
   private cache: ResponseCache | undefined;
+  private oldCacheSaved: Promise<void> = Promise.resolve();
+  /** At least one block of clients or leaf nodes checks its peers. */
+  verifiesUsers = false;
 
   constructor(parts: OcspParts) {
     this.parts = parts;
@@ -70,27 +74,25 @@ export class Ocsp {
     return this.known.get(tls);
   }
 
-  /** At least one block checks its peers. */
-  get verifiesPeers(): boolean {
-    return this.cache !== undefined;
-  }
-
   get cacheStats(): CacheStats | undefined {
     return this.cache?.stats;
   }
 
   /** Rejects when options contradict each other. */
   async prepare(options: OcspOptions): Promise<PreparedOcsp> {
-    const tlsBlocks = clientBlocks(options);
-    const verifying = tlsBlocks.some((tls) => tls.ocspPeer?.verify === true);
-    const cache = verifying
-      ? new ResponseCache(options.ocspCache ?? localOcspCache(), this.parts)
-      : undefined;
-    for (const tls of tlsBlocks) {
-      const verifier = cache && this.createVerifier(tls, cache);
-      this.known.set(tls, { stapler: undefined, verifier });
+    const blocks = ocspBlocks(options);
+    const verifying = blocks.filter(verifiesPeers);
+    const cache =
+      verifying.length > 0
+        ? new ResponseCache(options.ocspCache ?? localOcspCache(), this.parts)
+        : undefined;
+    for (const block of blocks) {
+      const { verifier, serverVerifier } = this.verifiersOf(block, options, cache) ?? {};
+      this.known.set(block.tls, { stapler: undefined, verifier, serverVerifier });
     }
-    return { cache, ...(await this.prepareStaplers(tlsBlocks, options)) };
+    const verifiesUsers = verifying.some(({ kind }) => kind === 'Client' || kind === 'Leafnode');
+    const ofClients = blocks.filter(({ kind }) => kind === 'Client').map(({ tls }) => tls);
+    return { cache, verifiesUsers, ...(await this.prepareStaplers(ofClients, options)) };
   }
 
   private async prepareStaplers(tlsBlocks: readonly TlsOptions[], options: OcspOptions) {
@@ -114,13 +116,15 @@ export class Ocsp {
     this.closeStaplers();
     this.staplers = next.staplers;
     this.cache = next.cache;
-    await cache?.stop();
+    this.verifiesUsers = next.verifiesUsers;
+    if (cache !== undefined) this.oldCacheSaved = cache.stop();
+    await this.oldCacheSaved;
   }
 
   /** Begins to watch our certificates and opens the cache; after `use`. */
   async start(): Promise<void> {
     for (const stapler of this.staplers) void stapler.start();
-    await this.cache?.start();
+    await this.cache?.open();
   }
 
   async stop(): Promise<void> {
@@ -132,19 +136,53 @@ export class Ocsp {
     for (const stapler of this.staplers) stapler.close();
   }
 
-  private createVerifier(tls: TlsOptions, cache: ResponseCache): OcspPeerVerifier | undefined {
-    const { ocspPeer } = tls;
-    if (ocspPeer?.verify !== true) return undefined;
-    const { logger, clock, events } = this.parts;
-    if (!tls.verify) {
+  /** Undefined: the peers of this block are not checked. */
+  private verifiersOf(
+    block: OcspBlock,
+    options: OcspOptions,
+    cache: ResponseCache | undefined,
+  ): Verifiers | undefined {
+    const { tls, kind, accepts } = block;
+    const isOwn = cache !== undefined && verifiesPeers(block);
+    const rules = isOwn ? tls.ocspPeer : standInForStaples(block, options);
+    if (rules === undefined) return undefined;
+    if (accepts && !tls.verify) {
       throw new Error(
         'OCSP peer verification for client connections requires TLS verify (mTLS) to be enabled',
       );
     }
-    return new OcspPeerVerifier(
-      { options: ocspPeer, kind, peer: 'client', trust: new Trust(tls, 'client', readFileSync) },
-      { logger, clock, events, cache, client: this.client },
-    );
+    const parts = isOwn ? this.partsWith(cache) : this.partsWithoutCache();
+    const overrideUrls = isOwn ? [] : (options.ocsp?.overrideUrls ?? []);
+    const verifierOf = (peer: 'client' | 'server'): OcspPeerVerifier => {
+      const trust = new Trust(tls, peer, readFileSync);
+      return new OcspPeerVerifier({ options: rules, kind, peer, trust, overrideUrls }, parts);
+    };
+    return {
+      verifier: accepts ? verifierOf('client') : undefined,
+      serverVerifier: () => verifierOf('server'),
+    };
+  }
+
+  /** A verifier may outlive a reload, or work before `start`. It always gets the cache in use, with its file read. */
+  private partsWith(own: ResponseCache): VerifierParts {
+    const { logger, clock, events } = this.parts;
+    const current = (): ResponseCache => this.cache ?? own;
+    return {
+      logger,
+      clock,
+      events,
+      client: this.client,
+      get cache() {
+        return current();
+      },
+      openCache: () => this.oldCacheSaved.then(() => current().open()),
+    };
+  }
+
+  private partsWithoutCache(): VerifierParts {
+    const { logger, clock, events } = this.parts;
+    const cache = new ResponseCache({ ...localOcspCache(), type: 'none' }, this.parts);
+    return { logger, clock, events, client: this.client, cache };
   }
 
   private async createStapler(
@@ -168,7 +206,7 @@ export class Ocsp {
     const { clock } = this.parts;
     const stapler = new OcspStapler(
       {
-        kind,
+        kind: 'Client',
         certFile: last.certFile,
         certificate,
         issuer: findIssuer(last.bundle, new Trust(tls, 'server', readFileSync), clock.nowMs()),
@@ -181,5 +219,34 @@ export class Ocsp {
     );
     await stapler.open();
     return stapler;
+  }
+}
+
+/**
+ * Where nats-server staples on a route or gateway, it also demands a good staple from the other end. Node can neither send
+ * nor read the staple of a dialling side, so the responder is asked about the peer instead. A responder that does not answer
+ * must not split a cluster whose operator has not chosen that with `ocsp_peer`.
+ */
+function standInForStaples(
+  { tls, kind }: OcspBlock,
+  { ocsp }: OcspOptions,
+): OcspPeerOptions | undefined {
+  if ((kind !== 'Router' && kind !== 'Gateway') || tls.insecure) return undefined;
+  if (!demandsStaple(tls, ocsp?.mode)) return undefined;
+  const rules = defaultOcspPeer(true);
+  rules.allowWhenCaUnreachable = true;
+  rules.timeoutSeconds = standInTimeoutSeconds;
+  if (ocsp?.clockSkewNs !== undefined) rules.clockSkewSeconds = Number(ocsp.clockSkewNs) / 1e9;
+  return rules;
+}
+
+function demandsStaple(tls: TlsOptions, mode: string | undefined): boolean {
+  try {
+    return certificateBundles(tls, readFileSync).some(
+      ({ bundle }) => staplePolicy(mode, bundle[0]?.mustStaple === true).staple,
+    );
+  } catch {
+    // Whoever loads the certificate for its handshakes reports what is wrong with it.
+    return mode === 'always';
   }
 }

@@ -29,7 +29,7 @@ import type { ResponseCache } from './response-cache.ts';
 
 /** Hears what nats-server publishes as events of the system account. */
 export interface OcspEvents {
-  /** A connection was refused; `kind` is `Client` or `Leafnode`. */
+  /** A connection was refused; `kind` says who was at the other end, such as `Client` or `Leafnode`. */
   onPeerRejected(kind: string, peer: CertificateInfo, reason: string): void;
   /** A certificate of a chain is not good; another chain may still be. */
   onLinkInvalid(link: CertificateInfo, peer: CertificateInfo, reason: string): void;
@@ -41,6 +41,8 @@ export interface VerifierParts {
   readonly cache: ResponseCache;
   readonly client: ResponderClient;
   readonly events: OcspEvents;
+  /** Resolves when the cache has read its file, which may hold a revocation. */
+  readonly openCache?: () => Promise<void>;
 }
 
 export interface VerifierSettings {
@@ -50,6 +52,8 @@ export interface VerifierSettings {
   /** What the peer is in the handshake. */
   readonly peer: 'client' | 'server';
   readonly trust: { readonly authorities: Authorities };
+  /** Responders to ask about the peer's own certificate, in the place of those that it names. */
+  readonly overrideUrls?: readonly string[];
 }
 
 export type PeerVerdict = 'good' | { reject: string };
@@ -57,6 +61,7 @@ export type PeerVerdict = 'good' | { reject: string };
 interface Link {
   readonly certificate: Certificate;
   readonly issuer: Certificate;
+  readonly urls: readonly string[];
 }
 
 /** Certificates that a peer sends beyond this do not count. */
@@ -77,6 +82,7 @@ export class OcspPeerVerifier {
   /** `sent`: DER of what the peer sent, its own certificate first. */
   async verifyPeer(sent: readonly Uint8Array[]): Promise<PeerVerdict> {
     const { kind, peer } = this.settings;
+    await this.parts.openCache?.();
     const chains = this.chainsOf(sent);
     this.debug(`Peer OCSP enabled: ${chains.length} TLS ${peer} chain(s) will be evaluated`);
     if (await this.anyGood(chains)) return 'good';
@@ -125,7 +131,7 @@ export class OcspPeerVerifier {
       this.debug(`Chain [${index}] is self-signed, thus peer is valid`);
       return true;
     }
-    const links = eligibleLinks(chain);
+    const links = eligibleLinks(chain, this.settings.overrideUrls ?? []);
     if (links.length === 0) {
       this.debug(`Chain [${index}] has no OCSP eligible links, thus peer is valid`);
       return true;
@@ -268,11 +274,11 @@ export class OcspPeerVerifier {
   }
 
   /** Asks one responder after the other. */
-  private async ask({ certificate, issuer }: Link): Promise<Buffer> {
+  private async ask({ certificate, issuer, urls }: Link): Promise<Buffer> {
     const request = encodeURIComponent(encodeOcspRequest(certificate, issuer).toString('base64'));
     const timeoutMs = this.settings.options.timeoutSeconds * 1000 || defaultTimeoutMs;
     let problem = '';
-    for (const url of certificate.ocspUrls) {
+    for (const url of urls) {
       this.debug(`Trying OCSP responder url [${url}]`);
       try {
         const reply = await this.parts.client.get(
@@ -290,10 +296,11 @@ export class OcspPeerVerifier {
 }
 
 /** Links that name responders; the root has nobody to ask about. */
-function eligibleLinks(chain: readonly Certificate[]): Link[] {
+function eligibleLinks(chain: readonly Certificate[], overrideUrls: readonly string[]): Link[] {
   return chain.flatMap((certificate, at) => {
     const issuer = chain[at + 1];
-    return issuer && certificate.ocspUrls.length > 0 ? [{ certificate, issuer }] : [];
+    const urls = at === 0 && overrideUrls.length > 0 ? overrideUrls : certificate.ocspUrls;
+    return issuer && urls.length > 0 ? [{ certificate, issuer, urls }] : [];
   });
 }
 

@@ -59,6 +59,7 @@ export class ResponseCache {
   private counters: CacheStats;
   private bytes = 0;
   private online = false;
+  private opened: Promise<void> | undefined;
   private dirty = false;
   private timer: Timer | undefined;
   private saving: Promise<void> = Promise.resolve();
@@ -81,6 +82,12 @@ export class ResponseCache {
     return this.type === 'none' ? undefined : { ...this.counters };
   }
 
+  /** Starts it, unless it was started or stopped before. */
+  open(): Promise<void> {
+    this.opened ??= this.start();
+    return this.opened;
+  }
+
   /** Reads the file. */
   async start(): Promise<void> {
     const { logger } = this.parts;
@@ -95,6 +102,8 @@ export class ResponseCache {
 
   /** Writes the file when something has changed. */
   async stop(): Promise<void> {
+    this.opened ??= Promise.resolve();
+    await this.opened;
     if (!this.online) return;
     this.online = false;
     if (this.type === 'none') return;

@@ -17,6 +17,8 @@ export interface TlsClientSettings {
   readonly secureContext: tls.SecureContext;
   /** Undefined: whoever answers is taken for the right one. */
   readonly trust: Trust | undefined;
+  /** For HTTP agents: further checks of a trusted server, before a request is sent. Rejects with the reason. */
+  readonly checkServer?: (secured: tls.TLSSocket) => Promise<void>;
 }
 
 export interface TlsDialOptions extends TlsClientSettings {

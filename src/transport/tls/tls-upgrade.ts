@@ -12,6 +12,7 @@ import type { OcspStapler } from '../ocsp/stapler.ts';
 import { LateStream } from '../tcp.ts';
 import type { Trust } from '../trust/trust.ts';
 import { type CertificateIdentities, certificateIdentities } from './certificate-identities.ts';
+import { checkServerStatus } from './check-server.ts';
 import { HandshakeError, handshakeError } from './handshake-error.ts';
 import { chainMax, sentCertificates } from './peer-chain.ts';
 import { certificateAlerts, forgetAlert, turnAway } from './tls-alert.ts';
@@ -39,17 +40,24 @@ export function createSecureLayer(tls: TlsOptions, ocsp?: BlockOcsp): SecureLaye
   };
 }
 
+interface DialledHandshake {
+  readonly serverName: string;
+  readonly timeoutMs: number;
+  readonly ocsp?: BlockOcsp | undefined;
+}
+
 /** The client side of a handshake. Rejects with the reason, the socket destroyed. */
 export async function secureDialled(
   socket: net.Socket,
   tls: TlsOptions,
-  { serverName, timeoutMs }: { serverName: string; timeoutMs: number },
+  { serverName, timeoutMs, ocsp }: DialledHandshake,
 ): Promise<{ stream: LateStream; state: SecureState }> {
   const options = { ...buildTlsClient(tls), socket, serverName };
   const secured = await connectSecure(options, timeoutMs);
   try {
     if (secured.destroyed) throw new HandshakeError('EOF', 'ECONNRESET', false);
     secured.pause();
+    await checkServerStatus(secured, tls, ocsp);
     return { stream: new LateStream(secured), state: new SecuredState(secured, false, undefined) };
   } catch (error) {
     secured.destroy();

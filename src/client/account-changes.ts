@@ -1,6 +1,6 @@
 /**
- * What the claims of an account mean for the clients that are bound to it, when they change or
- * expire: too many go, the latest first; limits, default permissions and revocations hold at once;
+ * What the claims of an account mean for the clients and leaf nodes that are bound to it, when they
+ * change or expire: too many go, the latest first; limits, default permissions and revocations hold at once;
  * who was let in by a signing key that is gone or says something else has to come again.
  */
 import { isDeepStrictEqual } from 'node:util';
@@ -39,6 +39,12 @@ export function onClaimsChanged(
     if (permissions !== undefined) adoptPermissions(connection, permissions, clientOf);
     checkCredentials(connection, claims, altered);
   }
+  closeExcessLeafNodes(account);
+  // As in nats-server, a leaf node keeps the permissions that it was told when it connected.
+  for (const connection of leafNodesOf(account)) {
+    connection.applyLimits();
+    checkCredentials(connection, claims, altered);
+  }
 }
 
 /** Others have joined at other servers: so many go here that the limit holds, the latest first. */
@@ -48,11 +54,13 @@ export function closeExcess(account: Account): void {
   if (maxConnections >= 0 && excess > 0) {
     for (const connection of clientsOf(account).slice(-excess)) refuse(connection);
   }
-  const leafNodes = excessLeafNodes(account);
-  if (leafNodes <= 0) return;
-  for (const connection of membersOf(account, connectionKinds.leaf).slice(-leafNodes)) {
-    refuse(connection);
-  }
+  closeExcessLeafNodes(account);
+}
+
+function closeExcessLeafNodes(account: Account): void {
+  const excess = excessLeafNodes(account);
+  if (excess <= 0) return;
+  for (const connection of leafNodesOf(account).slice(-excess)) refuse(connection);
 }
 
 function refuse(connection: Connection): void {
@@ -64,13 +72,14 @@ function refuse(connection: Connection): void {
 /** The claims have expired. */
 export function onAccountExpired(account: Account): void {
   const { text } = protocolErrors.accountAuthenticationExpired;
-  for (const connection of clientsOf(account)) {
+  for (const connection of [...clientsOf(account), ...leafNodesOf(account)]) {
     connection.logDebug(text);
     connection.fail(text, closeReasons.authenticationExpired);
   }
 }
 
 const clientsOf = (account: Account): Connection[] => membersOf(account, connectionKinds.client);
+const leafNodesOf = (account: Account): Connection[] => membersOf(account, connectionKinds.leaf);
 
 /** In the order in which they came. */
 function membersOf(account: Account, wanted: ConnectionKind): Connection[] {

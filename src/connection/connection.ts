@@ -235,12 +235,22 @@ export class Connection {
 
   /** The smallest of what user, account and server allow; after any of them changed. */
   applyLimits(): void {
+    this.readLimits();
+    if (this.maxSubs >= 0 && this.subs.size >= this.maxSubs) this.leaveForLimit();
+  }
+
+  /** The same for a leaf node after a reload. It may keep as many subscriptions as it was allowed to make. */
+  refreshLimits(): void {
+    this.readLimits();
+    if (this.maxSubs >= 0 && this.subs.size > this.maxSubs) this.leaveForLimit();
+  }
+
+  private readLimits(): void {
     const { options } = this.host;
     const { limits } = this.account;
     const own = this.user?.limits;
     this.maxSubs = lowest(own?.subs, limits.maxSubscriptions, options.maxSubs || -1);
     this.maxPayload = lowest(own?.payload, limits.maxPayload, options.maxPayload || -1);
-    if (this.maxSubs >= 0 && this.subs.size >= this.maxSubs) this.leaveForLimit();
   }
 
   /** More subscriptions than it may have: told, and closed a moment later, as in nats-server. */

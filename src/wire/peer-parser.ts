@@ -39,8 +39,13 @@ export interface PeerOperations {
   readonly switching: boolean;
   /** Longest line without its end. */
   readonly lineMax: number;
-  /** Largest message, header and payload. */
+  /** Largest message, header and payload, that passes without a question. */
   readonly messageMax: number;
+  /**
+   * May a larger one pass? Asked when its line is there, and again when it is whole. False: it has closed the connection.
+   * Where this is absent, none may.
+   */
+  admitsLarge?(msg: InboundMsg, isWhole: boolean): boolean;
   /** The form of a message's line here; undefined when it may not come (now). */
   formOf(operation: MessageOperation): MessageForm | undefined;
   /** [start, end) is the argument, without blanks around it. */
@@ -236,7 +241,9 @@ export class PeerParser {
     const msg = currentMsg;
     const lineEnd = crlf ? lf - 1 : lf;
     let problem = readPeerLine(msg, args, form, buffer, at + 5, lineEnd);
-    if (problem === '' && msg.size > to.messageMax) problem = 'message is too large';
+    if (lineEnd - at - 5 > to.lineMax) problem = 'maximum control line exceeded';
+    const isLarge = msg.size > to.messageMax;
+    if (problem === '' && isLarge && !to.admitsLarge) problem = 'message is too large';
     if (problem !== '') {
       to.onViolation(`${operation} ${problem}`, buffer, at, lineEnd);
       return stop;
@@ -244,6 +251,7 @@ export class PeerParser {
     if (!crlf || msg.sizesEnd !== lineEnd) msg.tailStart = -1;
     msg.payloadStart = lf + 1;
     msg.end = lf + 1 + msg.size + 2;
+    if (isLarge && !to.admitsLarge!(msg, msg.end <= end)) return stop;
     if (msg.end > end) return this.keepMessage(buffer, at, end);
     if (buffer[msg.end - 2] !== CR || buffer[msg.end - 1] !== LF) {
       to.onViolation(`${operation} without its end`, buffer, at, lineEnd);

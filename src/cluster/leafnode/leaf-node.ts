@@ -37,6 +37,7 @@ import { Peer } from '../peer.ts';
 import { type InterestedLeaf, LeafInterest, loopPrefix } from './leaf-interest.ts';
 import { LeafPermissions } from './leaf-permissions.ts';
 import type { LeafRegistry } from './leaf-registry.ts';
+import { OversizeMessages } from './oversize-messages.ts';
 
 const forms: Record<MessageOperation, MessageForm | undefined> = {
   LMSG: { origin: false, account: false, header: false },
@@ -69,6 +70,7 @@ export abstract class LeafNode extends Peer implements InterestedLeaf {
   /** The account at the other end. */
   remoteAccount = '';
   protected interest: LeafInterest | undefined;
+  private readonly oversize = new OversizeMessages();
   /** Gives it the permissions that are held back. */
   release: (() => void) | undefined;
 
@@ -267,6 +269,30 @@ export abstract class LeafNode extends Peer implements InterestedLeaf {
   }
 
   // ---- messages ----
+
+  /** The system account has no limit: Raft and catch-up travel there, and whoever is in it can do anything anyway. */
+  override get messageMax(): number {
+    const { maxPayload, account } = this.connection;
+    const most = super.messageMax;
+    return maxPayload < 0 || account === this.host.systemAccount
+      ? most
+      : Math.min(maxPayload, most);
+  }
+
+  admitsLarge(msg: InboundMsg, isWhole: boolean): boolean {
+    const { connection, messageMax } = this;
+    const isPossible = msg.size <= super.messageMax;
+    if (isPossible && (this.isRaft(msg) || this.oversize.admits(msg, messageMax, isWhole)))
+      return true;
+    connection.logError(`maximum payload exceeded: ${msg.size} vs ${messageMax}`);
+    connection.fail(protocolErrors.maxPayload.text, closeReasons.maxPayloadExceeded);
+    return false;
+  }
+
+  /** With `cluster_traffic: owner`, Raft travels in the account itself. */
+  private isRaft(msg: InboundMsg): boolean {
+    return this.account.spec?.clusterTrafficOwner === true && msg.subject().startsWith('$NRG.');
+  }
 
   protected override accountOf(): Account {
     return this.account;

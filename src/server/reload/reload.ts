@@ -7,6 +7,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { goQuote } from '../../base/go-quote.ts';
 import { closeReasons } from '../../connection/close-reason.ts';
+import { refuseLogin } from '../../connection/login-result.ts';
 import { formatDuration } from '../../options/duration.ts';
 import { hasFeatureFlag, mergedFeatureFlags } from '../../options/feature-flags.ts';
 import { checkReload } from '../../options/reload/check-reload.ts';
@@ -131,6 +132,7 @@ export async function reloadServer(
     await reloadAuthorization(server, endsCallouts);
     server.mqtt?.recheckRetained(old);
   }
+  recheckLeafNodes(server);
   await server.jetstream?.reload();
   for (const line of warnings) server.logger.warn(line);
   const digest = next.configDigest === '' ? '' : ` (${next.configDigest})`;
@@ -262,6 +264,16 @@ async function reloadAuthorization(server: Server, endsCallouts: boolean): Promi
         else connection.applyLimits();
       }),
     );
+  }
+}
+
+/** Leaf nodes do not log in again. But they get the limits of now, and the proxy that they came through must still be trusted. */
+function recheckLeafNodes({ links, options }: Server): void {
+  const trusted = options.proxies?.trusted.map(({ key }) => key) ?? [];
+  for (const { connection } of [...links.allLeafNodes()]) {
+    const { proxyKey } = connection;
+    if (proxyKey === '' || trusted.includes(proxyKey)) connection.refreshLimits();
+    else refuseLogin(connection, 'proxyNotTrusted');
   }
 }
 

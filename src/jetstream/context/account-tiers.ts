@@ -45,6 +45,23 @@ export function limitsFor(
   return selected;
 }
 
+/** The lowest `max_ack_pending` that the server, the account and the stream allow a consumer now; Infinity without any. */
+export function ackPendingLimit(
+  stream: { readonly account: AccountContext; readonly config: StreamConfig },
+  config: ConsumerConfig,
+): number {
+  const { account } = stream;
+  const ofAccount = selectLimits(account, replicasOf(config, stream.config))?.limits;
+  return Math.min(
+    orUnlimited(account.host.options.jetstream.limits.maxAckPending),
+    orUnlimited(ofAccount?.maxAckPending),
+    orUnlimited(stream.config.consumer_limits.max_ack_pending),
+  );
+}
+
+const orUnlimited = (limit: number | bigint = 0): number =>
+  limit > 0 ? Number(limit) : Number.POSITIVE_INFINITY;
+
 /** Throws JSNoLimits. */
 export function consumerRules(
   stream: { readonly account: AccountContext; readonly config: StreamConfig },

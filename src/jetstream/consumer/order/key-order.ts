@@ -13,6 +13,7 @@ import { utf8FromLatin1 } from '../../../base/go-json.ts';
 import { DueHeap } from '../../../store/memory/due-heap.ts';
 import { StoredMsg } from '../../../store/stored-msg.ts';
 import type { KeySource } from '../../config/feature-keys.ts';
+import { ackPendingLimit } from '../../context/account-tiers.ts';
 import type { ConsumerContext } from '../consumer-context.ts';
 import type { LeaderContext, OrderGate } from '../leader/leader-context.ts';
 import { unsentStampMs } from '../state/pending-ring.ts';
@@ -25,7 +26,7 @@ import { StallWarning } from './stall-warning.ts';
 
 type ConsumerView = Pick<
   ConsumerContext,
-  'host' | 'stream' | 'label' | 'settings' | 'state' | 'replica' | 'hold' | 'changed'
+  'host' | 'stream' | 'label' | 'config' | 'settings' | 'state' | 'replica' | 'hold' | 'changed'
 >;
 type LeaderView = Pick<LeaderContext, 'log' | 'signal'>;
 
@@ -160,10 +161,19 @@ export class KeyOrder implements OrderGate, PendingReader {
     return 'held';
   }
 
+  /**
+   * The operator's `max_ack_pending` is what bounds the state of a consumer, so it bounds what is held too. It is looked up
+   * each time: a reload, a new JWT or an update of the stream may change it, and none of them changes the consumer.
+   */
+  private get heldMax(): number {
+    const { stream, config, settings } = this.consumer;
+    return Math.min(settings.order?.lookAhead ?? 0, ackPendingLimit(stream, config));
+  }
+
   /** A server without the feature takes a held message for one that was sent: with one delivery it would never send it. */
   private get mayHold(): boolean {
     const { state, settings, replica } = this.consumer;
-    if (state.pending.unsent >= (settings.order?.lookAhead ?? 0)) return false;
+    if (state.pending.unsent >= this.heldMax) return false;
     return replica?.hasMemberWithout('order', settings.maxDeliver === 1) !== true;
   }
 

@@ -1,10 +1,11 @@
 /** A consumer that reads no further because too many messages are held says so: soon, and then once a minute. */
 import type { Timer } from '../../../platform/clock.ts';
 import { lookAheadKey } from '../../config/feature-keys.ts';
+import { ackPendingLimit } from '../../context/account-tiers.ts';
 import type { ConsumerContext } from '../consumer-context.ts';
 import type { LineLength } from './key-lines.ts';
 
-type ConsumerView = Pick<ConsumerContext, 'host' | 'label' | 'state'>;
+type ConsumerView = Pick<ConsumerContext, 'host' | 'label' | 'state' | 'stream' | 'config'>;
 
 /** Not of a stall that the next acknowledgement ends. */
 const firstAfterMs = 1000;
@@ -30,13 +31,18 @@ export class StallWarning {
   }
 
   private readonly warn = (): void => {
-    const { host, label, state } = this.consumer;
+    const { host, label, state, stream, config } = this.consumer;
     const line = this.blocking();
     this.timer = line && host.timers.after(againAfterMs, this.warn);
     if (line === undefined) return;
+    const limit = ackPendingLimit(stream, config);
+    const raised =
+      state.pending.unsent < limit
+        ? lookAheadKey.name
+        : `the limit max_ack_pending of the server, the account or the stream, which is ${limit}`;
     host.logger.warn(
       `JetStream consumer ${label} reads no further: ${state.pending.unsent} messages are held behind their keys, ` +
-        `${line.behind} of them behind sequence ${line.first}. Acknowledge or terminate that message, or raise ${lookAheadKey.name}`,
+        `${line.behind} of them behind sequence ${line.first}. Acknowledge or terminate that message, or raise ${raised}`,
     );
   };
 }

@@ -9,7 +9,7 @@
  *   is matched on the trie into a reused scratch result.
  * - An interest change patches the results it matches and nothing else: a literal finds its result
  *   by hash; a wildcard walks the results that share its first token (all, when that is a wildcard).
- * - The cache is bounded; a sweep with a second-chance bit makes room.
+ * - The cache is bounded, and takes no long subjects; a sweep with a second-chance bit makes room.
  * - Walks are paid for by matches: who changes wildcards faster than messages flow finds the cache
  *   emptied, and the changes cheap.
  *
@@ -18,9 +18,12 @@
 import { MatchResult } from './match-result.ts';
 import { roles, type Subscription } from './subscription.ts';
 import { TrieNode } from './trie.ts';
+import { findPath, makePath, prunePath } from './trie-paths.ts';
 import { collectBelow, piecesBelow, reverseWalk } from './trie-walk.ts';
 
 const defaultResultsMax = 8192;
+/** A result holds its subject, once more for each receiver, and an MQTT topic may have 64 KiB. */
+const cachedBytesMax = 1024;
 const tokenBuckets = 1024;
 const seenSlots = 4096;
 const patchedMembersMax = 512;
@@ -35,6 +38,8 @@ const sparesMax = 4;
 const dot = 0x2e;
 const star = 0x2a;
 const gt = 0x3e;
+/** It has an empty token, or a `>` that is not the last one. */
+const invalidSubject = /(?:^|\.)(?:$|\.|>\.)/;
 
 /** Counters of /subsz. `cacheHits` counts matches answered without the trie. */
 export interface SublistStats {
@@ -62,6 +67,7 @@ export class InvalidSubjectError extends Error {
 export class Sublist {
   private readonly root = new TrieNode(null, '', 0);
   private readonly seed: number;
+  private readonly hashOf = (token: string): number => this.hashString(token);
   private readonly cacheEnabled: boolean;
   private readonly resultsMax: number;
   private resultTable: (MatchResult | null)[] = new Array(16).fill(null);
@@ -102,36 +108,22 @@ export class Sublist {
 
   /** Adds a subscription. Throws InvalidSubjectError for empty tokens or a `>` that is not last. */
   insert(sub: Subscription): void {
-    const tokens = sub.subject.split('.');
-    for (let i = 0; i < tokens.length; i++) {
-      if (tokens[i] === '' || (tokens[i] === '>' && i < tokens.length - 1)) {
-        throw new InvalidSubjectError();
-      }
-    }
-    let node = this.root;
-    for (const token of tokens) node = this.nodeFor(node, token);
-    node.addSubscription(sub);
+    if (invalidSubject.test(sub.subject)) throw new InvalidSubjectError();
+    makePath(this.root, sub.subject, this.hashOf).addSubscription(sub);
     this.count++;
     this.inserts++;
-    if (this.resultCount > 0) this.patchResults(sub, tokens, true);
+    if (this.resultCount > 0) this.patchResults(sub, true);
     if (this.watchers !== null) this.tell(sub, sub.weight);
   }
 
   /** Removes a subscription; false when it was not there. */
   remove(sub: Subscription): boolean {
-    const tokens = sub.subject.split('.');
-    let node: TrieNode | null = this.root;
-    for (const token of tokens) {
-      if (token === '*') node = node.pwc;
-      else if (token === '>') node = node.fwc;
-      else node = node.child(token, this.hashString(token));
-      if (node === null) return false;
-    }
-    if (!node.removeSubscription(sub)) return false;
+    const node = findPath(this.root, sub.subject, this.hashOf);
+    if (!node?.removeSubscription(sub)) return false;
     this.count--;
     this.removes++;
-    this.prune(node);
-    if (this.resultCount > 0) this.patchResults(sub, tokens, false);
+    prunePath(node);
+    if (this.resultCount > 0) this.patchResults(sub, false);
     if (this.watchers !== null) this.tell(sub, -sub.weight);
     return true;
   }
@@ -225,7 +217,7 @@ export class Sublist {
   /** Every subscription whose subject is matched by the wildcard `pattern` ("reverse match"). */
   reverseMatch(pattern: string): Subscription[] {
     const found: Subscription[] = [];
-    reverseWalk(this.root, pattern.split('.'), 0, found, (t) => this.hashString(t));
+    reverseWalk(this.root, pattern.split('.'), found, this.hashOf);
     return found;
   }
 
@@ -260,28 +252,6 @@ export class Sublist {
     return { max, total, results: this.resultCount };
   }
 
-  private nodeFor(parent: TrieNode, token: string): TrieNode {
-    if (token === '*') return (parent.pwc ??= new TrieNode(parent, token, 0));
-    if (token === '>') return (parent.fwc ??= new TrieNode(parent, token, 0));
-    const hash = this.hashString(token);
-    const known = parent.child(token, hash);
-    if (known !== null) return known;
-    const node = new TrieNode(parent, token, hash);
-    parent.addChild(node);
-    return node;
-  }
-
-  private prune(leaf: TrieNode): void {
-    let node = leaf;
-    while (node.isEmpty && node.parent !== null) {
-      const parent = node.parent;
-      if (parent.pwc === node) parent.pwc = null;
-      else if (parent.fwc === node) parent.fwc = null;
-      else parent.removeChild(node);
-      node = parent;
-    }
-  }
-
   private hashString(token: string): number {
     let hash = this.seed;
     for (let i = 0; i < token.length; i++) {
@@ -299,7 +269,7 @@ export class Sublist {
 
   private admit(buffer: Uint8Array, start: number, end: number, hash: number): MatchResult {
     // Nothing matches an empty token; a result for it would be patched by `>` all the same.
-    if (this.tokenize(buffer, start, end) === 0)
+    if (end - start > cachedBytesMax || this.tokenize(buffer, start, end) === 0)
       return this.matchInto(this.scratch, buffer, start, end);
     if (this.resultCount >= this.resultsMax) this.sweep();
     if (this.resultCount >= this.resultTable.length) this.growResultTable();
@@ -371,7 +341,10 @@ export class Sublist {
     this.resultCount--;
   }
 
-  private patchResults(sub: Subscription, tokens: string[], add: boolean): void {
+  private patchResults(sub: Subscription, add: boolean): void {
+    // A subject is at least as long as a pattern that matches it.
+    if (sub.subject.length > cachedBytesMax) return;
+    const tokens = sub.subject.split('.');
     const literal = !tokens.includes('*') && tokens[tokens.length - 1] !== '>';
     if (literal) {
       const hash = this.hashString(sub.subject);
@@ -489,6 +462,15 @@ export class Sublist {
     let node: TrieNode | undefined = this.root;
     let i = 0;
     while (node !== undefined) {
+      if (node.tailTokens > 0) {
+        const behind: number = i + node.tailTokens;
+        if (behind > count || !node.tailMatches(buffer, this.starts, this.ends, i)) {
+          node = waiting.pop();
+          i = waitingAt.pop() ?? 0;
+          continue;
+        }
+        i = behind;
+      }
       if (i === count) collect(node, result);
       else if (node.fwc !== null) collect(node.fwc, result);
       const next: TrieNode | null =

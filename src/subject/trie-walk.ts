@@ -54,32 +54,53 @@ function forEachChild(node: TrieNode, visit: (child: TrieNode) => void): void {
   if (node.fwc !== null) visit(node.fwc);
 }
 
-/** Adds the subscriptions that the wildcard `pattern` matches from token `at` on. */
+/** Adds the subscriptions that the wildcard `pattern` matches; without recursion, for a trie may be deep. */
 export function reverseWalk(
-  node: TrieNode,
+  root: TrieNode,
   pattern: string[],
-  at: number,
   found: Subscription[],
   hashOf: (token: string) => number,
 ): void {
-  if (at === pattern.length) {
-    collectNode(node, found);
-    return;
+  /** Nodes whose own token has matched, each with the token of the pattern that comes next. */
+  const waiting: [TrieNode, number][] = [[root, 0]];
+  for (let next = waiting.pop(); next !== undefined; next = waiting.pop()) {
+    const [node, from] = next;
+    const at = passTail(node, pattern, from);
+    if (at === everything) collectBelow(node, found);
+    else if (at === pattern.length) collectNode(node, found);
+    else if (at !== nothing) {
+      const children = childrenFor(node, pattern[at]!, hashOf);
+      // A `>` of the pattern stays for the children, and one of a subscription ends the pattern.
+      const behind = pattern[at] === '>' ? everything : at + 1;
+      for (const child of children.reverse()) {
+        waiting.push([child, child === node.fwc ? pattern.length : behind]);
+      }
+    }
   }
-  const token = pattern[at]!;
-  if (token === '>') {
-    forEachChild(node, (child) => collectBelow(child, found));
-    return;
+}
+
+/** In the place of a position in a pattern: all that is below matches, or nothing does. */
+const everything = -1;
+const nothing = -2;
+
+/** Where the pattern goes on behind the tail of `node`. */
+function passTail({ tail }: TrieNode, pattern: string[], from: number): number {
+  if (from === everything || tail === '') return from;
+  let at = from;
+  for (const token of tail.split('.')) {
+    const wanted = pattern[at++];
+    if (wanted === '>') return everything;
+    if (wanted === undefined || (wanted !== '*' && token !== '*' && wanted !== token))
+      return nothing;
   }
-  if (token === '*') {
-    forEachChild(node, (child) => {
-      if (child === node.fwc) collectNode(child, found);
-      else reverseWalk(child, pattern, at + 1, found, hashOf);
-    });
-    return;
+  return at;
+}
+
+function childrenFor(node: TrieNode, token: string, hashOf: (token: string) => number): TrieNode[] {
+  if (token !== '*' && token !== '>') {
+    return [node.fwc, node.pwc, node.child(token, hashOf(token))].filter((one) => one !== null);
   }
-  if (node.fwc !== null) collectNode(node.fwc, found);
-  if (node.pwc !== null) reverseWalk(node.pwc, pattern, at + 1, found, hashOf);
-  const child = node.child(token, hashOf(token));
-  if (child !== null) reverseWalk(child, pattern, at + 1, found, hashOf);
+  const children: TrieNode[] = [];
+  forEachChild(node, (child) => children.push(child));
+  return children;
 }

@@ -1,9 +1,16 @@
 /**
- * Hot: the subject trie behind a sublist. A node per token; literal children hang in a small hash
- * table keyed by the token's hash, so that a match walks the subject's bytes without making a
- * string. Budget: no allocation per match. Guarded by the bench row request/reply.
+ * Hot: the subject trie behind a sublist. Literal children hang in a small hash table keyed by the
+ * token's hash, so that a match walks the subject's bytes without making a string. Budget: no
+ * allocation per match. Guarded by the bench row request/reply.
+ *
+ * There is a node only where a subscription ends or the way forks. The tokens in between are the
+ * `tail` of the node below them, so a subscription costs at most three nodes however deep it is.
+ * trie-paths.ts keeps that true. A `>` is never part of a tail.
  */
 import type { Subscription } from './subscription.ts';
+
+const dot = 0x2e;
+const star = 0x2a;
 
 /** The members of one queue group on one subject. Never empty. */
 export class QueueGroup {
@@ -32,9 +39,13 @@ export class QueueGroup {
 }
 
 export class TrieNode {
-  readonly token: string;
-  readonly hash: number;
-  readonly parent: TrieNode | null;
+  /** By which its parent finds it. */
+  token: string;
+  hash: number;
+  parent: TrieNode | null;
+  /** The tokens between `token` and this node's subscriptions, with dots between them. */
+  tail = '';
+  tailTokens = 0;
   /** Chain inside the parent's bucket. */
   nextInBucket: TrieNode | null = null;
   buckets: (TrieNode | null)[] | null = null;
@@ -91,6 +102,44 @@ export class TrieNode {
     }
     this.childCount--;
     if (this.childCount === 0) this.buckets = null;
+  }
+
+  /** `next` has the token of `child`, and takes its place. */
+  replaceChild(child: TrieNode, next: TrieNode): void {
+    next.parent = this;
+    if (this.pwc === child) {
+      this.pwc = next;
+      next.nextInBucket = null;
+      return;
+    }
+    const buckets = this.buckets!;
+    const at = child.hash & (buckets.length - 1);
+    next.nextInBucket = child.nextInBucket;
+    let link = buckets[at]!;
+    if (link === child) buckets[at] = next;
+    else {
+      while (link.nextInBucket !== child) link = link.nextInBucket!;
+      link.nextInBucket = next;
+    }
+  }
+
+  /** Whether the tokens from `at` on begin with the tail. `starts` and `ends` hold enough of them. */
+  tailMatches(buffer: Uint8Array, starts: Int32Array, ends: Int32Array, at: number): boolean {
+    const { tail } = this;
+    let from = 0;
+    for (let i = at, last = at + this.tailTokens; i < last; i++) {
+      if (tail.charCodeAt(from) === star && endsToken(tail, from + 1)) {
+        from += 2;
+        continue;
+      }
+      const end = ends[i]!;
+      if (from + end - starts[i]! > tail.length) return false;
+      for (let byte = starts[i]!; byte < end; byte++) {
+        if (tail.charCodeAt(from++) !== buffer[byte]) return false;
+      }
+      if (!endsToken(tail, from++)) return false;
+    }
+    return true;
   }
 
   private growBuckets(): void {
@@ -156,6 +205,11 @@ export class TrieNode {
       this.fwc === null
     );
   }
+}
+
+/** A token of `subject` ends before `at`. */
+export function endsToken(subject: string, at: number): boolean {
+  return at === subject.length || subject.charCodeAt(at) === dot;
 }
 
 function sameBytes(token: string, buffer: Uint8Array, start: number, end: number): boolean {

@@ -14,12 +14,20 @@ import type { SessionRecord } from './record.ts';
 /** What the filters may take in the record, which is one message. One that goes to another domain has to fit `max_payload`. */
 const bytesMax = { here: 4 * 1024 * 1024, elsewhere: 512 * 1024 };
 
+/** What they may take in memory. */
+const memoryMax = 32 * 1024 * 1024;
+/** Measured: a subscription with its nodes in the sublist and its entries in the session. test/mqtt/memory.test.ts checks it. */
+const subscriptionBytes = 950;
+
 const consumersOf = (filter?: Filter): number =>
   filter && needsConsumer(filter) ? partsOf(filter).length : 0;
 const subsOf = (filter?: Filter): number =>
   filter ? partsOf(filter).length + consumersOf(filter) : 0;
 const bytesOf = (filter?: Filter): number =>
   filter ? keyOf(filter).length + 32 + 320 * consumersOf(filter) : 0;
+
+const memoryOf = (filter?: Filter): number =>
+  filter ? subsOf(filter) * (subscriptionBytes + 2 * keyOf(filter).length) : 0;
 
 /** The hash in `_INBOX/<hash>/…`. */
 export const inboxOwnerOf = (subject: string): string | undefined =>
@@ -29,6 +37,7 @@ export class FilterRules {
   private readonly channel: Channel;
   private readonly record: SessionRecord;
   private bytes = 0;
+  private memory = 0;
   private readonly bytesMax: number;
 
   constructor(channel: Channel, js: JsClient, record: SessionRecord) {
@@ -42,6 +51,7 @@ export class FilterRules {
   /** `filter` has taken the place of `before`. */
   count(filter: Filter | undefined, before: Filter | undefined): void {
     this.bytes += bytesOf(filter) - bytesOf(before);
+    this.memory += memoryOf(filter) - memoryOf(before);
   }
 
   granted(qos: number): number {
@@ -94,6 +104,10 @@ export class FilterRules {
     const { maxSubs, subs } = this.channel.connection;
     if (maxSubs >= 0 && subs.size + subsOf(filter) - subsOf(before) > maxSubs)
       return protocolErrors.maxSubscriptions.text;
+    // A session that an older version has stored may be above it. It keeps its filters, and may renew them.
+    const more = memoryOf(filter) - memoryOf(before);
+    if (more > 0 && this.memory + more > memoryMax)
+      return `the filters of a session may take ${memoryMax} bytes of memory: use wildcards`;
     if (this.bytes + bytesOf(filter) - bytesOf(before) <= this.bytesMax) return undefined;
     return `the filters of a session may have ${this.bytesMax} bytes together: use wildcards`;
   }

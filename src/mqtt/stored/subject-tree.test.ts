@@ -12,7 +12,7 @@ const subjectOf = (...tokens: string[]) =>
 
 test('a filter finds what a list would, also in subjects of many tokens', () => {
   const changes = fc.array(
-    fc.tuple(subjectOf('a', 'b'), fc.integer({ min: 1, max: 5 }), fc.boolean()),
+    fc.tuple(subjectOf('a', 'b', 'ab', 'a.a.a'), fc.integer({ min: 1, max: 5 }), fc.boolean()),
     { minLength: 30 },
   );
   const prefixes = fc.constantFrom('', 'x.'.repeat(15));
@@ -20,7 +20,7 @@ test('a filter finds what a list would, also in subjects of many tokens', () => 
     fc.property(
       prefixes,
       changes,
-      subjectOf('a', 'b', '*'),
+      subjectOf('a', 'b', '*', 'a.*.a'),
       fc.constantFrom('', '.>'),
       (prefix, changes, middle, end) => {
         const tree = new SubjectTree();
@@ -38,6 +38,8 @@ test('a filter finds what a list would, also in subjects of many tokens', () => 
           new Map([...model].filter(([subject]) => matchesSubject(filter, subject))),
         );
         assert.equal(tree.size, model.size);
+        for (const [rest] of changes)
+          assert.equal(tree.sequenceOf(prefix + rest), model.get(prefix + rest) ?? 0);
       },
     ),
     { seed: firstSeed, numRuns: 300 * times },

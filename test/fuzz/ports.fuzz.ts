@@ -1,7 +1,7 @@
 /**
  * Mutation fuzz on every listener of a running server: the client port (in the clear, behind a PROXY
- * header, over TLS that comes behind INFO or first), monitoring over HTTP and HTTPS, WebSocket with
- * and without TLS, MQTT, and the ports for other servers.
+ * header, over TLS that comes behind INFO or first), monitoring over HTTP and HTTPS with the
+ * dashboard's login, WebSocket with and without TLS, MQTT, and the ports for other servers.
  *
  * Every iteration has its own seed (seed + iteration), opens a connection, sends a mutated stream in
  * random pieces, reads what comes and closes. All the while a healthy publisher and subscriber must
@@ -10,7 +10,7 @@
  *
  * Options: --seconds N or --minutes N, --seed N, --target tnatsd|nats-server, --server PATH and
  * --node PATH (another build of tnatsd, another Node), --rss-mb N, --latency-ms N, --from N --count N
- * --ground open|restricted|secured|mixed|first|links|jetstream|mqtt (repeats iterations of a seed).
+ * --ground open|restricted|secured|mixed|first|links|jetstream|mqtt|dashboard|secured-dashboard (repeats iterations of a seed).
  */
 import { appendFileSync, mkdirSync, readFileSync } from 'node:fs';
 import { get } from 'node:http';
@@ -37,6 +37,7 @@ import { illegalHttp, illegalOutput } from './legality.ts';
 import { illegalLink, linkKinds, linkPorts, linkStream, linksConfig } from './links.ts';
 import { illegalMqtt, mqttStream } from './mqtt.ts';
 import { mutate, mutateBodies } from './mutate.ts';
+import { dashboardUpgrade, oddRequests } from './odd-http.ts';
 import { illegalWebSocket, upgradeRequest, webSocketStream } from './websocket.ts';
 
 declare const __PROJECT_ROOT__: string;
@@ -85,12 +86,18 @@ class Fuzzer {
     this.target = target;
     this.ground = ground;
     this.iteration = first;
-    this.corpora = { client: clientCorpus(), http: httpCorpus(), hello };
+    const odd = ground.dashboard ? oddRequests(this.monitoringPort(), this.scheme) : [];
+    const http = [...httpCorpus(), ...odd.map((text) => Buffer.from(text, 'latin1'))];
+    this.corpora = { client: clientCorpus(), http, hello };
   }
 
   report(oracle: string, iteration: number, what: string): void {
     this.findings.push({ oracle, iteration, what });
     console.log(`not ok - ${oracle}: seed ${seed} iteration ${iteration}: ${what}`);
+  }
+
+  private get scheme(): 'http' | 'https' {
+    return this.ground.secured ? 'https' : 'http';
   }
 
   private monitoringPort(): number {
@@ -116,7 +123,7 @@ class Fuzzer {
       await this.iterateWebSocket(iteration, below);
       return;
     }
-    const isHttp = below(5) === 0;
+    const isHttp = this.ground.dashboard === true || below(5) === 0;
     if (isHttp) await this.iterateHttp(iteration, below);
     else await this.iterateClient(iteration, below);
   }
@@ -186,14 +193,18 @@ class Fuzzer {
   private async iterateWebSocket(iteration: number, below: Below): Promise<void> {
     const { upgrade, data } = webSocketStream(this.corpora.client, below);
     const pieces = below(2) === 0 ? [data] : randomCut(below)(data);
-    const port = Number(new URL(this.target.ports.websocket?.[0] ?? '').port);
+    const { dashboard } = this.ground;
+    const port = dashboard
+      ? this.monitoringPort()
+      : Number(new URL(this.target.ports.websocket?.[0] ?? '').port);
+    const request = dashboard ? dashboardUpgrade(port, this.scheme) : upgradeRequest;
     const lane = this.ground.secured ? 'handshake' : 'clear';
     const abrupt = below(4) === 0;
     const received = await exchange(
       await openLane(lane, port, below),
       pieces,
       abrupt ? 1 : quietMs,
-      upgrade,
+      upgrade ? request : undefined,
     );
     this.sent += data.length;
     this.judge('answers over WebSocket are legal', illegalWebSocket(received), iteration, data);
@@ -257,14 +268,14 @@ async function exchange(
   { socket, greeting, closed }: Opened,
   pieces: Buffer[],
   silenceMs: number,
-  upgrade = false,
+  upgrade?: Buffer | string,
 ): Promise<string> {
   let received = greeting;
   socket.on('data', (chunk: Buffer) => {
     if (received.length < readLimit) received += chunk.toString('latin1');
   });
-  if (upgrade && !closed()) {
-    socket.write(upgradeRequest);
+  if (upgrade !== undefined && !closed()) {
+    socket.write(upgrade);
     await new Promise<void>((resolve) =>
       socket.once('data', () => resolve()).once('close', resolve),
     );
@@ -338,6 +349,8 @@ interface Ground {
   jetStream?: Buffer[];
   /** Only this port is fuzzed. */
   mqtt?: number;
+  /** Only the monitoring port is fuzzed: its pages, and the socket of the dashboard. */
+  dashboard?: true;
   /** Where answers wait for the disk. */
   quietMs?: number;
   /** How the client port is reached; the healthy pair uses the first. */
@@ -392,6 +405,20 @@ const grounds: Ground[] = [
     lanes: ['upgrade', 'handshake', 'hello', 'clear'],
   },
 ];
+
+const dashboardLogin = `dashboard_login: true, no_auth_user: guest
+  authorization { timeout: 5, users: [ {user: healthy, password: h}, {user: guest, password: g} ] }\n`;
+/** nats-server has no dashboard. */
+const dashboardGrounds = [false, true].map(
+  (secured): Ground => ({
+    name: secured ? 'secured-dashboard' : 'dashboard',
+    text: `${dashboardLogin}${secured ? `${tls()}https` : 'http'}: "127.0.0.1:-1"\n`,
+    dashboard: true,
+    login: { user: 'healthy', pass: 'h' },
+    secured,
+    lanes: [secured ? 'upgrade' : 'clear'],
+  }),
+);
 
 const jetStreamConfig = `jetstream { store_dir: "@DIR@/store", max_mem: 32MB, max_file: 64MB }
   accounts { J { jetstream: enabled, users: [{user: guest, password: g}] }, H { users: [{user: healthy, password: h}] } }
@@ -469,6 +496,7 @@ async function main(): Promise<void> {
     secured: false,
     lanes: ['clear'],
   });
+  if (kind === 'tnatsd') grounds.push(...dashboardGrounds);
   const failed = new Set<string>();
   let first = Number(values.from);
   for (const ground of grounds.filter(({ name }) => (values.ground ?? name) === name)) {

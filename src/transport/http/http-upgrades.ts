@@ -8,7 +8,7 @@ import { describeTls, type TlsDescription } from '../tls/tls-context.ts';
 import type { HttpRequestHead } from '../websocket/http-head.ts';
 
 export interface HttpUpgrades {
-  /** Requests for other paths are answered as if they asked for no upgrade. */
+  /** Requests for other paths, and those with a body, are answered as if they asked for no upgrade. */
   takes(path: string): boolean;
   /** Nothing is answered yet, and the stream is not read before `resume`. */
   onUpgrade(request: HttpRequestHead, stream: Stream, tls: TlsDescription | undefined): void;
@@ -19,6 +19,11 @@ export const upgradedMax = 128;
 
 const pathOf = (target = ''): string => target.split('?', 1)[0]!;
 
+/** No upgrade has one. For a request that does, Node 26 would pass a stream of its own in the place of the socket. */
+function hasBody({ headers }: IncomingMessage): boolean {
+  return headers['transfer-encoding'] !== undefined || Number(headers['content-length'] ?? 0) !== 0;
+}
+
 /**
  * For the option `IncomingMessage` of a server. Once somebody listens for upgrades, Node hands over every request with
  * an `Upgrade` header, and some HTTP clients offer `h2c` in each. Node decides by the property `upgrade`.
@@ -27,7 +32,8 @@ export function requestClassFor(upgrades: HttpUpgrades): typeof IncomingMessage 
   const asking = new WeakSet<IncomingMessage>();
   return class extends IncomingMessage {
     get upgrade(): boolean {
-      return asking.has(this) && (this.method === 'CONNECT' || upgrades.takes(pathOf(this.url)));
+      if (!asking.has(this)) return false;
+      return this.method === 'CONNECT' || (upgrades.takes(pathOf(this.url)) && !hasBody(this));
     }
 
     set upgrade(asks: boolean) {

@@ -9,7 +9,9 @@ export async function runProgram(file, ...others) {
   const { bundleTests } = await import('./bundle.mjs');
   const { pathOf } = await bundleTests([file, ...others]);
   const args = ['--enable-source-maps', pathOf(file), ...process.argv.slice(2)];
-  const child = spawn(process.execPath, args, { cwd: root, stdio: 'inherit' });
+  // An exception must end the server, where it would otherwise only close a connection.
+  const env = { ...process.env, TNATSD_EXIT_ON_FAULT: '1' };
+  const child = spawn(process.execPath, args, { cwd: root, stdio: 'inherit', env });
   for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => child.kill(signal));
   child.on('exit', (code) => process.exit(code ?? 1));
 }

@@ -37,7 +37,8 @@ function runFile({ path, msMax = fileMsMax }, { cwd, flags = [], env = process.e
   const args = ['--enable-source-maps', '--expose-gc', '--test-reporter=tap', ...faster, ...flags];
   const child = spawn(process.execPath, [...args, path], {
     cwd,
-    env,
+    // An exception must fail the test, where it would otherwise only close a connection.
+    env: { ...env, TNATSD_EXIT_ON_FAULT: '1' },
     stdio: ['ignore', 'pipe', 'pipe'],
   });
   running.add(child);

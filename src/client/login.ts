@@ -9,6 +9,7 @@ import { globalAccountName } from '../account/account.ts';
 import type { AuthResult, AuthUser } from '../auth/auth-user.ts';
 import type { Authenticator } from '../auth/users.ts';
 import { goQuote } from '../base/go-quote.ts';
+import { isProgramFault } from '../base/program-fault.ts';
 import { authRequest, connectionType, takeCookies, userLabel } from '../connection/auth-request.ts';
 import { closeReasons } from '../connection/close-reason.ts';
 import type { Connection } from '../connection/connection.ts';
@@ -169,7 +170,11 @@ export class Login {
       if (current instanceof Promise) this.await(current, finish);
       else this.goOn(() => finish(current));
     };
-    pending.then(done, () => done({ ok: false, reason: 'authorization' }));
+    const failed = (error: unknown): void => {
+      if (isProgramFault(error)) throw error;
+      done({ ok: false, reason: 'authorization' });
+    };
+    void this.client.connection.watch(pending.then(done, failed));
   }
 
   /** The answer has come: what was kept meanwhile is parsed. */

@@ -116,8 +116,7 @@ export abstract class Peer implements StreamHandler, PeerOperations {
     };
     if (connection.stream instanceof WebSocketStream) connection.stream.layBelow(compressed);
     else {
-      connection.stream = compressed(connection.stream);
-      outbound.attach(connection.stream);
+      connection.attach(compressed(connection.stream));
       this.switching = true;
     }
   }
@@ -220,7 +219,7 @@ export abstract class Peer implements StreamHandler, PeerOperations {
     this.switching = true;
     this.held = true;
     connection.hold();
-    void answer.then((result) => {
+    const read = answer.then((result) => {
       if (this.closed) return;
       this.switching = false;
       this.held = false;
@@ -229,6 +228,7 @@ export abstract class Peer implements StreamHandler, PeerOperations {
       this.readCompressed();
       connection.release();
     });
+    void connection.watch(read);
   }
 
   // ---- messages ----

@@ -1,4 +1,5 @@
 /** The TLS handshake of a connection to another server, on either side. */
+import { isProgramFault } from '../base/program-fault.ts';
 import { closeReasons } from '../connection/close-reason.ts';
 import type { Connection, TlsState } from '../connection/connection.ts';
 import { matchesPinnedCert } from '../connection/pinned-certs.ts';
@@ -31,14 +32,14 @@ export async function secureLink(
       return false;
     }
     stream.handler = handler;
-    connection.stream = stream;
-    connection.outbound.attach(stream);
+    connection.attach(stream);
     connection.tls = state;
     if (!matchesPinnedCert(connection, pinnedCerts)) throw new Error('certificate not pinned');
     connection.logDebug('TLS handshake complete');
     connection.logDebug(`TLS version ${state.version}, cipher suite ${state.cipherSuite}`);
     return true;
   } catch (error) {
+    if (isProgramFault(error)) connection.abort(error);
     onError(error as Error);
     if (connection.closed) return false;
     connection.logError(`TLS ${type} handshake error: ${(error as Error).message}`);

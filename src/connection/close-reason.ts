@@ -35,6 +35,7 @@ export const closeReasons = {
   wrongGateway: 'Wrong Gateway',
   minimumVersionRequired: 'Minimum Version Required',
   clusterNamesIdentical: 'Cluster Names Identical',
+  internalError: 'Internal Error',
 } as const;
 
 export type CloseReason = (typeof closeReasons)[keyof typeof closeReasons];
@@ -46,4 +47,5 @@ export const closesWithoutFlush: ReadonlySet<CloseReason> = new Set<CloseReason>
   closeReasons.slowConsumerPendingBytes,
   closeReasons.slowConsumerWriteDeadline,
   closeReasons.tlsHandshakeError,
+  closeReasons.internalError,
 ]);

@@ -9,6 +9,7 @@ import type { Logger } from '../platform/logger.ts';
 import type { ServerInfo } from '../wire/info.ts';
 import type { CloseReason } from './close-reason.ts';
 import type { Connection } from './connection.ts';
+import type { Faults } from './faults.ts';
 import type { FlushQueue } from './flush-queue.ts';
 import { type ByKind, emptyByKind } from './kind-counts.ts';
 
@@ -62,6 +63,7 @@ export interface ConnectionHost {
   readonly random: Random;
   readonly logger: Logger;
   readonly flushQueue: FlushQueue;
+  readonly faults: Faults;
   readonly counters: ServerCounters;
   readonly globalAccount: Account;
   readonly systemAccount: Account;

@@ -6,6 +6,9 @@
  * Life: constructed with its stream, `start` when it may be read, `close(reason)` once. A close
  * detaches the connection from account and server at once, flushes what is buffered unless the
  * reason forbids it, and gives the stream until the write deadline to take it.
+ *
+ * Whatever the event loop calls on behalf of a connection is guarded: its stream (`onFault`), its timers (`after`) and its
+ * promises (`watch`). An exception there closes this connection only; see faults.ts.
  */
 
 import type { Account } from '../account/account.ts';
@@ -151,7 +154,7 @@ export class Connection {
     this.lastInMs = now;
     this.trace = host.logger.traceEnabled;
     this.outbound = new Outbound(host.flushQueue, this, host.options.maxPending);
-    this.outbound.attach(stream);
+    this.attach(stream);
     this.pings = new Pings(this);
     this.stall = new ProducerStall(this);
     const ip = stream.remoteAddress.includes(':')
@@ -163,9 +166,68 @@ export class Connection {
   /** The stream was secured: this one takes its place. */
   useStream(stream: Stream, tls: TlsState | undefined): void {
     stream.handler = this.stream.handler;
+    this.attach(stream);
+    this.tls = tls;
+  }
+
+  /** This stream is the one to write to from now on. */
+  attach(stream: Stream): void {
     this.stream = stream;
     this.outbound.attach(stream);
-    this.tls = tls;
+    stream.onFault = (error) => this.abort(error);
+  }
+
+  // ---- exceptions ----
+
+  /** A timer of this connection. */
+  after(delayMs: number, callback: () => void): Timer {
+    return this.host.timers.after(delayMs, () => {
+      try {
+        callback();
+      } catch (error) {
+        this.abort(error);
+      }
+    });
+  }
+
+  /** `work` is done for this connection, and nobody else waits for it. Resolves when it has ended, in whatever way. */
+  watch(work: Promise<unknown>): Promise<void> {
+    return work.then(
+      () => {},
+      (error: unknown) => this.abort(error),
+    );
+  }
+
+  /** An exception has come up to the event loop while this connection was served. */
+  abort(error: unknown): void {
+    // What the repair delivers must not reach it any more.
+    this.outbound.close();
+    this.host.faults.contain(error, this.label);
+    this.cutOff();
+  }
+
+  /** The same for one that is caught further down, perhaps in the middle of a delivery to others. */
+  abortLater(error: unknown): void {
+    this.doomed = true;
+    this.outbound.close();
+    this.host.faults.containLater(error, this.label, () => this.cutOff());
+  }
+
+  /** It may be closed already, with a stream that is still being ended. */
+  private cutOff(): void {
+    this.close(closeReasons.internalError);
+    this.attempt(() => this.stream.destroy());
+  }
+
+  /** One step of a close. The others must be taken even if it throws, or the connection would never be gone. */
+  private attempt(step: () => void): boolean {
+    try {
+      step();
+      return true;
+    } catch (error) {
+      this.host.faults.containLater(error, this.label);
+      return false;
+    }
   }
 
   // ---- sending ----
@@ -256,11 +318,11 @@ export class Connection {
   /** More subscriptions than it may have: told, and closed a moment later, as in nats-server. */
   private leaveForLimit(): void {
     const { text } = protocolErrors.maxSubscriptions;
-    this.host.timers.after(0, () => {
+    this.after(0, () => {
       if (this.closed) return;
       this.logError(text);
       this.sendErr(text);
-      this.host.timers.after(limitGraceMs, () => this.close(closeReasons.maxSubscriptionsExceeded));
+      this.after(limitGraceMs, () => this.close(closeReasons.maxSubscriptionsExceeded));
     });
   }
 
@@ -290,11 +352,11 @@ export class Connection {
 
   /** `seconds` where a kind of connection has a limit of its own. */
   startAuthTimer(seconds = 0): void {
-    const { timers, options } = this.host;
+    const { options } = this.host;
     const { websocket, authTimeoutSeconds } = options;
     const ofWebSocket = this.transport === 'websocket' ? websocket.authTimeoutSeconds : 0;
     const own = seconds || ofWebSocket;
-    this.authTimer = timers.after((own || authTimeoutSeconds) * 1000, () => {
+    this.authTimer = this.after((own || authTimeoutSeconds) * 1000, () => {
       this.authTimer = null;
       this.fail(protocolErrors.authenticationTimeout.text, closeReasons.authenticationTimeout);
     });
@@ -303,8 +365,8 @@ export class Connection {
   /** The user may stay until then. In the place of the timer for authentication. */
   startExpiryTimer(atMs: number): void {
     this.clearAuthTimer();
-    const { timers, clock } = this.host;
-    this.authTimer = timers.after(Math.max(0, atMs - clock.nowMs()), () => {
+    const { clock } = this.host;
+    this.authTimer = this.after(Math.max(0, atMs - clock.nowMs()), () => {
       this.authTimer = null;
       const { text } = protocolErrors.userAuthenticationExpired;
       this.logDebug(text);
@@ -361,7 +423,7 @@ export class Connection {
     const deadlineMs = Number(this.timing.writeDeadlineNs) / 1e6;
     if (deadlineMs <= 0) return;
     const { handedBytes: due, takenBytes: taken } = this.outbound;
-    this.deadlineTimer = this.host.timers.after(deadlineMs, () => {
+    this.deadlineTimer = this.after(deadlineMs, () => {
       this.deadlineTimer = null;
       if (this.closed) return;
       if (this.outbound.handedBytes - this.outbound.pendingInStream >= due) this.onBlocked();
@@ -416,7 +478,7 @@ export class Connection {
   private doom(reason: CloseReason): void {
     this.doomed = true;
     this.outbound.close();
-    this.host.timers.after(0, () => this.close(reason));
+    this.after(0, () => this.close(reason));
   }
 
   /** Sends -ERR and closes. */
@@ -432,17 +494,17 @@ export class Connection {
     this.stopMs = this.host.clock.nowMs();
     this.clearAuthTimer();
     this.pings.stop();
-    this.stall.end();
-    this.dialect?.onClosing(reason);
-    this.logClosed(reason);
+    this.attempt(() => this.stall.end());
+    this.attempt(() => this.dialect?.onClosing(reason));
+    this.attempt(() => this.logClosed(reason));
     if (reason === closeReasons.staleConnection) {
       this.host.counters.staleConnections++;
       this.host.counters.staleByKind[this.kind]++;
     }
-    this.host.onConnectionClosed(this, reason);
-    this.onEnd(this);
-    this.stall.releaseProducers();
-    this.endStream(reason);
+    this.attempt(() => this.host.onConnectionClosed(this, reason));
+    this.attempt(() => this.onEnd(this));
+    this.attempt(() => this.stall.releaseProducers());
+    if (!this.attempt(() => this.endStream(reason))) this.attempt(() => this.stream.destroy());
   }
 
   /** Links between servers are of interest at any level of the log. */
@@ -468,7 +530,7 @@ export class Connection {
     // A peer that does not read must not keep the socket: the write deadline ends it.
     if (this.stream.pendingBytes > 0) {
       const ms = Number(this.timing.writeDeadlineNs) / 1e6;
-      this.deadlineTimer = this.host.timers.after(ms, () => this.stream.destroy());
+      this.deadlineTimer = this.after(ms, () => this.stream.destroy());
     }
   }
 

@@ -30,6 +30,8 @@ export interface OutboundEvents {
   onUnblocked(): void;
   /** The stream is gone for good. */
   onStreamGone?(): void;
+  /** Writing has thrown, perhaps in the middle of a delivery. Absent: it is thrown on. */
+  abortLater?(error: unknown): void;
 }
 
 export class Outbound {
@@ -136,8 +138,17 @@ export class Outbound {
     }
   }
 
-  /** Hands the gathered bytes to the stream. */
+  /** Hands the gathered bytes to the stream. What that throws is the matter of this connection, not of who caused the flush. */
   flush(): void {
+    try {
+      this.write();
+    } catch (error) {
+      if (this.events.abortLater === undefined) throw error;
+      this.events.abortLater(error);
+    }
+  }
+
+  private write(): void {
     const { stream, current, pos } = this;
     if (current === null || stream === null || this.closed) return;
     if (pos === 0) {

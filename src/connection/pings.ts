@@ -36,10 +36,10 @@ export class Pings {
 
   /** Pings would come too early. Closes the connection unless they begin in the time that they would take. */
   watchUntilStart(): void {
-    const { host, timing } = this.connection;
+    const { timing } = this.connection;
     this.timer?.clear();
     const ms = timing.pingIntervalMs * (timing.maxPingsOut + 1);
-    this.timer = host.timers.after(ms, () => this.closeStale());
+    this.timer = this.connection.after(ms, () => this.closeStale());
   }
 
   stop(): void {
@@ -91,7 +91,7 @@ export class Pings {
 
   private arm(delayMs: number): void {
     this.timer?.clear();
-    this.timer = this.connection.host.timers.after(delayMs, () => this.onTimer());
+    this.timer = this.connection.after(delayMs, () => this.onTimer());
   }
 
   private onTimer(): void {

@@ -43,7 +43,7 @@ export class ProducerStall {
   yieldTo(receiver: Connection): void {
     if (this.receiver !== null) return;
     this.begin(receiver);
-    this.timer = this.connection.host.timers.after(yieldMs, () => this.end());
+    this.timer = this.connection.after(yieldMs, () => this.end());
   }
 
   private begin(receiver: Connection): void {
@@ -56,7 +56,7 @@ export class ProducerStall {
   private lookAgain(receiver: Connection, taken: number, waitedMs: number): void {
     const { outbound } = receiver;
     const ms = outbound.pendingBytes >= outbound.maxPending ? stallOverMs : stallMs;
-    this.timer = this.connection.host.timers.after(ms, () => {
+    this.timer = this.connection.after(ms, () => {
       const now = outbound.takenBytes;
       const waited = waitedMs + ms;
       const free = outbound.pendingBytes < outbound.maxPending / 2;

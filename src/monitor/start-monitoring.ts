@@ -19,6 +19,7 @@ export interface MonitorListenOptions {
   /** The client certificate and key: HTTPS, without verification of the peer unless `ocsp` asks for it. */
   readonly tls?: HttpsServerSettings | undefined;
   readonly ocsp?: HttpListenOptions['ocsp'];
+  readonly onFault?: HttpListenOptions['onFault'];
   readonly opened?: HttpListenOptions['opened'];
   readonly upgrades?: HttpListenOptions['upgrades'];
   /** In place of a real listener. */
@@ -42,7 +43,7 @@ export async function startMonitoring(
   context: MonitorContext,
   options: MonitorListenOptions,
 ): Promise<MonitorServer> {
-  const { host, tls, ocsp, opened, upgrades, listen = listenHttp } = options;
+  const { host, tls, ocsp, opened, upgrades, onFault, listen = listenHttp } = options;
   const protocol = tls === undefined ? 'http' : 'https';
   const port = options.port === -1 ? 0 : options.port;
   const router = createRouter(context);
@@ -53,7 +54,7 @@ export async function startMonitoring(
   const onError = (error: Error) => context.logger.error(`monitoring: ${error.message}`);
   let listener: HttpListener;
   try {
-    listener = await listen({ host, port, tls, ocsp, opened, upgrades, handler, onError });
+    listener = await listen({ host, port, tls, ocsp, opened, upgrades, handler, onError, onFault });
   } catch (error) {
     throw new Error(listenText(error as NodeJS.ErrnoException, host, port), { cause: error });
   }

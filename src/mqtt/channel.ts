@@ -19,6 +19,13 @@ export interface Channel {
   fail(error: unknown): void;
 }
 
+/** Runs `action` when the delivery that is running has ended. If it throws, the connection fails. */
+export function afterDeliveryOn(channel: Channel, action: () => void): void {
+  Promise.resolve()
+    .then(action)
+    .catch((error: unknown) => channel.fail(error));
+}
+
 /** False: it is larger than the client takes, and was not sent. See `encodeFitting`. */
 export function sendFitting(
   { connection, limits, v5 }: Channel,

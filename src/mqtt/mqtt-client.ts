@@ -38,6 +38,7 @@ import {
   packetName,
   packetTypes,
   protocolError,
+  Refusal,
   reasons,
   tooLarge,
 } from './wire/codes.ts';
@@ -85,7 +86,7 @@ export class MqttClient implements AnyClient, Channel, Dialect, PacketTarget, St
     this.context = context;
     this.overWebSocket = overWebSocket;
     this.login = new Login(this, context);
-    this.silence = new Silence(this.host);
+    this.silence = new Silence(connection);
     this.input = new InputCount(connection);
     connection.dialect = this;
     connection.stream.handler = this;
@@ -164,7 +165,8 @@ export class MqttClient implements AnyClient, Channel, Dialect, PacketTarget, St
       if (count === 0) this.framer.resume();
       else this.framer.parse(this.context.readArea, count);
     } catch (error) {
-      this.fail(error);
+      if (isExpected(error)) this.fail(error);
+      else this.connection.abort(error);
     }
     this.input.count();
   }
@@ -216,13 +218,19 @@ export class MqttClient implements AnyClient, Channel, Dialect, PacketTarget, St
     const goOn = (): void => {
       if (--this.waits === 0) this.login.goOn();
     };
-    work.then(goOn, (error: unknown) => this.fail(error));
+    work.then(goOn).catch((error: unknown) => this.fail(error));
   }
 
   // ---- what the server asks ----
 
   deliver(from: Connection | null, sub: Subscription, msg: InboundMsg): boolean {
-    return this.session!.receiver.deliver(from, sub, msg);
+    try {
+      return this.session!.receiver.deliver(from, sub, msg);
+    } catch (error) {
+      // It is no matter of the publisher, nor of the other receivers.
+      this.connection.abortLater(error);
+      return false;
+    }
   }
 
   onImported(account: object, subject: string): void {
@@ -252,6 +260,7 @@ export class MqttClient implements AnyClient, Channel, Dialect, PacketTarget, St
 
   fail(error: unknown): void {
     const { connection } = this;
+    if (!isExpected(error)) connection.abortLater(error);
     if (this.closed) return;
     const isJetStream = error instanceof JsError;
     this.farewell = farewellOfError(error, this.v5);
@@ -291,6 +300,10 @@ export class MqttClient implements AnyClient, Channel, Dialect, PacketTarget, St
     this.handshake?.end();
   }
 }
+
+/** Every other error is a fault of the program. */
+const isExpected = (error: unknown): boolean =>
+  error instanceof Refusal || error instanceof JsError;
 
 /** How long a client that is one too many may take to say which version it speaks. */
 const surplusMs = 250;

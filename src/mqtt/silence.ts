@@ -1,31 +1,32 @@
+import type { Connection } from '../connection/connection.ts';
 import type { Timer } from '../platform/clock.ts';
-import type { MqttHost } from './mqtt-host.ts';
 
 /** Watches for a client that says nothing: one timer, which is not set anew for each read. */
 export class Silence {
-  private readonly host: MqttHost;
+  private readonly connection: Connection;
   private timer: Timer | undefined;
   private heardMs = 0;
 
-  constructor(host: MqttHost) {
-    this.host = host;
+  constructor(connection: Connection) {
+    this.connection = connection;
   }
 
   /** Calls `onSilent` whenever `onHeard` was not called for `limitMs`. */
   watch(limitMs: number, onSilent: () => void): void {
-    const { timers, clock } = this.host;
+    const { connection } = this;
+    const { clock } = connection.host;
     const look = (): void => {
       const leftMs = this.heardMs + limitMs - clock.monotonicMs();
-      this.timer = timers.after(leftMs > 0 ? Math.ceil(leftMs) : limitMs, look);
+      this.timer = connection.after(leftMs > 0 ? Math.ceil(leftMs) : limitMs, look);
       if (leftMs <= 0) onSilent();
     };
     this.stop();
     this.onHeard();
-    this.timer = timers.after(limitMs, look);
+    this.timer = connection.after(limitMs, look);
   }
 
   onHeard(): void {
-    this.heardMs = this.host.clock.monotonicMs();
+    this.heardMs = this.connection.host.clock.monotonicMs();
   }
 
   stop(): void {

@@ -41,6 +41,11 @@ export interface Stream {
    * buffers are then lost to their pool.
    */
   onReleased?: (() => void) | undefined;
+  /**
+   * Called with what the stream or its handler has thrown in a callback from the event loop. The owner closes the stream.
+   * Without it, and in the simulator, the exception is thrown on.
+   */
+  onFault?: ((error: unknown) => void) | undefined;
   pause(): void;
   resume(): void;
   /**

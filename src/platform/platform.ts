@@ -16,4 +16,6 @@ export interface Platform {
   readonly machine: Machine;
   /** Name and version of the runtime, e.g. `node22.1.0`: INFO and /varz have it where Go stands. */
   readonly runtime: string;
+  /** An exception while one connection is served ends only that connection. Otherwise it is thrown on. */
+  readonly containsFaults?: boolean;
 }

@@ -223,6 +223,7 @@ export class ProgramServer {
         opened,
         upgrades,
         listen,
+        onFault: (error) => this.server.faults.containLater(error, 'monitoring'),
       });
     } catch (error) {
       const { message, cause } = error as Error;

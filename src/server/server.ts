@@ -28,6 +28,7 @@ import {
   emptyCounters,
   type ServerCounters,
 } from '../connection/connection-host.ts';
+import { Faults } from '../connection/faults.ts';
 import { FlushQueue } from '../connection/flush-queue.ts';
 import { RateCounter } from '../connection/rate-counter.ts';
 import type {
@@ -49,6 +50,7 @@ import type { Listener } from '../platform/network.ts';
 import type { Platform } from '../platform/platform.ts';
 import type { ReadBuffer } from '../wire/client-parser.ts';
 import { encodeInfo, type ServerInfo } from '../wire/info.ts';
+import { abandonDelivery } from './abandon-delivery.ts';
 import { createIdentity, type ServerIdentity } from './identity.ts';
 import type { LateJetStream } from './jetstream/late-jetstream.ts';
 import { LameDuck } from './lame-duck.ts';
@@ -90,6 +92,7 @@ export class Server implements ClusterHost, ClientListenerHost {
   readonly random: Random;
   readonly logger: Logger;
   readonly flushQueue: FlushQueue;
+  readonly faults: Faults;
   readonly counters: ServerCounters = emptyCounters();
   readonly accounts: Accounts;
   readonly globalAccount: Account;
@@ -156,6 +159,12 @@ export class Server implements ClusterHost, ClientListenerHost {
     this.timers = platform.timers;
     this.random = platform.random;
     this.logger = parts.logger;
+    this.faults = new Faults({
+      clock: this.clock,
+      logger: this.logger,
+      containsFaults: platform.containsFaults === true,
+      recover: () => abandonDelivery(this.deliverer),
+    });
     this.saidLines = new SaidLines(this.clock);
     this.leaving = new LeavingConnections(this.timers, platform.scheduler);
     this.network = parts.network;
@@ -587,8 +596,12 @@ export class Server implements ClusterHost, ClientListenerHost {
     const { kind } = connection;
     if (kind === connectionKinds.route || kind === connectionKinds.gateway) return;
     const known = this.clients.delete(connection.id);
-    this.events?.onDisconnected(connection, reason);
-    connection.account.remove(connection);
+    try {
+      this.events?.onDisconnected(connection, reason);
+    } finally {
+      // Whatever becomes of the event, the connection must not count against the account's limit any more.
+      connection.account.remove(connection);
+    }
     this.events?.onMembersChanged(connection.account);
     this.closedConnections.add(closedConnection(connection, reason));
     if (!known) return;

@@ -15,6 +15,7 @@ import { encodeLinkStream, type S2Mode, S2StreamDecoder } from '../codec/s2-stre
 import type { Timers } from '../platform/clock.ts';
 import type { Stream, StreamHandler } from '../platform/network.ts';
 import type { ReadTarget } from '../platform/read-target.ts';
+import { guardStream, shareFaults } from '../platform/stream-fault.ts';
 
 const idle: StreamHandler = { onBytes() {}, onDrain() {}, onClose() {} };
 /** Decoded bytes after which others get their turn. */
@@ -31,6 +32,7 @@ interface Mark {
 export class S2Link implements Stream, StreamHandler {
   handler: StreamHandler = idle;
   onReleased: (() => void) | undefined = undefined;
+  onFault: ((error: unknown) => void) | undefined = undefined;
   /** How what is written from now on is compressed. */
   mode: S2Mode;
   private readonly below: Stream;
@@ -58,6 +60,7 @@ export class S2Link implements Stream, StreamHandler {
     this.marks = [{ plain: 0, wire: 0 }, this.written];
     this.handler = below.handler;
     below.handler = this;
+    shareFaults(below, this);
     below.onReleased = () => this.onReleased?.();
   }
 
@@ -140,7 +143,7 @@ export class S2Link implements Stream, StreamHandler {
       if (!this.waits || this.paused || this.closed) return;
       this.waits = false;
       this.decodedInTurn = 0;
-      this.read();
+      guardStream(this, () => this.read());
       if (!this.waits && !this.paused && !this.closed) this.below.resume();
     });
   }

@@ -6,6 +6,7 @@
 import { writeSync } from 'node:fs';
 import * as net from 'node:net';
 import type { Listener, Stream, StreamHandler } from '../platform/network.ts';
+import { guardStream, passFault } from '../platform/stream-fault.ts';
 import { type BoundPort, bindPort } from './addresses/bound-port.ts';
 import { listenAddress } from './addresses/listen-address.ts';
 import { DescriptorWatch } from './descriptor-watch.ts';
@@ -31,6 +32,7 @@ export class SocketStream implements Stream {
   readonly localPort: number;
   handler: StreamHandler = idle;
   onReleased: (() => void) | undefined = undefined;
+  onFault: ((error: unknown) => void) | undefined = undefined;
   protected readonly socket: net.Socket;
   private waitingForDrain = false;
   private paused = false;
@@ -50,7 +52,7 @@ export class SocketStream implements Stream {
     socket.on('end', () => this.finish());
     socket.on('close', () => {
       this.finish();
-      this.onReleased?.();
+      guardStream(this, () => this.onReleased?.());
     });
   }
 
@@ -87,7 +89,7 @@ export class SocketStream implements Stream {
         return;
       }
       this.waitingForDrain = false;
-      this.handler.onDrain();
+      guardStream(this, () => this.handler.onDrain());
     });
   }
 
@@ -128,7 +130,11 @@ export class SocketStream implements Stream {
 
   /** So much is in the read area. */
   onRead(count: number): void {
-    this.handler.onBytes(count);
+    try {
+      this.handler.onBytes(count);
+    } catch (error) {
+      passFault(this, error);
+    }
     noteRead(count, this);
   }
 
@@ -149,7 +155,7 @@ export class SocketStream implements Stream {
     if (this.ended) return;
     this.ended = true;
     const handler = this.handler;
-    handler.onClose(this.closedError);
+    guardStream(this, () => handler.onClose(this.closedError));
   }
 }
 

@@ -13,6 +13,7 @@ import { pinnedByBoth } from '../../connection/pinned-certs.ts';
 import type { Accepted, Dialled, ServerListener } from '../../connection/server-network.ts';
 import { joinHostPort, splitHostPort } from '../../options/read/go-url.ts';
 import type { OptionUrl } from '../../options/types.ts';
+import { guardOpening } from '../../platform/stream-fault.ts';
 import { encodePeerInfo, type PeerInfo } from '../../wire/peer-info.ts';
 import type { ClusterHost } from '../cluster-host.ts';
 import { secureLink } from '../secure-link.ts';
@@ -67,7 +68,8 @@ export class Gateways implements GatewayRegistry {
     });
     this.announcer = new ClusterAnnouncer(host, gateway.name, this.inbound);
     this.dialer = new GatewayDialer(host, {
-      onDialled: (cluster, url, dialled) => void this.openOutbound(cluster, url, dialled),
+      onDialled: (cluster, url, dialled) =>
+        guardOpening(dialled.stream, this.openOutbound(cluster, url, dialled)),
       onUnreachable: (cluster) => this.keepsTrying(cluster),
     });
     for (const { name, tls, urls } of gateway.gateways) {
@@ -89,7 +91,7 @@ export class Gateways implements GatewayRegistry {
     this.listener = await host.listen(
       { host: gateway.host, port },
       ({ gateway: { tls } }) => tls,
-      (accepted) => void this.openInbound(accepted),
+      (accepted) => guardOpening(accepted.stream, this.openInbound(accepted)),
     );
     gateway.port = this.listener.port;
     const { logger } = host;

@@ -59,7 +59,7 @@ export class OutboundGateway extends Peer {
   start(): void {
     const { connection, host } = this;
     const { pingIntervalMs, maxPingsOut } = timingOf(connection.kind, false, host.options);
-    this.silence = host.timers.after(pingIntervalMs * (maxPingsOut + 1), () => {
+    this.silence = connection.after(pingIntervalMs * (maxPingsOut + 1), () => {
       connection.logDebug('Stale Client Connection - Closing');
       connection.fail('Stale Connection', closeReasons.staleConnection);
     });

@@ -11,6 +11,7 @@
 
 import type { AuthResult } from '../../auth/auth-user.ts';
 import { goQuote } from '../../base/go-quote.ts';
+import { isProgramFault } from '../../base/program-fault.ts';
 import { tracingProtocol } from '../../base/version.ts';
 import { authRequest } from '../../connection/auth-request.ts';
 import { type CloseReason, closeReasons } from '../../connection/close-reason.ts';
@@ -152,7 +153,10 @@ export class AcceptedLeaf extends LeafNode {
         answer = found;
         return true;
       },
-      () => false,
+      (error: unknown) => {
+        if (isProgramFault(error)) throw error;
+        return false;
+      },
     );
     this.holdFor(known, () => this.admit(answer, connect));
   }

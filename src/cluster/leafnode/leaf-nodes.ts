@@ -80,7 +80,7 @@ export class LeafNodes implements LeafRegistry {
     this.listener = await host.listen(
       { host: leafNode.host, port },
       (options) => options.leafNode.tls,
-      (accepted) => void this.accept(accepted),
+      (accepted) => this.accept(accepted),
     );
     leafNode.port = this.listener.port;
     const shown = joinHostPort(leafNode.host, leafNode.port);
@@ -176,18 +176,18 @@ export class LeafNodes implements LeafRegistry {
       connection.transport = 'websocket';
       prepare(connection);
     };
-    void this.accept(accepted, prepared, compresses);
+    this.accept(accepted, prepared, compresses);
   }
 
   private accept(
     accepted: Accepted,
     prepare: (connection: Connection) => void = () => {},
     compresses = false,
-  ): Promise<void> {
+  ): void {
     const { host } = this;
     if (host.shuttingDown || host.lameDuck) {
       accepted.stream.destroy();
-      return Promise.resolve();
+      return;
     }
     const id = host.nextConnectionId();
     const connection = new Connection(host, accepted.stream, id, connectionKinds.leaf, () => {
@@ -201,7 +201,7 @@ export class LeafNodes implements LeafRegistry {
       const [oldest] = this.strangers;
       oldest?.connection.close(closeReasons.authenticationTimeout);
     }
-    return leaf.start(accepted, compresses);
+    void connection.watch(leaf.start(accepted, compresses));
   }
 
   /** Rejects when there is no connection to be had. */
@@ -246,7 +246,7 @@ export class LeafNodes implements LeafRegistry {
         `Unable to lookup account ${name} for solicited leafnode connection: account missing`,
       );
       connection.close(closeReasons.missingAccount);
-    } else await leaf.start();
+    } else await connection.watch(leaf.start());
   }
 
   private forget(leaf: LeafNode): void {

@@ -7,6 +7,7 @@
  */
 
 import { PermissionSet } from '../../auth/permissions.ts';
+import { isProgramFault } from '../../base/program-fault.ts';
 import { natsVersion } from '../../base/version.ts';
 import { closeReasons } from '../../connection/close-reason.ts';
 import type { Connection } from '../../connection/connection.ts';
@@ -17,6 +18,7 @@ import { OwnedWebSocket } from '../../connection/websocket-owner.ts';
 import { emptyTls } from '../../options/default-options.ts';
 import type { OptionUrl } from '../../options/types.ts';
 import type { Timer } from '../../platform/clock.ts';
+import { guardStream } from '../../platform/stream-fault.ts';
 import { deniedWithHashes } from '../../subject/account-hash.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import { upgradeClient } from '../../transport/websocket/client-upgrade.ts';
@@ -77,7 +79,7 @@ export class SolicitedLeaf extends LeafNode {
 
   private awaitInfo(): void {
     const { connection, remote } = this;
-    this.timer = this.host.timers.after(remote.infoTimeoutMs, () => {
+    this.timer = connection.after(remote.infoTimeoutMs, () => {
       connection.close(closeReasons.readError);
     });
   }
@@ -116,8 +118,9 @@ export class SolicitedLeaf extends LeafNode {
       connection.logDebug(`Leafnode compression=${settings.compression} masking=${masks}`);
       stream.resume();
       rest.copy(area.buffer, area.headroom);
-      if (rest.length > 0) stream.onBytes(rest.length);
+      if (rest.length > 0) guardStream(stream, () => stream.onBytes(rest.length));
     } catch (error) {
+      if (isProgramFault(error)) connection.abort(error);
       if (connection.closed) return;
       connection.logError(`Error soliciting websocket connection: ${(error as Error).message}`);
       connection.close(closeReasons.readError);
@@ -199,7 +202,7 @@ export class SolicitedLeaf extends LeafNode {
     remote.useInfo(info);
     this.takePermissions(info);
     this.sendConnect(info.nonce ?? '');
-    this.timer = host.timers.after(answerTimeoutMs, () => {
+    this.timer = connection.after(answerTimeoutMs, () => {
       const text = 'Stale Leaf Node Connection - Closing';
       connection.logDebug(text);
       connection.fail(text, closeReasons.staleConnection);

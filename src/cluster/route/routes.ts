@@ -11,6 +11,7 @@ import { Connection, connectionKinds } from '../../connection/connection.ts';
 import type { Accepted, Dialled, ServerListener } from '../../connection/server-network.ts';
 import { joinHostPort } from '../../options/read/go-url.ts';
 import type { OptionUrl } from '../../options/types.ts';
+import { guardOpening } from '../../platform/stream-fault.ts';
 import { isAddress } from '../../transport/addresses/is-address.ts';
 import { encodePeerInfo, type PeerInfo } from '../../wire/peer-info.ts';
 import type { ClusterHost } from '../cluster-host.ts';
@@ -57,7 +58,8 @@ export class Routes implements RouteRegistry, OwnCluster {
     this.urls = new ClientUrls(host);
     this.moves = new AccountMoves(host, this.table);
     this.dialer = new RouteDialer(host, {
-      onDialled: (target, dialled) => void this.openDialled(target, dialled),
+      onDialled: (target, dialled) =>
+        guardOpening(dialled.stream, this.openDialled(target, dialled)),
       isDedicated: (accountName) => this.table.dedicated.has(accountName),
     });
     const { dialer, table, urls } = this;
@@ -83,7 +85,7 @@ export class Routes implements RouteRegistry, OwnCluster {
     this.listener = await host.listen(
       { host: cluster.host, port: cluster.port === -1 ? 0 : cluster.port },
       ({ cluster: { tls } }) => tls,
-      (accepted) => void this.openAccepted(accepted),
+      (accepted) => guardOpening(accepted.stream, this.openAccepted(accepted)),
     );
     cluster.port = this.listener.port;
     const where = joinHostPort(cluster.host, cluster.port);

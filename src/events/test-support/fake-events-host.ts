@@ -8,6 +8,7 @@ import type { GoRecord } from '../../base/go-json-decode.ts';
 import { Connection, connectionKinds } from '../../connection/connection.ts';
 import { type ConnectionHost, emptyCounters } from '../../connection/connection-host.ts';
 import { FlushQueue } from '../../connection/flush-queue.ts';
+import { strictFaults } from '../../connection/test-support/strict-faults.ts';
 import { Deliverer } from '../../deliver/deliver.ts';
 import { InternalClient } from '../../deliver/internal-client.ts';
 import { setBaselineOptions } from '../../options/baseline-options.ts';
@@ -149,6 +150,7 @@ export class FakeEventsHost implements EventsHost {
       timers,
       random,
       logger: silentLogger,
+      faults: strictFaults(clock),
       flushQueue: new FlushQueue({ endOfTurn() {}, yieldThen() {} }),
       counters,
       globalAccount: this.globalAccount,

@@ -5,6 +5,7 @@ import { ClosedConnections } from '../../connection/closed-connections.ts';
 import { Connection, connectionKinds } from '../../connection/connection.ts';
 import { type ConnectionHost, emptyCounters } from '../../connection/connection-host.ts';
 import { FlushQueue } from '../../connection/flush-queue.ts';
+import { strictFaults } from '../../connection/test-support/strict-faults.ts';
 import { setBaselineOptions } from '../../options/baseline-options.ts';
 import { defaultOptions } from '../../options/default-options.ts';
 import type { Clock, Random, Timers } from '../../platform/clock.ts';
@@ -98,6 +99,7 @@ export class FakeContext implements MonitorContext {
       timers,
       random,
       logger: silentLogger,
+      faults: strictFaults(this.clock),
       flushQueue: new FlushQueue({ endOfTurn() {}, yieldThen() {} }),
       counters: this.counters,
       globalAccount: this.global,

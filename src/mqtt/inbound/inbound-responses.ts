@@ -102,7 +102,16 @@ export class InboundResponses {
     while (this.count > 0) await new Promise<void>((resolve) => (this.onCapacity = resolve));
   }
 
+  /** Called from the store's replies, which serve many connections. */
   onDone(): void {
+    try {
+      this.sendDue();
+    } catch (error) {
+      this.channel.fail(error);
+    }
+  }
+
+  private sendDue(): void {
     for (
       let response = this.first;
       response !== null && response.due === 0;

@@ -6,10 +6,10 @@
 
 import { RecentMap } from '../../base/recent-map.ts';
 import type { Channel } from '../channel.ts';
+import { afterDeliveryOn } from '../channel.ts';
 import type { Message } from '../message/message.ts';
 import { nothing } from '../message/msg-writer.ts';
 import { secondsLeft } from '../message/property-lines.ts';
-import { afterDelivery } from '../mqtt-host.ts';
 import type { FilterPart } from '../session/filter.ts';
 import type { Shares } from '../session/shares.ts';
 import type { JsClient } from '../stored/js-client.ts';
@@ -62,7 +62,7 @@ export class Declines {
   removeBegun({ begunSequence }: InFlightMessage): void {
     const { js } = this;
     if (begunSequence === 0) return;
-    afterDelivery(() => {
+    afterDeliveryOn(this.channel, () => {
       js.remove(streams.sessions, begunSequence).catch(js.complain('remove a message'));
     });
   }
@@ -75,10 +75,9 @@ export class Declines {
     if (ackSubject === '') return;
     if (part.group !== '') {
       const again = deliveries < promptDeliveriesMax ? nak : nakLater;
-      this.hasReader(part, subject).then(
-        (isThere) => this.respond(ackSubject, isThere ? again : nothing),
-        this.js.complain('read the members of a shared subscription'),
-      );
+      this.hasReader(part, subject)
+        .then((isThere) => this.respond(ackSubject, isThere ? again : nothing))
+        .catch(this.js.complain('read the members of a shared subscription'));
     } else if (this.isOwner) this.discard(ackSubject);
     else if (!this.hasWarned) {
       this.hasWarned = true;
@@ -101,6 +100,6 @@ export class Declines {
   }
 
   private respond(ackSubject: string, payload: Span): void {
-    if (ackSubject !== '') afterDelivery(() => this.js.tell(ackSubject, payload));
+    if (ackSubject !== '') afterDeliveryOn(this.channel, () => this.js.tell(ackSubject, payload));
   }
 }

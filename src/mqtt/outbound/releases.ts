@@ -7,10 +7,9 @@
 
 import { AckSubject } from '../../jetstream/consumer/leader/ack-subject.ts';
 import type { InboundMsg } from '../../wire/inbound-msg.ts';
-import { sendAck } from '../channel.ts';
+import { afterDeliveryOn, sendAck } from '../channel.ts';
 import { isSendable, line, lineValue } from '../message/headers.ts';
 import { nothing } from '../message/msg-writer.ts';
-import { afterDelivery } from '../mqtt-host.ts';
 import { tolerateLimit } from '../stored/js-error.ts';
 import { prefixes, streams } from '../stored/names.ts';
 import { packetTypes, reasons } from '../wire/codes.ts';
@@ -64,7 +63,7 @@ export class Releases {
       msg.reply(),
       ack.sequence,
     ];
-    afterDelivery(() => this.onMark(header, ackSubject, sequence));
+    afterDeliveryOn(this.window.parts.channel, () => this.onMark(header, ackSubject, sequence));
   }
 
   private mark(inFlight: InFlightMessage): void {
@@ -76,13 +75,11 @@ export class Releases {
       line('Nmqtt-PubRel', packetId) + (ackSubject === '' ? '' : line('Nmqtt-Ack', ackSubject));
     js.put(prefixes.releases + this.hash, lines, nothing)
       .catch(tolerateLimit)
-      .then(
-        (sequence) => {
-          if (sequence === undefined && !channel.connection.closed)
-            this.release(packetId, { ackSubject: '', sequence: 0 }, ackSubject);
-        },
-        (error: unknown) => channel.fail(error),
-      );
+      .then((sequence) => {
+        if (sequence === undefined && !channel.connection.closed)
+          this.release(packetId, { ackSubject: '', sequence: 0 }, ackSubject);
+      })
+      .catch((error: unknown) => channel.fail(error));
   }
 
   private onMark(header: string, ackSubject: string, sequence: number): void {
@@ -120,10 +117,9 @@ export class Releases {
     const onFailure = (error: unknown): void =>
       waits && this.inFlightOf(messageAck) === undefined ? send() : channel.fail(error);
     const removal = inFlight?.begunSequence && js.remove(streams.sessions, inFlight.begunSequence);
-    this.last = Promise.all([waits ? js.acknowledge(messageAck) : removal, this.last]).then(
-      send,
-      onFailure,
-    );
+    this.last = Promise.all([waits ? js.acknowledge(messageAck) : removal, this.last])
+      .then(send, onFailure)
+      .catch((error: unknown) => channel.fail(error));
   }
 
   /** Of a consumer that the session still has. It is made if need be, so that a redelivery goes no further. */

@@ -7,9 +7,9 @@
 
 import { AckSubject } from '../../jetstream/consumer/leader/ack-subject.ts';
 import type { InboundMsg } from '../../wire/inbound-msg.ts';
+import { afterDeliveryOn } from '../channel.ts';
 import { lineValue, readInbound, storedReply } from '../message/headers.ts';
 import { Message } from '../message/message.ts';
-import { afterDelivery } from '../mqtt-host.ts';
 import { prefixes } from '../stored/names.ts';
 import type { ConsumerSubscriptions } from './consumer-subscriptions.ts';
 import { InFlightMessage } from './in-flight-messages.ts';
@@ -44,7 +44,7 @@ export function deliverStored(
     known.isRepeat = true;
     if (known.subscription!.part.group !== '' && known.qos === 2) return;
     if (!known.subscription!.closed && !window.write(known, current))
-      afterDelivery(() => window.advance());
+      afterDeliveryOn(window.parts.channel, () => window.advance());
   }
 }
 
@@ -90,15 +90,15 @@ function offerUnlessTaken(
   const { handovers, channel } = window.parts;
   assign(subscription, inFlight);
   window.holdBack([], inFlight, current);
-  handovers.isTaken(inFlight).then(
-    (isTaken) => {
+  handovers
+    .isTaken(inFlight)
+    .then((isTaken) => {
       if (inFlight.state !== 'waiting') return;
       if (isTaken) window.drop(inFlight);
       else window.enqueue(inFlight);
       window.advance();
-    },
-    (error: unknown) => channel.fail(error),
-  );
+    })
+    .catch((error: unknown) => channel.fail(error));
 }
 
 /** They have new packet identifiers, so with QoS 2 none is repeated. */

@@ -248,10 +248,10 @@ export class Window {
     if (!this.writer.fits(message, inFlight.subscription!.filter.subscriptionId))
       return this.endUnfit(inFlight, message);
     const copy = message.copy();
-    this.parts.handovers.take(inFlight, copy).then(
-      (begunSequence) => this.onHandedOver(inFlight, copy, begunSequence),
-      (error: unknown) => this.parts.channel.fail(error),
-    );
+    this.parts.handovers
+      .take(inFlight, copy)
+      .then((begunSequence) => this.onHandedOver(inFlight, copy, begunSequence))
+      .catch((error: unknown) => this.parts.channel.fail(error));
     return true;
   }
 

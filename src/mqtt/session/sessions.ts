@@ -169,11 +169,12 @@ export class Sessions {
     const tenant = this.tenants.get(hash);
     if (tenant === undefined) return;
     // In the session's queue, where the sequence of its own record is known.
-    void this.store.inOrder(hash, async () => {
+    const evicting = this.store.inOrder(hash, async () => {
       if (sequence < tenant.record.sequence || tenant.connection.closed) return;
       tenant.evicted = true;
       this.giveUp(tenant);
     });
+    void tenant.connection.watch(evicting);
   }
 
   private turnOut({ record, connection }: Tenant): void {

@@ -5,8 +5,7 @@
 
 import { utf8FromLatin1 } from '../../base/go-json.ts';
 import { printable } from '../../client/quote-subject.ts';
-import { type Channel, explanationOf, sendFitting } from '../channel.ts';
-import { afterDelivery } from '../mqtt-host.ts';
+import { afterDeliveryOn, type Channel, explanationOf, sendFitting } from '../channel.ts';
 import { firstByteOf, packetName, packetTypes, reasons, unfit } from '../wire/codes.ts';
 import type { Cursor } from '../wire/cursor.ts';
 import { encodeByte, encodeUint16 } from '../wire/encode.ts';
@@ -62,7 +61,7 @@ export class SubscribePackets {
     if (isRepeated || !gathersMore) channel.waitFor(this.subscribeInTurn(before, this.take()));
     // The next one may be incomplete.
     else if (isFirst)
-      afterDelivery(() => this.gathered && channel.waitFor(this.subscribe(this.take())));
+      afterDeliveryOn(channel, () => this.gathered && channel.waitFor(this.subscribe(this.take())));
   }
 
   /** Throws a Refusal. */

@@ -19,5 +19,6 @@ export function nodePlatform(): Platform {
     processStats: new NodeProcessStats(),
     machine: nodeMachine,
     runtime: `node${process.versions.node}`,
+    containsFaults: process.env.TNATSD_EXIT_ON_FAULT !== '1',
   };
 }

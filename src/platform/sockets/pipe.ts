@@ -10,6 +10,7 @@
 import type { Scheduler } from '../clock.ts';
 import type { Stream, StreamHandler } from '../network.ts';
 import type { ReadTarget } from '../read-target.ts';
+import { guardStream } from '../stream-fault.ts';
 
 const idle: StreamHandler = { onBytes() {}, onDrain() {}, onClose() {} };
 const defaultBufferBytes = 256 * 1024;
@@ -28,6 +29,7 @@ class PipeEnd implements Stream {
   readonly localPort = 0;
   handler: StreamHandler = idle;
   onReleased: (() => void) | undefined = undefined;
+  onFault: ((error: unknown) => void) | undefined = undefined;
   private readonly scheduler: Scheduler;
   private readonly target: ReadTarget;
   private readonly bufferBytes: number;
@@ -88,7 +90,7 @@ class PipeEnd implements Stream {
   private onRoom(): void {
     if (this.queue.length === 0) return;
     this.moveQueue();
-    if (this.queue.length === 0 && !this.closed) this.handler.onDrain();
+    if (this.queue.length === 0 && !this.closed) guardStream(this, () => this.handler.onDrain());
   }
 
   // ---- reading ----
@@ -106,7 +108,7 @@ class PipeEnd implements Stream {
     this.readDue = true;
     this.scheduler.yieldThen(() => {
       this.readDue = false;
-      this.read();
+      guardStream(this, () => this.read());
     });
   }
 
@@ -189,7 +191,7 @@ class PipeEnd implements Stream {
     this.scheduler.yieldThen(() => {
       const { handler } = this;
       this.handler = idle;
-      handler.onClose(undefined);
+      guardStream(this, () => handler.onClose(undefined));
       this.onReleased?.();
     });
   }

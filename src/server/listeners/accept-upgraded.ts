@@ -2,6 +2,7 @@
 import { joinHostPort } from '../../base/go-url.ts';
 import type { AnyClient } from '../../client/any-client.ts';
 import { type Connection, connectionKinds, type TlsState } from '../../connection/connection.ts';
+import type { Faults } from '../../connection/faults.ts';
 import type { Accepted, ServerNetwork } from '../../connection/server-network.ts';
 import { OwnedWebSocket } from '../../connection/websocket-owner.ts';
 import type { Options } from '../../options/types.ts';
@@ -23,6 +24,7 @@ type AcceptLeafNode = (
 export interface UpgradedHost {
   readonly options: Options;
   readonly logger: Logger;
+  readonly faults: Faults;
   readonly network: ServerNetwork;
   readonly clientListener: ClientListener;
   readonly clientOf: ReadonlyMap<Connection, AnyClient>;

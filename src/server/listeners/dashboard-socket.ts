@@ -6,6 +6,7 @@ import { joinHostPort } from '../../base/go-url.ts';
 import { joinPath } from '../../monitor/paths.ts';
 import type { Scheduler } from '../../platform/clock.ts';
 import type { Stream } from '../../platform/network.ts';
+import { guardStream } from '../../platform/stream-fault.ts';
 import type { HttpUpgrades } from '../../transport/http/http-upgrades.ts';
 import type { TlsDescription } from '../../transport/tls/tls-context.ts';
 import type { HttpRequestHead } from '../../transport/websocket/http-head.ts';
@@ -16,6 +17,7 @@ import {
   type UpgradeRules,
 } from '../../transport/websocket/upgrade.ts';
 import { acceptUpgraded, type UpgradedHost } from './accept-upgraded.ts';
+import { guardStranger } from './guard-stranger.ts';
 
 export interface DashboardSocketHost extends UpgradedHost {
   readonly scheduler: Scheduler;
@@ -64,6 +66,11 @@ export class DashboardSocket implements HttpUpgrades {
   }
 
   onUpgrade(request: HttpRequestHead, stream: Stream, tls: TlsDescription | undefined): void {
+    guardStranger(this.host.faults, stream);
+    guardStream(stream, () => this.answer(request, stream, tls));
+  }
+
+  private answer(request: HttpRequestHead, stream: Stream, tls: TlsDescription | undefined): void {
     const upgraded = this.validate(request, tls !== undefined);
     if ('reason' in upgraded) {
       this.refuse(stream, upgraded);

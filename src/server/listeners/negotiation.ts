@@ -11,6 +11,7 @@
  * `negotiationsMax` of them, and beyond that the oldest must go.
  */
 
+import { isProgramFault } from '../../base/program-fault.ts';
 import { type CloseReason, closeReasons } from '../../connection/close-reason.ts';
 import type { Connection } from '../../connection/connection.ts';
 import { matchesPinnedCert } from '../../connection/pinned-certs.ts';
@@ -64,7 +65,8 @@ export class Negotiations {
     if (this.open.size > this.max) this.refuseOldest();
     this.negotiate(connection, accepted, tls, tlsFirst)
       .catch((error: Error) => {
-        if (!connection.closed) connection.close(this.report(connection, error));
+        if (isProgramFault(error)) connection.abort(error);
+        else if (!connection.closed) connection.close(this.report(connection, error));
       })
       .finally(() => this.open.delete(connection));
   }

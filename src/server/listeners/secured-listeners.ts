@@ -3,6 +3,7 @@
  * them all anew before it changes anything, and then exchanges them in one step.
  */
 
+import type { Faults } from '../../connection/faults.ts';
 import { RateCounter } from '../../connection/rate-counter.ts';
 import type {
   Accepted,
@@ -14,7 +15,9 @@ import { joinHostPort } from '../../options/read/go-url.ts';
 import type { Options, TlsOptions } from '../../options/types.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Logger } from '../../platform/logger.ts';
+import { guardStream } from '../../platform/stream-fault.ts';
 import type { BoundPort } from '../../transport/addresses/bound-port.ts';
+import { guardStranger } from './guard-stranger.ts';
 
 type TlsOf = (options: Options) => TlsOptions | undefined;
 
@@ -22,6 +25,7 @@ export interface SecuredListenersHost {
   readonly network: ServerNetwork;
   readonly logger: Logger;
   readonly clock: Clock;
+  readonly faults: Faults;
   mayLog(line: string): boolean;
 }
 
@@ -66,8 +70,10 @@ export class SecuredListeners {
     // The client port counts handshakes itself, because it tells a client why it is turned away.
     const isAllowed = this.throttle(name, tls === options.tls ? undefined : tls);
     const accept = (accepted: Accepted): void => {
-      if (isAllowed()) onAccept(accepted);
-      else accepted.stream.destroy();
+      const { stream } = accepted;
+      guardStranger(this.host.faults, stream);
+      if (isAllowed()) guardStream(stream, () => onAccept(accepted));
+      else stream.destroy();
     };
     const listener = await this.network
       .listen({ ...where, bound, onTrouble }, tls, accept)

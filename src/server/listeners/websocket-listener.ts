@@ -9,14 +9,17 @@
 
 import { goQuote } from '../../base/go-quote.ts';
 import { joinHostPort, splitHostPort } from '../../base/go-url.ts';
+import { isProgramFault } from '../../base/program-fault.ts';
 import type { TlsState } from '../../connection/connection.ts';
 import { matchesPinnedCert } from '../../connection/pinned-certs.ts';
 import type { Accepted, ServerListener } from '../../connection/server-network.ts';
 import type { Clock, Scheduler, Timers } from '../../platform/clock.ts';
 import type { Stream } from '../../platform/network.ts';
+import { guardStream, passFault } from '../../platform/stream-fault.ts';
 import { WebSocketHandshake } from '../../transport/websocket/handshake.ts';
 import { plainHttpRefusal } from '../../transport/websocket/http-refusal.ts';
 import { acceptUpgraded, type UpgradedHost } from './accept-upgraded.ts';
+import { guardStranger } from './guard-stranger.ts';
 import { listenError } from './listen-error.ts';
 import type { SecuredListeners } from './secured-listeners.ts';
 
@@ -104,7 +107,8 @@ export class WebSocketListener {
     this.secure(accepted)
       .catch((error: Error) => {
         accepted.stream.destroy();
-        if (host.shuttingDown) return;
+        if (isProgramFault(error)) passFault(accepted.stream, error);
+        if (host.shuttingDown || isProgramFault(error)) return;
         const { remoteAddress, remotePort } = accepted.stream;
         const from = joinHostPort(remoteAddress, remotePort);
         host.logger.error(`websocket: TLS handshake error from ${from}: ${error.message}`);
@@ -144,7 +148,8 @@ export class WebSocketListener {
       stream.destroy();
       throw new Error('certificate not pinned');
     }
-    this.shake(stream, state);
+    guardStranger(this.host.faults, stream);
+    guardStream(stream, () => this.shake(stream, state));
   }
 
   private timeoutMs(): number {
@@ -176,6 +181,7 @@ export class WebSocketListener {
         onEnded: () => this.pending.delete(handshake),
       },
     );
+    guardStranger(this.host.faults, stream, () => handshake.destroy());
     this.remember(handshake);
     stream.resume();
   }

@@ -6,6 +6,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { goQuote } from '../../base/go-quote.ts';
+import type { AnyClient } from '../../client/any-client.ts';
 import { closeReasons } from '../../connection/close-reason.ts';
 import { refuseLogin } from '../../connection/login-result.ts';
 import { formatDuration } from '../../options/duration.ts';
@@ -251,18 +252,21 @@ function calloutInputsChanged(old: Options, next: Options): boolean {
  * service has let in stays as it is, or has to come again.
  */
 async function reloadAuthorization(server: Server, endsCallouts: boolean): Promise<void> {
+  const recheck = async (client: AnyClient): Promise<void> => {
+    const { connection } = client;
+    const { account } = connection;
+    if (connection.user?.isDelegated !== true) {
+      if (await client.login.reauthenticate()) client.dropForbidden();
+    } else if (endsCallouts || server.accounts.get(account.name) !== account)
+      connection.close(closeReasons.clientClosed);
+    else connection.applyLimits();
+  };
   const clients = [...server.clientOf.values()];
   for (let from = 0; from < clients.length; from += askedAtOnce) {
     await Promise.all(
-      clients.slice(from, from + askedAtOnce).map(async (client) => {
-        const { connection } = client;
-        const { account } = connection;
-        if (connection.user?.isDelegated !== true) {
-          if (await client.login.reauthenticate()) client.dropForbidden();
-        } else if (endsCallouts || server.accounts.get(account.name) !== account)
-          connection.close(closeReasons.clientClosed);
-        else connection.applyLimits();
-      }),
+      clients
+        .slice(from, from + askedAtOnce)
+        .map((client) => client.connection.watch(recheck(client))),
     );
   }
 }

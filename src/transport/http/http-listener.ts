@@ -16,6 +16,7 @@ import { listenAddress } from '../addresses/listen-address.ts';
 import { endSocket, lingerOnceEnded } from '../linger.ts';
 import type { BlockOcsp } from '../ocsp/ocsp.ts';
 import type { HttpsServerSettings } from '../tls/tls-context.ts';
+import { guardEvents } from './guard-events.ts';
 import type { HttpUpgrades } from './http-upgrades.ts';
 
 export interface HttpRequest {
@@ -51,8 +52,10 @@ export interface HttpListenOptions {
   readonly upgrades?: HttpUpgrades | undefined;
   /** Requests that come before are answered then; undefined: at once. */
   readonly opened?: Promise<void> | undefined;
-  /** The handler threw, or a client could not be served. */
+  /** A client could not be served. */
   readonly onError: (error: Error) => void;
+  /** Something threw while a connection was served, which is destroyed. Undefined: `onError` hears of it. */
+  readonly onFault?: ((error: unknown) => void) | undefined;
 }
 
 export interface HttpListener {
@@ -81,6 +84,7 @@ export async function listenHttp(options: HttpListenOptions): Promise<HttpListen
   const upgrading = options.upgrades && (await loadUpgrades(options.upgrades));
   const server = await createServer(options, current, upgrading?.settings);
   const cutUpgraded = upgrading?.serve(server);
+  guardEvents(server, (error) => reportFault(options, error));
   server.maxConnections = maxConnections;
   server.setTimeout(keepAliveMs);
   server.on('clientError', refuseClient);
@@ -106,6 +110,11 @@ export async function listenHttp(options: HttpListenOptions): Promise<HttpListen
   return new NodeHttpListener(server, options.host, current, cutUpgraded);
 }
 
+function reportFault({ onFault, onError }: HttpListenOptions, error: unknown): void {
+  if (onFault === undefined) onError(error as Error);
+  else onFault(error);
+}
+
 async function loadUpgrades(upgrades: HttpUpgrades) {
   const { requestClassFor, serveUpgrades } = await import('./http-upgrades.ts');
   return {
@@ -121,7 +130,14 @@ async function createServer(
 ): Promise<http.Server> {
   const listener = (request: http.IncomingMessage, response: http.ServerResponse) => {
     if (options.opened === undefined) answer(request, response, options);
-    else void options.opened.then(() => answer(request, response, options));
+    else {
+      options.opened
+        .then(() => answer(request, response, options))
+        .catch((error: unknown) => {
+          request.socket.destroy();
+          reportFault(options, error);
+        });
+    }
   };
   const limits = {
     maxHeaderSize: maxHeaderBytes,
@@ -154,7 +170,12 @@ async function createServer(
   if (ocsp !== undefined) {
     const { useOcsp } = await import('../ocsp/https-server.ts');
     const trustOf = () => (requestCert ? current.settings?.trust : undefined);
-    useOcsp(server, { of: () => ocsp.of(), trustOf, onRefused: options.onError });
+    useOcsp(server, {
+      of: () => ocsp.of(),
+      trustOf,
+      onRefused: options.onError,
+      onFault: (error) => reportFault(options, error),
+    });
   }
   return server;
 }
@@ -258,7 +279,7 @@ function answerRaw(
 function sendBody(
   target: Writable,
   body: Buffer | Iterable<string>,
-  { onError }: HttpListenOptions,
+  options: HttpListenOptions,
 ): void {
   if (Buffer.isBuffer(body)) {
     target.end(body);
@@ -267,17 +288,15 @@ function sendBody(
   const pieces = body[Symbol.iterator]();
   const next = (): void => {
     if (target.destroyed) return;
-    let piece: IteratorResult<string>;
     try {
-      piece = pieces.next();
+      const piece = pieces.next();
+      if (piece.done === true) target.end();
+      else if (piece.value === '' || target.write(piece.value)) setImmediate(next);
+      else target.once('drain', () => setImmediate(next));
     } catch (error) {
-      onError(error as Error);
       target.destroy();
-      return;
+      reportFault(options, error);
     }
-    if (piece.done === true) target.end();
-    else if (piece.value === '' || target.write(piece.value)) setImmediate(next);
-    else target.once('drain', () => setImmediate(next));
   };
   next();
 }
@@ -293,16 +312,16 @@ const statusTexts = new Map([
 
 function runHandler(
   request: http.IncomingMessage,
-  { handler, onError }: HttpListenOptions,
+  options: HttpListenOptions,
   send: (result: HttpAnswer) => void,
 ): void {
   const { method = 'GET', url: target = '/', headers, socket } = request;
   const fail = (error: unknown): void => {
-    onError(error as Error);
     socket.destroy();
+    reportFault(options, error);
   };
   try {
-    const result = handler({ method, target, headers });
+    const result = options.handler({ method, target, headers });
     if (result instanceof Promise) result.then(send).catch(fail);
     else send(result);
   } catch (error) {

@@ -14,13 +14,15 @@ export interface HttpsOcsp {
   readonly trustOf: () => Trust | undefined;
   /** Hears why a client was not served. */
   readonly onRefused: (error: Error) => void;
+  /** Hears what was thrown while a client was checked or served. */
+  readonly onFault: (error: unknown) => void;
 }
 
 /**
  * Staples and verifies as the block of the moment says. A connection is served when its peer has passed. The server must
  * not reject anybody itself.
  */
-export function useOcsp(server: tls.Server, { of, trustOf, onRefused }: HttpsOcsp): void {
+export function useOcsp(server: tls.Server, { of, trustOf, onRefused, onFault }: HttpsOcsp): void {
   server.on('OCSPRequest', (_certificate: Buffer, _issuer: Buffer, done: Staple) => {
     const stapler = of()?.stapler;
     if (stapler === undefined) return done(null);
@@ -41,9 +43,14 @@ export function useOcsp(server: tls.Server, { of, trustOf, onRefused }: HttpsOcs
     if (problem !== undefined) return refuse(problem.message);
     const verifier = of()?.verifier;
     if (verifier === undefined) return serve();
-    peerRejection(socket, verifier).then((reason) => {
-      if (reason === undefined) serve();
-      else refuse(reason);
-    }, onRefused);
+    peerRejection(socket, verifier)
+      .then((reason) => {
+        if (reason === undefined) serve();
+        else refuse(reason);
+      })
+      .catch((error: unknown) => {
+        socket.destroy();
+        onFault(error);
+      });
   });
 }

@@ -233,14 +233,25 @@ export function secureAccepted(
       secured.destroy();
       reject(reset ? resetError(route, error) : handshakeError(error));
     };
-    const onSecure = (): void => {
+    const judge = (): void => {
       release();
       const { trust, options } = settings;
       const isJudged =
         options.rejectUnauthorized === true || secured.getPeerX509Certificate() !== undefined;
       const problem = trust && isJudged ? peerProblem(secured, trust) : undefined;
       if (problem === undefined) resolve(secured);
-      else void turnAway(secured, alertOf(problem)).then(() => reject(problem));
+      else turnAway(secured, alertOf(problem)).then(() => reject(problem), abort);
+    };
+    const onSecure = (): void => {
+      try {
+        judge();
+      } catch (error) {
+        abort(error);
+      }
+    };
+    const abort = (error: unknown): void => {
+      secured.on('error', () => {}).destroy();
+      reject(error);
     };
     const onClose = (): void => fail(new Error('EOF'));
     const timer = nodeTimers.after(timeoutMs, () => {

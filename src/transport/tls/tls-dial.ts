@@ -61,12 +61,14 @@ export function connectSecure(options: TlsDialOptions, timeoutMs: number): Promi
       // Whoever waits for the result hears of the end by `destroyed`.
       secured.on('error', () => {});
       secured.off('error', fail).off('close', closed);
-      const problem = trust && serverProblem(secured, trust, serverName);
-      if (problem !== undefined) {
-        fail(problem);
-        return;
+      try {
+        const problem = trust && serverProblem(secured, trust, serverName);
+        if (problem === undefined) resolve(secured);
+        else fail(problem);
+      } catch (error) {
+        secured.destroy();
+        reject(error);
       }
-      resolve(secured);
     });
   });
 }

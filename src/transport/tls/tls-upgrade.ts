@@ -3,6 +3,7 @@ import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import type * as net from 'node:net';
 import type { TLSSocket } from 'node:tls';
+import { isProgramFault } from '../../base/program-fault.ts';
 import type { TlsOptions } from '../../options/types.ts';
 import type { SecureLayer, SecureState } from '../node-network.ts';
 import { peerRejection, stapleReady } from '../ocsp/handshake.ts';
@@ -61,7 +62,7 @@ export async function secureDialled(
     return { stream: new LateStream(secured), state: new SecuredState(secured, false, undefined) };
   } catch (error) {
     secured.destroy();
-    throw handshakeError(error as Error);
+    throw isProgramFault(error) ? error : handshakeError(error as Error);
   }
 }
 

@@ -8,6 +8,7 @@ import { posix } from 'node:path';
 import type { Clock, Timer, Timers } from '../../platform/clock.ts';
 import type { Stream, StreamHandler } from '../../platform/network.ts';
 import type { ReadTarget } from '../../platform/read-target.ts';
+import { guardStream } from '../../platform/stream-fault.ts';
 import { HttpHeadReader, type HttpRequestHead } from './http-head.ts';
 import { judgeUpgrade, type Upgraded, type UpgradeRules } from './upgrade.ts';
 
@@ -82,7 +83,9 @@ export class WebSocketHandshake implements StreamHandler {
 
   private startTimer(): void {
     this.timer?.clear();
-    this.timer = this.parts.timers.after(this.parts.timeoutMs, () => this.destroy());
+    this.timer = this.parts.timers.after(this.parts.timeoutMs, () =>
+      guardStream(this.parts.stream, () => this.destroy()),
+    );
   }
 
   /** Ends the connection without a word. */

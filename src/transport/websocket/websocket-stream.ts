@@ -18,6 +18,7 @@
 import type { Scheduler } from '../../platform/clock.ts';
 import type { Stream, StreamHandler } from '../../platform/network.ts';
 import type { ReadTarget } from '../../platform/read-target.ts';
+import { guardStream, shareFaults } from '../../platform/stream-fault.ts';
 import { answerClose, closeStatuses, encodeClose } from './close-frame.ts';
 import { compressionThreshold, inflateMessage, tailLength } from './deflate.ts';
 import { FrameReader, found, opcodes } from './frame-reader.ts';
@@ -47,6 +48,7 @@ let aside = Buffer.alloc(0);
 export class WebSocketStream implements Stream, StreamHandler {
   handler: StreamHandler = idle;
   onReleased: (() => void) | undefined = undefined;
+  onFault: ((error: unknown) => void) | undefined = undefined;
   private below: Stream;
   private readonly area: ReadTarget;
   private readonly scheduler: Scheduler;
@@ -86,6 +88,7 @@ export class WebSocketStream implements Stream, StreamHandler {
     this.reader = new FrameReader(settings.masked, settings.compression);
     this.sender = new FrameSender(below, settings);
     below.handler = this;
+    shareFaults(below, this);
     below.onReleased = () => this.release();
   }
 
@@ -211,7 +214,7 @@ export class WebSocketStream implements Stream, StreamHandler {
   private schedule(): void {
     if (this.scheduled) return;
     this.scheduled = true;
-    this.scheduler.yieldThen(() => this.goOn());
+    this.scheduler.yieldThen(() => guardStream(this, () => this.goOn()));
   }
 
   private goOn(): void {

@@ -22,6 +22,8 @@ import {
   leafConfigs,
   limited,
   logs,
+  noLimits,
+  operated,
   publish,
   scenarios,
   start,
@@ -53,6 +55,12 @@ test('a reload closes a leaf node only if it has more subscriptions than it may 
   assert.doesNotMatch(leaf.text, /-ERR/);
   await hub.reload(text(1));
   await logs(hub, /Leafnode connection closed: Maximum Subscriptions Exceeded/);
+});
+
+test('a leaf node is closed when a new account JWT allows fewer of them', async (t) => {
+  const { hub, update } = await operated(t, 'tnatsd');
+  await update({ limits: { ...noLimits, leaf: 0 } });
+  await logs(hub, /Leafnode connection closed: Maximum Account Connections Exceeded/);
 });
 
 test('the form of a message of the server gets no payload past the limit on an ordinary subject', async (t) => {

@@ -114,10 +114,18 @@ export async function handLeaf(t: TestContext, port: number): Promise<LineClient
   return leaf;
 }
 
-const noLimits = { subs: -1, data: -1, payload: -1, imports: -1, exports: -1, conn: -1, leaf: -1 };
+export const noLimits = {
+  subs: -1,
+  data: -1,
+  payload: -1,
+  imports: -1,
+  exports: -1,
+  conn: -1,
+  leaf: -1,
+};
 
 /** A hub in operator mode and its leaf node. `update` gives the account other claims. */
-async function operated(t: TestContext, kind: TargetKind, userPayload = -1) {
+export async function operated(t: TestContext, kind: TargetKind, userPayload = -1) {
   const [trust, account, port] = [await makeTrust(), createAccount(), await freePort()];
   const [user, reader, admin] = [createUser(), createUser(), createUser()];
   const signer = { signer: userSigner };

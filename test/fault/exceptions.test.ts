@@ -71,7 +71,10 @@ const pair = `cert_file: "${certsDir}/server.pem", key_file: "${certsDir}/server
 const hashed = hashSync('h', 4);
 
 const listeners = {
-  users: (ports: Ports, tls: string) => `jetstream { store_dir: "@DIR@" }, dashboard_login: ${tls === ''}
+  users: (
+    ports: Ports,
+    tls: string,
+  ) => `jetstream { store_dir: "@DIR@" }, dashboard_login: ${tls === ''}
     http: "127.0.0.1:${ports.http}", mqtt { listen: "127.0.0.1:${ports.mqtt}", ${tls} }
     websocket { listen: "127.0.0.1:${ports.web}", ${tls || 'no_tls: true'} }
     leafnodes { listen: "127.0.0.1:${ports.leaf}", ${tls} }`,

@@ -20,6 +20,7 @@ import { roles, type Subscription } from './subscription.ts';
 import { TrieNode } from './trie.ts';
 import { findPath, makePath, prunePath } from './trie-paths.ts';
 import { collectBelow, piecesBelow, reverseWalk } from './trie-walk.ts';
+import { isInsertableSubject } from './validate.ts';
 
 const defaultResultsMax = 8192;
 /** A result holds its subject, once more for each receiver, and an MQTT topic may have 64 KiB. */
@@ -38,8 +39,6 @@ const sparesMax = 4;
 const dot = 0x2e;
 const star = 0x2a;
 const gt = 0x3e;
-/** It has an empty token, or a `>` that is not the last one. */
-const invalidSubject = /(?:^|\.)(?:$|\.|>\.)/;
 
 /** Counters of /subsz. `cacheHits` counts matches answered without the trie. */
 export interface SublistStats {
@@ -108,7 +107,7 @@ export class Sublist {
 
   /** Adds a subscription. Throws InvalidSubjectError for empty tokens or a `>` that is not last. */
   insert(sub: Subscription): void {
-    if (invalidSubject.test(sub.subject)) throw new InvalidSubjectError();
+    if (!isInsertableSubject(sub.subject)) throw new InvalidSubjectError();
     makePath(this.root, sub.subject, this.hashOf).addSubscription(sub);
     this.count++;
     this.inserts++;
@@ -344,9 +343,9 @@ export class Sublist {
   private patchResults(sub: Subscription, add: boolean): void {
     // A subject is at least as long as a pattern that matches it.
     if (sub.subject.length > cachedBytesMax) return;
-    const tokens = sub.subject.split('.');
-    const literal = !tokens.includes('*') && tokens[tokens.length - 1] !== '>';
-    if (literal) {
+    const mayBeWild = sub.subject.includes('*') || sub.subject.includes('>');
+    const tokens = mayBeWild ? sub.subject.split('.') : [];
+    if (!tokens.includes('*') && tokens.at(-1) !== '>') {
       const hash = this.hashString(sub.subject);
       let result: MatchResult | null = this.resultTable[hash & (this.resultTable.length - 1)]!;
       while (result !== null && (result.hash !== hash || result.subject !== sub.subject)) {

@@ -9,8 +9,6 @@ import { endsToken, TrieNode } from './trie.ts';
 
 type HashOf = (token: string) => number;
 
-const dot = 0x2e;
-
 /** The node of a valid subject, made if it is missing. */
 export function makePath(root: TrieNode, subject: string, hashOf: HashOf): TrieNode {
   let node = root;
@@ -81,7 +79,8 @@ function split(lower: TrieNode, length: number, hashOf: HashOf): TrieNode {
 /** The only child of `upper` takes its place. */
 function merge(upper: TrieNode): void {
   const lower = upper.pwc ?? upper.buckets!.find((head) => head !== null)!;
-  lower.tail = [upper.tail, lower.token, lower.tail].filter((part) => part !== '').join('.');
+  const head = upper.tail === '' ? lower.token : `${upper.tail}.${lower.token}`;
+  lower.tail = lower.tail === '' ? head : `${head}.${lower.tail}`;
   lower.tailTokens += upper.tailTokens + 1;
   lower.token = upper.token;
   lower.hash = upper.hash;
@@ -104,13 +103,15 @@ function childFor(node: TrieNode, token: string, hash: number): TrieNode | null 
 
 function setTail(node: TrieNode, tail: string): void {
   let tokens = tail === '' ? 0 : 1;
-  for (let i = 0; i < tail.length; i++) if (tail.charCodeAt(i) === dot) tokens++;
+  for (let at = tail.indexOf('.'); at >= 0; at = tail.indexOf('.', at + 1)) tokens++;
   node.tail = tail;
   node.tailTokens = tokens;
 }
 
 /** The length of the whole tokens with which both `tail`, and `subject` from `at` on, begin. */
 export function sharedLength(tail: string, subject: string, at: number): number {
+  if (tail === '') return 0;
+  if (subject.startsWith(tail, at) && endsToken(subject, at + tail.length)) return tail.length;
   const most = Math.min(tail.length, subject.length - at);
   let same = 0;
   while (same < most && tail.charCodeAt(same) === subject.charCodeAt(at + same)) same++;

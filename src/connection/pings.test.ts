@@ -21,6 +21,7 @@ function silentClient() {
     host: { clock: time, timers: time, random },
     timing: { pingIntervalMs: 1000, firstPingMs: 100, maxPingsOut: 2 },
     lastInMs: time.nowMs(),
+    after: (ms: number, callback: () => void) => time.after(ms, callback),
     logDebug() {},
     send() {},
     sendPing: () => {

@@ -89,13 +89,16 @@ for (const [name, [filterOf, qos, factor]] of Object.entries(filterKinds)) {
 }
 
 const shortFilters = (part: number): string[] =>
-  range(5000).map((i) => `${part}-${i}${'/a'.repeat(15)}`);
+  range(500).map((i) => `${part}-${i}${'/a'.repeat(15)}`);
 
 test('short filters are refused when they take 32 MiB of memory', async (t) => {
   const device = await enter(t, await startMqtt(t));
   const codes: number[] = [];
   await assertCosts(t, 32 << 20, async () => {
-    for (const part of range(9)) codes.push(...(await device.trySubscribe(shortFilters(part))));
+    // It stops at the first refusal, because the test's server keeps its log in this heap too.
+    for (let part = 0; part < 90 && !codes.includes(0x97); part++) {
+      codes.push(...(await device.trySubscribe(shortFilters(part))));
+    }
   });
   assert.ok(codes.indexOf(0x97) > 32_000, `${codes.indexOf(0x97)} were taken`);
 });

@@ -48,7 +48,7 @@ function timerOf(method: () => void, options: Options): number {
   const host = { options, timers: { after: set } };
   const connection = { startPings() {}, stream: { setHandler() {} } };
   try {
-    method.call({ host, connection, transport: 'websocket', silence: { watch: set } });
+    method.call({ host, connection, after: set, transport: 'websocket', silence: { watch: set } });
   } catch (error) {
     if (timeMs === 0) throw error;
   }

@@ -7,8 +7,11 @@
  * The exporting account owns the entries (`pending`). The requester's account knows which of its reply subjects are
  * awaited (`awaited`), so that an unsubscribe finds them.
  */
+
 import { base62Digits as digits } from '../base/base62.ts';
 import type { Clock, Random, Timer, Timers } from '../platform/clock.ts';
+import { isClosedSubject } from '../subject/find-internal.ts';
+import { marks } from '../subject/internal-subjects.ts';
 import { matchesSubject } from '../subject/match.ts';
 import type { Sublist } from '../subject/sublist.ts';
 import { roles, Subscription } from '../subject/subscription.ts';
@@ -131,7 +134,7 @@ export class ServiceResponses {
     service: { export: ServiceExport | undefined; share: boolean },
     trackedBy: string,
   ): ServiceResponse {
-    const from = this.newReply(trackedBy);
+    const from = this.newReply(isClosedSubject(to) ? marks.servers : '', trackedBy);
     const { clock } = this.parts;
     const origin = { export: service.export, share: service.share, clock };
     const response = new ServiceResponse(this, account, to, from, origin);
@@ -211,10 +214,11 @@ export class ServiceResponses {
     }
   }
 
-  private newReply(trackedBy: string): string {
+  /** `mark`: an inbox of the server stays closed to clients under its name in this account. */
+  private newReply(mark: string, trackedBy: string): string {
     if (this.sub === undefined) this.listen();
     const tail = trackedBy === '' ? '' : `.${trackedBy}.T`;
-    return `${this.prefix}${this.sixDigits()}${tail}`;
+    return `${this.prefix}${mark}${this.sixDigits()}${tail}`;
   }
 
   private listen(): void {

@@ -315,7 +315,10 @@ export class Client implements AnyClient, ClientOperations, StreamHandler {
       this.refusePublish(msg.subject());
       return false;
     }
-    if (msg.replyEnd > msg.replyStart && isReservedReply(buffer, msg.replyStart, msg.replyEnd)) {
+    if (
+      msg.replyEnd > msg.replyStart &&
+      isReservedReply(buffer, msg.replyStart, msg.replyEnd, system)
+    ) {
       const reply = msg.reply();
       const text = quotedErrors.reply(reply);
       this.context.deliverer.trace?.refuse(text);

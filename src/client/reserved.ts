@@ -1,4 +1,8 @@
-/** Hot: subjects that belong to the servers. Almost every subject is sorted out by its first byte. */
+/**
+ * Hot: subjects that belong to the servers: those that nats-server reserves, and the closed rows of
+ * subject/internal-subjects.ts. Almost every subject is sorted out by its first byte.
+ */
+import { findInternal, isClosed } from '../subject/find-internal.ts';
 
 const underscore = 0x5f;
 const dollar = 0x24;
@@ -18,7 +22,7 @@ function startsWith(
   return true;
 }
 
-/** `_GR_.` and `$GR.` are gateway replies; `$NRG.` is Raft's, for the system account only. */
+/** `_GR_.` and `$GR.` are gateway replies; `$NRG.` is Raft's. Users of the system account are operators. */
 export function isReservedPublish(
   buffer: Uint8Array,
   start: number,
@@ -26,18 +30,24 @@ export function isReservedPublish(
   inSystemAccount: boolean,
 ): boolean {
   const first = buffer[start];
-  if (first === underscore) return startsWith(buffer, start, end, '_GR_.');
-  if (first !== dollar) return false;
-  if (startsWith(buffer, start, end, '$GR.')) return true;
-  return !inSystemAccount && startsWith(buffer, start, end, '$NRG.', 0);
+  if (first !== underscore && first !== dollar) return false;
+  if (startsWith(buffer, start, end, first === dollar ? '$GR.' : '_GR_.')) return true;
+  if (inSystemAccount) return false;
+  return startsWith(buffer, start, end, '$NRG.', 0) || isClosed(findInternal(buffer, start, end));
 }
 
-/** A client may not choose replies of service imports, JetStream or gateways. */
-export function isReservedReply(buffer: Uint8Array, start: number, end: number): boolean {
+/** A client may not choose replies of service imports, JetStream or gateways, nor a subject that is closed to it. */
+export function isReservedReply(
+  buffer: Uint8Array,
+  start: number,
+  end: number,
+  inSystemAccount: boolean,
+): boolean {
   const first = buffer[start];
   if (first === underscore) {
     return startsWith(buffer, start, end, '_R_.', 0) || startsWith(buffer, start, end, '_GR_.');
   }
   if (first !== dollar) return false;
-  return startsWith(buffer, start, end, '$JS.') || startsWith(buffer, start, end, '$GR.');
+  if (startsWith(buffer, start, end, '$JS.') || startsWith(buffer, start, end, '$GR.')) return true;
+  return !inSystemAccount && isClosed(findInternal(buffer, start, end));
 }

@@ -20,6 +20,7 @@ import { fitsPeerLine } from '../connection/link.ts';
 import { returnBuffer } from '../connection/out-buffer.ts';
 import type { Random } from '../platform/clock.ts';
 import type { MatchResult, Members } from '../subject/match-result.ts';
+import { isRenamedToClosed } from '../subject/reserved-destination.ts';
 import {
   type ImportedSubject,
   roles,
@@ -35,6 +36,7 @@ import { appendCanonical, appendGeneral, appendOnce } from './encode.ts';
 import { appendForwarded } from './encode-forwarded.ts';
 import { type Courier, Forwarder, isDenied, originOf, type Passage } from './forward.ts';
 import type { InternalClient } from './internal-client.ts';
+import { InternalGate } from './internal-gate.ts';
 import { forLeafNode } from './leaf-request-info.ts';
 import { type MessageTrace, notDelivered, type TracePublisher } from './message-trace.ts';
 import { isMeasured, noteRequest } from './remote-latency.ts';
@@ -82,6 +84,7 @@ export class Deliverer implements Courier {
   services: ServiceBorder | null = null;
   /** Wired when there are gateways. */
   beyond: Beyond | null = null;
+  readonly gate = new InternalGate();
   private readonly forwarder: Forwarder;
   private readonly aftermath: Aftermath;
   /** Fan-outs in progress: imported services deliver inside a delivery. */
@@ -121,6 +124,7 @@ export class Deliverer implements Courier {
     matched: MatchResult,
     msg: InboundMsg,
   ): number {
+    if (!this.gate.admits(from, account, msg)) return 0;
     let count = 0;
     this.depth++;
     const uncounted = this.uncounted;
@@ -233,7 +237,11 @@ export class Deliverer implements Courier {
     const to = sub.owner as Connection;
     const out = to.outbound;
     if (out.closed) return notDelivered.clientClosed;
-    if (isDenied(sub, passage.msg)) return notDelivered.publishDenied;
+    if (
+      isDenied(sub, passage.msg) ||
+      (sub.imported !== null && isSmuggled(sub.imported, passage.msg))
+    )
+      return notDelivered.publishDenied;
     if (!fitsPeerLine(passage.msg.subjectBytes, to.host.options)) return notDelivered.tooLong;
     if (out.crowded && from !== null && !this.waitFor(from, to)) return notDelivered.notStalled;
     const msg = to.kind === leaf ? forLeafNode(passage.msg, to.link!) : passage.msg;
@@ -355,7 +363,7 @@ export class Deliverer implements Courier {
     imported: ImportedSubject,
     msg: InboundMsg,
   ): boolean {
-    if (this.throughService) return false;
+    if (this.throughService || isSmuggled(imported, msg)) return false;
     const { trace } = this;
     const { account } = sub.owner as InternalClient;
     const subject = msg.subject();
@@ -513,15 +521,27 @@ export class Deliverer implements Courier {
   ): number {
     // Subjects are made of names that clients have chosen. This one would be several words or lines of the protocol.
     if (breaksLine(subject) || breaksLine(reply)) return 0;
+    const memory = borrowFor(subject, reply, payload, header);
+    const count = this.deliverOwn(account, buildMsgIn(memory, subject, reply, payload, header));
+    returnBuffer(memory);
+    return count;
+  }
+
+  /** The same for a Raft group. Nothing else that this server sends reaches Raft's subjects. */
+  publishForRaft(account: Account, subject: string, reply: string, payload: Buffer): void {
+    if (breaksLine(subject) || breaksLine(reply)) return;
+    const memory = borrowFor(subject, reply, payload, undefined);
+    const msg = buildMsgIn(memory, subject, reply, payload, undefined);
+    this.gate.ofRaft = msg;
+    this.deliverOwn(account, msg);
+    this.gate.ofRaft = null;
+    returnBuffer(memory);
+  }
+
+  private deliverOwn(account: Account, msg: InboundMsg): number {
     const { trace } = this;
     this.trace = null;
-    const memory = borrowFor(subject, reply, payload, header);
-    const count = this.deliverUncached(
-      null,
-      account,
-      buildMsgIn(memory, subject, reply, payload, header),
-    );
-    returnBuffer(memory);
+    const count = this.deliverUncached(null, account, msg);
     this.trace = trace;
     return count;
   }
@@ -547,6 +567,7 @@ export class Deliverer implements Courier {
    * it was published. Goes to nobody else.
    */
   respond(from: Connection | null, account: Account, responded: InboundMsg, way: string): boolean {
+    if (!this.gate.admits(from, account, responded)) return false;
     const apart = responded.toEnd > responded.toStart;
     const subject = apart ? responded.subject() : way;
     const [reply, payload, header] = [responded.reply(), responded.payload(), responded.header()];
@@ -578,6 +599,12 @@ export class Deliverer implements Courier {
     this.source?.count();
     this.aftermath.run();
   }
+}
+
+/** The import would give the message an internal subject that it does not have in the exporting account. */
+function isSmuggled(imported: ImportedSubject, msg: InboundMsg): boolean {
+  const destination = msg.destination();
+  return isRenamedToClosed(destination, imported.localSubject(destination));
 }
 
 function isFromCluster({ kind }: Connection): boolean {

@@ -113,6 +113,11 @@ export class InternalClient {
     return this.deliverer.publish(this.account, subject, reply, payload, header);
   }
 
+  /** Only what is sent by this method reaches the subjects of Raft. */
+  publishForRaft(subject: string, payload: Buffer, reply = ''): void {
+    this.deliverer.publishForRaft(this.account, subject, reply, payload);
+  }
+
   /** Would anybody get a message on this subject? For what is dear to build. */
   hasInterest(subject: string): boolean {
     return this.account.sublist.hasInterest(subject);

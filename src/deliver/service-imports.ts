@@ -15,7 +15,7 @@ import type { ClientInfo } from '../connection/client-info.ts';
 import { clientInfoOf, decodeClientInfo, encodeClientInfo } from '../connection/client-info.ts';
 import { type Connection, connectionKinds } from '../connection/connection.ts';
 import type { Random } from '../platform/clock.ts';
-import { isReservedDestination } from '../subject/reserved-destination.ts';
+import { isRenamedToClosed, isReservedDestination } from '../subject/reserved-destination.ts';
 import type { Subscription } from '../subject/subscription.ts';
 import type { InboundMsg } from '../wire/inbound-msg.ts';
 import { buildMsg } from './build-msg.ts';
@@ -87,8 +87,10 @@ export class ServiceImports implements ServiceBorder {
     msg: InboundMsg,
   ): boolean {
     if (this.turnsBack(service) || this.staysInAccount(service, msg)) return false;
-    const subject = this.mapped(service.account, service.exporterSubject(msg.subject()));
-    if (this.asksOnBehalf(from, msg, subject)) return false;
+    // Not its subject: a consumer's delivery shows the one that was stored, which the export need not cover.
+    const imported = msg.destination();
+    const subject = this.mapped(service.account, service.exporterSubject(imported));
+    if (isRenamedToClosed(imported, subject) || this.asksOnBehalf(from, msg, subject)) return false;
     const { latency } = service.export ?? {};
     const header = msg.header();
     const sampled = sampleRequest(latency, header, this.host.random);
@@ -120,7 +122,7 @@ export class ServiceImports implements ServiceBorder {
    */
   private asksOnBehalf(from: Connection | null, msg: InboundMsg, to: string): boolean {
     if (!to.startsWith('$JS.') || !isReservedDestination(to)) return false;
-    const subject = msg.subject();
+    const subject = msg.destination();
     if (isReservedDestination(subject) && subject.startsWith('$JS.')) return false;
     if (this.deliverer.returning) return true;
     // Allowed only as a response.

@@ -6,6 +6,7 @@
  * When the responder is at another server that one tells how long the service took (remote-latency.ts); the
  * measurement is complete when both halves are there, in either order.
  */
+
 import type { Account } from '../account/account.ts';
 import type { ServiceImport } from '../account/imports.ts';
 import type { ServiceResponse, UnansweredReason } from '../account/service-responses.ts';
@@ -15,6 +16,7 @@ import { Nuid } from '../base/nuid.ts';
 import { type ClientInfo, clientInfoOf } from '../connection/client-info.ts';
 import { type Connection, connectionKinds } from '../connection/connection.ts';
 import type { Clock, Random } from '../platform/clock.ts';
+import { isClosedSubject } from '../subject/find-internal.ts';
 import type { Deliverer } from './deliver.ts';
 import type { SampledHeader } from './latency-sampling.ts';
 import type { ServiceHalf } from './remote-latency.ts';
@@ -162,7 +164,8 @@ export class ServiceLatencies {
       total: Math.round(measured.totalNs),
     });
     this.deliverer.afterwards(() => {
-      this.deliverer.publish(account, subject, '', Buffer.from(text));
+      if (!isClosedSubject(subject))
+        this.deliverer.publish(account, subject, '', Buffer.from(text));
     });
   }
 }

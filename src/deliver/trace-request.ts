@@ -3,6 +3,7 @@
 import type { Account } from '../account/account.ts';
 import { goQuote } from '../base/go-quote.ts';
 import type { Connection } from '../connection/connection.ts';
+import { isClosedSubject } from '../subject/find-internal.ts';
 import { isValidPublishSubject } from '../subject/validate.ts';
 import type { InboundMsg } from '../wire/inbound-msg.ts';
 import { buildMsg } from './build-msg.ts';
@@ -137,7 +138,8 @@ function isSampled(connection: Connection, percent: number): boolean {
 function mayPublishTrace({ connection, account }: TraceSource, dest: string): boolean {
   if (dest.startsWith('_GR_.') || dest.startsWith('$GR.')) return false;
   const { host, permissions } = connection;
-  if (dest.startsWith('$NRG.') && account !== host.systemAccount) return false;
+  const isReserved = dest.startsWith('$NRG.') || isClosedSubject(dest);
+  if (isReserved && account !== host.systemAccount) return false;
   return permissions === undefined || permissions.canPublish(dest);
 }
 

@@ -4,8 +4,10 @@
  *
  * An account's count comes when it changes and every 30 s; for an account that is new here the others are asked.
  */
+
 import type { Account } from '../account/account.ts';
-import { countOf, isText, type Json, objectOf, parseObject } from '../base/foreign-json.ts';
+import { countOf, isText, type Json, objectOf, parseObject, textOf } from '../base/foreign-json.ts';
+import { type Connection, connectionKinds } from '../connection/connection.ts';
 import type { InternalClient } from '../deliver/internal-client.ts';
 import { decodeHalf } from '../deliver/remote-latency.ts';
 import { scopes } from '../subject/subscription.ts';
@@ -18,6 +20,8 @@ interface Speaker {
   readonly id: string;
   readonly seq: number;
 }
+
+type Reader = (payload: Buffer, heard: string, from: Connection | undefined) => void;
 
 export class ClusterWatch {
   private readonly host: EventsHost;
@@ -32,15 +36,15 @@ export class ClusterWatch {
   }
 
   listen(client: InternalClient): void {
-    const on = (subject: string, process: (payload: Buffer, heard: string) => void): void => {
+    const on = (subject: string, process: Reader): void => {
       client.subscribe(
         subject,
-        (heard, _reply, _header, payload) => process(payload, heard),
+        (heard, _reply, _header, payload, from) => process(payload, heard, from),
         '',
         scopes.others,
       );
     };
-    on('$SYS.SERVER.*.STATSZ', (payload) => this.processStats(payload));
+    on('$SYS.SERVER.*.STATSZ', (payload, _subject, from) => this.processStats(payload, from));
     on('$SYS.SERVER.*.SHUTDOWN', (_payload, subject) => this.servers.forget(tokenAt(subject, 3)));
     on('$SYS.SERVER.*.LAMEDUCK', (_payload, subject) => this.servers.forget(tokenAt(subject, 3)));
     on('$SYS.SERVER.ACCOUNT.*.CONNS', (payload) => this.processCounts(payload));
@@ -69,11 +73,17 @@ export class ClusterWatch {
     this.publisher.ask(subject, this.countsReply, { server, acc: account.name });
   }
 
-  private processStats(payload: Buffer): void {
-    const speaker = speakerOf(membersOf(payload));
-    if (speaker !== undefined && speaker.id !== this.host.info().server_id) {
-      this.servers.hear(speaker.id, speaker.seq);
-    }
+  private processStats(payload: Buffer, from: Connection | undefined): void {
+    const stats = membersOf(payload);
+    const speaker = speakerOf(stats);
+    if (speaker === undefined || speaker.id === this.host.info().server_id) return;
+    this.servers.hear(speaker.id, speaker.seq);
+    const { cluster, domain } = objectOf(stats.server);
+    const sharesDomain = textOf(domain) === this.host.options.jetstream.domain;
+    this.servers.setMemberBehindLeaf(
+      speaker.id,
+      sharesDomain && isBehindLeaf(from, textOf(cluster)),
+    );
   }
 
   private processCounts(payload: Buffer): void {
@@ -88,6 +98,15 @@ export class ClusterWatch {
     });
     this.host.closeExcess(account);
   }
+}
+
+/**
+ * `cluster` is that of a server whose event came by `from`. Every client can learn the ids of the servers of this cluster
+ * and of those behind gateways, so a leaf node that claims one of them must gain nothing.
+ */
+function isBehindLeaf(from: Connection | undefined, cluster: string): boolean {
+  if (from?.kind === connectionKinds.leaf) return true;
+  return from?.kind === connectionKinds.route && cluster !== from.host.clusterName;
 }
 
 /** What cannot be read has no members. */

@@ -14,6 +14,8 @@ interface RemoteServer {
   /** Number of its last event. */
   seq: number;
   heardMs: number;
+  /** See `isMemberBehindLeaf`. */
+  isMember: boolean;
 }
 
 export class RemoteServers {
@@ -37,7 +39,7 @@ export class RemoteServers {
     const known = this.servers.get(id);
     if (known === undefined) {
       if (this.servers.size >= remoteServersMax) return false;
-      this.servers.set(id, { seq, heardMs });
+      this.servers.set(id, { seq, heardMs, isMember: false });
       this.timer ??= this.host.timers.after(sweepMs, () => this.sweep());
       this.onNew();
       return true;
@@ -48,6 +50,16 @@ export class RemoteServers {
       );
     } else Object.assign(known, { seq, heardMs });
     return true;
+  }
+
+  /** It is behind a leaf node connection of the system account, and has the JetStream domain of this server. */
+  isMemberBehindLeaf(id: string): boolean {
+    return this.servers.get(id)?.isMember === true;
+  }
+
+  setMemberBehindLeaf(id: string, isMember: boolean): void {
+    const known = this.servers.get(id);
+    if (known !== undefined) known.isMember = isMember;
   }
 
   forget(id: string): void {

@@ -106,6 +106,11 @@ export class SystemEvents {
     this.client.close();
   }
 
+  /** The server is behind a leaf node connection, and shares the system account and the JetStream domain with this one. */
+  isMemberBehindLeaf(serverId: string): boolean {
+    return this.cluster.servers.isMemberBehindLeaf(serverId);
+  }
+
   // ---- what happens in the server ----
 
   onConnected(connection: Connection): void {

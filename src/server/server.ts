@@ -54,6 +54,7 @@ import { abandonDelivery } from './abandon-delivery.ts';
 import { createIdentity, type ServerIdentity } from './identity.ts';
 import type { LateJetStream } from './jetstream/late-jetstream.ts';
 import { LameDuck } from './lame-duck.ts';
+import { leafTrustOf } from './leaf-trust.ts';
 import { LeavingConnections } from './leaving-connections.ts';
 import { ClientListener, type ClientListenerHost } from './listeners/client-listener.ts';
 import { createMqttListener, createWebSocketListener } from './listeners/late-listeners.ts';
@@ -193,6 +194,7 @@ export class Server implements ClusterHost, ClientListenerHost {
         if (client instanceof Client) client.subscriptions.unsubscribe(sub);
       },
     });
+    this.deliverer.gate.trust = leafTrustOf(this);
     this.deliverer.dropWhenStalled = options.noFastProducerStall;
     this.latencies = new ServiceLatencies(this.deliverer, this.clock, this.random);
     const { latencies } = this;

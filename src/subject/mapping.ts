@@ -7,9 +7,11 @@
  * Rules and texts of nats-server's account mappings (accounts.go of 2.15.2). The first mapping that
  * matches, in the order added, wins; adding a source again replaces it in place.
  */
+
 import { Buffer } from 'node:buffer';
 import type { Random } from '../platform/clock.ts';
 import { isSubsetMatchTokens } from './match.ts';
+import { isRenamedToClosed } from './reserved-destination.ts';
 import { hasWildcard, splitTokens } from './tokens.ts';
 import {
   identityDestination,
@@ -161,9 +163,15 @@ export class SubjectMappings {
 
   /**
    * The subject to route a message published to `subject` by: the same one when nothing maps it,
-   * undefined when this message is to be dropped. `cluster` is this server's cluster name.
+   * undefined when this message is to be dropped, as is one that would get an internal subject. `cluster` is this
+   * server's cluster name.
    */
   match(subject: string, cluster = ''): string | undefined {
+    const mapped = this.apply(subject, cluster);
+    return mapped === undefined || isRenamedToClosed(subject, mapped) ? undefined : mapped;
+  }
+
+  private apply(subject: string, cluster: string): string | undefined {
     let tokens = noTokens;
     for (const mapping of this.mappings) {
       // nats-server splits the subject only when a comparison needs it; `{{partition(n)}}` of a

@@ -6,6 +6,10 @@
  */
 
 import type { GoStructValue } from '../../base/go-struct-decode.ts';
+import { kindTexts } from '../../connection/client-info.ts';
+import { connectionKinds } from '../../connection/kinds.ts';
+import { internalRowOf, isClosed } from '../../subject/find-internal.ts';
+import { isReservedForStream } from '../../subject/reserved-destination.ts';
 import { consumerRequestShape } from '../config/config-shapes.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
 import { consumerConfigOf } from '../config/decode-config.ts';
@@ -41,7 +45,21 @@ export function decodeCreateRequest(call: ApiCall): ConsumerCreateRequest {
   const config = consumerConfigOf(request.config ?? {});
   const place = placeOf(call, config);
   checkPlace(place, config, request.stream_name ?? '');
+  checkInternalDelivery(call, place.stream, config.deliver_subject ?? '');
   return { stream: place.stream, name: place.consumer, config, action, pedantic };
+}
+
+/** Mirrors, sources and MQTT devices believe what a consumer delivers to them, so only servers make such consumers. */
+function checkInternalDelivery({ request }: ApiCall, stream: string, deliver: string): void {
+  const row = internalRowOf(deliver);
+  if (!isClosed(row)) return;
+  const { client, from } = request;
+  const kind = client === undefined ? from && kindTexts[from.kind] : client.kind;
+  const isRefused =
+    kind === kindTexts[connectionKinds.client] ||
+    (kind === kindTexts[connectionKinds.leaf] && row.senders === 'members');
+  if (isRefused || isReservedForStream(deliver, stream))
+    throw apiError('JSConsumerInvalidDeliverSubject');
 }
 
 /** What the subject says. */

@@ -7,7 +7,7 @@ import { formatDuration } from '../../base/duration.ts';
 import { friendlyBytes } from '../../base/friendly-bytes.ts';
 import { field } from '../../base/go-struct-decode.ts';
 import { rfc3339 } from '../../base/rfc3339.ts';
-import { isReservedDestination } from '../../subject/reserved-destination.ts';
+import { isClosedDestination } from '../../subject/reserved-destination.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import { isValidPublishSubject } from '../../subject/validate.ts';
 import { type SnapshotRequest, sendSnapshot } from '../backup/send-snapshot.ts';
@@ -59,7 +59,7 @@ interface RequestBody {
 function decodeSnapshotRequest(call: ApiCall): SnapshotRequest {
   const body = call.decode(requestShape) as RequestBody;
   const deliverSubject = wireSubject(body.deliver_subject ?? '');
-  if (!isValidPublishSubject(deliverSubject) || isReservedDestination(deliverSubject))
+  if (!isValidPublishSubject(deliverSubject) || isClosedDestination(deliverSubject))
     throw apiError('JSSnapshotDeliverSubjectInvalid');
   return {
     deliverSubject,

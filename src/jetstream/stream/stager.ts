@@ -7,7 +7,7 @@ import { nanosToBigInt, nanosWithin, secondsOf, setNanosFromBigInt } from '../..
 import { rfc3339Of } from '../../base/rfc3339.ts';
 import { StoredMsg } from '../../store/stored-msg.ts';
 import type { BatchPlace, NewMsg } from '../../store/stream-store.ts';
-import { isReservedDestination } from '../../subject/reserved-destination.ts';
+import { isClosedDestination } from '../../subject/reserved-destination.ts';
 import { isValidPublishSubject } from '../../subject/validate.ts';
 import { type Candidate, emptyPayload } from './candidate.ts';
 import type { HeaderScan } from './header-scan.ts';
@@ -173,7 +173,7 @@ export class Stager {
 
   private republishSubject(subject: string): string | undefined {
     const to = transformed(this.rules.republish!, subject);
-    return to !== undefined && to !== '' && isValidPublishSubject(to) && !isReservedDestination(to)
+    return to !== undefined && to !== '' && isValidPublishSubject(to) && !isClosedDestination(to)
       ? to
       : undefined;
   }

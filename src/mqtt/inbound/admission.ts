@@ -28,7 +28,7 @@ export function setProperties(message: Message, properties: Readonly<Properties>
   // Such a topic stays a property for other devices: `respondersOf`.
   if (isJetStreamTopic(message.reply)) return 0;
   const isReserved =
-    isReservedReply(reply.buffer, reply.start, reply.end) || reply.startsWith(prefixes.all);
+    isReservedReply(reply.buffer, reply.start, reply.end, false) || reply.startsWith(prefixes.all);
   return isReserved ? reasons.badTopic : 0;
 }
 

@@ -5,6 +5,7 @@
 
 import type { Connection } from '../../connection/connection.ts';
 import { isAlone } from '../../options/baseline-options.ts';
+import { findInternal, isClosed, isClosedSubject } from '../../subject/find-internal.ts';
 import type { MatchResult } from '../../subject/match-result.ts';
 import type { Channel } from '../channel.ts';
 import { publishHeader, storedLines } from '../message/headers.ts';
@@ -45,6 +46,9 @@ export class Router {
   deliver(from: Connection | null, message: Message, withFlag: boolean): void {
     const { account, host } = this.js;
     const { subject, reply, payload } = message;
+    // A will or a held message comes out of a stream, in which others than its device may have written it.
+    if (isClosed(findInternal(subject.buffer, subject.start, subject.end))) return;
+    if (reply !== '' && isClosedSubject(reply)) return;
     const way = from?.waysBack?.find(subject.text(), host.deliverer.nowMs) ?? '';
     const matched = this.match(subject);
     if (way === '' && !host.deliverer.reaches(matched)) return;

@@ -17,6 +17,9 @@ import type { NumberedReply } from '../../../deliver/numbered-reply.ts';
 import type { Shown } from '../../../deliver/stored-delivery.ts';
 import type { Timer } from '../../../platform/clock.ts';
 import type { StoredMsg } from '../../../store/stored-msg.ts';
+import { internalRowOf, isClosed } from '../../../subject/find-internal.ts';
+import { marks } from '../../../subject/internal-subjects.ts';
+import { isReservedForStream } from '../../../subject/reserved-destination.ts';
 import type { Subscription } from '../../../subject/subscription.ts';
 import type { ConsumerSettings } from '../../config/consumer-settings.ts';
 import { backPressureMs } from '../commit-log.ts';
@@ -33,6 +36,7 @@ type ConsumerView = Pick<
   | 'account'
   | 'stream'
   | 'name'
+  | 'config'
   | 'settings'
   | 'state'
   | 'marks'
@@ -143,6 +147,8 @@ export class PushTarget {
 
   private get hasInterest(): boolean {
     const { account, js } = this.consumer.account;
+    // A nats-server, or an older version, may have accepted such a consumer.
+    if (isReservedForStream(this.subject, this.consumer.stream.name)) return false;
     return (
       this.hasLocalInterest ||
       js.host.deliverer.beyond?.wants(account, this.subject, this.group) === true
@@ -252,11 +258,18 @@ export class PushTarget {
   private askForResponse(): void {
     const { account } = this.consumer;
     const { random } = account.host;
-    let letters = '';
+    let letters = this.flowControlMark;
     for (let i = 0; i < 4; i++) letters += base62Digits[random.below(62)]!;
     this.asked = `$JS.FC.${subjectNames(this.consumer)}.${letters}`;
     this.askedBytes = this.unanswered;
     account.publish(this.subject, noPayload, flowControlHeader, this.asked);
+  }
+
+  /** The answer of a mirror or source acknowledges messages. Whoever may not send it deliveries may not answer for it. */
+  private get flowControlMark(): string {
+    const row = internalRowOf(this.subject);
+    if (row?.senders === 'members') return marks.members;
+    return isClosed(row) || this.consumer.config.sourcing === true ? marks.servers : '';
   }
 
   private onFlowControl(subject: string, header: Buffer | undefined): void {

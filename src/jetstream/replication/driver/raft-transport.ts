@@ -116,7 +116,7 @@ export class SubjectTransport implements RaftTransport {
     };
     return {
       lead,
-      forward: (op) => void client.publish(`$NRG.P.${group}`, op),
+      forward: (op) => client.publishForRaft(`$NRG.P.${group}`, op),
       send: (outgoing) => this.send(group, number, outgoing),
       close: () => {
         lead(false);
@@ -130,7 +130,7 @@ export class SubjectTransport implements RaftTransport {
     const kind = message.kind === 'voteRequest' ? 'V' : 'AE';
     const subject = to === targets.everyone ? `$NRG.${kind}.${group}` : to;
     const reply = this.replyTo(message, round === undefined ? number : `${number}-${round}`, inbox);
-    if (subject !== '') this.client.publish(subject, encode(message), { reply });
+    if (subject !== '') this.client.publishForRaft(subject, encode(message), reply);
   }
 
   /** Votes and what does not want to be answered have none. */

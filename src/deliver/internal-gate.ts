@@ -1,0 +1,126 @@
+/**
+ * Hot: applies the table of internal subjects to every message before it is delivered, whichever way it came: from another
+ * server, over the border of an account, or from this server itself. Budget: two comparisons for an ordinary message.
+ *
+ * What is refused is dropped, and its connection stays: a leaf node that is a nats-server passes on what its clients publish.
+ */
+import type { Account } from '../account/account.ts';
+import { goQuote } from '../base/go-quote.ts';
+import { type Connection, connectionKinds } from '../connection/connection.ts';
+import { findInternal, isClosed, mayBeInternal } from '../subject/find-internal.ts';
+import { type InternalSubject, marks } from '../subject/internal-subjects.ts';
+import type { InboundMsg } from '../wire/inbound-msg.ts';
+
+/** What the server knows of the other end of a leaf node connection. */
+export interface LeafTrust {
+  /** The server with this id is behind a leaf node connection, and shares the system account and the JetStream domain. */
+  isMember(serverId: string): boolean;
+  /** A leaf node may be using the same MQTT sessions as this server, or those of another one through it. */
+  sharesSessions(account: Account): boolean;
+}
+
+type Row = InternalSubject | undefined;
+
+const dot = 0x2e;
+const membersMark = marks.members.charCodeAt(0);
+const lostMark = marks.lost.charCodeAt(0);
+
+export class InternalGate {
+  /** Wired by the composition root. */
+  trust: LeafTrust = { isMember: () => false, sharesSessions: () => true };
+  /** The message that a Raft group of this server is sending. */
+  ofRaft: InboundMsg | null = null;
+  /** A member stays one while it is connected, also after it has announced that it will stop. */
+  private readonly members = new WeakSet<Connection>();
+  private readonly logged = new WeakSet<Connection>();
+
+  /** `from` is null for a message of this server. It may take marks out of the subjects of `msg`. */
+  admits(from: Connection | null, account: Account, msg: InboundMsg): boolean {
+    const first = msg.buffer[msg.toEnd > msg.toStart ? msg.toStart : msg.subjectStart];
+    // The reply subjects of clients were checked when they came in, and those of this server are its own.
+    const looksAtReply = from !== null && from.link !== null && msg.replyEnd > msg.replyStart;
+    if (!mayBeInternal(first) && !(looksAtReply && mayBeInternal(msg.buffer[msg.replyStart])))
+      return true;
+    if (from === null) return this.admitsOwn(msg);
+    if (isOperator(from, account) || this.admitsFrom(from, account, msg)) return true;
+    this.log(from, msg);
+    return false;
+  }
+
+  private admitsOwn(msg: InboundMsg): boolean {
+    if (msg === this.ofRaft) return true;
+    const to = destinationRow(msg);
+    return to?.senders !== 'raft' && isPossible(to, msg);
+  }
+
+  private admitsFrom(from: Connection, account: Account, msg: InboundMsg): boolean {
+    const to = destinationRow(msg);
+    if (from.link === null) return !isClosed(to);
+    if (!isPossible(to, msg)) return false;
+    const reply = findInternal(msg.buffer, msg.replyStart, msg.replyEnd);
+    if (from.kind === connectionKinds.leaf && reply?.takesRequests === true) return false;
+    if (!isClosed(to) && !isClosed(reply)) return true;
+    if (from.kind !== connectionKinds.leaf || this.isMember(from))
+      return keepsRaftApart(to, reply, msg);
+    if (!this.isOpenToLeaf(to, account) || !this.isOpenToLeaf(reply, account)) return false;
+    if (to?.losesMark === true) takeMark(msg.buffer, msg.subjectStart, msg.subjectEnd);
+    if (reply?.losesMark === true) takeMark(msg.buffer, msg.replyStart, msg.replyEnd);
+    return true;
+  }
+
+  private isOpenToLeaf(row: Row, account: Account): boolean {
+    if (!isClosed(row) || row.senders === 'leafNodes') return true;
+    return row.senders === 'sessionSharers' && this.trust.sharesSessions(account);
+  }
+
+  private isMember(leaf: Connection): boolean {
+    if (this.members.has(leaf)) return true;
+    if (!this.trust.isMember(leaf.link!.remoteId)) return false;
+    this.members.add(leaf);
+    return true;
+  }
+
+  private log(from: Connection, msg: InboundMsg): void {
+    if (this.logged.has(from)) return;
+    this.logged.add(from);
+    const [to, reply] = [msg.destination(), msg.reply()].map((subject) =>
+      goQuote(Buffer.from(subject.slice(0, 200), 'latin1')),
+    );
+    from.logNotice(
+      `Dropped a message to ${to} with the reply subject ${reply}, because this connection may not use an internal subject in this way. Further ones are not logged`,
+    );
+  }
+}
+
+/** Routes and gateways belong to no account. What others send into the system account was exported to them. */
+function isOperator({ kind, account: own, host }: Connection, account: Account): boolean {
+  const isOfAccount = kind === connectionKinds.client || kind === connectionKinds.leaf;
+  return account === host.systemAccount || (isOfAccount && own === host.systemAccount);
+}
+
+function destinationRow({ buffer, subjectStart, subjectEnd, toStart, toEnd }: InboundMsg): Row {
+  if (toEnd > toStart) return findInternal(buffer, toStart, toEnd);
+  return findInternal(buffer, subjectStart, subjectEnd);
+}
+
+/** What holds for every sender. */
+function isPossible(to: Row, { toStart, toEnd }: InboundMsg): boolean {
+  if (to === undefined || to.senders === 'operators') return true;
+  return to.senders !== 'nobody' && (toEnd === toStart || to.takesDeliveries === true);
+}
+
+/**
+ * A nats-server lets its clients name Raft's subjects for replies, and republishes there. But Raft's own messages have no
+ * headers, and only they ask for an answer on its subjects.
+ */
+function keepsRaftApart(to: Row, reply: Row, msg: InboundMsg): boolean {
+  if (to?.senders !== 'raft') return reply?.senders !== 'raft';
+  return msg.headerSize <= 0 && (!msg.hasReply || reply?.senders === 'raft');
+}
+
+/** In place, so that the servers behind this one get the subject without the mark, too. */
+function takeMark(buffer: Buffer, start: number, end: number): void {
+  let at = end;
+  while (at > start && buffer[at - 1] !== dot) at--;
+  if (at < end && buffer[at] === membersMark) buffer[at] = lostMark;
+}

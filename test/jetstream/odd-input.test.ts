@@ -1,8 +1,10 @@
 /** Single inputs with which one client could stop a server, its store or its routes. test/fuzz/forged/ looks for more. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { JsClient } from '../replication/harness/js-client.ts';
 import { SimJsCluster } from '../replication/harness/sim-js-cluster.ts';
+import { leafListener, rawLeafAt } from '../security/internal-subjects/sim-hub.ts';
 
 const long = 'x'.repeat(70_000);
 const far = (name = 'O') => ({ name: 'M', mirror: { name, external: { api: 'far' } } });
@@ -24,11 +26,12 @@ const answers = {
 };
 
 test('a mirror shows an error for an answer of another shape, and stays empty', async () => {
-  const cluster = await SimJsCluster.alone();
+  const cluster = await SimJsCluster.alone({ own: () => leafListener });
   const client = cluster.client();
+  const origin = rawLeafAt(cluster, cluster.node('n1'));
   for (const [answer, code] of Object.entries(answers)) {
-    const end = client.subscribe('far.CONSUMER.CREATE.O', ({ reply }) =>
-      client.publish(reply, answer),
+    const end = origin.subscribe('far.CONSUMER.CREATE.O', ({ reply }) =>
+      origin.publish(reply, answer),
     );
     await client.api('STREAM.CREATE.M', far());
     await cluster.sleep(500);
@@ -40,10 +43,11 @@ test('a mirror shows an error for an answer of another shape, and stays empty', 
 });
 
 test('a heartbeat cannot make a mirror publish anywhere but to flow control', async () => {
-  const cluster = await SimJsCluster.alone();
+  const cluster = await SimJsCluster.alone({ own: () => leafListener });
   const client = cluster.client();
+  const origin = rawLeafAt(cluster, cluster.node('n1'));
   const answer = { name: 'C', config: { deliver_subject: 'd' } };
-  client.subscribe('far.CONSUMER.CREATE.O', ({ reply }) => client.publish(reply, answer));
+  origin.subscribe('far.CONSUMER.CREATE.O', ({ reply }) => origin.publish(reply, answer));
   await client.api('STREAM.CREATE.VICTIM', { name: 'VICTIM' });
   await client.api('STREAM.CREATE.M', far());
   const heard = client.collect('$JS.FC.>');

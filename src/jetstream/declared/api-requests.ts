@@ -1,6 +1,8 @@
 /** Requests of the server to the JetStream API of an account, by the way that those of clients take. */
+
 import { countOf, type Json, objectOf, parseObject, textOf } from '../../base/foreign-json.ts';
 import { goJson } from '../../base/go-json.ts';
+import { marks } from '../../subject/internal-subjects.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import type { AccountContext } from '../context/account-context.ts';
 
@@ -25,7 +27,7 @@ export class ApiRequests {
   ask(account: AccountContext, subject: string, body?: object): Promise<ApiOutcome> {
     if (this.isClosed) return Promise.resolve(unanswered);
     const { client, host, ids } = account;
-    const inbox = `$JSC.R.${ids.next()}`;
+    const inbox = `$JSC.R.${marks.members}${ids.next()}`;
     return new Promise((resolve) => {
       const end = (outcome: ApiOutcome): void => {
         timer.clear();

@@ -8,6 +8,7 @@
 import { parseObject } from '../../base/foreign-json.ts';
 import { utf8FromLatin1 } from '../../base/go-json.ts';
 import type { Timer } from '../../platform/clock.ts';
+import { isClosedSubject } from '../../subject/find-internal.ts';
 import type { Subscription } from '../../subject/subscription.ts';
 import type { StreamConfig, StreamSource } from '../config/stream-config.ts';
 import type { AccountContext } from '../context/account-context.ts';
@@ -62,8 +63,8 @@ export function prepareCleanup(stream: CleanedStream): () => void {
   return () => {
     const wanted = consumersOf(stream, account.configOf(stream.name));
     for (const [subject, source] of consumersOf(stream, config)) {
-      if (wanted.has(subject)) continue;
-      const clean = (): void => account.cleanups.add(stream, subject);
+      if (wanted.has(subject) || isClosedSubject(subject)) continue;
+      const clean = (): void => account.cleanups.add(stream, source, subject);
       // A source that stays may get a consumer of another name. Until then the old one keeps its messages.
       if (stream.closed || !stream.sources.whenReading(source, clean)) clean();
     }
@@ -74,8 +75,10 @@ export class ConsumerCleanups {
   private readonly waiting = new Set<Cleanup>();
 
   /** `subject`: the request that deletes the consumer. */
-  add({ name, account }: Reader, subject: string): void {
-    const cleanup = new Cleanup({ name, account }, subject, () => this.waiting.delete(cleanup));
+  add({ name, account }: Reader, source: StreamSource, subject: string): void {
+    const cleanup = new Cleanup({ name, account }, source, subject, () =>
+      this.waiting.delete(cleanup),
+    );
     const waits = this.waiting.size < waitingMax ? waitsMs : [];
     this.waiting.add(cleanup);
     cleanup.ask(waits);
@@ -94,13 +97,13 @@ class Cleanup {
   private timer: Timer | undefined;
   private error = 'nobody answers';
 
-  constructor(reader: Reader, subject: string, onEnd: () => void) {
+  constructor(reader: Reader, source: StreamSource, subject: string, onEnd: () => void) {
     const { client } = reader.account;
     this.reader = reader;
     this.subject = subject;
     this.onEnd = onEnd;
     this.sub = client.subscribe(
-      replyFor(reader.account, subject.split('.').slice(-2).join('.')),
+      replyFor(reader.account, source, subject.split('.').slice(-2).join('.')),
       (_subject, _reply, _header, payload) => this.onResponse(payload),
     );
   }

@@ -12,6 +12,7 @@ import { goJson } from '../../base/go-json.ts';
 import { nameHash } from '../../base/name-hash.ts';
 import { hasFeatureFlag } from '../../options/feature-flags.ts';
 import type { Random } from '../../platform/clock.ts';
+import { marks } from '../../subject/internal-subjects.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
 import type { StreamSource } from '../config/stream-config.ts';
@@ -49,7 +50,11 @@ export function upstreamRequest(
     const reset = `CONSUMER.RESET.${source.name}.${source.consumer.name ?? ''}`;
     return {
       subject: apiSubject(source, reset),
-      reply: replyFor(stream.account, wireSubject(`${source.name}.${source.consumer.name ?? ''}`)),
+      reply: replyFor(
+        stream.account,
+        source,
+        wireSubject(`${source.name}.${source.consumer.name ?? ''}`),
+      ),
       header,
       payload: Buffer.alloc(0),
     };
@@ -60,18 +65,26 @@ export function upstreamRequest(
   const request = { stream_name: source.name, config, action: '' };
   return {
     subject: apiSubject(source, filter === undefined ? create : `${create}.${name}.${filter}`),
-    reply: replyFor(stream.account, wireSubject(`${source.name}.${name}`)),
+    reply: replyFor(stream.account, source, wireSubject(`${source.name}.${name}`)),
     header,
     payload: Buffer.from(goJson(request), 'utf8'),
   };
 }
 
 /** With `js_api_reply_v2` it says whose it is, so that a leaf node can be permitted only its own. `names`: `stream.consumer`, as on the wire. */
-export function replyFor({ host, js, name }: AccountContext, names: string): string {
+export function replyFor(account: AccountContext, source: StreamSource, names: string): string {
+  const { host, js, name } = account;
   const scope = hasFeatureFlag(host.options, 'js_api_reply_v2')
     ? `${wireSubject(js.domain || '_')}.${nameHash(name)}.${names}.`
     : '';
-  return `$JSC.R.${scope}${randomLetters(host.random)}`;
+  return `$JSC.R.${scope}${inboxToken(account, source)}`;
+}
+
+/** An origin in this JetStream is behind no leaf node but a member, unless `default_js_domain` has taken the border away. */
+function inboxToken({ host, name }: AccountContext, { external }: StreamSource): string {
+  const letters = randomLetters(host.random);
+  const isHere = external === undefined && !Object.hasOwn(host.options.jsAccDefaultDomain, name);
+  return isHere ? marks.members + letters.slice(1) : letters;
 }
 
 function requestHeader({ kind, identity }: UpstreamRules, level: number): Buffer | undefined {
@@ -110,7 +123,7 @@ function consumerConfig(
     max_deliver: 1,
     replay_policy: 'instant',
     flow_control: true,
-    deliver_subject: `${deliver}.${letter}.${randomLetters(host.random)}`.replaceAll('..', '.'),
+    deliver_subject: `${deliver}.${letter}.${inboxToken(account, source)}`.replaceAll('..', '.'),
     idle_heartbeat: heartbeatNs,
     inactive_threshold: inactiveNs,
     num_replicas: 0,

@@ -16,6 +16,7 @@ import type { Buffer } from 'node:buffer';
 import { utf8FromLatin1 } from '../../base/go-json.ts';
 import { headerValue } from '../../deliver/message-header.ts';
 import type { Timer } from '../../platform/clock.ts';
+import { isClosedSubject } from '../../subject/find-internal.ts';
 import type { Subscription } from '../../subject/subscription.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import { isValidPublishSubject, isValidSubject } from '../../subject/validate.ts';
@@ -264,7 +265,8 @@ export class Upstream {
     });
 
     const rest = header === undefined ? { reply } : { reply, header };
-    const receivers = this.client.publish(subject, payload, rest);
+    // The prefix of an external API is the user's choice.
+    const receivers = isClosedSubject(subject) ? 0 : this.client.publish(subject, payload, rest);
     this.pace.asked(receivers);
     if (receivers > 0) return;
     // A link or a reload may bring somebody in a moment; in the end somebody should know.
@@ -378,8 +380,7 @@ export class Upstream {
       return;
     }
     const ack = parseAckReply(reply);
-    if (ack === undefined || ack.consumer !== wireSubject(this.consumer) || ack.deliveries > 1)
-      return;
+    if (ack === undefined || !this.isOfOwnConsumer(ack) || ack.deliveries > 1) return;
     const isNew = ack.streamSequence > this.streamSequence;
     if (ack.consumerSequence !== this.consumerSequence + 1) {
       // A gap in the consumer's own count: something was lost on the way.
@@ -395,6 +396,13 @@ export class Upstream {
     this.streamSequence = ack.streamSequence;
     const inflow = this.inflow!;
     inflow.hand(this.rules.convert({ subject, header, payload, ack }, inflow));
+  }
+
+  /** Only servers write such reply subjects. But anybody may give a consumer of another stream the same name. */
+  private isOfOwnConsumer({ stream, consumer }: AckReply): boolean {
+    return (
+      consumer === wireSubject(this.consumer) && stream === wireSubject(this.rules.source.name)
+    );
   }
 
   /** There may be room for it when it comes again. Who fills a work queue from a source expects that. */

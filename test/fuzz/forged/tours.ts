@@ -1,4 +1,5 @@
 /** What makes servers listen and ask. Nothing here expects an answer: any may be forged. */
+
 import { generate, type Packet } from 'mqtt-packet';
 import { publicKeyOf } from '../../conformance/keys.ts';
 import { findingsOf } from '../../dashboard/sim-findings.ts';
@@ -6,6 +7,7 @@ import { decodePacket, firstPacket } from '../../mqtt/harness/packets.ts';
 import type { JsClient, Json } from '../../replication/harness/js-client.ts';
 import { SimJsCluster } from '../../replication/harness/sim-js-cluster.ts';
 import type { SimJsNode } from '../../replication/harness/sim-js-node.ts';
+import { leafListener, rawLeafAt } from '../../security/internal-subjects/sim-hub.ts';
 import type { Wire } from '../../sim/admin/ground.ts';
 import { simWire } from '../../sim/admin/wires.ts';
 import { signedJwt } from './reshape.ts';
@@ -299,7 +301,8 @@ async function features(cluster: SimJsCluster, answers: string[]): Promise<void>
 async function origins(cluster: SimJsCluster, answers: string[]): Promise<void> {
   const v = new Visitor(cluster, answers);
   let sequence = 0;
-  v.client.subscribe('far.>', ({ subject, reply, payload }) => {
+  const leaf = rawLeafAt(cluster, cluster.node('n1'));
+  leaf.subscribe('far.>', ({ subject, reply, payload }) => {
     const { config = { name: 'own', ack_policy: 'flow_control', deliver_subject: 'own' } } =
       JSON.parse(`${payload}` || '{}');
     const error = {
@@ -314,19 +317,15 @@ async function origins(cluster: SimJsCluster, answers: string[]): Promise<void> 
     };
     const answer =
       sequence % 4 === 0 ? { error } : subject.includes('DELETE') ? { success: true } : info;
-    v.client.publish(reply, answer, { headers: { 'Nats-Stream-Identity': 'abcdefgh' } });
+    leaf.publish(reply, answer, { header: 'NATS/1.0\r\nNats-Stream-Identity: abcdefgh\r\n\r\n' });
     const ack = `$JS.ACK.o.${config.name}.1.${sequence + 1}.1.1767225600000000000.0`;
     cluster.time.after(50, () => {
       const to = config.deliver_subject ?? 'nobody';
-      v.client.publish(
-        to,
-        'x',
-        { headers: { 'Nats-TTL': '1s', 'Nats-Stream-Source': 'a 1 > > a' } },
-        ack,
-      );
+      const header = 'NATS/1.0\r\nNats-TTL: 1s\r\nNats-Stream-Source: a 1 > > a\r\n\r\n';
+      leaf.publish(to, 'x', { header, reply: ack });
       const beat =
         'NATS/1.0 100 Idle Heartbeat\r\nNats-Last-Consumer: 1\r\nNats-Consumer-Stalled: $JS.FC.a\r\n\r\n';
-      v.client.peer.send(`HPUB ${to} ${beat.length} ${beat.length}\r\n${beat}\r\n`);
+      leaf.publish(to, '', { header: beat });
     });
   });
   const far = { name: 'o', external: { api: 'far' } };
@@ -507,7 +506,7 @@ export const tours = {
   server: { accounts: ['A', 'SYS'], oneIn: 3, start: alone(accounts), play: jetStream },
   cluster: { accounts: ['A', 'SYS'], oneIn: 3, start: three, play: jetStream },
   raft: { accounts: ['SYS'], oneIn: 1, start: three, play: jetStream },
-  origins: { accounts: [], oneIn: 1, start: alone(accounts), play: origins },
+  origins: { accounts: [], oneIn: 1, start: alone(`${accounts}\n${leafListener}`), play: origins },
   features: { accounts: ['A'], oneIn: 2, start: alone(accounts), play: features },
   replicatedFeatures: { accounts: ['A'], oneIn: 3, start: three, play: features },
   callouts: { accounts: [], oneIn: 1, start: alone(callout), play: callouts },

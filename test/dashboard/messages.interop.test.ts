@@ -221,8 +221,13 @@ test('MQTT devices are listed by their client ids, with sessions and retained to
   await device(0, 'stranger', { username: 'other' });
   for (const topic of ['house/valve/set', '/Living Room/v1.2//t'])
     await sensor.publishAsync(topic, '21.5', { qos: 1, retain: true });
+  // Clients may not publish below `$MQTT.sess.`, but they may change its stream.
+  await shop.jsm.streams.update('$MQTT_sess', {
+    subjects: ['$MQTT.sess.>', 'planted'],
+    subject_transform: { src: 'planted', dest: '$MQTT.sess.forged' },
+  });
   await shop.store(
-    '$MQTT.sess.forged',
+    'planted',
     '{"id":"odd","subs":7,"cons":{"a":{"durable_name":"a b"}},"v5":{"subs":[null]}}',
   );
   const tab = await shop.open(t, 'data');

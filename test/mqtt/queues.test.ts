@@ -109,8 +109,11 @@ scenarios('queues', { versions: [5] }, (it) => {
         await holder.next('publish');
         const copy = `share.${name.slice('$MQTT_SHARE_'.length)}.${hashOf('s')}.40000.1`;
         const ack = `$JS.ACK.$MQTT_msgs.${name}.1.1.1.0.0`;
-        assert.ok(await w.nats.request(ack, '+WPI'));
-        await w.nats.store(`$MQTT.sess.${copy}`, 'x', {
+        // With the acknowledgement of a second message, the delivery of the first one is on disk.
+        await w.publish('t', 'second', 1);
+        await holder.gets('t=second q1');
+        await w.holds('msgs', 1);
+        await w.plant(`sess.${copy}`, 'x', {
           headers: { 'Nmqtt-Subject': 't', 'Nmqtt-Ack': ack, 'Nmqtt-Pub': '2' },
         });
         await w.broker.restart('SIGKILL');

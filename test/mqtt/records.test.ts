@@ -166,7 +166,7 @@ scenarios('records', {}, (it) => {
     );
     assert.equal(/Nats-Expected-Last-Subject-Sequence: ?0\r/.test(first.header), w.isOurs);
     assert.match(second.header, /Nats-Expected-Last-Subject-Sequence: ?1\r/);
-    await w.nats.store(subject, { id: 's' });
+    await w.plant(`sess.${hashOf('s')}`, { id: 's' });
     assert.equal(await device.send(raw(0x82, 0, 9, 'b', 0)).end(), 'closed');
   });
 
@@ -289,7 +289,7 @@ scenarios('records', {}, (it) => {
   it('CVE-2026-33215: a client id with the hash of another does not get its session', async (w) => {
     const [owner, other] = ['cid-03579431', 'cid-09191235'];
     await w.connect();
-    await w.nats.store(`$MQTT.sess.${hashOf(other)}`, { id: owner, subs: { t: 0 } });
+    await w.plant(`sess.${hashOf(other)}`, { id: owner, subs: { t: 0 } });
     assert.equal(await w.verdict(kept(other)), 'connack 0x02, closed');
     const device = await w.connect(kept(owner));
     assert.equal(await w.verdict({ clientId: other }), 'connack 0x02, closed');
@@ -303,7 +303,7 @@ scenarios('records', {}, (it) => {
     const bystander = await w.subscriber('ok', 1);
     await eachEnds(/^(connack.*, )?(open|closed)$/, named(poisons), async (poison) => {
       const id = `p${poisons.indexOf(poison)}`;
-      await w.nats.store(`$MQTT.sess.${hashOf(id)}`, poison.replace('@', id));
+      await w.plant(`sess.${hashOf(id)}`, poison.replace('@', id));
       await w.nats.store(`$MQTT.rmsgs.r.${id}`, poison);
       for (const kind of ['other.RD', `other.SP.${hashOf(id)}.x`, `${origin}.ML.x`])
         w.nats.publish(`$MQTT.JSA.${kind}`, poison);

@@ -158,4 +158,6 @@ export class BrokerTopics {
 }
 
 const isFor = (subscription: MqttSubscription, { subject }: Message): boolean =>
-  matchesSubject(subscription.part.subject, subject.text()) && subscription.wants(subject);
+  matchesSubject(subscription.part.subject, subject.text()) &&
+  subscription.matches(subject) &&
+  subscription.mayRead(subject);

@@ -4,6 +4,7 @@ import { addShadows } from '../../account/shadow-subscriptions.ts';
 import { clientMaySubscribe } from '../../auth/permissions.ts';
 import { ClientSubscriptions } from '../../client/subscriptions.ts';
 import type { Connection } from '../../connection/connection.ts';
+import { findInternal } from '../../subject/find-internal.ts';
 import { Subscription, type SubscriptionFilter } from '../../subject/subscription.ts';
 import type { Filter, FilterPart } from '../session/filter.ts';
 import type { ConsumerConfig } from '../stored/consumer-requests.ts';
@@ -43,13 +44,20 @@ export class MqttSubscription {
       : everything;
   }
 
-  /** For a subject that matches what it listens on. */
+  /** For the subject of a published message that matches what it listens on. */
   wants(subject: Span): boolean {
     return this.covers(subject) && this.mayRead(subject);
   }
 
   /** The same, whatever the permissions say. */
   covers(subject: Span): boolean {
+    // The values below `$SYS/broker` are never published. One that was, perhaps long ago or on a nats-server, is forged.
+    const { buffer, start, end } = subject;
+    return findInternal(buffer, start, end)?.senders !== 'nobody' && this.matches(subject);
+  }
+
+  /** The same, whoever the message is from. */
+  matches(subject: Span): boolean {
     if (this.skipsDollar && subject.buffer[subject.start] === dollar) return false;
     return this.narrower === undefined || this.narrower.matches(subject);
   }

@@ -2,6 +2,9 @@
  * JetStream as MQTT uses it in one account: by messages, like any client. So it may run on this server, in the
  * cluster, on a nats-server or in another domain. Reply subjects are nats-server's, `$MQTT.JSA.<server>.<kind>.…`.
  * Promises reject with a JsError.
+ *
+ * The first character of their last token says who may answer. Where the streams are in this server's own JetStream it is
+ * `marks.members`, which does not survive the way through a leaf node that is no member (subject/internal-subjects.ts).
  */
 
 import type { Account } from '../../account/account.ts';
@@ -16,6 +19,7 @@ import { connectionKinds } from '../../connection/kinds.ts';
 import { InternalClient } from '../../deliver/internal-client.ts';
 import { isAlone } from '../../options/baseline-options.ts';
 import { workTurns } from '../../platform/work-turns.ts';
+import { marks } from '../../subject/internal-subjects.ts';
 import type { Subscription } from '../../subject/subscription.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import type { InboundMsg } from '../../wire/inbound-msg.ts';
@@ -25,6 +29,7 @@ import { apiTimeoutMs, type MqttHost, pause, within } from '../mqtt-host.ts';
 import { Span } from '../wire/span.ts';
 import { AckSender } from './ack-sender.ts';
 import { errorCodes, JsError, tolerate } from './js-error.ts';
+import { sessionSubject, streams } from './names.ts';
 import { isOfOtherDomain } from './other-domains.ts';
 import { decodeReply, Replies, type Waiter } from './replies.ts';
 
@@ -57,6 +62,8 @@ export interface Loaded {
 
 /** JetStream drops all waiting requests when they are too many. */
 const removalsMax = 512;
+/** In the place of the mark, for the answers of other servers. */
+const serverMark = 'r';
 const askAgainMs = 100;
 const repeatMs = 2000;
 /** What is asked to find or make the streams, and does no harm twice. */
@@ -79,8 +86,11 @@ export class JsClient {
   closed = false;
   private readonly client: InternalClient;
   private readonly replies: Replies;
+  /** Of `ask`. They are kept apart, because any leaf node that has devices may give them. */
+  private readonly serverReplies: Replies;
   /** Tells answers to this life of the server from those to an earlier one. */
   private readonly life: string;
+  private readonly mark: string;
   private readonly storeReply: Span;
   private readonly removing = new FewAtATime(removalsMax);
 
@@ -94,16 +104,27 @@ export class JsClient {
     this.domain = this.askedDomain || (hasDefault ? '' : jetstream.domain);
     this.client = new InternalClient(host.deliverer, account);
     this.replies = new Replies(host);
+    this.serverReplies = new Replies(host);
     this.acks = new AckSender(host.deliverer, account);
     this.life = `${this.nuid.next().slice(0, 6)}_`;
+    const isMapped = account.mappings?.has('$JS.API.STREAM.INFO.x') === true;
+    const isHere =
+      jetstream.enabled && this.domain === jetstream.domain && !hasDefault && !isMapped;
+    this.mark = isHere ? marks.members : marks.lost;
     this.storeReply = Span.of(this.replyPrefix('MS'));
     const token = new Span();
     const mayMeetDomains = !isAlone(host.options);
     this.listen(`$MQTT.JSA.${host.serverHash}.>`, (msg) => {
       let start = msg.subjectEnd;
       while (msg.buffer[start - 1] !== 0x2e) start--;
-      if (!token.set(msg, start, msg.subjectEnd).startsWith(this.life)) return;
-      if (!mayMeetDomains || !isOfOtherDomain(this, msg)) this.replies.process(msg);
+      if (
+        !token.set(msg, Math.min(start + 1, msg.subjectEnd), msg.subjectEnd).startsWith(this.life)
+      )
+        return;
+      const mark = String.fromCharCode(msg.buffer[start]!);
+      if (mark === serverMark) this.serverReplies.process(msg);
+      else if (mayMeetDomains && isOfOtherDomain(this, msg)) return;
+      else if (mark === this.mark) this.replies.process(msg);
     });
   }
 
@@ -124,6 +145,7 @@ export class JsClient {
     this.closed = true;
     this.client.close();
     this.replies.close();
+    this.serverReplies.close();
   }
 
   /** Publishes without waiting for an answer. */
@@ -208,6 +230,17 @@ export class JsClient {
     return this.load(stream, { last_by_subj: utf8FromLatin1(subject) });
   }
 
+  /**
+   * Whether the stream has another record of a session than this one. An acknowledgement that says so is only a hint: a
+   * leaf node, or a client of a nats-server, can send one. True if the stream does not answer.
+   */
+  isSuperseded({ hash, sequence }: { hash: string; sequence: number }): Promise<boolean> {
+    return this.loadLast(streams.sessions, sessionSubject(this.domain, hash)).then(
+      (stored) => (stored === undefined ? sequence > 0 : stored.sequence > sequence),
+      () => true,
+    );
+  }
+
   /** The first from `sequence` on. Others get their turn before, for it is called in loops. */
   async loadNext(stream: string, filter: string, sequence = 1): Promise<Loaded | undefined> {
     await workTurns(this.host.scheduler).next();
@@ -263,7 +296,8 @@ export class JsClient {
   }
 
   private replyPrefix(kind: string): string {
-    return `$MQTT.JSA.${this.host.serverHash}.${kind}.${this.life}`;
+    const mark = kind === 'RC' ? serverMark : this.mark;
+    return `$MQTT.JSA.${this.host.serverHash}.${kind}.${mark}${this.life}`;
   }
 
   private request(kind: string, subject: string, header: Span, payload: Span): Promise<Json> {
@@ -279,11 +313,12 @@ export class JsClient {
         if (reply instanceof JsError) onFailure(reply);
         else resolve(reply);
       };
-      const number = this.replies.expect({ onReply, onFailure });
+      const replies = kind === 'RC' ? this.serverReplies : this.replies;
+      const number = replies.expect({ onReply, onFailure });
       const reply = this.replyPrefix(kind) + number;
       msgWriter.begin(subject.length + reply.length + header.length + payload.length);
       const msg = msgWriter.text(subject).endSubject().text(reply).end(header, payload);
-      if (!this.send(msg)) this.replies.take(number)?.onFailure(unheard);
+      if (!this.send(msg)) replies.take(number)?.onFailure(unheard);
     });
   }
 

@@ -4,7 +4,12 @@ import { type ConnectionOptions, connect as connectTls, type TLSSocket } from 'n
 import type { QoS } from 'mqtt-packet';
 import type { Cleanup } from '../../conformance/spawned-server.ts';
 import { eventually, until } from '../../patience.ts';
-import { JsClient, type Json, type Received } from '../../replication/harness/js-client.ts';
+import {
+  JsClient,
+  type Json,
+  type Received,
+  type RequestOptions,
+} from '../../replication/harness/js-client.ts';
 import { realTime } from '../../replication/harness/process-js-cluster.ts';
 import { socketWire } from '../../sim/admin/wires.ts';
 import type { Broker } from './broker.ts';
@@ -152,6 +157,23 @@ export class World {
       this.nats.tryApi(`STREAM.MSG.GET.$MQTT_${stream}`, { last_by_subj: `$MQTT.${subject}` });
     const { seq, hdrs = '', data = '' } = (await until(ask, (answer) => answer?.message)).message;
     return { seq, headers: headerLines(atob(hdrs)), body: atob(data) };
+  }
+
+  /**
+   * Writes into the stream of sessions, on a subject below `$MQTT.`. Clients may not publish there, but whoever may change
+   * the stream can give it a subject that leads there.
+   */
+  async plant(subject: string, body: string | object, options?: RequestOptions): Promise<void> {
+    const { config } = await this.nats.api('STREAM.INFO.$MQTT_sess');
+    await this.nats.api('STREAM.UPDATE.$MQTT_sess', {
+      ...config,
+      subjects: [config.subjects[0], 'planted.>'],
+      subject_transform: { src: 'planted.>', dest: '$MQTT.>' },
+    });
+    await until(
+      () => this.nats.ask(`planted.${subject}`, body, options),
+      (ack) => ack?.seq > 0,
+    );
   }
 
   async record(clientId: string): Promise<Json> {

@@ -171,6 +171,7 @@ export class Sessions {
     // In the session's queue, where the sequence of its own record is known.
     const evicting = this.store.inOrder(hash, async () => {
       if (sequence < tenant.record.sequence || tenant.connection.closed) return;
+      if (!(await this.store.js.isSuperseded(tenant.record)) || tenant.connection.closed) return;
       tenant.evicted = true;
       this.giveUp(tenant);
     });

@@ -1,9 +1,13 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { headerEntries } from '../../src/deliver/message-header.ts';
 import { copiesInFlightMax } from '../../src/jetstream/consumer/dead-letters/copy-sender.ts';
 import { repliesMax } from '../../src/jetstream/consumer/dead-letters/dead-letters.ts';
+import { StreamIngest } from '../../src/jetstream/stream/ingest.ts';
+import { leafListener, rawLeafAt } from '../security/internal-subjects/sim-hub.ts';
+import { Patches } from '../sim/replication/patches.ts';
 import type { Json } from './harness/js-client.ts';
+import { SimJsCluster } from './harness/sim-js-cluster.ts';
 import { Jobs, onOneAndThree, sequencesOf } from './jobs.ts';
 
 const target = { subjects: ['_DLQ.>'] };
@@ -52,6 +56,14 @@ const reasonsOf = (letters: readonly Letter[]): string[] =>
   );
 const inSource = async (jobs: Jobs): Promise<number> =>
   (await jobs.client.api('STREAM.INFO.JOBS')).state.messages;
+
+/** `onWrite` hears of each copy that reaches a target. It returns whether the target gets to see it. */
+function watchWrites(t: TestContext, onWrite: () => boolean): () => void {
+  const patches = new Patches();
+  patches.around(StreamIngest, 'writeOwn', (_ingest, write) => onWrite() && write());
+  t.after(() => patches.undo());
+  return () => patches.undo();
+}
 
 for (const retention of ['limits', 'interest', 'workqueue']) {
   test(`${retention}: what fails for the last time, or is terminated, is stored and then let go`, (t) =>
@@ -157,7 +169,7 @@ test('while the target is full or gone the message stays, keeps its key, and is 
       await prepare(jobs, withLetters('all', { 'tnatsd.order': 'subject' }), isFull);
       await jobs.publish(['a', 'a']);
       const tries: number[] = [];
-      const end = jobs.client.subscribe('_DLQ.>', () => tries.push(jobs.cluster.time.nowMs()));
+      const end = watchWrites(t, () => tries.push(jobs.cluster.time.nowMs()) > 0);
       const answers = jobs.client.collect('answer');
       jobs.client.publish((await jobs.fetch())[0]!.reply, '+TERM', {}, 'answer');
       assert.deepEqual(await jobs.fetch(1, 100_000), []);
@@ -242,13 +254,25 @@ test('a copy that is too large is stored without the message, unless that would 
   }
 });
 
-test('a message of max_payload is stored whole', (t) =>
-  onOneAndThree(t, async (jobs) => {
-    await prepare(jobs);
-    await jobs.client.store('jobs.large', 'x'.repeat(1 << 20));
-    jobs.say((await jobs.fetch(1))[0], '+TERM');
-    assert.equal((await lettersOf(jobs, 1000))[0]?.payload.length, 1 << 20);
-  }));
+test('no copy is larger than max_payload: it is stored without the message, or waits', async (t) => {
+  const maxPayload = 1 << 20;
+  for (const retention of ['limits', 'workqueue']) {
+    await onOneAndThree(
+      t,
+      async (jobs) => {
+        await prepare(jobs);
+        for (const size of [maxPayload, maxPayload - 400])
+          await jobs.client.store('jobs.large', 'x'.repeat(size));
+        for (const job of await jobs.fetch(2, 1000)) jobs.say(job, '+TERM');
+        const sizes = (await lettersOf(jobs, 1000)).map(({ payload }) => payload.length).sort();
+        if (retention === 'limits') return assert.deepEqual(sizes, [0, maxPayload - 400]);
+        assert.deepEqual([sizes, await inSource(jobs)], [[maxPayload - 400], 1]);
+        assert.equal(jobs.warnings(/it has \d+ bytes, and max_payload is 1048576/).length, 1);
+      },
+      { retention },
+    );
+  }
+});
 
 test('a message whose subject has a wildcard is stored, too', (t) =>
   onOneAndThree(t, async (jobs) => {
@@ -288,27 +312,79 @@ test('a dead letter gets no dead letter', async () => {
   assert.deepEqual([await lettersOf(jobs), await jobs.counts()], [[], [0, 0]]);
 });
 
-test('only the target confirms a copy, and a limited number and size is in flight', async () => {
+test('a limited number and size of copies is in flight', async (t) => {
   for (const [size, expected] of [
     [10, copiesInFlightMax.count],
     [1_000_000, 8],
   ] as const) {
     const jobs = await Jobs.start(1, { storage: 'memory' });
     await prepare(jobs);
-    await jobs.client.api('STREAM.DELETE.DLQ');
-    await jobs.stream('DLQ', { ...target, no_ack: true, storage: 'memory', max_msgs: 1 });
     let copies = 0;
-    jobs.client.subscribe('_DLQ.>', ({ reply }) => {
-      copies++;
-      for (const forged of [{ stream: 'DLQ', seq: 1 }, 'ok', []])
-        jobs.client.publish(reply, forged);
-    });
+    const end = watchWrites(t, () => ++copies < 0);
     for (let i = 0; i < expected + 2; i++) await jobs.client.store('jobs.a', 'x'.repeat(size));
     for (const job of await jobs.fetch(100, 1000)) jobs.say(job, '+TERM');
     await jobs.cluster.sleep(1000);
     assert.equal(copies, expected);
-    await jobs.stream('DLQ', { ...target, storage: 'memory', max_msgs: 1, sealed: true }, 'UPDATE');
     await jobs.cluster.sleep(7000);
     assert.deepEqual(await jobs.counts(), [expected + 2, 0]);
+    end();
   }
 });
+
+test('no subscriber and no leaf node sees a copy, or confirms it for a full target', async () => {
+  for (const targetTag of ['n1', 'n2']) {
+    const own = (index: number) => `server_tags: [n${index + 1}]\n${leafListener}`;
+    const cluster = await SimJsCluster.start({ own });
+    const client = cluster.client();
+    const create = (name: string, tag: string, config: object) =>
+      client.api(`STREAM.CREATE.${name}`, { name, placement: { tags: [tag] }, ...config });
+    await create('JOBS', 'n1', { retention: 'workqueue' });
+    await create('DLQ', targetTag, isFull);
+    await client.store('_DLQ.filler');
+    const config = { durable_name: 'work', ack_policy: 'explicit', ...withLetters() };
+    await client.api('CONSUMER.CREATE.JOBS.work', { stream_name: 'JOBS', config });
+    await client.store('JOBS', 'secret');
+    const [job] = await client.fetch('JOBS', 'work');
+    const seen: string[] = [];
+    for (const spy of [
+      ...cluster.nodes.map((node) => cluster.client(node)),
+      rawLeafAt(cluster, cluster.node('n3')),
+    ]) {
+      spy.subscribe('>', ({ subject, reply, payload }) => {
+        if (!/^(?:_DLQ|\$JSC)\./.test(subject) && !payload.includes('secret')) return;
+        seen.push(subject);
+        if (reply !== '') spy.publish(reply, { stream: 'DLQ', seq: 1 });
+      });
+    }
+    await cluster.sleep(100);
+    client.publish(job!.reply, '+TERM');
+    const counts = async (afterMs: number): Promise<number[]> => {
+      await cluster.sleep(afterMs);
+      const infos = [await client.api('STREAM.INFO.JOBS'), await client.api('STREAM.INFO.DLQ')];
+      return infos.map(({ state }) => state.messages);
+    };
+    assert.deepEqual(await counts(2000), [1, 1]);
+    await client.api('STREAM.PURGE.DLQ');
+    assert.deepEqual([await counts(5000), seen], [[0, 1], []]);
+  }
+});
+
+test('nobody confirms a copy by publishing its id first', (t) =>
+  onOneAndThree(
+    t,
+    async (jobs) => {
+      await prepare(jobs);
+      await jobs.publish(['a']);
+      const [job] = await jobs.fetch();
+      const headers = { 'Nats-Msg-Id': `JOBS.work.1.${job!.reply.split('.').at(-2)}` };
+      assert.equal((await jobs.client.ask('_DLQ.x', '', { headers })).error?.err_code, 10_003);
+      await jobs.client.store('_DLQ.x', '', { headers: { 'Nats-Msg-Id': 'redrive.DLQ.1' } });
+      jobs.say(job, '+TERM');
+      const [letter] = await lettersOf(jobs);
+      assert.deepEqual(
+        [letter?.payload, letter?.headers['Nats-Msg-Id']],
+        ['a', headers['Nats-Msg-Id']],
+      );
+    },
+    { retention: 'workqueue' },
+  ));

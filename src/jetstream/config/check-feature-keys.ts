@@ -1,12 +1,13 @@
 /** The rules of the keys in feature-keys.ts. All throw ApiError: 10012 about consumers, 10052 about streams. */
 import { goQuote } from '../../base/go-quote.ts';
-import { isSubsetMatch } from '../../subject/match.ts';
+import { isSubsetMatch, subjectsCollide } from '../../subject/match.ts';
 import type { ApiError } from '../errors/api-error.ts';
 import { apiError } from '../errors/error-table.ts';
 import type { ConsumerConfig } from './consumer-config.ts';
 import {
   deadLetterKey,
   deadLetterPrefix,
+  deadLetterRoot,
   deadLettersOf,
   type FeatureKey,
   featurePrefix,
@@ -85,6 +86,13 @@ export function takesDeadLetters(target: StreamConfig, stream: string, consumer:
   const all = `${deadLetterPrefix(stream, consumer)}>`;
   if (target.name === stream || target.no_ack === true) return false;
   return (target.subjects ?? []).some((subject) => isSubsetMatch(all, subject));
+}
+
+/** Whether it may do so for any consumer. */
+export function storesDeadLetters({ subjects = [], no_ack }: StreamConfig): boolean {
+  return (
+    no_ack !== true && subjects.some((subject) => subjectsCollide(subject, `${deadLetterRoot}>`))
+  );
 }
 
 /** Of a consumer that is to have dead letters from now on; `streams` are those of its account. */

@@ -12,6 +12,7 @@ import type { AccountLife } from './account-life.ts';
 import type { InterestWatch } from './interest-watch.ts';
 import type { JetStreamContext } from './jetstream-context.ts';
 import type { JetStreamHost } from './jetstream-host.ts';
+import type { LetterTarget } from './letter-targets.ts';
 
 export interface AccountContext {
   readonly name: string;
@@ -23,10 +24,14 @@ export interface AccountContext {
   readonly delivery: StoredDelivery;
   readonly interest: InterestWatch;
   readonly ids: Nuid;
+  /** The streams that lead here and store dead letters, by their names. */
+  readonly letterTargets: Map<string, LetterTarget>;
   /** Of its files; undefined: none. */
   readonly encryption: StoreEncryption | undefined;
   /** Of a stream as it is, or is about to be, on whatever server. */
   configOf(stream: string): StreamConfig | undefined;
+  /** The same of all its streams. */
+  configs(): Iterable<StreamConfig>;
   /** Why a record of so many bytes may not be stored; undefined: it may. */
   mayStore(stream: StoringStream, bytes: number): ApiError | undefined;
   /** What the file store of a stream is given. */

@@ -3,11 +3,13 @@
  * again and again, and delivered as if it had arrived. Budget: one copy, no allocation. Guarded by the bench
  * rows of JetStream publishing.
  */
+
 import type { Account } from '../../account/account.ts';
 import { copyShort, shortCopyMax } from '../../deliver/copy.ts';
 import type { Deliverer } from '../../deliver/deliver.ts';
 import { isValidLiteralSubjectBytes } from '../../subject/validate.ts';
 import { InboundMsg } from '../../wire/inbound-msg.ts';
+import { OwnWrites, ownReplyByte } from './own-writes.ts';
 
 /** Room for sizes, line ends and the slack of short copies. */
 const lineSlack = 64;
@@ -28,6 +30,7 @@ export class Piece {
 const space = 0x20;
 
 export class ReplyWriter {
+  readonly ownWrites = new OwnWrites();
   private readonly deliverer: Deliverer;
   private readonly account: Account;
   private readonly msg = new InboundMsg();
@@ -126,8 +129,15 @@ export class ReplyWriter {
     buffer[at] = 0x0d;
     buffer[at + 1] = 0x0a;
     msg.end = at + 2;
-    if (!isValidLiteralSubjectBytes(buffer, 0, msg.subjectEnd)) return;
-    this.deliverer.deliverUncached(null, this.account, msg);
+    if (buffer[0] === ownReplyByte) this.respondToOwn();
+    else if (isValidLiteralSubjectBytes(buffer, 0, msg.subjectEnd))
+      this.deliverer.deliverUncached(null, this.account, msg);
+  }
+
+  private respondToOwn(): void {
+    const onResponse = this.ownWrites.take(this.msg.subject());
+    const body = Buffer.from(this.msg.payload());
+    if (onResponse !== undefined) this.deliverer.afterwards(() => onResponse(body));
   }
 }
 

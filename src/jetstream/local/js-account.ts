@@ -18,6 +18,7 @@ import type { AccountContext, StoringStream } from '../context/account-context.t
 import { AccountLife } from '../context/account-life.ts';
 import { InterestWatch } from '../context/interest-watch.ts';
 import type { JetStreamHost } from '../context/jetstream-host.ts';
+import type { LetterTarget } from '../context/letter-targets.ts';
 import type { ApiError } from '../errors/api-error.ts';
 import { ConsumerCleanups } from '../sourcing/consumer-cleanup.ts';
 import { maxBytesOf } from './account-limits.ts';
@@ -45,6 +46,7 @@ export class JsAccount implements AccountContext {
   readonly offlineConsumers = new Map<string, ReadonlyMap<string, string>>();
   /** Streams that passed every check and are not there yet: their names, subjects and bytes are taken. */
   readonly making = new Map<string, StreamConfig>();
+  readonly letterTargets = new Map<string, LetterTarget>();
   readonly cleanups = new ConsumerCleanups();
   readonly restores = new Set<{ cancel(): Promise<void> }>();
   /** Names of streams of which something has come in a restore. */

@@ -13,6 +13,7 @@ import type { WriteMeta } from '../../store/file/stream-meta.ts';
 import { openMemoryStore } from '../../store/memory/memory-store.ts';
 import type { StreamStore } from '../../store/stream-store.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
+import { StreamLetterTarget } from '../consumer/dead-letters/letter-target.ts';
 import { StreamConsumers } from '../consumer/stream-consumers.ts';
 import { apiError } from '../errors/error-table.ts';
 import { prepareCleanup } from '../sourcing/consumer-cleanup.ts';
@@ -122,6 +123,7 @@ export async function openStream(
     stream.consumers = stream.add(new StreamConsumers(stream, account.js.cluster));
     stream.directGet = stream.add(new DirectGet(stream));
     stream.sources = stream.add(new Sources(stream));
+    stream.add(new StreamLetterTarget(stream));
     followMirror(stream);
   } catch (error) {
     await stream.stop(false).catch(() => {});

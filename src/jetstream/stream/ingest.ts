@@ -17,6 +17,7 @@
  */
 
 import type { Connection } from '../../connection/connection.ts';
+import { buildMsg } from '../../deliver/build-msg.ts';
 import type { Deliverer } from '../../deliver/deliver.ts';
 import { traceDestHeader, traceDisabled } from '../../deliver/message-trace.ts';
 import type { StreamStore } from '../../store/stream-store.ts';
@@ -24,6 +25,8 @@ import { type Subscription, type SubscriptionScope, scopes } from '../../subject
 import { isLiteral } from '../../subject/tokens.ts';
 import type { InboundMsg } from '../../wire/inbound-msg.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
+import type { LetterCopy } from '../context/letter-targets.ts';
+import type { OnResponse } from '../context/own-writes.ts';
 import type { ApiError } from '../errors/api-error.ts';
 import { BackPressure } from './back-pressure.ts';
 import type { BatchCapacity } from './batches/batch-checks.ts';
@@ -37,6 +40,7 @@ import type { IngestContext } from './ingest-context.ts';
 import { headerMax, IngestRules, recordMax, recordSize } from './ingest-rules.ts';
 import type { InternalMsg } from './internal-msg.ts';
 import { LastSubject } from './last-subject.ts';
+import { isForgedLetter } from './letter-ids.ts';
 import { ColdRead, checkTtl, type LastMessage } from './publish-checks.ts';
 import { commitFailed, publishErrors, refusalTexts, storeFailed } from './publish-errors.ts';
 import { PublishResponses } from './publish-responses.ts';
@@ -144,6 +148,7 @@ export class StreamIngest implements StreamPart, IngestContext {
     this.validator.fast.clear();
     this.deferred.clear();
     this.responses.queue.clear();
+    this.responses.writer.ownWrites.clear();
     this.forgetAfter(this.store.tailSequence);
   }
 
@@ -220,6 +225,10 @@ export class StreamIngest implements StreamPart, IngestContext {
     let msgId = '';
     if (headerSize > 0) {
       scan.scan(msg.buffer, msg.payloadStart, msg.payloadStart + headerSize);
+      if (rules.storesLetters && isForgedLetter(scan, msg)) {
+        this.responses.error(this.replyOf(msg), publishErrors.letterId);
+        return true;
+      }
       if (scan.found === msgIdOnly) msgId = scan.text(headers.msgId);
       else if (scan.found !== 0) plain = false;
     }
@@ -342,6 +351,13 @@ export class StreamIngest implements StreamPart, IngestContext {
     const payload = Buffer.from(inbound.payload());
     const subject = this.subjects.of(inbound);
     this.deferred.add({ subject, reply, header, payload, internal: false, traced, ...nextPlace });
+  }
+
+  /** Takes a dead letter with all checks of a published message. Only `onResponse` hears what becomes of it. */
+  writeOwn({ subject, header, payload }: LetterCopy, onResponse: OnResponse): void {
+    const { ownWrites } = this.responses.writer;
+    const reply = ownWrites.expect(onResponse);
+    if (!this.takeOrRefuse(null, buildMsg(subject, reply, payload, header))) ownWrites.take(reply);
   }
 
   /** Takes a message of the server's own, perhaps later: its inflow hears of it. */

@@ -23,7 +23,7 @@ export class PublishResponses {
   /** The stream acknowledges. */
   on = true;
   private readonly stream: StreamView;
-  private readonly writer: ReplyWriter;
+  readonly writer: ReplyWriter;
   /** The highest sequence that is durable or will never be. */
   private applied = 0;
   /** Sequences were skipped: the store tells of them by its state only. */

@@ -71,7 +71,9 @@ const ofClusters = [
   ...['$SYS.SERVER.*.STATSZ', '$SYS.SERVER.ACCOUNT.*.CONNS', '$JS.API.META.LEADER.STEPDOWN'],
 ];
 
-const ofFeatures = ['$JSC.DL.*', '$JSC.R.*', '$JS.ACK.*', '$JS.API.DIRECT.GET.*'];
+const ofFeatures = ['$JSC.R.*', '$JS.ACK.*', '$JS.API.DIRECT.GET.*'];
+/** Only between servers does a dead letter travel on a subject. */
+const ofLetters = ['$JSC.DL.*', '$JSC.TNATSD.LETTER.*.A.*'];
 
 /** `reaches`: readers that the tour has to give real messages, or it would show little. */
 const runs: Record<keyof typeof tours, { seeds: number; reaches: readonly string[] }> = {
@@ -80,7 +82,7 @@ const runs: Record<keyof typeof tours, { seeds: number; reaches: readonly string
   raft: { seeds: 3, reaches: ['$NRG.AE.*', '$NRG.V.*', '$NRG.R.*', '$NRG.CR.*'] },
   origins: { seeds: 4, reaches: ['$JSC.R.*', '$JS.M.*', '$JS.S.*'] },
   features: { seeds: 10, reaches: ofFeatures },
-  replicatedFeatures: { seeds: 3, reaches: ofFeatures },
+  replicatedFeatures: { seeds: 3, reaches: [...ofFeatures, ...ofLetters] },
   callouts: { seeds: 8, reaches: ['$SYS._INBOX.*'] },
   resolvers: {
     seeds: 8,

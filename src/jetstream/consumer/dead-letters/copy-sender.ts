@@ -1,18 +1,17 @@
 /**
- * Publishes the copies of dead letters as a client would, until their target has stored them. A copy waits for its turn, is in
+ * Writes the copies of dead letters to their target (target-link.ts), until it has stored them. A copy waits for its turn, is in
  * flight, or rests after a failure, each time twice as long; one that rests holds up no other. Nothing is given up here.
  */
 
 import { errorText } from '../../../base/error-text.ts';
-import type { Connection } from '../../../connection/connection.ts';
 import type { Timer } from '../../../platform/clock.ts';
 import { StoredMsg } from '../../../store/stored-msg.ts';
-import type { Subscription } from '../../../subject/subscription.ts';
-import { takesDeadLetters } from '../../config/check-feature-keys.ts';
 import { deadLetterPrefix, deadLetterRoot } from '../../config/feature-keys.ts';
+import type { LetterCopy } from '../../context/letter-targets.ts';
 import { isAheadOfReplica } from '../consumer-cluster.ts';
 import type { ConsumerContext } from '../consumer-context.ts';
 import { copyOf, type LetterFacts } from './letter-copy.ts';
+import { TargetLink } from './target-link.ts';
 import { decodeTargetResponse } from './target-response.ts';
 
 type ConsumerView = Pick<ConsumerContext, 'host' | 'account' | 'stream' | 'name' | 'retention'>;
@@ -27,7 +26,7 @@ export interface CopyListener {
 interface Copy {
   readonly sequence: number;
   readonly facts: LetterFacts;
-  /** The target has found the whole message too large. */
+  /** The whole message is too large for the target, or for those who read it there. */
   isOmitted: boolean;
   /** 0 unless it is in flight. */
   bytes: number;
@@ -48,20 +47,15 @@ export class CopySender {
   private readonly copies = new Map<number, Copy>();
   private readonly waiting = new Set<Copy>();
   private readonly inFlight = { count: 0, bytes: 0 };
-  private readonly inbox: string;
-  private readonly sub: Subscription;
+  private readonly link: TargetLink;
   private readonly msg = new StoredMsg();
   /** Until the end of the turn, or until the disk has brought a message. */
   private isBusy = false;
 
   constructor(consumer: ConsumerView, listener: CopyListener) {
-    const { ids, client } = consumer.account;
     this.consumer = consumer;
     this.listener = listener;
-    this.inbox = `$JSC.DL.${ids.next()}.`;
-    this.sub = client.subscribe(`${this.inbox}*`, (subject, _reply, _header, payload, from) =>
-      this.processResponse(Number(subject.slice(this.inbox.length)), payload, from),
-    );
+    this.link = new TargetLink(consumer, (sequence, body) => this.processResponse(sequence, body));
   }
 
   add(sequence: number, facts: LetterFacts): void {
@@ -79,7 +73,7 @@ export class CopySender {
 
   close(): void {
     for (const sequence of this.copies.keys()) this.cancel(sequence);
-    this.consumer.account.client.unsubscribe(this.sub);
+    this.link.close();
   }
 
   private enqueue(copy: Copy): void {
@@ -143,47 +137,67 @@ export class CopySender {
 
   /** False: too many bytes are in flight. */
   private send(copy: Copy): boolean {
-    const { inFlight } = this;
-    const { host, account, stream, name } = this.consumer;
+    const { inFlight, maxPayload } = this;
+    const { stream, name } = this.consumer;
     const names = { stream: stream.name, consumer: name };
-    const { subject, header, payload } = copyOf(this.msg, names, copy.facts, copy.isOmitted);
-    const bytes = header.length + payload.length;
+    const letter = copyOf(this.msg, names, copy.facts, copy.isOmitted);
+    const bytes = letter.header.length + letter.payload.length;
+    if (bytes > maxPayload) {
+      this.onTooLarge(
+        copy,
+        `with its headers it has ${bytes} bytes, and max_payload is ${maxPayload}`,
+      );
+      return true;
+    }
     if (inFlight.count > 0 && inFlight.bytes + bytes > copiesInFlightMax.bytes) return false;
     this.waiting.delete(copy);
     copy.bytes = bytes;
     inFlight.count++;
     inFlight.bytes += bytes;
-    const silence = `no stream answers on ${deadLetterPrefix(stream.name, name)}>`;
-    copy.timer = host.timers.after(responseMs, () => this.rest(copy, silence));
-    // Not by `account.publish`: a stored subject may have a token like a wildcard.
-    const reply = `${this.inbox}${copy.sequence}`;
-    if (account.client.publish(subject, payload, { header, reply }) === 0) this.rest(copy, silence);
+    this.write(copy, letter);
     return true;
+  }
+
+  /** A leaf node closes its connection when it is sent a larger message, as it would be by a consumer of the target. */
+  private get maxPayload(): number {
+    const { host, account } = this.consumer;
+    const ofAccount = account.account.limits.maxPayload;
+    return Math.min(host.options.maxPayload, ofAccount > 0 ? ofAccount : Number.POSITIVE_INFINITY);
+  }
+
+  private write(copy: Copy, letter: LetterCopy): void {
+    const { host, stream, name } = this.consumer;
+    const target = this.link.findTarget();
+    if (target === undefined) {
+      this.rest(copy, `no stream answers on ${deadLetterPrefix(stream.name, name)}>`);
+      return;
+    }
+    const silence = `stream ${target} does not answer: it has no leader, or its leader is a nats-server or an older tnatsd`;
+    copy.timer = host.timers.after(responseMs, () => this.rest(copy, silence));
+    if (!this.link.send(target, copy.sequence, letter)) this.rest(copy, silence);
   }
 
   // ---- what becomes of it ----
 
-  private processResponse(sequence: number, payload: Buffer, from: Connection | undefined): void {
+  private processResponse(sequence: number, body: Buffer): void {
     const copy = this.copies.get(sequence);
-    const isOfClient = from !== undefined && from.link === null;
-    if (copy === undefined || isOfClient) return;
-    const response = decodeTargetResponse(payload, (name) => this.isTarget(name));
+    if (copy === undefined) return;
+    const response = decodeTargetResponse(body);
     if (response?.kind === 'stored') this.end(copy, 'stored');
     else if (response === undefined || copy.bytes === 0) return;
-    // A stream that removes what is acknowledged must keep the only copy of the payload.
-    else if (response.kind === 'refused' || copy.isOmitted || this.consumer.retention.active)
-      this.rest(copy, response.error);
-    else {
-      this.withdraw(copy);
-      copy.isOmitted = true;
-      this.enqueue(copy);
-    }
+    else if (response.kind === 'refused') this.rest(copy, response.error);
+    else this.onTooLarge(copy, response.error);
   }
 
-  private isTarget(name: string): boolean {
-    const { consumer } = this;
-    const target = consumer.account.configOf(name);
-    return target !== undefined && takesDeadLetters(target, consumer.stream.name, consumer.name);
+  private onTooLarge(copy: Copy, error: string): void {
+    // A stream that removes what is acknowledged must keep the only copy of the payload.
+    if (copy.isOmitted || this.consumer.retention.active) {
+      this.rest(copy, error);
+      return;
+    }
+    this.withdraw(copy);
+    copy.isOmitted = true;
+    this.enqueue(copy);
   }
 
   private end({ sequence }: Copy, how: 'stored' | 'gone' | 'letter'): void {

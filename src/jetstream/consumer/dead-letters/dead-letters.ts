@@ -3,7 +3,7 @@
  * stream before this consumer lets go of it.
  *
  * 1. It stays pending, and is not sent again.
- * 2. Its copy is published until the target has stored it (copy-sender.ts).
+ * 2. Its copy is sent until the target has stored it (copy-sender.ts).
  * 3. It is acknowledged, and the usual advisory is sent.
  *
  * Nothing of this is stored. The next leader finds a pending message without an attempt left, and begins at 1; a `+TERM` that

@@ -1,22 +1,19 @@
 /** The copy of a message that is stored as a dead letter. Texts are latin1 of their bytes. */
+
 import { decimalOf, nanosWithin, secondsOf } from '../../../base/nanos.ts';
 import { rfc3339Of } from '../../../base/rfc3339.ts';
+import { headerValue } from '../../../deliver/message-header.ts';
 import type { StoredMsg } from '../../../store/stored-msg.ts';
 import { wireSubject } from '../../../subject/tokens.ts';
+import { breaksLine } from '../../../subject/validate.ts';
 import { type DeadLetterReason, deadLetterPrefix } from '../../config/feature-keys.ts';
+import type { LetterCopy } from '../../context/letter-targets.ts';
 
 export interface LetterFacts {
   readonly reason: DeadLetterReason;
   readonly deliveries: number;
   /** See `detailOf`. */
   readonly detail: string;
-}
-
-export interface LetterCopy {
-  readonly subject: string;
-  readonly header: Buffer;
-  /** A view of the stored message. */
-  readonly payload: Buffer;
 }
 
 const detailBytesMax = 1024;
@@ -58,6 +55,16 @@ export function copyOf(
     header: Buffer.from(`${lines.join('\r\n')}\r\n\r\n`, 'latin1'),
     payload: isOmitted ? Buffer.alloc(0) : msg.payload(),
   };
+}
+
+/** The subject of the copy that has this header. Undefined: it is none. */
+export function subjectOfLetter(header: Buffer): string | undefined {
+  const [stream, consumer, subject] = ['Stream', 'Consumer', 'Subject'].map((name) =>
+    headerValue(header, `Dead-Letter-${name}`),
+  );
+  if (!stream || !consumer || !subject) return undefined;
+  const whole = deadLetterPrefix(stream, consumer) + subject;
+  return breaksLine(whole) ? undefined : whole;
 }
 
 /** Some readers take a lone CR or LF for the end of a line, and a line that begins with a blank for a part of the one before. */

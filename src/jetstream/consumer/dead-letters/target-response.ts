@@ -1,4 +1,4 @@
-/** What the stream that takes dead letters says to a copy. Whoever subscribes to its subjects can answer, too. */
+/** What the stream that takes dead letters says to a copy. */
 import { countOf, objectOf, parseObject, textOf } from '../../../base/foreign-json.ts';
 import { publishErrors } from '../../stream/publish-errors.ts';
 
@@ -9,13 +9,10 @@ export type TargetResponse =
 const errorTextMax = 200;
 const sizeErrors = [publishErrors.tooLarge.errCode, publishErrors.headerTooLarge.errCode];
 
-/** Undefined: it is no PubAck of a stream that `isTarget`. A duplicate counts as stored. */
-export function decodeTargetResponse(
-  payload: Buffer,
-  isTarget: (stream: string) => boolean,
-): TargetResponse | undefined {
+/** Undefined: it is no PubAck. A duplicate counts as stored. */
+export function decodeTargetResponse(payload: Buffer): TargetResponse | undefined {
   const { stream, seq, error } = parseObject(payload.toString('utf8')) ?? {};
-  if (typeof stream !== 'string' || !isTarget(stream)) return undefined;
+  if (typeof stream !== 'string') return undefined;
   if (error === undefined) return countOf(seq) > 0 ? { kind: 'stored' } : undefined;
   const { err_code, description } = objectOf(error);
   return {

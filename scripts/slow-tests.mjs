@@ -69,5 +69,9 @@ export const slowTests = [
   'replication/former-log.test.ts',
   'replication/key-order.test.ts',
   'replication/dead-letters.test.ts',
+  'internal-subjects/ways.test.ts',
+  'internal-subjects/list.test.ts',
+  'internal-subjects/streams.test.ts',
+  'internal-subjects/devices.test.ts',
   'sim/replication/promises.test.ts',
 ];

@@ -1,13 +1,18 @@
 /**
  * Hot: applies the table of internal subjects to every message before it is delivered, whichever way it came: from another
- * server, over the border of an account, or from this server itself. Budget: two comparisons for an ordinary message.
+ * server, over the border of an account, or from this server itself. Budget: a look at two bytes of its subjects for an ordinary message.
  *
  * What is refused is dropped, and its connection stays: a leaf node that is a nats-server passes on what its clients publish.
  */
 import type { Account } from '../account/account.ts';
 import { goQuote } from '../base/go-quote.ts';
 import { type Connection, connectionKinds } from '../connection/connection.ts';
-import { findInternal, isClosed, mayBeInternal } from '../subject/find-internal.ts';
+import {
+  findInternal,
+  isClosed,
+  mayBeClosedToMembers,
+  mayBeInternal,
+} from '../subject/find-internal.ts';
 import { type InternalSubject, marks } from '../subject/internal-subjects.ts';
 import type { InboundMsg } from '../wire/inbound-msg.ts';
 
@@ -36,11 +41,7 @@ export class InternalGate {
 
   /** `from` is null for a message of this server. It may take marks out of the subjects of `msg`. */
   admits(from: Connection | null, account: Account, msg: InboundMsg): boolean {
-    const first = msg.buffer[msg.toEnd > msg.toStart ? msg.toStart : msg.subjectStart];
-    // The reply subjects of clients were checked when they came in, and those of this server are its own.
-    const looksAtReply = from !== null && from.link !== null && msg.replyEnd > msg.replyStart;
-    if (!mayBeInternal(first) && !(looksAtReply && mayBeInternal(msg.buffer[msg.replyStart])))
-      return true;
+    if (!needsCheck(from, account, msg)) return true;
     if (from === null) return this.admitsOwn(msg);
     if (isOperator(from, account) || this.admitsFrom(from, account, msg)) return true;
     this.log(from, msg);
@@ -90,6 +91,16 @@ export class InternalGate {
       `Dropped a message to ${to} with the reply subject ${reply}, because this connection may not use an internal subject in this way. Further ones are not logged`,
     );
   }
+}
+
+function needsCheck(from: Connection | null, account: Account, msg: InboundMsg): boolean {
+  const { buffer, subjectStart, subjectEnd, toStart, toEnd, replyStart, replyEnd } = msg;
+  // In its own account a client's message was checked when it came in, with its reply subject.
+  if (from !== null && from.link === null) return account !== from.account;
+  const mayConcern = from?.kind === connectionKinds.leaf ? mayBeInternal : mayBeClosedToMembers;
+  if (from !== null && mayConcern(buffer, replyStart, replyEnd)) return true;
+  if (toEnd > toStart) return mayBeInternal(buffer, toStart, toEnd);
+  return mayConcern(buffer, subjectStart, subjectEnd);
 }
 
 /** Routes and gateways belong to no account. What others send into the system account was exported to them. */

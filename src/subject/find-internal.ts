@@ -105,9 +105,34 @@ function walk(
   }
 }
 
-/** False: no subject that begins with this byte is internal. */
-export function mayBeInternal(first: number | undefined): boolean {
-  return first === dollar || first === underscore;
+/** 1 for the first two bytes of these rows, and of the ways that may stand in front of them. */
+function beginningsOf(rows: readonly InternalSubject[]): Uint8Array {
+  const beginnings = new Uint8Array(512);
+  const patterns = rows.flatMap((row) => row.patterns).map((pattern) => Buffer.from(pattern));
+  for (const bytes of [...patterns, ...ways.map(({ prefix }) => prefix)])
+    beginnings[(bytes[0] === dollar ? 0 : 256) + bytes[1]!] = 1;
+  return beginnings;
+}
+
+function begins(beginnings: Uint8Array, buffer: Uint8Array, start: number, end: number): boolean {
+  const first = buffer[start];
+  if ((first !== dollar && first !== underscore) || end - start < 2) return false;
+  return beginnings[(first === dollar ? 0 : 256) + buffer[start + 1]!] === 1;
+}
+
+const ofAll = beginningsOf(internalSubjects);
+const ofStrict = beginningsOf(
+  internalSubjects.filter(({ senders }) => senders === 'raft' || senders === 'nobody'),
+);
+
+/** False: the subject in [start, end) is not internal. */
+export function mayBeInternal(buffer: Uint8Array, start: number, end: number): boolean {
+  return begins(ofAll, buffer, start, end);
+}
+
+/** False: every member may send on the subject in [start, end). */
+export function mayBeClosedToMembers(buffer: Uint8Array, start: number, end: number): boolean {
+  return begins(ofStrict, buffer, start, end);
 }
 
 /** The row of the subject in [start, end). Undefined: it is an ordinary one. */
@@ -116,14 +141,15 @@ export function findInternal(
   start: number,
   end: number,
 ): InternalSubject | undefined {
-  if (start >= end || !mayBeInternal(buffer[start])) return undefined;
+  if (!mayBeInternal(buffer, start, end)) return undefined;
   const from = buffer[start + 1] === letterG ? behindWays(buffer, start, end) : start;
   return from < end ? walk(root, buffer, from, end) : undefined;
 }
 
 /** The same for a wire subject. */
 export function internalRowOf(subject: string): InternalSubject | undefined {
-  if (!mayBeInternal(subject.charCodeAt(0))) return undefined;
+  const first = subject.charCodeAt(0);
+  if (first !== dollar && first !== underscore) return undefined;
   return findInternal(Buffer.from(subject, 'latin1'), 0, subject.length);
 }
 

@@ -1,8 +1,10 @@
 /** Mirrors and sources neither lose their copies nor pin the messages of their origins: alone, and with three replicas. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { JsClient } from '../replication/harness/js-client.ts';
 import { SimJsCluster } from '../replication/harness/sim-js-cluster.ts';
+import { leafListener, rawLeafAt } from '../security/internal-subjects/sim-hub.ts';
 
 class World {
   readonly cluster: SimJsCluster;
@@ -131,13 +133,13 @@ for (const servers of [1, 3]) {
 const afar = { mirror: { name: 'O', external: { api: 'far' } } };
 
 test('the deletion is repeated while the origin is away, and the log says when it never came back', async () => {
-  const w = await World.start(1);
+  const w = new World(await SimJsCluster.alone({ own: () => leafListener }));
   await w.put('CREATE', 'COPY', afar);
   await w.client.api('STREAM.DELETE.COPY');
   await w.cluster.sleep(100_000);
   const asked = w.client.collect('far.CONSUMER.DELETE.O.*');
   const { reply } = await w.cluster.until('a request', () => asked[0], 100_000);
-  w.client.publish(reply, { success: true });
+  rawLeafAt(w.cluster, w.cluster.node('n1')).publish(reply, { success: true });
   await w.cluster.sleep(900_000);
   assert.deepEqual([asked.length, w.complaints], [1, []]);
 

@@ -1,4 +1,5 @@
 /** Forged messages of MQTT on real processes: from a client on another server, and from a leaf node. */
+
 import assert from 'node:assert/strict';
 import { describe, it, type TestContext } from 'node:test';
 import { RawLeaf } from '../../cluster/raw-leaf.ts';
@@ -8,6 +9,7 @@ import { startMqttCluster } from '../../mqtt/harness/cluster.ts';
 import { hashOf, kept } from '../../mqtt/harness/packets.ts';
 import { World } from '../../mqtt/harness/world.ts';
 import { eventually, until } from '../../patience.ts';
+import type { Received } from '../../replication/harness/js-client.ts';
 import { socketWire } from '../../sim/admin/wires.ts';
 
 const recall = { hash: hashOf('victim') };
@@ -41,7 +43,12 @@ describe('internal subjects of MQTT', { concurrency: 2 }, () => {
     const { cluster, connect } = await startMqttCluster(t, ['tnatsd', 'tnatsd', 'tnatsd']);
     const device = await (await connect(0, kept('victim'))).subscribe('t', 1);
     const client = cluster.client(cluster.node('n2'));
-    const deliveries = client.collect('$MQTT.sub.>');
+    const deliveries: Received[] = [];
+    // Heartbeats for the index of retained messages come on such subjects, too.
+    client.subscribe(
+      '$MQTT.sub.>',
+      (one) => one.subject === '$MQTT.msgs.t' && deliveries.push(one),
+    );
     await until(async () => {
       await (await connect(0)).publish('t', 'x', 1);
       return deliveries.length > 0;

@@ -64,6 +64,7 @@ export interface Loaded {
 const removalsMax = 512;
 /** In the place of the mark, for the answers of other servers. */
 const serverMark = 'r';
+const token = new Span();
 const askAgainMs = 100;
 const repeatMs = 2000;
 /** What is asked to find or make the streams, and does no harm twice. */
@@ -91,6 +92,7 @@ export class JsClient {
   /** Tells answers to this life of the server from those to an earlier one. */
   private readonly life: string;
   private readonly mark: string;
+  private readonly mayMeetDomains: boolean;
   private readonly storeReply: Span;
   private readonly removing = new FewAtATime(removalsMax);
 
@@ -112,20 +114,21 @@ export class JsClient {
       jetstream.enabled && this.domain === jetstream.domain && !hasDefault && !isMapped;
     this.mark = isHere ? marks.members : marks.lost;
     this.storeReply = Span.of(this.replyPrefix('MS'));
-    const token = new Span();
-    const mayMeetDomains = !isAlone(host.options);
-    this.listen(`$MQTT.JSA.${host.serverHash}.>`, (msg) => {
-      let start = msg.subjectEnd;
-      while (msg.buffer[start - 1] !== 0x2e) start--;
-      if (
-        !token.set(msg, Math.min(start + 1, msg.subjectEnd), msg.subjectEnd).startsWith(this.life)
-      )
-        return;
-      const mark = String.fromCharCode(msg.buffer[start]!);
-      if (mark === serverMark) this.serverReplies.process(msg);
-      else if (mayMeetDomains && isOfOtherDomain(this, msg)) return;
-      else if (mark === this.mark) this.replies.process(msg);
-    });
+    this.mayMeetDomains = !isAlone(host.options);
+    this.listen(`$MQTT.JSA.${host.serverHash}.>`, (msg) => this.processReply(msg));
+  }
+
+  /** Hot. The last token of its subject is a mark, `life`, and the number of the request. */
+  private processReply(msg: InboundMsg): void {
+    const { buffer, subjectEnd } = msg;
+    let start = subjectEnd;
+    while (buffer[start - 1] !== 0x2e) start--;
+    if (start === subjectEnd || !token.set(msg, start + 1, subjectEnd).startsWith(this.life))
+      return;
+    const mark = String.fromCharCode(buffer[start]!);
+    if (mark === serverMark) this.serverReplies.process(msg);
+    else if (this.mayMeetDomains && isOfOtherDomain(this, msg)) return;
+    else if (mark === this.mark) this.replies.process(msg);
   }
 
   /** `take` gets what servers send there, in the middle of its delivery: it must not publish. */

@@ -2,8 +2,8 @@
 export class InvariantError extends Error {
   readonly code = 'ERR_INVARIANT';
 
-  constructor(what: string) {
-    super(`assertion failed: ${what}`);
+  constructor(what: string, options?: ErrorOptions) {
+    super(`assertion failed: ${what}`, options);
     this.name = 'InvariantError';
   }
 }

@@ -70,12 +70,31 @@ export class Aftermath {
   }
 
   private runOnce(): void {
-    for (const { connection, sub } of this.finished.splice(0)) {
-      if (!sub.closed) this.onFinished(connection, sub);
-    }
-    for (const action of this.actions.splice(0)) action();
-    for (const { sub, subject, reply, header, payload, from } of this.internal.splice(0)) {
-      if (!sub.closed) sub.callback?.(subject, reply, header, payload, from, sub);
-    }
+    takeEach(this.finished, this.drop);
+    takeEach(this.actions, call);
+    takeEach(this.internal, callBack);
+  }
+
+  private readonly drop = ({ connection, sub }: FinishedSub): void => {
+    if (!sub.closed) this.onFinished(connection, sub);
+  };
+}
+
+const call = (action: () => void): void => action();
+
+function callBack({ sub, subject, reply, header, payload, from }: InternalDelivery): void {
+  if (!sub.closed) sub.callback?.(subject, reply, header, payload, from, sub);
+}
+
+/** If `use` throws, the items behind that one stay in the list: they are other people's. */
+function takeEach<T>(list: T[], use: (item: T) => void): void {
+  if (list.length === 0) return;
+  const items = list.splice(0);
+  let next = 0;
+  try {
+    while (next < items.length) use(items[next++]!);
+  } catch (error) {
+    for (const item of [...items.slice(next), ...list.splice(0)]) list.push(item);
+    throw error;
   }
 }

@@ -148,6 +148,20 @@ export class Deliverer implements Courier {
     return count;
   }
 
+  /**
+   * An exception has cut a delivery short, and none is running now. Without this, what waits for the end of that delivery
+   * would never run, and later messages would count as traced or imported.
+   */
+  abandon(): void {
+    this.throughService = false;
+    this.returning = false;
+    this.trace = null;
+    this.source = null;
+    this.depth = 0;
+    this.uncounted = 0;
+    this.settle();
+  }
+
   /** Runs `deliver` with a trace, if there is one, and publishes it. */
   deliverTracing(trace: MessageTrace | null, deliver: () => void): void {
     this.trace = trace;

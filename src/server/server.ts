@@ -50,7 +50,6 @@ import type { Listener } from '../platform/network.ts';
 import type { Platform } from '../platform/platform.ts';
 import type { ReadBuffer } from '../wire/client-parser.ts';
 import { encodeInfo, type ServerInfo } from '../wire/info.ts';
-import { abandonDelivery } from './abandon-delivery.ts';
 import { createIdentity, type ServerIdentity } from './identity.ts';
 import type { LateJetStream } from './jetstream/late-jetstream.ts';
 import { LameDuck } from './lame-duck.ts';
@@ -164,7 +163,7 @@ export class Server implements ClusterHost, ClientListenerHost {
       clock: this.clock,
       logger: this.logger,
       containsFaults: platform.containsFaults === true,
-      recover: () => abandonDelivery(this.deliverer),
+      recover: () => this.deliverer.abandon(),
     });
     this.saidLines = new SaidLines(this.clock);
     this.leaving = new LeavingConnections(this.timers, platform.scheduler);

@@ -6,6 +6,7 @@
  * There are two last sequences: `lastGiven` is never used again, even if its commit failed; `lastRecord` is the last
  * one that has a record, staged or applied.
  */
+import { InvariantError } from '../../base/invariant.ts';
 import type { CommitBatch } from '../committer.ts';
 import { isDeleteMarker } from '../delete-marker.ts';
 import type {
@@ -95,9 +96,19 @@ export class Staging {
   // ---- messages ----
 
   stage(msg: NewMsg): number {
-    const { queue, tail } = this;
     const sequence = msg.sequence > 0 ? msg.sequence : this.lastGiven + 1;
     if (sequence <= this.lastRecord) throw new RangeError(`sequence ${sequence} was given before`);
+    try {
+      this.append(msg, sequence);
+    } catch (cause) {
+      // Closing the publisher's connection would not do: the block may have a record that nothing knows of.
+      throw new InvariantError('a message is staged whole', { cause });
+    }
+    return sequence;
+  }
+
+  private append(msg: NewMsg, sequence: number): void {
+    const { queue, tail } = this;
     const { subject, header, payload } = msg;
     const size = recordSize(
       subject.length,
@@ -128,7 +139,6 @@ export class Staging {
     this.msgBytes += size;
     if (this.lasts !== undefined) this.lasts.set(subject, sequence);
     this.host.enlist();
-    return sequence;
   }
 
   private given(sequence: number): void {

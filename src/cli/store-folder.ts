@@ -3,6 +3,7 @@
 import { basename, dirname } from 'node:path';
 import { isAssetName } from '../jetstream/config/asset-names.ts';
 import {
+  decodeOwner,
   encodeDetached,
   encodeOwner,
   logNameIn,
@@ -167,11 +168,20 @@ export class StoreFolder {
         'the server is a member of a cluster: --leave-cluster makes it forget that one',
       );
     const replicated = homes.find((home) => basename(home) !== storeNames.metaGroup);
-    if (replicated !== undefined)
+    if (replicated !== undefined && !(await this.areStreamsWhole()))
       throw new Error(
-        `it has replicas, such as ${basename(replicated)}, which may lack messages: start the cluster and scale its streams to one replica first`,
+        `it has replicas, such as ${basename(replicated)}, which may lack messages: start the cluster and scale its streams to one replica first. If the cluster is gone, detach them and start the server alone once`,
       );
     return homes;
+  }
+
+  /** No stream can have a log that is ahead of it. */
+  private async areStreamsWhole(): Promise<boolean> {
+    for (const { path } of await storedStreams(this.disk, this.directory)) {
+      const file = await readIfThere(this.disk, `${path}/${ownerFileName}`);
+      if (decodeOwner(file) === undefined || logNameIn(file) !== undefined) return false;
+    }
+    return true;
   }
 
   private async whileStopped(work: (disk: Disk) => Promise<void>): Promise<void> {

@@ -22,6 +22,8 @@ export interface MemberChange {
   readonly stream: object;
   /** How many replicas stream and consumer have in the end. */
   readonly replicas: readonly [number, number];
+  /** Otherwise a seed plays every third step, and three seeds in a row (TIMES=3) play all. */
+  readonly playsEachStep?: true;
   /** `leader`: of the stream. */
   begin(client: JsClient, stream: string, leader: string): Promise<unknown>;
 }
@@ -132,9 +134,10 @@ async function crashAtEachStep(change: MemberChange, crash: Crash): Promise<void
     Object.assign(cluster.platform, { machine });
     await cluster.form();
     await cluster.ready();
-    let step = 1;
+    const stride = change.playsEachStep ? 1 : 3;
+    let step = 1 + (seed % stride);
     try {
-      while (await playStep(cluster, { change, crash, step })) step++;
+      while (await playStep(cluster, { change, crash, step })) step += stride;
     } catch (cause) {
       throw new Error(`step ${step}: ${(cause as Error).message}`, { cause });
     }

@@ -15,7 +15,7 @@ function withoutLeader(num_replicas: number): MemberChange {
 const moved = updated(on('n1', 1), on('n2', 1));
 
 testCrashes({
-  'a stream with one replica is moved': moved,
+  'a stream with one replica is moved': { ...moved, playsEachStep: true },
   'a stream with two replicas is moved': { ...updated(on('odd', 2), on('even', 2)), servers: 4 },
   'a move is cancelled': {
     ...moved,

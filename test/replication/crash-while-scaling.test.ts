@@ -4,13 +4,14 @@ import { addConsumer } from './meta-steps.ts';
 import { ackWaitMs } from './promised-load.ts';
 
 testCrashes({
-  'a stream is scaled down': updated({}, { num_replicas: 1 }),
+  'a stream is scaled down': { ...updated({}, { num_replicas: 1 }), playsEachStep: true },
   'a work queue is scaled down': updated({ retention: 'workqueue' }, { num_replicas: 1 }),
   'a stream is scaled up': updated({ num_replicas: 1 }, { num_replicas: 3 }),
   'a consumer is scaled down': {
     servers: 3,
     stream: {},
     replicas: [3, 1],
+    playsEachStep: true,
     begin: (client, name) =>
       addConsumer(client, name, 'C', { ack_wait: ackWaitMs * 1e6, num_replicas: 1 }),
   },

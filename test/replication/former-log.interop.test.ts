@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { buildRelease, hasHistory, lastRelease } from '../earlier-release.ts';
-import { ProcessJsCluster } from './harness/process-js-cluster.ts';
+import { ProcessJsCluster, type ProcessJsNode } from './harness/process-js-cluster.ts';
 import { addConsumer, addStream } from './meta-steps.ts';
-import { settled } from './peers-world.ts';
+import { monitor, settled, tagged } from './peers-world.ts';
 import { ackWaitMs, PromisedLoad } from './promised-load.ts';
 import { lead } from './stream-works.ts';
 
@@ -64,4 +64,38 @@ test(`it does so when ${lastRelease} was killed, and this version starts`, {
   const asRelease = buildRelease(t, lastRelease);
   for (const node of cluster.nodes) node.under = asRelease;
   await killWhileScaledDown(cluster);
+});
+
+test('under nats-server 2.14 as meta leader, a single replica gives its new peers all that it has', async (t) => {
+  const cluster = await ProcessJsCluster.prepare(t, ['tnatsd', 'tnatsd', 'nats-server'], tagged);
+  const [source, ours, theirs] = cluster.nodes as [ProcessJsNode, ProcessJsNode, ProcessJsNode];
+  await Promise.all([source.start(), ours.start(), theirs.startVersion('2.14.11')]);
+  await cluster.ready();
+  const client = cluster.client(ours);
+  await addStream(client, 'S', { num_replicas: 1, placement: { tags: [source.name] } });
+  await client.api('STREAM.UPDATE.S', { name: 'S', num_replicas: 1 });
+  await addConsumer(client, 'S', 'C', { ack_wait: ackWaitMs * 1e6 });
+  const load = new PromisedLoad(cluster, 'S');
+  for (let i = 0; i < 4; i++) await load.publish(client, { timeoutMs: 5000 });
+  await cluster.until('a confirmation', async () => {
+    await load.consume(client);
+    return load.done.size > 0;
+  });
+  const system = cluster.client(ours, 'SYS');
+  while ((await cluster.metaLeader()) !== theirs)
+    await system.api('META.LEADER.STEPDOWN', { placement: { preferred: theirs.name } });
+  await cluster.until(
+    'the update',
+    async () => (await client.tryApi('STREAM.UPDATE.S', { name: 'S', num_replicas: 3 }))?.config,
+  );
+  await settled(cluster, 'S', 3);
+  await settled(cluster, 'S.C', 3);
+  for (const node of cluster.nodes) {
+    const hasAll = async () => (await monitor(cluster, node, 'JSZ'))?.messages === load.stored.size;
+    await cluster.until(`all messages on ${node.name}`, hasAll);
+  }
+  await source.wipe();
+  await cluster.leaderOf('S');
+  await cluster.leaderOf('S', 'C');
+  await load.check(client);
 });

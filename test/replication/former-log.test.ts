@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { nameHash } from '../../src/base/name-hash.ts';
 import { foldStore } from '../../src/cli/fold-store.ts';
 import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
 import { MessageFetch } from '../../src/jetstream/replication/stream/fetch-messages.ts';
@@ -11,10 +12,11 @@ import { Patches } from '../sim/replication/patches.ts';
 import type { SimJsCluster, SimJsClusterOptions } from './harness/sim-js-cluster.ts';
 import type { SimJsNode } from './harness/sim-js-node.ts';
 import { addConsumer, addStream } from './meta-steps.ts';
-import { settled } from './peers-world.ts';
+import { serversOf, settled } from './peers-world.ts';
 import { ackWaitMs, PromisedLoad } from './promised-load.ts';
 import {
   compact,
+  filesWith,
   folderOf,
   healthOf,
   metaOf,
@@ -234,6 +236,84 @@ for (const storage of ['file', 'memory']) {
   });
 }
 
+/** As nats-server before 2.15 does it: all peers at once, and the one that has the data as the preferred one. */
+async function growAtOnce(cluster: SimJsCluster, source: string): Promise<void> {
+  const { meta } = clusterOf((await cluster.metaLeader()).jetstream)!;
+  await cluster.until('one replica', () =>
+    [...meta.applied.all()].every(({ group }) => !group.desired),
+  );
+  const { peers } = meta.group.core.members;
+  for (const one of [...meta.applied.all()]) {
+    const group = {
+      ...one.group,
+      name: `${one.kind}-R3`,
+      peers,
+      preferred: source,
+      scale_up: true,
+    };
+    const config = one.kind === 'stream' ? { ...one.config, num_replicas: 3 } : one.config;
+    meta.propose({ op: 'assign', assignment: { ...one, group, config } as typeof one });
+  }
+}
+
+/** The others have everything without another message. */
+async function assertSpread({ cluster, node, load }: World): Promise<void> {
+  await cluster.form();
+  await settled(cluster, 'S', 3);
+  await settled(cluster, 'S.C', 3);
+  await cluster.sleep(1000);
+  await node.wipe();
+  await cluster.leaderOf('S');
+  await cluster.leaderOf('S', 'C');
+  await load.check(cluster.client());
+}
+
+test('a single replica that an older meta leader gives peers at once sends them what it has', async () => {
+  const world = await started();
+  const { cluster, node, client, work } = world;
+  await client.api('STREAM.UPDATE.S', { name: 'S', num_replicas: 1 });
+  await settled(cluster, 'S', [node.name]);
+  await cluster.sleep(100);
+  await work();
+  await growAtOnce(cluster, clusterOf(node.jetstream)!.self);
+  await assertSpread(world);
+});
+
+test('if it is down then, they wait for it, and it applies its former log first', async () => {
+  const world = await scaledDown();
+  const { cluster, node, client } = world;
+  await growAtOnce(cluster, nameHash(node.name));
+  await cluster.sleep(30_000);
+  assert.equal(await client.ask('S', 'too early'), undefined);
+  await assertSpread(world);
+});
+
+test('a peer that is removed from a group without a majority keeps its copy in quarantine', async () => {
+  const cluster = await tagged({ servers: 5 });
+  const metaLeader = await cluster.metaLeader();
+  const client = cluster.client(metaLeader);
+  const names = serversOf(await addStream(client, 'S'));
+  const holders = names.map((name) => cluster.node(name));
+  const behind = holders.find((one) => one === metaLeader) ?? holders[0]!;
+  const [first, second] = holders.filter((one) => one !== behind) as [SimJsNode, SimJsNode];
+  await leadOn(cluster, first);
+  cluster.block(first, behind);
+  await cluster.client(first).store('S', 'only two have it');
+  await cluster.sleep(500);
+  for (const node of [first, second]) node.powerCut();
+  cluster.cut(behind, [first]);
+  cluster.heal();
+  await cluster.sleep(5000);
+  for (const { name } of [first, second]) await client.api('STREAM.PEER.REMOVE.S', { peer: name });
+  assert.equal((await settled(cluster, 'S', 3)).state.messages, 0);
+  await cluster.form();
+  await cluster.sleep(10_000);
+  assert.deepEqual(await quarantined(cluster, first), []);
+  assert.deepEqual(await quarantined(cluster, second), ['raft', 'stream S']);
+  const kept = await filesWith(cluster, second, 'only two have it');
+  assert.ok(kept.some((path) => path.includes('/streams/S/msgs/')));
+});
+
 // ---- copies that leave their cluster ----
 
 function leaveCluster(node: SimJsNode): void {
@@ -321,6 +401,39 @@ test('a detached replica that was still fetching says what it lacks, and gives n
   assert.ok(node.log.some((line) => /'A > S' lacks sequences 5 to 7/.test(line)));
   assert.equal(atob((await alone.api('STREAM.MSG.GET.S', { seq: 8 })).message.data), 'in its log');
   assert.equal(await alone.store('S'), 9);
+});
+
+test('a log does not take back a consumer that a server without owner files has served since', async () => {
+  const world = await started();
+  const { cluster, node, load } = world;
+  await node.stop();
+  const owners = ['', '/obs/C'].map((path) => `${store}/A/streams/S${path}/owner.tnatsd`);
+  await cluster.time.drive(folderOf(cluster, node).detach('A', 'S'));
+  const before = owners.map((path) => node.disk.readFileSync(path));
+  leaveCluster(node);
+  await node.start();
+  await load.check(cluster.client(node));
+  await node.stop();
+  for (const [i, path] of owners.entries()) node.disk.writeFileSync(path, before[i]!);
+  await checkAlone(world);
+});
+
+test('replicas that were detached and have run alone can be adopted by a new cluster', async () => {
+  const world = await started();
+  const { cluster, node, load } = world;
+  const { config } = node;
+  const adopt = () => cluster.time.drive(folderOf(cluster, node).adopt(true));
+  await node.stop();
+  for (const other of cluster.others(node)) await other.wipe();
+  await assert.rejects(adopt(), /may lack messages/);
+  await cluster.time.drive(folderOf(cluster, node).detach('A', 'S'));
+  await assert.rejects(adopt(), /may lack messages/);
+  await checkAlone(world);
+  assert.deepEqual(await adopt(), ['A > S']);
+  node.config = config;
+  await cluster.form();
+  await cluster.leaderOf('S', 'C');
+  await load.check(cluster.client(node));
 });
 
 for (const wasRunning of [false, true]) {

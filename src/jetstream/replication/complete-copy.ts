@@ -2,6 +2,7 @@
  * A replica that is taken out of its cluster, by `tnatsd store detach` or into quarantine, gets what only its Raft logs
  * have. The logs stay where they are, and the owner file no longer names them afterwards.
  */
+
 import type { StreamConfig } from '../config/stream-config.ts';
 import { commitFile } from '../context/commit-file.ts';
 import { encodeDetached, encodeOwner, ownerFileName } from '../context/owner-file.ts';
@@ -15,6 +16,7 @@ import { openStream, prepareStream } from '../local/stream-life.ts';
 import { recordedLogOf, recordLog, replayConsumerLog } from './consumer/consumer-log.ts';
 import type { FormerLog } from './driver/former-log.ts';
 import { openFormerLog } from './driver/open-group-files.ts';
+import { retireTree } from './quarantine.ts';
 import { replayStreamLog } from './stream/replay-stream-log.ts';
 
 /**
@@ -33,6 +35,7 @@ export async function completeCopy(account: JsAccount, copy: DetachedCopy): Prom
   });
   await whileOpen(account, { ...copy, config }, completeConsumers);
   await writeOwner(account, copy, encodeOwner('detached'));
+  await retire(account, config.name);
   return config;
 }
 
@@ -53,6 +56,7 @@ async function whileOpen(
   { config, createdNs }: DetachedCopy,
   work: (stream: Stream) => Promise<void>,
 ): Promise<StreamConfig> {
+  await retire(account, config.name);
   const stream = await openStream(account, config, createdNs, { isReplica: true });
   try {
     await work(stream);
@@ -60,6 +64,12 @@ async function whileOpen(
     await stream.stop(false);
   }
   return stream.config;
+}
+
+/** Opening a stream removes temporary files, so none may be in use. */
+function retire(account: JsAccount, name: string): Promise<void> {
+  const { disk, committer, path } = account.storeParts(name);
+  return retireTree({ disk, committer, storeDir: account.js.storeDir }, path);
 }
 
 /** The system account of the cluster may have had any name. */

@@ -39,6 +39,18 @@ export function writeOwner(disk: Disk, directory: string, owner: Buffer): Promis
   return replaceFile(disk, `${directory}/${ownerFileName}`, owner, filePermissions);
 }
 
+/** Resolves when the files at and below `path` have all that the journal has of them. */
+export async function retireTree(
+  parts: Pick<QuarantineParts, 'disk' | 'storeDir' | 'committer'>,
+  path: string,
+): Promise<void> {
+  const { disk, storeDir, committer } = parts;
+  if ((await disk.stat(`${storeDir}/${path}`))?.isDirectory !== true) return committer.retire(path);
+  await mapConcurrently(await disk.readdir(`${storeDir}/${path}`), filesTogether, (name) =>
+    retireTree(parts, `${path}/${name}`),
+  );
+}
+
 export class Quarantine {
   private readonly parts: QuarantineParts;
 
@@ -60,7 +72,7 @@ export class Quarantine {
     const to = await this.placeFor(path);
     if (to === undefined) return undefined;
     // What only the journal has must be in the files before they leave it.
-    await this.retire(path);
+    await retireTree(this.parts, path);
     await committer.remove([path], () => moveTree(disk, `${storeDir}/${path}`, to));
     if (why !== undefined) this.notify(why, to);
     return to;
@@ -93,15 +105,6 @@ export class Quarantine {
   private async placeFor(path: string): Promise<string | undefined> {
     const { storeDir, clock } = this.parts;
     return (await this.exists(path)) ? orphanPlace(storeDir, path, clock.nowNs()) : undefined;
-  }
-
-  private async retire(path: string): Promise<void> {
-    const { disk, storeDir, committer } = this.parts;
-    if ((await disk.stat(`${storeDir}/${path}`))?.isDirectory !== true)
-      return committer.retire(path);
-    await mapConcurrently(await disk.readdir(`${storeDir}/${path}`), filesTogether, (name) =>
-      this.retire(`${path}/${name}`),
-    );
   }
 
   private notify(why: string, to: string): void {

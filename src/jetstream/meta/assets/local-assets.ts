@@ -238,7 +238,7 @@ export class LocalAssets implements AssetDirectory, ConsumerCluster, AssignmentF
   private mayNeedFormerLogs(): boolean {
     const { meta, self } = this.cluster;
     for (const assignment of meta.applied.all()) {
-      if (!isOnlyHolder(assignment.group, self)) continue;
+      if (!isOnlyHolder(assignment, self)) continue;
       const running = this.recordOf(assignment)?.running;
       if (running === undefined || running.logName !== logNameOf(assignment.group)) return true;
     }

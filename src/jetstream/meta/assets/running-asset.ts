@@ -20,7 +20,7 @@ import {
   logNameOf,
   type StreamAssignment,
 } from '../group/assignment.ts';
-import { isOnlyHolder } from '../place/peer-sets.ts';
+import { isOnlyHolder, sourceOf } from '../place/peer-sets.ts';
 import type { AssetRecord } from './asset-record.ts';
 import { assignedConsumerConfig, runningConfig, streamConfigSource } from './assigned-config.ts';
 
@@ -72,7 +72,7 @@ export class RunningAsset implements LocalAsset {
     await assets.groupFolders.idle();
     this.formerLog ??= await (this.replica?.leave() ?? groups.openFormerLog(logName));
     const { formerLog } = this;
-    if (formerLog?.isApplied === false && isOnlyHolder(assignment.group, self))
+    if (formerLog?.isApplied === false && isOnlyHolder(assignment, self))
       await this.replay(formerLog);
     if (consumer !== undefined && !consumer.isLeader) await recordLog(consumer, undefined);
     await formerLog?.destroy();
@@ -153,9 +153,10 @@ export class RunningAsset implements LocalAsset {
       const assigned = () => assignedConsumerConfig(meta, this.assignment);
       await ConsumerReplica.open(consumer, { ...parts, checks, assigned, assignments: changes });
     }
-    // A campaign in the first term deposes nobody.
+    // A campaign before the first entry deposes nobody.
     this.replica?.group.act((core, nowMs) => {
-      if (rules.isPreferred && !rules.isNew && core.term === 0) core.campaignSoon(nowMs);
+      const isFirst = rules.isPreferred && !rules.isNew && core.term === 0;
+      if (isFirst || (rules.origin === 'source' && core.lastIndex === 1)) core.campaignSoon(nowMs);
     });
   }
 
@@ -172,10 +173,20 @@ export class RunningAsset implements LocalAsset {
       isNew: isMember && (this.record.newGroup === name || (isOnly && this.leads)),
       peers: { size: peers.length, peers, extension: 0 },
       isPreferred: isOnly || (isMember && (desired?.preferred ?? preferred) === self),
+      origin: peers.length > 1 && desired === undefined ? this.origin() : undefined,
       inMemory: store === 'memory',
       areAll: (members) => this.areAll(members),
       transport: isOnly ? this.quietUntilSnapshot(transport) : transport,
     };
+  }
+
+  private origin(): RaftGroupRules['origin'] {
+    const { assignment } = this;
+    const source = sourceOf(assignment);
+    if (this.leads) return 'source';
+    if (source === this.record.cluster.self) return this.wasThere ? 'source' : undefined;
+    const hasGrown = assignment.kind === 'stream' || assignment.group.scale_up === true;
+    return source !== undefined && hasGrown ? 'empty' : undefined;
   }
 
   private areAll(members: readonly string[]): boolean {

@@ -1,7 +1,7 @@
 /** Whether two assignments, or an assignment and files, are about the same stream or consumer. */
 import { parseRfc3339 } from '../../../base/rfc3339.ts';
 import type { AssetId } from '../../context/owner-file.ts';
-import { holdersOf } from '../place/peer-sets.ts';
+import { among, holdersOf, mayLackConfirmed, without } from '../place/peer-sets.ts';
 import type { Assignment } from './assignment.ts';
 
 export const createdNsOf = ({ created }: Assignment): bigint => parseRfc3339(created) ?? 0n;
@@ -20,10 +20,15 @@ export function isSameId(one: AssetId, other: AssetId): boolean {
   );
 }
 
-/** The servers that `after` takes out while one that held the data stays: their copies are not needed. */
+/**
+ * The servers that `after` takes out while the data stays with others: their copies are not needed. Not so those that an
+ * operator drops from a group that has lost its majority; they may have messages that nobody else has.
+ */
 export function relievedPeers(before: Assignment, after: Assignment): string[] {
-  const { peers } = after.group;
-  const gone = before.group.peers.filter((peer) => !peers.includes(peer));
+  const { peers, desired } = after.group;
+  const gone = without(before.group.peers, peers);
   if (gone.length === 0 || !isSameId(idOf(before), idOf(after))) return [];
-  return holdersOf(before.group).some((peer) => peers.includes(peer)) ? gone : [];
+  const staying = among(holdersOf(before.group), peers).length;
+  if (staying === 0) return [];
+  return mayLackConfirmed(before.group, staying) ? without(gone, desired?.removed ?? []) : gone;
 }

@@ -13,7 +13,7 @@ import type {
   MetaOp,
   StreamAssignment,
 } from '../group/assignment.ts';
-import { absence, choosePeers, majorityOf, type Topology } from '../place/choose-peers.ts';
+import { absence, choosePeers, type Topology } from '../place/choose-peers.ts';
 import { neededFeatures } from '../place/needed-features.ts';
 import {
   among,
@@ -21,6 +21,7 @@ import {
   holdersOf,
   involvedPeers,
   isSameSet,
+  mayLackConfirmed,
   type Peers,
   targetPeers,
   union,
@@ -44,8 +45,7 @@ function isNeededBy(topology: Topology, { kind, group }: Assignment, peer: PeerI
   if (!isPresent(topology, peer))
     return others.length === 0 && kind === 'stream' && group.store === 'file';
   // What a majority has confirmed must be with one of those who stay, and are there.
-  const size = holders.length + (group.desired?.removed?.length ?? 0);
-  return others.filter((id) => isPresent(topology, id)).length <= size - majorityOf(size);
+  return mayLackConfirmed(group, others.filter((id) => isPresent(topology, id)).length);
 }
 
 /** By the stream, or by one of its durable consumers. */

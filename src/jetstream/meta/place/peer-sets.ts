@@ -2,7 +2,12 @@
 import type { PeerId } from '../../../raft/words.ts';
 import type { ConsumerConfig } from '../../config/consumer-config.ts';
 import type { StreamConfig } from '../../config/stream-config.ts';
-import type { AssignedGroup, ConsumerAssignment, StreamAssignment } from '../group/assignment.ts';
+import type {
+  AssignedGroup,
+  Assignment,
+  ConsumerAssignment,
+  StreamAssignment,
+} from '../group/assignment.ts';
 import { majorityOf } from './choose-peers.ts';
 
 export type Peers = readonly PeerId[];
@@ -30,9 +35,27 @@ export function holdersOf({ peers, desired }: AssignedGroup): Peers {
   return desired?.members ?? peers;
 }
 
+/**
+ * nats-server before 2.15 gives a single server new peers at once, without `desired`, and names that server as preferred.
+ * Returns it. The assignment stays so when the others have the data. Of a consumer, it may be one that has no data either.
+ */
+export function sourceOf(assignment: Assignment): PeerId | undefined {
+  const { peers, preferred, desired, scale_up } = assignment.group;
+  if (desired !== undefined || !preferred) return undefined;
+  if (assignment.kind === 'consumer') return preferred;
+  const hasGrown = scale_up === true || peers.length > assignment.config.num_replicas;
+  return hasGrown && assignment.restore_state === undefined ? preferred : undefined;
+}
+
 /** No other server is known to have its data. */
-export function isOnlyHolder(group: AssignedGroup, peer: PeerId): boolean {
-  return isSameSet(holdersOf(group), [peer]);
+export function isOnlyHolder(assignment: Assignment, peer: PeerId): boolean {
+  return isSameSet(holdersOf(assignment.group), [peer]) || sourceOf(assignment) === peer;
+}
+
+/** Whether some of what a majority has confirmed may be with none of so many holders. */
+export function mayLackConfirmed(group: AssignedGroup, holders: number): boolean {
+  const size = holdersOf(group).length + (group.desired?.removed?.length ?? 0);
+  return holders <= size - majorityOf(size);
 }
 
 /** The stream is on its way, and not yet far enough for consumers to follow. */

@@ -2,8 +2,10 @@
  * A consumer's files say which Raft log may be ahead of them, in an owner file like that of its stream. A start needs it
  * when the consumer has lost its group meanwhile.
  */
+
 import { storeNames } from '../../../store/format/meta-files.ts';
 import type { Consumer } from '../../consumer/consumer.ts';
+import { encodedState, restoreState } from '../../consumer/state/recovered-state.ts';
 import { encodeOwner, logNameIn, ownerFileName } from '../../context/owner-file.ts';
 import type { Stream } from '../../local/stream.ts';
 import type { FormerLog } from '../driver/former-log.ts';
@@ -26,17 +28,35 @@ export async function recordLog(consumer: Consumer, group: string | undefined): 
   await store?.flushWith(ownerFileName, encodeOwner(owner));
 }
 
-/** Brings all of a former log into the state of a consumer that serves nobody. `recordLog` makes it durable. */
+/**
+ * Brings all of a former log into the state of a consumer that serves nobody. `recordLog` makes it durable. A state that is
+ * further than the log ever was stays: a server that knows no owner file has gone on with it.
+ */
 export async function replayConsumerLog(consumer: Consumer, log: FormerLog): Promise<void> {
-  const settings = new LoggedSettings(consumer, () => undefined);
-  const machine = new ConsumerMachine(consumer, settings);
+  const { committed } = consumer;
+  const found = encodedState(committed);
+  const machine = new ConsumerMachine(consumer, new LoggedSettings(consumer, () => undefined));
+  // A reset counts deliveries anew.
+  let deliveriesMax = 0;
+  const note = (): void =>
+    void (deliveriesMax = Math.max(deliveriesMax, committed.deliveredConsumer));
   await log.replay(
     {
-      apply: (entry) => void machine.apply(entry, () => {}),
-      restoreSnapshot: (state, _index, annex) => machine.restore(state, annex),
+      apply(entry) {
+        machine.apply(entry, () => {});
+        note();
+      },
+      restoreSnapshot(state, _index, annex) {
+        machine.restore(state, annex);
+        note();
+      },
     },
     consumer.host.scheduler,
   );
+  const hasMoreAcks =
+    found.deliveredConsumer === committed.deliveredConsumer &&
+    found.pending.size < committed.pending.count;
+  if (found.deliveredConsumer > deliveriesMax || hasMoreAcks) restoreState(committed, found);
   if (machine.isAgreed) consumer.skipList.clear();
   await consumer.count.recount();
 }

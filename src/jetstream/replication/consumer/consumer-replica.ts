@@ -164,6 +164,11 @@ export class ConsumerReplica implements Replica, StateMachine {
     return this.machine.isAgreed ? this.machine.encodeState() : undefined;
   }
 
+  encodeFirstState(): Buffer | undefined {
+    this.follow();
+    return this.consumer.committed.deliveredConsumer > 0 ? this.machine.encodeState() : undefined;
+  }
+
   encodeAnnex(): Buffer | undefined {
     return this.settings.encodeAnnex();
   }

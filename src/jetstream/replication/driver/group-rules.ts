@@ -21,4 +21,10 @@ export interface RaftGroupRules {
   readonly mayLead?: (peer: PeerId) => boolean;
   /** Instead of that of the system account. */
   readonly transport?: RaftTransport;
+  /**
+   * Of a group that begins with several voters of which one has data already (`meta/place/peer-sets.ts`). The log of the
+   * `source` begins with a snapshot, so that no empty member is elected, and each is sent the data. The others do not
+   * campaign before they have it.
+   */
+  readonly origin?: 'source' | 'empty' | undefined;
 }

@@ -17,6 +17,7 @@ import {
 import { RaftAlarms } from './raft-alarms.ts';
 import { RaftGroup, type RaftGroupHost } from './raft-group.ts';
 import type { RaftTransport } from './raft-transport.ts';
+import { withFirstSnapshot } from './restored-group.ts';
 import { SharedHeartbeats } from './shared-heartbeats.ts';
 import { SnapshotTurns } from './snapshot-turns.ts';
 import { StallLog } from './stall-log.ts';
@@ -74,12 +75,13 @@ export class RaftGroups {
   async open(rules: RaftGroupRules, machine: StateMachine): Promise<RaftGroup> {
     const { name } = rules;
     const host = name === metaGroupName ? this.metaHost : this.host;
-    const { files, found } = await openGroupFiles(this.parts, {
+    const opened = await openGroupFiles(this.parts, {
       name,
       inMemory: rules.inMemory === true,
       writes: host.writes,
     });
-    const group = new RaftGroup(host, rules, { files, found, machine });
+    const found = await withFirstSnapshot(opened, rules, machine);
+    const group = new RaftGroup(host, rules, { files: opened.files, found, machine });
     if (found.isDamaged) {
       this.parts.logger.error(
         `Raft group ${name} has a damaged log or snapshot, kept in ${groupQuarantine(this.parts, name)}: it is repaired from its peers`,

@@ -1,10 +1,26 @@
 /** What a member begins with: what its files have, or else what its assignment says. */
 
-import { annexOf, decodePeerState } from '../../../raft/peer-state.ts';
+import { annexOf, decodePeerState, encodePeerState } from '../../../raft/peer-state.ts';
 import type { RestoredGroup } from '../../../raft/raft-state.ts';
 import type { PeerId } from '../../../raft/words.ts';
-import type { FoundGroup } from '../../../store/raft/group-files.ts';
+import type { FoundGroup, GroupFiles } from '../../../store/raft/group-files.ts';
 import type { RaftGroupRules } from './group-rules.ts';
+import type { StateMachine } from './state-machine.ts';
+
+/** Gives the empty log of a source its first snapshot. */
+export async function withFirstSnapshot(
+  { files, found }: { files: GroupFiles; found: FoundGroup },
+  rules: RaftGroupRules,
+  machine: StateMachine,
+): Promise<FoundGroup> {
+  const isEmpty = found.snapshot === undefined && found.log.length === 0;
+  const data = isEmpty && rules.origin === 'source' && (await machine.encodeFirstState?.());
+  if (!data) return found;
+  const snapshot = { term: 1, index: 1, peerState: encodePeerState(rules.peers), data };
+  files.saveSnapshot(snapshot);
+  const isInDoubt = found.isInDoubt || !rules.isNew;
+  return { ...found, snapshot, isInDoubt, term: Math.max(found.term, snapshot.term) };
+}
 
 export function restoredGroup(
   found: FoundGroup,
@@ -15,12 +31,13 @@ export function restoredGroup(
   const peers = snapshot ? decodePeerState(snapshot.peerState) : (found.peers ?? rules.peers);
   const isExact = snapshot !== undefined && annexOf(snapshot.peerState).length > 0;
   const isEmpty = snapshot === undefined && found.log.length === 0;
+  const awaitsData = !peers.peers.includes(self) || rules.origin === 'empty';
   return {
     ...found,
     snapshot: { term: snapshot?.term ?? 0, index: snapshot?.index ?? 0, isExact },
     peers,
     isNew: rules.isNew,
-    isJoining: found.isJoining || (isEmpty && rules.isManaged && !peers.peers.includes(self)),
+    isJoining: found.isJoining || (isEmpty && rules.isManaged && awaitsData),
     // It may have lost its disk, and half of a catch-up is no reason to trust it.
     isInDoubt: found.isInDoubt || (isEmpty && !rules.isNew),
   };

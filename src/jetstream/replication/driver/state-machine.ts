@@ -7,6 +7,8 @@ export interface StateMachine {
   apply(entry: AppendEntry): void | Promise<void>;
   /** Everything that was applied so far, for a snapshot. Undefined: not at this index. */
   encodeState(): Buffer | undefined | Promise<Buffer | undefined>;
+  /** What it has before the first entry of its log; from now on only the log changes it. Undefined: nothing. */
+  encodeFirstState?(): Buffer | undefined | Promise<Buffer | undefined>;
   /** What else a snapshot is to say, which only tnatsd reads. Called right after `encodeState`. */
   encodeAnnex?(): Buffer | undefined;
   /** Resolves when what a snapshot relies on, and does not hold itself, is durable. */

@@ -124,12 +124,7 @@ export class StreamReplica implements Replica, StateMachine {
     const isStoreAhead = (): boolean => this.applier.isStoreAhead;
     this.config = new OrderedConfig({ stream, store, group, source, hasFeature, isStoreAhead });
     this.checks = this.makeChecks();
-    const wasServing = stream.leads;
-    stream.setLeads(false);
-    // What it has taken alone is answered, and no commit is under way, before the store changes its ways.
-    if (wasServing) await committer.settled().catch(() => {});
-    while (store.local.stagedCount > 0) await store.local.settled().catch(() => {});
-    stream.ingest.abandon();
+    await this.stopServingAlone();
     committer.defer();
     stream.store = store;
     stream.replica = this;
@@ -142,6 +137,16 @@ export class StreamReplica implements Replica, StateMachine {
     stream.consumers.start();
     group.start();
     this.joinReadsSoon();
+  }
+
+  /** What it has taken alone is answered, and no commit is under way, before the store changes its ways. */
+  private async stopServingAlone(): Promise<void> {
+    const { stream, store, committer } = this;
+    const wasServing = stream.leads;
+    stream.setLeads(false);
+    if (wasServing) await committer.settled().catch(() => {});
+    while (store.local.stagedCount > 0) await store.local.settled().catch(() => {});
+    stream.ingest.abandon();
   }
 
   private makeChecks(): StreamChecks {
@@ -219,6 +224,12 @@ export class StreamReplica implements Replica, StateMachine {
   async encodeState(): Promise<Buffer | undefined> {
     const state = await this.applier.encodeState();
     return this.repair.isDamaged ? undefined : state;
+  }
+
+  async encodeFirstState(): Promise<Buffer | undefined> {
+    await this.stopServingAlone();
+    this.applier.position = this.store.local.tailSequence;
+    return this.applier.position > 0 ? this.applier.encodeState() : undefined;
   }
 
   whenDurable(): Promise<void> {

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { jetstreamManager } from '@nats-io/jetstream';
+import { jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
 import { nameHash } from '../../src/base/name-hash.ts';
 import { startTestServer, type TestServer } from '../../src/testing.ts';
@@ -114,7 +114,12 @@ test('a stored session that is above that limit opens, and may renew its filters
   }))!;
   const record = stored.json<{ subs: Record<string, number> }>();
   for (const i of range(45_000)) record.subs[`f.${i}`] = 0;
-  await client.request(stored.subject, JSON.stringify(record));
+  // Clients may not publish on the subjects of sessions, so the stream gets a subject that leads there.
+  await streams.update('$MQTT_sess', {
+    subjects: ['$MQTT.sess.>', 'planted'],
+    subject_transform: { src: 'planted', dest: stored.subject },
+  });
+  await jetstream(client).publish('planted', JSON.stringify(record));
   await server.restart();
   const device = await enter(t, server, kept('old'));
   assert.deepEqual(await device.trySubscribe(['f/7', 'new']), [0, 0x97]);

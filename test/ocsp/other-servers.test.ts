@@ -85,6 +85,20 @@ for (const kind of ['route', 'gateway'] as const) {
   });
 }
 
+test('an entry of gateways with its own tls block inherits ocsp_peer, unless it switches it off', async (t) => {
+  const scene = await setScene(t);
+  scene.revoked.add('b');
+  const text = await linkConfigs('gateway');
+  const withEntry = (extra = ''): string =>
+    text('a', scene.tls('a', checks), scene.tls('a', extra)) + uncached;
+  await start(t, 'tnatsd', text('b', scene.tls('b')));
+  const a = await start(t, 'tnatsd', withEntry());
+  await logs(a, /server not OCSP valid/);
+  assert.equal(await linkCount(a), 0);
+  await a.reload(monitored + withEntry('ocsp_peer: false'));
+  await until(() => linkCount(a));
+});
+
 test('where the responder is asked in the place of a staple, its silence does not split the cluster', async (t) => {
   const scene = await setScene(t, true);
   scene.mood.isDown = true;

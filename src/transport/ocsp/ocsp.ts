@@ -144,7 +144,7 @@ export class Ocsp {
   ): Verifiers | undefined {
     const { tls, kind, accepts } = block;
     const isOwn = cache !== undefined && verifiesPeers(block);
-    const rules = isOwn ? tls.ocspPeer : standInForStaples(block, options);
+    const rules = isOwn ? block.peerRules : standInForStaples(block, options);
     if (rules === undefined) return undefined;
     if (accepts && !tls.verify) {
       throw new Error(

@@ -76,6 +76,29 @@ test('the limit of the account holds as soon as a reload sets or changes it', as
   await assertHolds(client, 60);
 });
 
+const withLimit = {
+  server: (most: number) => `jetstream { store_dir: "@DIR@", limits { max_ack_pending: ${most} } }`,
+  account: (most: number) => account(`max_ack_pending: ${most}`),
+};
+
+for (const [whose, text] of Object.entries(withLimit)) {
+  test(`a consumer that has stalled reads on when a reload raises the limit of the ${whose}`, async (t) => {
+    const [server, client] = await start(t, text(10));
+    const { streams, consumers } = await jetstreamManager(client);
+    await streams.add({ name: 'S', subjects: ['s', 'other'] });
+    const config = { durable_name: 'c', ack_policy: AckPolicy.Explicit, ack_wait: 3600e9 };
+    await consumers.add('S', { ...config, max_ack_pending: 5, metadata: greedy });
+    await Promise.all(Array.from({ length: 15 }, () => jetstream(client).publish('s')));
+    await jetstream(client).publish('other');
+    const got: string[] = [];
+    client.subscribe('out', { callback: (_error, { subject }) => void got.push(subject) });
+    client.publish('$JS.API.CONSUMER.MSG.NEXT.S.c', '5', { reply: 'out' });
+    await until(() => server.log().includes('reads no further'));
+    await server.reload(text(20));
+    await until(() => got.join() === 's,other');
+  });
+}
+
 test('a declared consumer is bound like any other', async (t) => {
   const consumer = `durable_name: c, deliver_subject: out, metadata ${JSON.stringify(greedy)}`;
   const streams = `streams: [{ name: S, subjects: [s], consumers: [{ ${consumer} }] }]`;

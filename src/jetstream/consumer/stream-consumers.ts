@@ -399,6 +399,11 @@ export class StreamConsumers implements StreamPart {
   }
 
   onConfig(): void {
+    this.signal();
+  }
+
+  /** Each looks whether it can deliver more. */
+  signal(): void {
     for (const consumer of this.all) consumer.leader?.signal();
   }
 

@@ -119,6 +119,8 @@ export class JetStreamAccounts {
     try {
       checkAccountCapacity(jetstream, shown.account);
       shown.admitted = true;
+      // An ordered consumer may be waiting at a `max_ack_pending` of the server or the account that is higher now.
+      for (const stream of shown.streams.values()) stream.consumers.signal();
       return undefined;
     } catch (error) {
       const { message } = error as Error;

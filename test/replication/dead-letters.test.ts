@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { headerEntries } from '../../src/deliver/message-header.ts';
+import { headerEntries, withHeader } from '../../src/deliver/message-header.ts';
 import { copiesInFlightMax } from '../../src/jetstream/consumer/dead-letters/copy-sender.ts';
 import { repliesMax } from '../../src/jetstream/consumer/dead-letters/dead-letters.ts';
+import type { LetterCopy } from '../../src/jetstream/context/letter-targets.ts';
 import { StreamIngest } from '../../src/jetstream/stream/ingest.ts';
 import { leafListener, rawLeafAt } from '../security/internal-subjects/sim-hub.ts';
 import { Patches } from '../sim/replication/patches.ts';
@@ -373,18 +374,59 @@ test('nobody confirms a copy by publishing its id first', (t) =>
   onOneAndThree(
     t,
     async (jobs) => {
-      await prepare(jobs);
-      await jobs.publish(['a']);
-      const [job] = await jobs.fetch();
-      const headers = { 'Nats-Msg-Id': `JOBS.work.1.${job!.reply.split('.').at(-2)}` };
-      assert.equal((await jobs.client.ask('_DLQ.x', '', { headers })).error?.err_code, 10_003);
-      await jobs.client.store('_DLQ.x', '', { headers: { 'Nats-Msg-Id': 'redrive.DLQ.1' } });
-      jobs.say(job, '+TERM');
-      const [letter] = await lettersOf(jobs);
-      assert.deepEqual(
-        [letter?.payload, letter?.headers['Nats-Msg-Id']],
-        ['a', headers['Nats-Msg-Id']],
+      await jobs.stream('EDGE', { subjects: ['edge'] });
+      const sourcing = { ...target, sources: [{ name: 'EDGE' }], duplicate_window: 120e9 };
+      await prepare(jobs, withLetters(), sourcing);
+      await jobs.publish(['direct', 'sourced', 'removed']);
+      const sent = await jobs.fetch();
+      for (const [at, subject] of ['_DLQ.x', 'edge', '_DLQ.removed'].entries()) {
+        const id = `JOBS.work.${at + 1}.${sent[at]!.reply.split('.').at(-2)}`;
+        await jobs.client.store(subject, '', { headers: { 'Nats-Msg-Id': id } });
+      }
+      await jobs.cluster.until(
+        'the forged ids are stored',
+        async () => (await jobs.client.api('STREAM.INFO.DLQ')).state.messages === 3,
       );
+      await jobs.client.api('STREAM.PURGE.DLQ', { filter: '_DLQ.removed' });
+      for (const job of sent) jobs.say(job, '+TERM');
+      const payloads = (await lettersOf(jobs)).map(({ payload }) => payload).sort();
+      assert.deepEqual([payloads, await inSource(jobs)], [['direct', 'removed', 'sourced'], 0]);
     },
     { retention: 'workqueue' },
   ));
+
+test('a duplicate confirms a copy only if it has the same subject, headers and payload', async (t) => {
+  const forgeries: Record<string, (letter: LetterCopy) => LetterCopy> = {
+    none: (letter) => letter,
+    subject: (letter) => ({ ...letter, subject: '_DLQ.JOBS.other' }),
+    header: (letter) => ({ ...letter, header: withHeader(letter.header, 'More', '1') }),
+    payload: (letter) => ({ ...letter, payload: Buffer.from('b') }),
+  };
+  for (const [changed, forge] of Object.entries(forgeries)) {
+    const jobs = await Jobs.start(1);
+    const subject_transform = { src: '_DLQ.JOBS.work.>', dest: '_DLQ.JOBS.moved.>' };
+    await prepare(jobs, withLetters(), { ...target, subject_transform });
+    await jobs.publish(['a']);
+    const patches = new Patches();
+    t.after(() => patches.undo());
+    patches.around(StreamIngest, 'writeOwn', (ingest, write, letter) => {
+      patches.undo();
+      ingest.writeOwn(forge(letter), () => {});
+      write();
+    });
+    jobs.say((await jobs.fetch())[0], '+TERM');
+    assert.equal((await lettersOf(jobs)).length, changed === 'none' ? 1 : 2, changed);
+    assert.deepEqual(await jobs.counts(), [0, 0]);
+  }
+});
+
+test('a target republishes its letters to another stream for dead letters', async () => {
+  const jobs = await Jobs.start(1);
+  await jobs.stream('ALL', { subjects: ['_DLQ.all.>'] });
+  const republish = { src: '_DLQ.JOBS.>', dest: '_DLQ.all.JOBS.>' };
+  await prepare(jobs, withLetters(), { subjects: ['_DLQ.JOBS.>'], republish });
+  await jobs.publish(['a']);
+  jobs.say((await jobs.fetch())[0], '+TERM');
+  assert.equal((await lettersOf(jobs)).length, 1);
+  assert.equal((await jobs.client.api('STREAM.INFO.ALL')).state.messages, 1);
+});

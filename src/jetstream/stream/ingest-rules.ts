@@ -1,9 +1,7 @@
 /** What a stream's configuration means for messages on their way in, worked out once per change. */
-
 import type { Random } from '../../platform/clock.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import { SubjectTransform, TransformError } from '../../subject/transform.ts';
-import { storesDeadLetters } from '../config/check-feature-keys.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
 
 /** A record above this is refused by the file store, as by nats-server. */
@@ -37,7 +35,6 @@ export class IngestRules {
   readonly allowSchedules: boolean;
   readonly allowAtomic: boolean;
   readonly allowFast: boolean;
-  readonly storesLetters: boolean;
   readonly windowMs: number;
   /** Messages without special headers need none of the rare steps. */
   readonly simple: boolean;
@@ -67,7 +64,6 @@ export class IngestRules {
     this.allowSchedules = config.allow_msg_schedules === true;
     this.allowAtomic = config.allow_atomic === true;
     this.allowFast = config.allow_batched === true;
-    this.storesLetters = storesDeadLetters(config);
     this.windowMs = Number(config.duplicate_window ?? 0n) / 1e6;
     this.simple =
       !this.sealed &&

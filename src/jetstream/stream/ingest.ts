@@ -40,7 +40,6 @@ import type { IngestContext } from './ingest-context.ts';
 import { headerMax, IngestRules, recordMax, recordSize } from './ingest-rules.ts';
 import type { InternalMsg } from './internal-msg.ts';
 import { LastSubject } from './last-subject.ts';
-import { isForgedLetter } from './letter-ids.ts';
 import { ColdRead, checkTtl, type LastMessage } from './publish-checks.ts';
 import { commitFailed, publishErrors, refusalTexts, storeFailed } from './publish-errors.ts';
 import { PublishResponses } from './publish-responses.ts';
@@ -225,10 +224,6 @@ export class StreamIngest implements StreamPart, IngestContext {
     let msgId = '';
     if (headerSize > 0) {
       scan.scan(msg.buffer, msg.payloadStart, msg.payloadStart + headerSize);
-      if (rules.storesLetters && isForgedLetter(scan, msg)) {
-        this.responses.error(this.replyOf(msg), publishErrors.letterId);
-        return true;
-      }
       if (scan.found === msgIdOnly) msgId = scan.text(headers.msgId);
       else if (scan.found !== 0) plain = false;
     }

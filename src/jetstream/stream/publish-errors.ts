@@ -41,7 +41,6 @@ export const publishErrors = {
   scheduler: bad(10212, 'message schedules invalid scheduler'),
   scheduleZone: bad(10223, 'message schedules time zone is invalid'),
   sourceHeader: bad(10227, 'message stream source header is not allowed'),
-  letterId: bad(10003, 'message id has the form that is reserved for dead letters'),
   insufficient: new ApiError(503, 10023, 'insufficient resources'),
   accountLimit: bad(10002, 'resource limits exceeded for account'),
   closed: new ApiError(503, 10077, 'stream closed'),

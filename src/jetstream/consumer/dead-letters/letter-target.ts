@@ -1,20 +1,31 @@
 /**
  * The part of a stream that takes dead letters. While the stream leads here, consumers on this server call it, and those on
  * other servers reach it in the system account. A letter is never published in its own account.
+ *
+ * Any publisher can give a message the id of a letter, also by way of a source or a batch. So the stream's "duplicate" confirms
+ * a letter only if the stored message is that letter, byte for byte. Otherwise the letter is stored without an id.
  */
 import { nameHash } from '../../../base/name-hash.ts';
 import { InternalClient } from '../../../deliver/internal-client.ts';
+import { StoredMsg } from '../../../store/stored-msg.ts';
 import { wireSubject } from '../../../subject/tokens.ts';
 import { storesDeadLetters } from '../../config/check-feature-keys.ts';
 import type { AccountContext } from '../../context/account-context.ts';
 import type { LetterCopy, LetterTarget } from '../../context/letter-targets.ts';
+import type { OnResponse } from '../../context/own-writes.ts';
+import { withoutHeader } from '../../stream/header-edit.ts';
 import type { StreamIngest } from '../../stream/ingest.ts';
+import { transformed } from '../../stream/ingest-rules.ts';
 import type { StreamContext, StreamPart } from '../../stream/stream-context.ts';
 import { subjectOfLetter } from './letter-copy.ts';
+import { duplicatedSequence } from './target-response.ts';
 
 interface StreamView
-  extends Pick<StreamContext, 'account' | 'host' | 'name' | 'config' | 'leads' | 'closed'> {
-  readonly ingest: Pick<StreamIngest, 'writeOwn'>;
+  extends Pick<
+    StreamContext,
+    'account' | 'host' | 'name' | 'config' | 'store' | 'leads' | 'closed'
+  > {
+  readonly ingest: Pick<StreamIngest, 'writeOwn' | 'rules'>;
 }
 
 /** In the system account. It names the domain, because leaf nodes with another one may share that account. */
@@ -31,8 +42,40 @@ export class StreamLetterTarget implements StreamPart, LetterTarget {
     this.stream = stream;
   }
 
-  write(letter: LetterCopy, onResponse: (body: Buffer) => void): void {
-    this.stream.ingest.writeOwn(letter, onResponse);
+  write({ subject, header, payload }: LetterCopy, onResponse: OnResponse): void {
+    // The payload is needed again when the response has come.
+    const letter = { subject, header, payload: Buffer.from(payload) };
+    this.stream.ingest.writeOwn(letter, (body) => {
+      const sequence = duplicatedSequence(body);
+      if (sequence === 0) onResponse(body);
+      else {
+        void this.isStoredAt(sequence, letter).then((isStored) => {
+          if (isStored) onResponse(body);
+          else this.writeWithoutId(letter, onResponse);
+        });
+      }
+    });
+  }
+
+  /** False also for a message that is gone or cannot be read: a second copy is better than none. */
+  private async isStoredAt(sequence: number, letter: LetterCopy): Promise<boolean> {
+    const { stream } = this;
+    const msg = new StoredMsg();
+    if (this.isOpen && stream.store.read(sequence, msg) === 'cold')
+      await stream.store.warm(sequence).catch(() => {});
+    if (!this.isOpen || stream.store.read(sequence, msg) !== 'ok') return false;
+    const { transform } = stream.ingest.rules;
+    const subject = (transform && transformed(transform, letter.subject)) ?? letter.subject;
+    return (
+      msg.subject() === subject &&
+      msg.header()?.equals(letter.header) === true &&
+      msg.payload().equals(letter.payload)
+    );
+  }
+
+  private writeWithoutId({ subject, header, payload }: LetterCopy, onResponse: OnResponse): void {
+    const letter = { subject, header: withoutHeader(header, 'Nats-Msg-Id')!, payload };
+    if (this.isOpen) this.stream.ingest.writeOwn(letter, onResponse);
   }
 
   onLeader(): void {

@@ -9,7 +9,13 @@ export type TargetResponse =
 const errorTextMax = 200;
 const sizeErrors = [publishErrors.tooLarge.errCode, publishErrors.headerTooLarge.errCode];
 
-/** Undefined: it is no PubAck. A duplicate counts as stored. */
+/** The sequence of the message that had the id of the copy before; 0: the response is about no duplicate. */
+export function duplicatedSequence(payload: Buffer): number {
+  const { duplicate, seq } = parseObject(payload.toString('utf8')) ?? {};
+  return duplicate === true ? countOf(seq) : 0;
+}
+
+/** Undefined: it is no PubAck. A duplicate counts as stored, because letter-target.ts passes on only true ones. */
 export function decodeTargetResponse(payload: Buffer): TargetResponse | undefined {
   const { stream, seq, error } = parseObject(payload.toString('utf8')) ?? {};
   if (typeof stream !== 'string') return undefined;

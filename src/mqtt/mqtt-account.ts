@@ -22,6 +22,7 @@ import { ensureStreams, replicasOf } from './stored/streams.ts';
 export class MqttAccount {
   readonly js: JsClient;
   readonly retained: Retained;
+  readonly others: OtherServers;
   readonly router: Router;
   readonly sessions: Sessions;
   readonly parked = new ParkedMessages();
@@ -39,6 +40,7 @@ export class MqttAccount {
   constructor(host: MqttHost, account: Account, others: OtherServers, startMs: number) {
     const js = new JsClient(host, account);
     this.js = js;
+    this.others = others;
     this.retained = new Retained(js);
     this.expiries = new Expiries(js, this.retained);
     this.router = new Router(js, this.retained, ({ lines }) => {
@@ -70,6 +72,7 @@ export class MqttAccount {
   }
 
   async ready(): Promise<void> {
+    this.others.meetNew();
     if (this.js.doubtsStreams) {
       this.preparing ??= this.prepare().finally(() => {
         this.preparing = undefined;

@@ -1,11 +1,13 @@
 /**
  * QoS 2 from a client. The message is stored in `$MQTT_qos2in` before PUBREC, and published at PUBREL. That stream
- * refuses a second message under the same packet identifier, and the published copy has the held one's sequence as
- * its `Nats-Msg-Id`. So whatever the client repeats, also after a crash, sessions get the message once.
+ * refuses a second message under the same packet identifier, and the `Nats-Msg-Id` of the published copy follows from the
+ * held one alone. So whatever the client repeats, also after a crash, sessions get the message once.
  *
- * Streams of other domains store the same subjects (stored/other-domains.ts). So both copies name their domain.
+ * The streams of another JetStream behind a leaf node connection store the published copy too, so its id must not be one of
+ * theirs. With a domain (stored/other-domains.ts) both copies name it. Without one, the held copy carries a unique id.
  */
 
+import { isAlone } from '../../options/baseline-options.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import type { Channel } from '../channel.ts';
 import {
@@ -19,6 +21,7 @@ import {
 import type { Message } from '../message/message.ts';
 import { percentEncoded } from '../message/property-lines.ts';
 import { pause } from '../mqtt-host.ts';
+import type { OtherServers } from '../other-servers.ts';
 import type { JsClient } from '../stored/js-client.ts';
 import { JsError } from '../stored/js-error.ts';
 import { heldSubject, streams } from '../stored/names.ts';
@@ -30,10 +33,19 @@ import type { Publisher } from './publisher.ts';
 /** Beyond this, messages are read from the stream again when they are released. */
 const keptBytesMax = 4 * 1024 * 1024;
 const storing = { triesMax: 8, pauseMs: 25 };
+/** Like every name that begins with `Nmqtt-R`, it is left out of the published copy, also by older versions. */
+const idName = 'Nmqtt-ReleaseId';
+
+interface AccountView {
+  readonly js: JsClient;
+  readonly others: OtherServers;
+}
 
 interface Held {
   /** 0 while it is being stored. */
   sequence: number;
+  /** Undefined: the id of the published copy follows from the sequence. */
+  readonly id: string | undefined;
   message: Message | undefined;
 }
 
@@ -49,6 +61,7 @@ export class HeldMessages {
   mayHaveMore = false;
   private readonly channel: Channel;
   private readonly js: JsClient;
+  private readonly others: OtherServers;
   private readonly clientId: string;
   private readonly publisher: Publisher;
   /** By packet identifier, as is `releasing`. */
@@ -56,9 +69,15 @@ export class HeldMessages {
   private readonly releasing = new Map<number, Promise<unknown>>();
   private keptBytes = 0;
 
-  constructor(channel: Channel, js: JsClient, clientId: string, publisher: Publisher) {
+  constructor(
+    channel: Channel,
+    { js, others }: AccountView,
+    clientId: string,
+    publisher: Publisher,
+  ) {
     this.channel = channel;
     this.js = js;
+    this.others = others;
     this.clientId = clientId;
     this.publisher = publisher;
   }
@@ -91,7 +110,7 @@ export class HeldMessages {
       packetId,
       held?.message?.weight ?? 0,
     );
-    if (held?.message !== undefined) this.release(held.message, held.sequence, response);
+    if (held?.message !== undefined) this.release(held.message, held, response);
     else if (!this.releasing.has(packetId)) {
       // Later messages must not pass it.
       const loading = this.releaseStored(response);
@@ -102,12 +121,13 @@ export class HeldMessages {
   }
 
   private async store(message: Message, lines: string, packetId: number): Promise<void> {
-    const held: Held = { sequence: 0, message: undefined };
+    const held: Held = { sequence: 0, id: this.newId(), message: undefined };
+    const all = held.id === undefined ? lines : lines + line(idName, held.id);
     this.open.set(packetId, held);
     try {
       // The identifier was used again before its PUBCOMP.
       if (this.releasing.has(packetId)) await this.releasing.get(packetId);
-      held.sequence = await this.storeOnce(heldSubject(this.clientId, packetId), lines, message);
+      held.sequence = await this.storeOnce(heldSubject(this.clientId, packetId), all, message);
     } finally {
       if (held.sequence === 0) {
         this.open.delete(packetId);
@@ -140,6 +160,20 @@ export class HeldMessages {
     }
   }
 
+  /**
+   * An older tnatsd makes the id of the sequence, whatever the held copy says. While one is in the cluster it may get the
+   * PUBREL again that this server has begun with, so this one does the same.
+   */
+  private newId(): string | undefined {
+    const { js, domain, others } = this;
+    if (domain !== '' || isAlone(js.host.options) || others.hasOlder) return undefined;
+    return `q2-${js.nuid.next()}`;
+  }
+
+  private idOf(sequence: number): string {
+    return this.domain === '' ? `q2-${sequence}` : `q2-${this.domain}-${sequence}`;
+  }
+
   private get domain(): string {
     return percentEncoded(wireSubject(this.js.streamDomain ?? ''));
   }
@@ -161,11 +195,15 @@ export class HeldMessages {
     const message = storedMessage(subject, loaded.lines, loaded.payload);
     // nats-server holds a message before it asks for permission.
     const isAllowed = isSendable(subject) && mayPublish(this.channel.connection, message);
-    this.release(isAllowed ? message : undefined, loaded.sequence, response);
+    const held = { sequence: loaded.sequence, id: lineValue(loaded.lines, idName) };
+    this.release(isAllowed ? message : undefined, held, response);
   }
 
-  private release(message: Message | undefined, sequence: number, response: PendingAck): void {
-    const id = this.domain === '' ? `q2-${sequence}` : `q2-${this.domain}-${sequence}`;
+  private release(
+    message: Message | undefined,
+    { sequence, id = this.idOf(sequence) }: Omit<Held, 'message'>,
+    response: PendingAck,
+  ): void {
     const released = PendingAck.awaited((stored) => {
       if (message !== undefined) this.publisher.publish(message, stored, line('Nats-Msg-Id', id));
     }).then(() => this.js.remove(streams.held, sequence));

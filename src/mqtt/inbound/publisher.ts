@@ -64,7 +64,7 @@ export class Publisher {
     this.account = account;
     this.subjectBytesMax = subjectBytesMax(channel.host.options);
     this.responses = new InboundResponses(channel);
-    this.held = new HeldMessages(channel, account.js, clientId, this);
+    this.held = new HeldMessages(channel, account, clientId, this);
   }
 
   /** A subscription of its session has No Local. */

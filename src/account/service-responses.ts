@@ -126,15 +126,16 @@ export class ServiceResponses {
 
   /**
    * Awaits the reply to a request of `account`. `trackedBy` is this server's hash when latency is
-   * measured, else empty.
+   * measured, else empty. `openMark` begins the last token of the new reply subject, unless `to` is closed.
    */
   expect(
     account: Account,
     to: string,
     service: { export: ServiceExport | undefined; share: boolean },
     trackedBy: string,
+    openMark = '',
   ): ServiceResponse {
-    const from = this.newReply(isClosedSubject(to) ? marks.servers : '', trackedBy);
+    const from = this.newReply(isClosedSubject(to) ? marks.servers : openMark, trackedBy);
     const { clock } = this.parts;
     const origin = { export: service.export, share: service.share, clock };
     const response = new ServiceResponse(this, account, to, from, origin);

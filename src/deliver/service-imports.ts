@@ -15,7 +15,12 @@ import type { ClientInfo } from '../connection/client-info.ts';
 import { clientInfoOf, decodeClientInfo, encodeClientInfo } from '../connection/client-info.ts';
 import { type Connection, connectionKinds } from '../connection/connection.ts';
 import type { Random } from '../platform/clock.ts';
-import { isRenamedToClosed, isReservedDestination } from '../subject/reserved-destination.ts';
+import { marks } from '../subject/internal-subjects.ts';
+import {
+  isRenamedToClosed,
+  isReservedDestination,
+  mayBeOfServer,
+} from '../subject/reserved-destination.ts';
 import type { Subscription } from '../subject/subscription.ts';
 import type { InboundMsg } from '../wire/inbound-msg.ts';
 import { buildMsg } from './build-msg.ts';
@@ -29,6 +34,7 @@ import { hopsOf, TracedHops } from './traced-hops.ts';
 export const requestInfoHeader = 'Nats-Request-Info';
 
 const forAssets = /^\$JS\.API\.(?:CONSUMER\.MSG\.NEXT|DIRECT\.GET)\./;
+const forNewConsumer = /CONSUMER\.(?:DURABLE\.)?CREATE\./;
 
 export interface ServiceImportsHost {
   readonly random: Random;
@@ -56,6 +62,8 @@ export class ServiceImports implements ServiceBorder {
   private readonly host: ServiceImportsHost;
   /** The imports that the message went through to get here. */
   private readonly chain: (ServiceImport | ServiceResponse)[] = [];
+  /** The reply subject with which the request came to the first of them. */
+  private firstReply = '';
 
   constructor(deliverer: Deliverer, latencies: ServiceLatencies, host: ServiceImportsHost) {
     this.deliverer = deliverer;
@@ -96,9 +104,10 @@ export class ServiceImports implements ServiceBorder {
     const sampled = sampleRequest(latency, header, this.host.random);
     let response: ServiceResponse | undefined;
     const asked = msg.reply();
+    if (this.chain.length === 0) this.firstReply = asked;
     let reply = asked;
     if (needsWayBack(reply)) {
-      response = this.awaitReply(from, importer, service, reply, sampled);
+      response = this.awaitReply(from, importer, service, { reply, subject }, sampled);
       reply = response.from;
     } else if (reply === '' && sampled !== undefined) {
       this.latencies.reportBadRequest(service, from, sampled.header);
@@ -175,14 +184,15 @@ export class ServiceImports implements ServiceBorder {
     from: Connection | null,
     importer: Account,
     service: ServiceImport,
-    reply: string,
+    { reply, subject }: Pick<Parcel, 'reply' | 'subject'>,
     sampled: { header: SampledHeader | undefined } | undefined,
   ): ServiceResponse {
     const { latency, responseType } = service.export ?? {};
     const tracked = sampled !== undefined && latency !== undefined;
     const { responses } = service.account;
     const hash = tracked ? this.host.serverHash : '';
-    const response = responses.expect(importer, reply, service, hash);
+    const isOfUser = forNewConsumer.test(subject) && !mayBeOfServer(this.firstReply);
+    const response = responses.expect(importer, reply, service, hash, isOfUser ? marks.users : '');
     if (tracked && responseType === 'singleton') {
       const { subject } = latency;
       response.tracking = { subject, header: sampled.header, requester: from };
@@ -249,6 +259,7 @@ export class ServiceImports implements ServiceBorder {
   ): void {
     if (this.turnsBack(response)) return;
     let reply = msg.reply();
+    if (this.chain.length === 0) this.firstReply = reply;
     if (needsWayBack(reply)) {
       reply = response.account.responses.expect(exporter, reply, response, '').from;
     }

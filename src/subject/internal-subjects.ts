@@ -45,6 +45,8 @@ export const marks = {
   servers: '-',
   /** What is left of `members`; see `losesMark`. */
   lost: 'x',
+  /** Of the reply subject that an import gives a user's request for a consumer; see `mayBeOfServer`. */
+  users: '=',
 } as const;
 
 /** In a pattern: the name of the consumer of an MQTT session. */

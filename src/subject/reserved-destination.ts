@@ -1,5 +1,6 @@
 /** Subjects to which the server does not send on a user's word: it would ask, answer or command with its own rights. */
 import { internalRowOf, isClosed, isClosedSubject } from './find-internal.ts';
+import { marks } from './internal-subjects.ts';
 
 /** Those that nats-server has, too: requests to JetStream, and responses of services. */
 const ofRequests =
@@ -25,4 +26,14 @@ export function isClosedDestination(subject: string): boolean {
 /** A mapping or an import would turn an ordinary subject, which anybody may use, into an internal one. */
 export function isRenamedToClosed(before: string, after: string): boolean {
   return after !== before && isClosedSubject(after);
+}
+
+const unmarkedResponse = new RegExp(`^(?:_GR_\\.[^.]+\\.[^.]+\\.)?_R_\\.[^.]+\\.[^${marks.users}]`);
+
+/**
+ * Whether a request with this reply subject may be a server's own. Those have closed ones, which no client can name, wherever
+ * it is connected. An import replaces the reply subject, and only this version marks the new one.
+ */
+export function mayBeOfServer(reply: string): boolean {
+  return isClosedSubject(reply) || unmarkedResponse.test(reply);
 }

@@ -9,7 +9,7 @@ import type { GoStructValue } from '../../base/go-struct-decode.ts';
 import { kindTexts } from '../../connection/client-info.ts';
 import { connectionKinds } from '../../connection/kinds.ts';
 import { internalRowOf, isClosed } from '../../subject/find-internal.ts';
-import { isReservedForStream } from '../../subject/reserved-destination.ts';
+import { isReservedForStream, mayBeOfServer } from '../../subject/reserved-destination.ts';
 import { consumerRequestShape } from '../config/config-shapes.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
 import { consumerConfigOf } from '../config/decode-config.ts';
@@ -53,11 +53,14 @@ export function decodeCreateRequest(call: ApiCall): ConsumerCreateRequest {
 function checkInternalDelivery({ request }: ApiCall, stream: string, deliver: string): void {
   const row = internalRowOf(deliver);
   if (!isClosed(row)) return;
-  const { client, from } = request;
+  const { client, from, reply } = request;
+  // A member that is a nats-server or an older tnatsd marks no reply subject, but it names the kind of its own clients.
   const kind = client === undefined ? from && kindTexts[from.kind] : client.kind;
+  const isFromOutside = kind === kindTexts[connectionKinds.leaf] || client?.svc !== undefined;
   const isRefused =
+    !mayBeOfServer(reply) ||
     kind === kindTexts[connectionKinds.client] ||
-    (kind === kindTexts[connectionKinds.leaf] && row.senders === 'members');
+    (isFromOutside && row.senders === 'members');
   if (isRefused || isReservedForStream(deliver, stream))
     throw apiError('JSConsumerInvalidDeliverSubject');
 }

@@ -161,6 +161,40 @@ test('a mirror of another account believes no client there, and no consumer of a
   assert.equal(atob((await client.api('STREAM.MSG.GET.M', { seq: 1 })).message.data), 'true');
 });
 
+test('a client names no closed deliver subject by way of an import or a leaf node, and a mirror still does', async () => {
+  const unprefixed = {
+    A: exported.A.replace('from.>', '$JS.M.*'),
+    B: exported.B.replace('from.>', '$JS.M.*'),
+  };
+  const cluster = await start('system', unprefixed, 'domain: hub');
+  const edge = cluster.add();
+  edge.config = `accounts {
+      B { users: [{ user: b, password: b }], exports: [{ service: "$JS.hub.API.>" }] }
+      A { users: [{ user: a, password: a }], imports: [{ service: { account: B, subject: "$JS.hub.API.>" }, to: "far.>" }] }
+    }
+    leafnodes { remotes: [{ url: "nats://b:b@${addressOf(0)}:${ports.leaf}", account: B }] }`;
+  await edge.start();
+  await create(cluster.client(undefined, 'B'), 'ORIGIN');
+  await cluster.sleep(1000);
+  for (const [node, account, prefix] of [
+    ['n1', 'A', 'far'],
+    ['n2', 'A', 'far'],
+    [edge.name, 'B', '$JS.hub.API'],
+    [edge.name, 'A', 'far'],
+  ] as const) {
+    const client = cluster.client(cluster.node(node), account);
+    const codes: unknown[] = [];
+    for (const deliver_subject of ['ordinary', '$JS.M._a', '$JS.M.a', '$JS.S.a']) {
+      const request = { stream_name: 'ORIGIN', config: { deliver_subject } };
+      codes.push((await client.ask(`${prefix}.CONSUMER.CREATE.ORIGIN`, request)).error?.err_code);
+    }
+    assert.deepEqual(codes, [undefined, 10_112, 10_112, 10_112], `${account} on ${node}`);
+  }
+  await create(cluster.client(), 'M', { mirror: { name: 'ORIGIN', external: { api: 'far' } } });
+  await cluster.client(undefined, 'B').store('ORIGIN');
+  await cluster.until('the mirror', async () => (await stored(cluster.client(), 'M')) === 1);
+});
+
 test('only a mirror confirms what it was delivered from a work queue', async () => {
   for (const isLocal of [true, false]) {
     const cluster = await start('system', exported);

@@ -36,10 +36,9 @@ import { appendCanonical, appendGeneral, appendOnce } from './encode.ts';
 import { appendForwarded } from './encode-forwarded.ts';
 import { type Courier, Forwarder, isDenied, originOf, type Passage } from './forward.ts';
 import type { InternalClient } from './internal-client.ts';
-import { InternalGate } from './internal-gate.ts';
+import { type ForeignReach, foreignQueue, InternalGate } from './internal-gate.ts';
 import { forLeafNode } from './leaf-request-info.ts';
 import { type MessageTrace, notDelivered, type TracePublisher } from './message-trace.ts';
-import { isMeasured, noteRequest } from './remote-latency.ts';
 import { shownSubject } from './shown-subject.ts';
 import { traceDelivery, traceForwarded } from './trace.ts';
 
@@ -124,13 +123,17 @@ export class Deliverer implements Courier {
     matched: MatchResult,
     msg: InboundMsg,
   ): number {
-    if (!this.gate.admits(from, account, msg)) return 0;
+    const admission = this.gate.check(from, account, msg);
+    if (admission === 'refused') return 0;
+    const foreign = admission === 'foreign' ? this.gate.reachOfForeign(account) : undefined;
+    const isForHere = foreign === undefined || foreign.isForHere;
     let count = 0;
     this.depth++;
     const uncounted = this.uncounted;
     this.uncounted = 0;
     const plain = matched.plain;
-    if (plain.subs.length > 0) count = this.deliverPlain(from, account, matched, plain, msg);
+    if (plain.subs.length > 0 && isForHere)
+      count = this.deliverPlain(from, account, matched, plain, msg);
     const groups = matched.groups;
     const near = matched.remoteCount === 0 && this.beyond === null && (from === null || !from.link);
     if (near) {
@@ -140,7 +143,7 @@ export class Deliverer implements Courier {
     }
     if (count > 0) this.countDeliveries(account, count, msg.size * count);
     const isWide = groups.length > 0 || matched.remoteCount > 0 || this.beyond !== null;
-    if (!near && isWide) this.uncounted += this.deliverWidely(from, account, matched, msg);
+    if (!near && isWide) this.uncounted += this.deliverWidely(from, account, matched, msg, foreign);
     count += this.uncounted;
     this.uncounted = uncounted;
     this.depth--;
@@ -189,10 +192,11 @@ export class Deliverer implements Courier {
     account: Account,
     matched: MatchResult,
     msg: InboundMsg,
+    foreign: ForeignReach | undefined,
   ): number {
     const origin = originOf(from, this.throughService);
     const { throughService: imported, returning } = this;
-    const passage = { from, account, matched, msg, origin, imported, returns: returning };
+    const passage = { from, account, matched, msg, origin, imported, returns: returning, foreign };
     const returns = from?.link?.messageReturns === true;
     const served: string[] = matched.groups.length === 0 ? noNames : [];
     let picks = noPicks;
@@ -215,7 +219,9 @@ export class Deliverer implements Courier {
     return count;
   }
 
-  deliverToMember({ from, account, matched, msg }: Passage, members: Members, at: number): boolean {
+  deliverToMember(passage: Passage, members: Members, at: number): boolean {
+    const { from, account, matched, msg, foreign } = passage;
+    if (foreign?.isForHere === false) return false;
     const canonical = msg.tailStart >= 0 && !matched.dead;
     if (canonical && members.stale) members.rebuild(matched.bytes);
     const sub = members.subs[at]!;
@@ -247,12 +253,13 @@ export class Deliverer implements Courier {
     queues: readonly string[],
     way: string,
   ): string {
-    const { from, account, origin } = passage;
+    const { from, account, origin, foreign } = passage;
     const to = sub.owner as Connection;
     const out = to.outbound;
     if (out.closed) return notDelivered.clientClosed;
     if (
       isDenied(sub, passage.msg) ||
+      foreign?.goesTo(sub) === false ||
       (sub.imported !== null && isSmuggled(sub.imported, passage.msg))
     )
       return notDelivered.publishDenied;
@@ -260,7 +267,8 @@ export class Deliverer implements Courier {
     if (out.crowded && from !== null && !this.waitFor(from, to)) return notDelivered.notStalled;
     const msg = to.kind === leaf ? forLeafNode(passage.msg, to.link!) : passage.msg;
     sub.delivered++;
-    const line = { account, queues, origin, way };
+    const named = foreign === undefined ? queues : [...queues, foreignQueue];
+    const line = { account, queues: named, origin, way };
     appendForwarded(out, sub, msg, line);
     if (to.trace) traceForwarded(sub, msg, line);
     to.outMsgs++;
@@ -426,7 +434,6 @@ export class Deliverer implements Courier {
     if (to.responses !== undefined && msg.hasReply) to.responses.onDelivered(msg.reply());
     if (msg.replyWay > 0) this.noteWayBack(to, msg);
     if (msg.hasReply && from !== null && from.link !== null && isMeasured(msg)) {
-      noteRequest(to, msg, this.nowMs);
     }
     if (to.trace) traceDelivery(to, sub, msg);
     if (sub.max > 0 && sub.delivered >= sub.max) this.onMaximum(to, sub);
@@ -581,7 +588,7 @@ export class Deliverer implements Courier {
    * it was published. Goes to nobody else.
    */
   respond(from: Connection | null, account: Account, responded: InboundMsg, way: string): boolean {
-    if (!this.gate.admits(from, account, responded)) return false;
+    if (this.gate.check(from, account, responded) !== 'admitted') return false;
     const apart = responded.toEnd > responded.toStart;
     const subject = apart ? responded.subject() : way;
     const [reply, payload, header] = [responded.reply(), responded.payload(), responded.header()];

@@ -16,6 +16,7 @@ import type { Random } from '../platform/clock.ts';
 import type { MatchResult, Members, QueueMatch } from '../subject/match-result.ts';
 import type { Subscription } from '../subject/subscription.ts';
 import type { InboundMsg } from '../wire/inbound-msg.ts';
+import type { ForeignReach } from './internal-gate.ts';
 import { wayPrefix } from './reply-way.ts';
 
 const { route: routeKind, gateway: gatewayKind, leaf: leafKind } = connectionKinds;
@@ -33,6 +34,8 @@ export interface Passage {
   readonly imported?: boolean;
   /** A reply that has crossed the border back to the account of the requester, who may be anywhere. */
   readonly returns?: boolean;
+  /** Of a message that the gate has found foreign. */
+  readonly foreign?: ForeignReach | undefined;
 }
 
 /** Hands messages over; implemented by the publish path. */
@@ -108,6 +111,7 @@ export class Forwarder {
       const sub = remotes[at]!;
       const { kind } = sub.owner as Connection;
       if (kind === routeKind && from?.link?.spoke === true) continue;
+      if (passage.foreign?.goesTo(sub) === false) continue;
       if (kind === routeKind && !sub.leaf) return sub;
       const back = kind === leafKind ? isEcho(passage, sub) : isOf(sub, origin);
       if (pick === null && !back) pick = sub;
@@ -215,7 +219,7 @@ function isOf(sub: Subscription, origin: string): boolean {
 function mayGo(passage: Passage, sub: Subscription): boolean {
   const { from, msg } = passage;
   const to = sub.owner as Connection;
-  if (to.kind === gatewayKind) return false;
+  if (to.kind === gatewayKind || passage.foreign?.goesTo(sub) === false) return false;
   if (to.kind === routeKind) {
     if (from === null || from.link === null) return true;
     if (from.kind === routeKind) return from.link.messageReturns || passage.returns === true;

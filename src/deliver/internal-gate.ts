@@ -3,6 +3,11 @@
  * server, over the border of an account, or from this server itself. Budget: a look at two bytes of its subjects for an ordinary message.
  *
  * What is refused is dropped, and its connection stays: a leaf node that is a nats-server passes on what its clients publish.
+ *
+ * The subjects of MQTT sessions do not say to which JetStream they belong. So what a leaf node that is no member sends there is
+ * _foreign_: it travels on, for other leaf nodes may share their sessions, and each server on the way decides whether it is for
+ * its own streams and devices too. Between servers it names `foreignQueue` among its queue groups. Every version and every kind of
+ * connection carries such a name, and no receiver sees it.
  */
 import type { Account } from '../account/account.ts';
 import { goQuote } from '../base/go-quote.ts';
@@ -14,15 +19,33 @@ import {
   mayBeInternal,
 } from '../subject/find-internal.ts';
 import { type InternalSubject, marks } from '../subject/internal-subjects.ts';
+import type { Subscription } from '../subject/subscription.ts';
 import type { InboundMsg } from '../wire/inbound-msg.ts';
 
 /** What the server knows of the other end of a leaf node connection. */
 export interface LeafTrust {
   /** The server with this id is behind a leaf node connection, and shares the system account and the JetStream domain. */
   isMember(serverId: string): boolean;
-  /** A leaf node may be using the same MQTT sessions as this server, or those of another one through it. */
+  /** A leaf node may be using the same MQTT sessions as this server. */
   sharesSessions(account: Account): boolean;
+  /** The JetStream that this server runs has the stream of sessions, here or on another member. */
+  storesSessions(account: Account): boolean;
 }
+
+export type Admission = 'admitted' | 'foreign' | 'refused';
+
+/** Where a foreign message may go. */
+export interface ForeignReach {
+  /** To subscribers, streams and imports on this server. */
+  readonly isForHere: boolean;
+  /** `sub` is that of another server. */
+  goesTo(sub: Subscription): boolean;
+}
+
+export const foreignQueue = '$TNATSD.FOREIGN';
+
+const everywhere: ForeignReach = { isForHere: true, goesTo: () => true };
+export const onlyOnward: ForeignReach = { isForHere: false, goesTo: () => true };
 
 type Row = InternalSubject | undefined;
 
@@ -32,20 +55,34 @@ const lostMark = marks.lost.charCodeAt(0);
 
 export class InternalGate {
   /** Wired by the composition root. */
-  trust: LeafTrust = { isMember: () => false, sharesSessions: () => true };
+  trust: LeafTrust = {
+    isMember: () => false,
+    sharesSessions: () => true,
+    storesSessions: () => false,
+  };
   /** The message that a Raft group of this server is sending. */
   ofRaft: InboundMsg | null = null;
   /** A member stays one while it is connected, also after it has announced that it will stop. */
   private readonly members = new WeakSet<Connection>();
   private readonly logged = new WeakSet<Connection>();
+  /** A member that is a nats-server or an older tnatsd would store it. One with leaf nodes takes as much from those. */
+  private readonly onlyToLeafNodes: ForeignReach = {
+    isForHere: false,
+    goesTo: (sub) => sub.leaf && !this.isMember(sub.owner as Connection),
+  };
 
   /** `from` is null for a message of this server. It may take marks out of the subjects of `msg`. */
-  admits(from: Connection | null, account: Account, msg: InboundMsg): boolean {
-    if (!needsCheck(from, account, msg)) return true;
-    if (from === null) return this.admitsOwn(msg);
-    if (isOperator(from, account) || this.admitsFrom(from, account, msg)) return true;
-    this.log(from, msg);
-    return false;
+  check(from: Connection | null, account: Account, msg: InboundMsg): Admission {
+    if (!needsCheck(from, account, msg)) return 'admitted';
+    if (from === null) return admittedIf(this.admitsOwn(msg));
+    const admission = isOperator(from, account) ? 'admitted' : this.checkFrom(from, msg);
+    if (admission === 'refused') this.log(from, msg);
+    return admission;
+  }
+
+  reachOfForeign(account: Account): ForeignReach {
+    if (this.trust.sharesSessions(account)) return everywhere;
+    return this.trust.storesSessions(account) ? this.onlyToLeafNodes : onlyOnward;
   }
 
   private admitsOwn(msg: InboundMsg): boolean {
@@ -54,24 +91,22 @@ export class InternalGate {
     return to?.senders !== 'raft' && isPossible(to, msg);
   }
 
-  private admitsFrom(from: Connection, account: Account, msg: InboundMsg): boolean {
+  private checkFrom(from: Connection, msg: InboundMsg): Admission {
     const to = destinationRow(msg);
-    if (from.link === null) return !isClosed(to);
-    if (!isPossible(to, msg)) return false;
+    if (from.link === null) return admittedIf(!isClosed(to));
+    if (!isPossible(to, msg)) return 'refused';
     const reply = findInternal(msg.buffer, msg.replyStart, msg.replyEnd);
-    if (from.kind === connectionKinds.leaf && reply?.takesRequests === true) return false;
-    if (!isClosed(to) && !isClosed(reply)) return true;
-    if (from.kind !== connectionKinds.leaf || this.isMember(from))
-      return keepsRaftApart(to, reply, msg);
-    if (!this.isOpenToLeaf(to, account) || !this.isOpenToLeaf(reply, account)) return false;
+    if (from.kind === connectionKinds.leaf && reply?.takesRequests === true) return 'refused';
+    if (!isClosed(to) && !isClosed(reply)) return 'admitted';
+    const isOfSessions = to?.senders === 'sessionSharers' || reply?.senders === 'sessionSharers';
+    if (from.kind !== connectionKinds.leaf || this.isMember(from)) {
+      if (!keepsRaftApart(to, reply, msg)) return 'refused';
+      return isOfSessions && isMarkedForeign(msg) ? 'foreign' : 'admitted';
+    }
+    if (!isOpenToLeaf(to) || !isOpenToLeaf(reply)) return 'refused';
     if (to?.losesMark === true) takeMark(msg.buffer, msg.subjectStart, msg.subjectEnd);
     if (reply?.losesMark === true) takeMark(msg.buffer, msg.replyStart, msg.replyEnd);
-    return true;
-  }
-
-  private isOpenToLeaf(row: Row, account: Account): boolean {
-    if (!isClosed(row) || row.senders === 'leafNodes') return true;
-    return row.senders === 'sessionSharers' && this.trust.sharesSessions(account);
+    return isOfSessions ? 'foreign' : 'admitted';
   }
 
   private isMember(leaf: Connection): boolean {
@@ -93,11 +128,22 @@ export class InternalGate {
   }
 }
 
+const admittedIf = (isAdmitted: boolean): Admission => (isAdmitted ? 'admitted' : 'refused');
+
+function isOpenToLeaf(row: Row): boolean {
+  return !isClosed(row) || row.senders === 'leafNodes' || row.senders === 'sessionSharers';
+}
+
+export function isMarkedForeign(msg: InboundMsg): boolean {
+  return (msg.queueNames ?? msg.queues()).includes(foreignQueue);
+}
+
 function needsCheck(from: Connection | null, account: Account, msg: InboundMsg): boolean {
   const { buffer, subjectStart, subjectEnd, toStart, toEnd, replyStart, replyEnd } = msg;
   // In its own account a client's message was checked when it came in, with its reply subject.
   if (from !== null && from.link === null) return account !== from.account;
-  const mayConcern = from?.kind === connectionKinds.leaf ? mayBeInternal : mayBeClosedToMembers;
+  const mayBeForeign = from?.kind === connectionKinds.leaf || msg.queuesEnd > msg.queuesStart;
+  const mayConcern = mayBeForeign ? mayBeInternal : mayBeClosedToMembers;
   if (from !== null && mayConcern(buffer, replyStart, replyEnd)) return true;
   if (toEnd > toStart) return mayBeInternal(buffer, toStart, toEnd);
   return mayConcern(buffer, subjectStart, subjectEnd);

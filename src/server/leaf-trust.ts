@@ -15,13 +15,24 @@ interface ServerView {
 export function leafTrustOf(server: ServerView): LeafTrust {
   return {
     isMember: (serverId) => server.events?.isMemberBehindLeaf(serverId) === true,
-    sharesSessions: (account) => !keepsSessionsToItself(server, account),
+    sharesSessions: (account) => sharesSessions(server, account),
+    storesSessions: (account) => storesSessions(server, account),
   };
 }
 
-/** A leaf node reaches a JetStream by its domain, or because `default_js_domain` has taken the border away. */
-function keepsSessionsToItself({ options, jetstream }: ServerView, { name }: Account): boolean {
-  if (options.jetstream.domain !== '' || options.mqtt.jsDomain !== '') return false;
-  if (Object.hasOwn(options.jsAccDefaultDomain, name)) return false;
+/**
+ * Requests to JetStream cross a leaf node connection only with a domain, where `default_js_domain` has taken the border away,
+ * or under a name that a mapping gives them. The configuration says so, also on a server without JetStream.
+ */
+function sharesSessions(server: ServerView, account: Account): boolean {
+  const { jetstream, mqtt, jsAccDefaultDomain } = server.options;
+  if (jetstream.domain !== '' || mqtt.jsDomain !== '') return true;
+  if (Object.hasOwn(jsAccDefaultDomain, account.name)) return true;
+  return (
+    account.mappings?.has('$JS.API.STREAM.INFO.x') === true && !storesSessions(server, account)
+  );
+}
+
+function storesSessions({ jetstream }: ServerView, { name }: Account): boolean {
   return jetstream?.current?.account(name)?.configOf(streams.sessions) !== undefined;
 }

@@ -16,7 +16,7 @@ export type Senders =
   | 'clients'
   /** Servers, also those behind any leaf node connection of the account. */
   | 'leafNodes'
-  /** The same, unless no leaf node can use this server's MQTT sessions. Then `members`. */
+  /** The same. But where no leaf node can use this server's MQTT sessions, what one sends only passes through. */
   | 'sessionSharers'
   /** Servers of the cluster, behind gateways, and leaf nodes that share the system account and the JetStream domain. */
   | 'members'

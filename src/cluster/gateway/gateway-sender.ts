@@ -12,6 +12,7 @@ import type { Account } from '../../account/account.ts';
 import { type Connection, connectionKinds } from '../../connection/connection.ts';
 import type { Beyond, Deliverer } from '../../deliver/deliver.ts';
 import type { Passage } from '../../deliver/forward.ts';
+import { isMarkedForeign, onlyOnward } from '../../deliver/internal-gate.ts';
 import {
   hideReplyWay,
   leadsBack,
@@ -139,7 +140,8 @@ export class GatewaySender implements Beyond {
   private passOn(from: Connection, member: Connection, account: Account, msg: InboundMsg): void {
     const matched = account.sublist.matchUncached(msg.buffer, msg.subjectStart, msg.subjectEnd);
     const to = new Subscription(member, '', '', '');
-    this.parts.deliverer.sendTo({ from, account, matched, msg, origin: '' }, to, noQueues);
+    const foreign = isMarkedForeign(msg) ? onlyOnward : undefined;
+    this.parts.deliverer.sendTo({ from, account, matched, msg, origin: '', foreign }, to, noQueues);
     account.sublist.release(matched);
   }
 

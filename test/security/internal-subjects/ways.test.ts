@@ -249,7 +249,7 @@ test('nothing closed crosses a gateway, also not behind the prefix of its replie
   const reach = (way: Way) => reached(scene, () => tried.filter((one) => heard.delete(one)), way);
   const leaf = rawLeafAt(cluster, near);
   const way = `_GR_.${wayHash(far.name)}.${wayHash(far.program!.server.identity.serverId)}.`;
-  const open = inOrder(ordinary, ...subjectsOf('leafNodes', 'sessionSharers'));
+  const open = inOrder(ordinary, ...subjectsOf('leafNodes'));
   assert.deepEqual(await reach((_, subject) => client.publish(subject)), [ordinary]);
   assert.deepEqual(await reach((_, subject) => leaf.publish(subject)), open);
   assert.deepEqual(await reach((_, subject) => leaf.publish(way + subject)), open);

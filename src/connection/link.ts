@@ -1,4 +1,5 @@
 import type { Options } from '../options/types.ts';
+import type { InboundMsg } from '../wire/inbound-msg.ts';
 
 /** Lines of servers may be longer than those of clients by this factor. */
 export const peerLineFactor = 16;
@@ -38,6 +39,8 @@ export class Link {
   messageReturns = false;
   /** Of a leaf node: what accounts of this server are called at the other end, where requests name them. */
   remoteAccounts: ReadonlyMap<string, string> | null = null;
+  /** Of a leaf node: it hears of each message with a reply subject that is sent there. */
+  requests: { noteRequest(msg: InboundMsg): void } | null = null;
   /** The last fan-out that reached this link: each message goes over it once. */
   reached = 0;
 

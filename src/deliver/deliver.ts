@@ -39,6 +39,7 @@ import type { InternalClient } from './internal-client.ts';
 import { type ForeignReach, foreignQueue, InternalGate } from './internal-gate.ts';
 import { forLeafNode } from './leaf-request-info.ts';
 import { type MessageTrace, notDelivered, type TracePublisher } from './message-trace.ts';
+import { isMeasured, noteRequest } from './remote-latency.ts';
 import { shownSubject } from './shown-subject.ts';
 import { traceDelivery, traceForwarded } from './trace.ts';
 
@@ -266,6 +267,7 @@ export class Deliverer implements Courier {
     if (!fitsPeerLine(passage.msg.subjectBytes, to.host.options)) return notDelivered.tooLong;
     if (out.crowded && from !== null && !this.waitFor(from, to)) return notDelivered.notStalled;
     const msg = to.kind === leaf ? forLeafNode(passage.msg, to.link!) : passage.msg;
+    if (msg.hasReply) to.link!.requests?.noteRequest(msg);
     sub.delivered++;
     const named = foreign === undefined ? queues : [...queues, foreignQueue];
     const line = { account, queues: named, origin, way };
@@ -434,6 +436,7 @@ export class Deliverer implements Courier {
     if (to.responses !== undefined && msg.hasReply) to.responses.onDelivered(msg.reply());
     if (msg.replyWay > 0) this.noteWayBack(to, msg);
     if (msg.hasReply && from !== null && from.link !== null && isMeasured(msg)) {
+      noteRequest(to, msg, this.nowMs);
     }
     if (to.trace) traceDelivery(to, sub, msg);
     if (sub.max > 0 && sub.delivered >= sub.max) this.onMaximum(to, sub);

@@ -7,6 +7,7 @@ import { connect, type NatsConnection } from '@nats-io/transport-node';
 import {
   addedHeaderBytesMax,
   documentBytesMax,
+  expectedMax,
 } from '../../src/cluster/leafnode/oversize-messages.ts';
 import type { Target } from '../conformance/target.ts';
 import { freePort } from '../free-port.ts';
@@ -29,6 +30,7 @@ import {
   start,
   unlimited,
 } from './leaf-limits.ts';
+import { LineClient } from './line-client.ts';
 
 for (const [name, play] of scenarios) test(name, (t) => play(t, 'tnatsd'));
 
@@ -65,14 +67,18 @@ test('a leaf node is closed when a new account JWT allows fewer of them', async 
 
 test('the form of a message of the server gets no payload past the limit on an ordinary subject', async (t) => {
   const configs = await leafConfigs();
-  await start(t, 'tnatsd', configs.hub + limited.account);
+  const mappings = 'mappings { "_in.>": "orders.>", "_old.>": "_INBOX.>" }';
+  await start(t, 'tnatsd', configs.hub + accountWith(`limits { max_payload: 4096 }, ${mappings}`));
   const withHeader = (line: string, payloadBytes: number): string => {
     const header = `NATS/1.0\r\n${line}\r\n\r\n`;
     return `HMSG x ${header.length} ${header.length + payloadBytes}\r\n${header}${'p'.repeat(payloadBytes)}\r\n`;
   };
   const answer = '{"type":"io.nats.jetstream.api.v1.stream_info_response"'.padEnd(5000);
+  const answerOn = (subjects: string): string => `LMSG ${subjects} 5000\r\n${answer}\r\n`;
+  const ack = '$JS.ACK.S.C.1.1.1.1.0';
+  const passing = ['_INBOX.a', '_old.a', `d ${ack}@$JS.EVENT.ADVISORY.API`].map(answerOn);
   await (await handLeaf(t, configs.port)).flush(
-    `${withHeader('Nats-Stream: S', 4096)}LMSG _INBOX.a 5000\r\n${answer}\r\n`,
+    withHeader('Nats-Stream: S', 4096) + passing.join(''),
   );
   for (const refused of [
     withHeader('Nats-Stream: S', 4097),
@@ -82,6 +88,12 @@ test('the form of a message of the server gets no payload past the limit on an o
     `LMSG x $JS.SNAPSHOT.ACK.S.1.2.3 5000\r\n${answer}\r\n`,
     `LMSG _INBOX.a 5000\r\n${'p'.repeat(5000)}\r\n`,
     `LMSG _INBOX.a ${documentBytesMax + 2 * 4096 + 1}\r\n`,
+    answerOn('_in.1'),
+    answerOn(`_INBOX.a ${ack}@orders.1`),
+    answerOn(`_INBOX.a _GR_.abcdef.ghijkl.${ack}@orders.1`),
+    answerOn('_INBOX.a $JS.ACK.S@$JS.EVENT.C.1.1.1.1.0@orders.1'),
+    answerOn(`$JS.S.a ${ack}@_INBOX.a`),
+    answerOn(`$JS.S.a ${ack}`),
     'LMSG $NRG.AE.x 5000\r\n',
     'LMSG $MQTT.msgs.x 5000\r\n',
   ]) {
@@ -91,8 +103,41 @@ test('the form of a message of the server gets no payload past the limit on an o
   }
 });
 
-async function client(t: TestContext, { clientPort }: Target): Promise<NatsConnection> {
-  const connection = await connect({ servers: `127.0.0.1:${clientPort}`, reconnect: false });
+test('a request to the API opens its reply subject for one large response, and another request does not', async (t) => {
+  const configs = await leafConfigs();
+  const hub = await start(t, 'tnatsd', configs.hub + limited.account);
+  const asker = await LineClient.login(hub.clientPort);
+  t.after(() => asker.end());
+  const answer = '{"type":"io.nats.jetstream.api.v1.stream_info_response"'.padEnd(5000);
+  const ask = (subject: string, reply: string): string => `PUB ${subject} ${reply} 0\r\n\r\n`;
+  const info = '$JS.leaf.API.STREAM.INFO.S';
+  const later = Array.from({ length: expectedMax.responses }, (_, i) => ask(info, `later.${i}`));
+  for (const [requests, passed] of [
+    [ask(info, 'app.a'), 1],
+    [ask('service', 'app.a'), 0],
+    [ask('$JS.leaf.API.CONSUMER.MSG.NEXT.S.C', 'app.a'), 0],
+    [ask(info, 'app.a') + later.join(''), 0],
+  ] as const) {
+    const leaf = await handLeaf(t, configs.port);
+    await leaf.flush('LS+ $JS.leaf.API.>\r\nLS+ service\r\n');
+    await asker.flush(requests);
+    const response = `LMSG app.a 5000\r\n${answer}\r\n`;
+    if (passed === 1) await leaf.flush(response);
+    leaf.send(response);
+    assert.match(await leaf.untilClosed(), /Maximum Payload Violation/);
+  }
+});
+
+async function client(
+  t: TestContext,
+  { clientPort }: Target,
+  inboxPrefix: string,
+): Promise<NatsConnection> {
+  const connection = await connect({
+    servers: `127.0.0.1:${clientPort}`,
+    reconnect: false,
+    inboxPrefix,
+  });
   t.after(() => connection.close());
   return connection;
 }
@@ -101,10 +146,11 @@ async function client(t: TestContext, { clientPort }: Target): Promise<NatsConne
 async function backUp(
   connection: NatsConnection,
   api: string,
+  prefix: string,
   chunkBytes: number,
 ): Promise<number> {
   const sizes: number[] = [];
-  const inbox = `_INBOX.backup${chunkBytes}`;
+  const inbox = `${prefix}.backup${chunkBytes}`;
   connection.subscribe(inbox, {
     callback: (_error, chunk) => {
       sizes.push(chunk.data.length);
@@ -126,8 +172,12 @@ async function backUp(
 const withStreams = (domain: string): string =>
   `max_payload: 4096, jetstream { store_dir: "@DIR@", domain: ${domain} }\n${accountWith('jetstream: enabled')}`;
 
-for (const way of ['plain', 'WebSocket'] as const) {
-  test(`answers, copies and backups of messages at the limit cross a ${way} connection`, async (t) => {
+for (const [way, prefix] of [
+  ['plain', '_INBOX'],
+  ['WebSocket', '_INBOX'],
+  ['plain', 'app.replies'],
+] as const) {
+  test(`answers, copies and backups of messages at the limit cross a ${way} connection to ${prefix}`, async (t) => {
     const configs = await leafConfigs(way);
     const hub = await start(t, 'tnatsd', configs.hub + withStreams('hub'));
     const leaf = await start(t, 'tnatsd', configs.leaf + withStreams('leaf'));
@@ -137,7 +187,7 @@ for (const way of ['plain', 'WebSocket'] as const) {
       [hub, leaf, 'leaf'],
       [leaf, hub, 'hub'],
     ] as const) {
-      const [here, there] = [await client(t, near), await client(t, far)];
+      const [here, there] = [await client(t, near, prefix), await client(t, far, prefix)];
       const [own, other] = [await jetstreamManager(here), await jetstreamManager(here, { domain })];
       const name = `of_${domain}`;
       await other.streams.add({ name, subjects: [`${name}.*`], allow_direct: true });
@@ -152,7 +202,8 @@ for (const way of ['plain', 'WebSocket'] as const) {
       await until(async () => (await own.streams.info('mirror')).state.messages === 40);
       for (const chunkBytes of [1 << 16, 1 << 20]) {
         assert.ok(
-          (await backUp(here, `$JS.${domain}.API.STREAM.SNAPSHOT.${name}`, chunkBytes)) > 40 * 4096,
+          (await backUp(here, `$JS.${domain}.API.STREAM.SNAPSHOT.${name}`, prefix, chunkBytes)) >
+            40 * 4096,
         );
       }
     }

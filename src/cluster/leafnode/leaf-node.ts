@@ -37,7 +37,6 @@ import { Peer } from '../peer.ts';
 import { type InterestedLeaf, LeafInterest, loopPrefix } from './leaf-interest.ts';
 import { LeafPermissions } from './leaf-permissions.ts';
 import type { LeafRegistry } from './leaf-registry.ts';
-import { OversizeMessages } from './oversize-messages.ts';
 
 const forms: Record<MessageOperation, MessageForm | undefined> = {
   LMSG: { origin: false, account: false, header: false },
@@ -70,7 +69,6 @@ export abstract class LeafNode extends Peer implements InterestedLeaf {
   /** The account at the other end. */
   remoteAccount = '';
   protected interest: LeafInterest | undefined;
-  private readonly oversize = new OversizeMessages();
   /** Gives it the permissions that are held back. */
   release: (() => void) | undefined;
 
@@ -100,6 +98,7 @@ export abstract class LeafNode extends Peer implements InterestedLeaf {
   /** Tells our interest. */
   protected begin(): void {
     const { registry, account } = this;
+    this.link.requests = registry.oversizeOf(account);
     this.interest = new LeafInterest(account, this);
     this.interest.start(registry.fixedInterest(this), registry.interestBeyond(account));
   }
@@ -282,8 +281,8 @@ export abstract class LeafNode extends Peer implements InterestedLeaf {
   admitsLarge(msg: InboundMsg, isWhole: boolean): boolean {
     const { connection, messageMax } = this;
     const isPossible = msg.size <= super.messageMax;
-    if (isPossible && (this.isRaft(msg) || this.oversize.admits(msg, messageMax, isWhole)))
-      return true;
+    const oversize = this.registry.oversizeOf(this.account);
+    if (isPossible && (this.isRaft(msg) || oversize.admits(msg, messageMax, isWhole))) return true;
     connection.logError(`maximum payload exceeded: ${msg.size} vs ${messageMax}`);
     connection.fail(protocolErrors.maxPayload.text, closeReasons.maxPayloadExceeded);
     return false;
@@ -305,6 +304,9 @@ export abstract class LeafNode extends Peer implements InterestedLeaf {
     }
     const mapped = account.mappings?.mayBeginWith(inbound.buffer[inbound.subjectStart]!);
     const msg = mapped ? this.map(inbound) : inbound;
+    // What let it pass the limit may have been its subject. One that a mapping drops harms nobody.
+    const isMoved = msg !== inbound && msg.subjectEnd > msg.subjectStart;
+    if (isMoved && msg.size > this.messageMax && !this.admitsLarge(msg, true)) return;
     super.deliver(
       account,
       msg.headerSize > 0 && msg.replyEnd > msg.replyStart ? this.withOwnAccount(msg) : msg,

@@ -23,6 +23,7 @@ import { drawJetStreamBorder } from './jetstream-border.ts';
 import { loopPrefix } from './leaf-interest.ts';
 import type { LeafNode } from './leaf-node.ts';
 import type { LeafRegistry } from './leaf-registry.ts';
+import { OversizeMessages } from './oversize-messages.ts';
 import { reloadRemotes } from './reload-remotes.ts';
 import { Remote } from './remote.ts';
 import { SolicitedLeaf } from './solicited-leaf.ts';
@@ -45,6 +46,7 @@ export class LeafNodes implements LeafRegistry {
   /** Where other servers of the cluster take leaf nodes, and how many told so. */
   private readonly memberUrls = new Map<string, number>();
   private readonly loopSubjects = new WeakMap<Account, string>();
+  private readonly oversize = new WeakMap<Account, OversizeMessages>();
   /** Names that accounts of this server have at their hubs. */
   private readonly remoteAccounts = new Map<string, string>();
 
@@ -334,6 +336,11 @@ export class LeafNodes implements LeafRegistry {
       return joinHostPort(own ?? leafNode.host, port);
     }
     return splitHostPort(advertise) === undefined ? joinHostPort(advertise, port) : advertise;
+  }
+
+  oversizeOf(account: Account): OversizeMessages {
+    if (!this.oversize.has(account)) this.oversize.set(account, new OversizeMessages());
+    return this.oversize.get(account)!;
   }
 
   loopSubject(account: Account): string {

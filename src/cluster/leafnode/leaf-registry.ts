@@ -3,6 +3,7 @@ import type { Account } from '../../account/account.ts';
 import type { Subscription } from '../../subject/subscription.ts';
 import type { PeerInfo } from '../../wire/peer-info.ts';
 import type { LeafNode } from './leaf-node.ts';
+import type { OversizeMessages } from './oversize-messages.ts';
 
 export interface LeafRegistry {
   /** The cluster of this server; a server with remotes and none counts as one of its own name. */
@@ -11,6 +12,7 @@ export interface LeafRegistry {
   info(): Partial<PeerInfo>;
   /** `$LDS.…` of an account. */
   loopSubject(account: Account): string;
+  oversizeOf(account: Account): OversizeMessages;
   /** A leaf node of that cluster is connected to the account. */
   hasCluster(account: Account, cluster: string): boolean;
   /** What an account of this server is called at its hub. */

@@ -3,7 +3,7 @@ import type { Duplex } from 'node:stream';
 import { type ConnectionOptions, connect as connectTls, type TLSSocket } from 'node:tls';
 import type { QoS } from 'mqtt-packet';
 import type { Cleanup } from '../../conformance/spawned-server.ts';
-import { eventually, until } from '../../patience.ts';
+import { eventually, patienceMs, until } from '../../patience.ts';
 import {
   JsClient,
   type Json,
@@ -198,8 +198,10 @@ export class World {
     return until(ask, ({ length }) => length === count);
   }
 
+  /** A cluster waits up to 4 s for the leaders of the consumers, which is nearly all that a request usually gets. */
   private async consumerInfos(stream: string): Promise<Json[]> {
-    return (await this.nats.api(`CONSUMER.LIST.$MQTT_${stream}`)).consumers;
+    const options = { timeoutMs: patienceMs };
+    return (await this.nats.api(`CONSUMER.LIST.$MQTT_${stream}`, '', options)).consumers;
   }
 
   async monitor(path: string): Promise<Json> {

@@ -199,30 +199,36 @@ test('write_deadline: who takes nothing is closed, also with the retry policy', 
   }
 });
 
-test('write_timeout retry keeps who takes a little', async () => {
-  const config = 'write_deadline: "500ms"\nwrite_timeout: retry';
+test('write_timeout retry keeps who takes a little', async (t) => {
+  const config = 'write_deadline: "1s"\nwrite_timeout: retry';
   await withCore(config, async ({ port, server, log }) => {
     const slow = await RawClient.open(port, `${hello}SUB big 1\r\nPING\r\n`);
     await slow.until('PONG');
     slow.stall();
-    const publisher = await RawClient.open(port, hello);
-    publisher.send(`PUB big 1000000\r\n${'x'.repeat(1_000_000)}\r\n`.repeat(20));
-    await publisher.flush();
-    // In gulps, never the whole batch within a deadline.
-    let seen = 0;
-    slow.socket.on('data', (chunk: string) => {
-      seen += chunk.length;
-      if (seen > 100_000) {
-        seen = 0;
-        slow.stall();
-      }
+    // The kernel takes more from the server only when much of its buffer is free. So each gulp goes on until the
+    // server has seen some progress, and the gulps begin before the first deadline does.
+    const { outbound } = [...server.clients.values()][0]!;
+    let taken = 0;
+    slow.socket.removeAllListeners('data').on('data', () => {
+      if (outbound.takenBytes > taken) slow.stall();
     });
-    const gulps = setInterval(() => slow.socket.resume(), 20);
+    const publisher = await RawClient.open(port, hello);
+    const message = `PUB big 1000000\r\n${'x'.repeat(1_000_000)}\r\n`;
+    let sent = 0;
+    const gulps = setInterval(() => {
+      taken = outbound.takenBytes;
+      slow.socket.resume();
+      // However much the kernel's buffers hold, the backlog stays far larger than a deadline's gulps.
+      for (; sent < taken + 40_000_000; sent += message.length) publisher.send(message);
+    }, 250);
+    t.after(() => clearInterval(gulps));
     // The socket's batch is not finished; its handle knows that some of it has left.
     await eventually('it was late', () => log.some((line) => line.includes('Slow Consumer')));
-    await pause(50);
     assert.equal(server.clients.size, 2);
     clearInterval(gulps);
+    slow.socket.removeAllListeners('data');
+    slow.stall();
+    await eventually('it is closed when it takes nothing', () => server.clients.size === 1);
     for (const one of [slow, publisher]) one.end();
   });
 });

@@ -2,9 +2,9 @@
 
 import { omitEmpty } from '../base/omit-empty.ts';
 import { apiLevel } from '../base/version.ts';
-import { reservedOfServer } from '../jetstream/local/account-limits.ts';
 import type { JetStream } from '../jetstream/local/jetstream.ts';
 import type { JsAccount } from '../jetstream/local/js-account.ts';
+import { reservedOfServer } from '../jetstream/local/server-reservations.ts';
 import { clusterOf } from '../jetstream/meta/cluster-of.ts';
 
 export interface JetStreamConfigDocument {

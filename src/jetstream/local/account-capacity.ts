@@ -3,8 +3,8 @@
 import type { Account } from '../../account/account.ts';
 import type { AccountSpec } from '../../account/account-spec.ts';
 import { apiError } from '../errors/error-table.ts';
-import { reservedOfServer } from './account-limits.ts';
 import type { JetStream } from './jetstream.ts';
+import { reservedOfServer } from './server-reservations.ts';
 
 /** Throws JSMemoryResourcesExceeded or JSStorageResourcesExceeded. */
 export function checkAccountCapacity(js: JetStream, account: Account): void {

@@ -3,13 +3,14 @@
  * max_bytes of streams reserve of them.
  */
 
-import type { StorageType, StreamConfig } from '../config/stream-config.ts';
+import type { StreamConfig } from '../config/stream-config.ts';
 import type { SelectedLimits } from '../context/account-tiers.ts';
 import { limitsFor, selectLimits } from '../context/account-tiers.ts';
 import type { ApiError } from '../errors/api-error.ts';
 import { apiError } from '../errors/error-table.ts';
 import type { JetStream } from './jetstream.ts';
 import type { JsAccount } from './js-account.ts';
+import { reservedOfServer } from './server-reservations.ts';
 
 const int64Max = (1n << 63n) - 1n;
 
@@ -123,18 +124,4 @@ export function maxBytesOf(
   const { maxBytesRequired, memoryMaxStreamBytes, storeMaxStreamBytes } = selected.limits;
   const limit = config.storage === 'memory' ? memoryMaxStreamBytes : storeMaxStreamBytes;
   return { required: maxBytesRequired, limit };
-}
-
-/** What max_bytes of all streams reserve of the server. */
-export function reservedOfServer(js: JetStream, storage: StorageType): bigint {
-  let reserved = 0n;
-  const count = (config: StreamConfig): void => {
-    if (config.max_bytes > 0n && config.storage === storage) reserved += config.max_bytes;
-  };
-  for (const account of js.accounts.values()) {
-    for (const { config } of account.streams.values()) count(config);
-    account.making.forEach(count);
-    account.expected.forEach(count);
-  }
-  return reserved;
 }

@@ -1,12 +1,25 @@
 /**
- * Elections, without a round before the real one: who comes back from a partition raises the term and ends the rule of
- * a leader that everybody else hears. Votes from empty logs count only if all members give theirs, so that members
- * which lost their disks cannot elect one of them while somebody still has the data.
+ * Elections. A member asks in a pre-vote first (pre-vote.ts), and members that hear their leader ignore vote requests.
+ *
+ * Votes from empty logs count only if all members give theirs, so that members which lost their disks cannot elect one of
+ * them while somebody still has the data.
+ *
+ * An observer whose log is longer than a candidate's must refuse its vote. If nobody else can lead, the group would never
+ * have a leader again. So it is elected as a _caretaker_, which passes its log on and hands over.
  */
+
 import { hasCaughtUp, isStalled } from './catch-up.ts';
 import { targets } from './effects.ts';
 import { becomeLeader } from './lead.ts';
 import type { VoteRequest, VoteResponse } from './messages.ts';
+import {
+  answerPreVote,
+  beginPreVote,
+  countPreVote,
+  hasLiveLeader,
+  isPreVote,
+  needsPreVote,
+} from './pre-vote.ts';
 import type { RaftState } from './raft-state.ts';
 import { raftTimes } from './rules.ts';
 
@@ -19,6 +32,20 @@ function isUpTo(
 
 export function processVoteRequest(state: RaftState, request: VoteRequest, reply: string): void {
   const { log, self } = state;
+  const knowsAsMuch = isUpTo(request, { term: log.lastTerm, index: log.lastIndex });
+  const isCurrent = isPreVote(request) || request.term > state.term;
+  // A leader that campaigns does not lead any more.
+  if (isCurrent && request.candidate === state.leader) state.leaderLivesUntilMs = 0;
+  const isLed = hasLiveLeader(state);
+  if (isPreVote(request)) {
+    answerPreVote(state, knowsAsMuch && !isLed, reply);
+    if (!knowsAsMuch && !isLed && state.role === 'follower') offerLongerLog(state);
+    return;
+  }
+  if (isLed && request.term > state.term) {
+    state.ignoredVote = { request, reply, untilMs: state.nowMs + raftTimes.heartbeat };
+    return;
+  }
   if (request.term < state.term) {
     const refusal = { term: state.term, voter: self, granted: false, empty: log.lastIndex === 0 };
     state.send(reply, { kind: 'voteResponse', ...refusal });
@@ -30,13 +57,13 @@ export function processVoteRequest(state: RaftState, request: VoteRequest, reply
     state.enterTerm(request.term);
   }
   const isFree = state.votedFor === '' || state.votedFor === request.candidate;
-  const knowsAsMuch = isUpTo(request, { term: log.lastTerm, index: log.lastIndex });
   const granted = isFree && knowsAsMuch;
   if (granted) {
     state.saveVote(request.candidate);
+    state.preVotes = undefined;
     state.awaitLeader();
-  } else if (state.hurries) hurryAfterRefusal(state, request, isNewTerm);
-  else if (isNewTerm) state.campaignSoon();
+  } else if (state.hurries && !state.isObserver) hurryAfterRefusal(state, request, isNewTerm);
+  else if (isNewTerm) offerLongerLog(state);
   const empty = state.isInDoubt || (log.lastIndex === 0 && !(isFree && state.isNew));
   state.sendOnceStored(reply, {
     kind: 'voteResponse',
@@ -47,11 +74,32 @@ export function processVoteRequest(state: RaftState, request: VoteRequest, reply
   });
 }
 
+/** It has refused a candidate that knows less, and knows of no leader. */
+function offerLongerLog(state: RaftState): void {
+  const { electionMs } = state;
+  if (!state.isObserver) state.campaignSoon();
+  else if (state.mayBeCaretaker) {
+    state.isCaretakerDue = true;
+    waitFor(state, raftTimes.caretaker);
+  }
+  state.electionMs = Math.min(state.electionMs, electionMs);
+}
+
+/** Answers the request that was ignored, if the leader has handed over or crashed since. */
+export function reconsiderVote(state: RaftState): void {
+  const { ignoredVote } = state;
+  if (ignoredVote === undefined || hasLiveLeader(state)) return;
+  state.ignoredVote = undefined;
+  if (ignoredVote.request.term > state.term && state.nowMs < ignoredVote.untilMs)
+    processVoteRequest(state, ignoredVote.request, ignoredVote.reply);
+}
+
 /** The members campaign in turns, beginning with 0. */
 export function onLeaderGone(state: RaftState, turn: number): void {
   if (state.role !== 'follower' || state.leader === '' || state.hurries) return;
   state.hurriesUntilMs = state.nowMs + raftTimes.electionMin;
   state.electionMs = Math.min(state.electionMs, state.nowMs + turn * raftTimes.turn);
+  reconsiderVote(state);
 }
 
 /** Who knows more than the candidate campaigns at once. Of two candidates in a term, the better one does so again. */
@@ -66,6 +114,10 @@ function hurryAfterRefusal(state: RaftState, request: VoteRequest, isNewTerm: bo
 }
 
 export function processVoteResponse(state: RaftState, vote: VoteResponse): void {
+  if (state.preVotes !== undefined || vote.isPreVote) {
+    if (countPreVote(state, vote)) campaign(state);
+    return;
+  }
   if (vote.term > state.term) {
     state.enterTerm(vote.term);
     return;
@@ -107,16 +159,19 @@ function waitFor(state: RaftState, ms: number): void {
 /** No leader was heard for too long. */
 export function onElectionTimeout(state: RaftState): void {
   const { commitIndex, applied } = state;
-  if (state.isObserver || state.isJoining) waitFor(state, raftTimes.observer);
+  const isCaretaker = state.isObserver && state.mayBeCaretaker && state.isCaretakerDue;
+  state.isCaretakerDue = false;
+  if ((state.isObserver && !isCaretaker) || state.isJoining) waitFor(state, raftTimes.observer);
   else if (state.catchUp !== undefined && !hasCaughtUp(state)) {
     if (isStalled(state)) state.catchUp = undefined;
     state.awaitLeader();
-  } else if (applied < commitIndex)
+  } else if (applied < commitIndex && !isCaretaker)
     waitFor(state, state.hurries ? raftTimes.transfer : raftTimes.applying);
   else if (!mayCampaign(state)) {
     state.leader = '';
     waitFor(state, raftTimes.electionMin);
-  } else campaign(state);
+  } else if (needsPreVote(state)) beginPreVote(state);
+  else campaign(state);
 }
 
 /**

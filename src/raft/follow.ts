@@ -12,7 +12,7 @@ import { entryTypes } from './entry-list.ts';
 import { annexOf, decodePeerState } from './peer-state.ts';
 import type { RaftState } from './raft-state.ts';
 import { raftTimes } from './rules.ts';
-import { RaftFormatError } from './words.ts';
+import { type PeerId, RaftFormatError } from './words.ts';
 
 /** Only a reply subject like this wants to hear how far a catch-up is. */
 const progressPrefix = '$NRG.CP.';
@@ -36,8 +36,10 @@ export function processAppendEntry(state: RaftState, arrived: Arrived): void {
     if (isLive) state.catchUp = undefined;
   }
   if (state.role !== 'follower') state.becomeFollower('');
-  if (!state.isSuccessor) state.awaitLeader();
+  state.hearLeader();
   state.hurriesUntilMs = 0;
+  // Even a member that cannot store the handover votes for the successor.
+  if (isLive && successorIn(entry) !== undefined) state.leaderLivesUntilMs = 0;
   if (isBusy(state, arrived)) return;
   if (isLive) state.leader = entry.leader;
   if (isResting(state)) return;
@@ -190,14 +192,22 @@ function noteComplete(state: RaftState): void {
 }
 
 /** Only live: in a log it says who was chosen once. */
-function followTransfer(state: RaftState, { entries }: AppendEntry): void {
-  if (entries.areNormal) return;
-  const isChosen = [...entries].some(
-    ({ type, data }) => type === entryTypes.leaderTransfer && data.latin1Slice() === state.self,
-  );
-  if (!isChosen || state.isObserver || state.isJoining) return;
+function followTransfer(state: RaftState, entry: AppendEntry): void {
+  if (successorIn(entry) !== state.self || state.isJoining) return;
+  if (state.isObserver) {
+    // It hands over again at once. Members that are all observers must not do that in a circle.
+    if (!state.mayBeCaretaker || state.nowMs - state.caretakerMs < raftTimes.electionMax) return;
+    state.predecessor = entry.leader;
+    state.caretakerMs = state.nowMs;
+    state.isCaretakerDue = true;
+  }
   state.isSuccessor = true;
   state.electionMs = state.nowMs + raftTimes.transfer;
+}
+
+function successorIn({ entries }: AppendEntry): PeerId | undefined {
+  if (entries.areNormal) return undefined;
+  return [...entries].find(({ type }) => type === entryTypes.leaderTransfer)?.data.latin1Slice();
 }
 
 /** Stored entries never look like this, so it is none. */

@@ -51,6 +51,7 @@ export function becomeLeader(state: RaftState): void {
   state.isInDoubt = false;
   state.hurriesUntilMs = 0;
   state.leadership = new Leadership(state.log.lastIndex + 1, state.nowMs);
+  state.leadership.isCaretaker = state.isObserver && members.current.peers.length > 1;
   // Whoever gathered the peers of a new open group may not have known this one.
   const isStranger = !rules.isManaged && !members.has(self);
   const peers = isStranger
@@ -97,7 +98,10 @@ export function processAppendEntryResponse(
   reply: string,
 ): void {
   if (!response.success && reply === '' && response.term > state.term) {
+    const led = state.role === 'leader';
     state.enterTerm(response.term);
+    // The member may have raised the term on its own, and then nobody else leads.
+    if (led) state.campaignSoon();
     return;
   }
   const { leadership, members } = state;
@@ -107,7 +111,16 @@ export function processAppendEntryResponse(
   if (response.success) {
     noteLiveResponse(state, response);
     confirm(state, response, progress);
+    if (state.leadership?.isCaretaker) passOn(state, response);
   } else if (reply !== '') startCatchUp(state, response, reply, progress);
+}
+
+/** A caretaker hands over to the first member that has its whole log. Who has handed over to it had a reason, and comes last. */
+function passOn(state: RaftState, { peer, index, term }: AppendEntryResponse): void {
+  const isLevel = term === state.term && index >= state.log.lastIndex;
+  const isEarly = state.nowMs - state.leadership!.electedMs < raftTimes.heartbeat;
+  if (peer === state.predecessor && isEarly) return;
+  if (isLevel && state.members.has(peer)) transferLeadership(state, peer);
 }
 
 /** Open groups take in everybody whom they hear, except who was taken out a moment ago. */

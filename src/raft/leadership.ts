@@ -40,6 +40,8 @@ export class Leadership {
   sinceMs: number;
   /** Everything that predecessors committed is applied: the upper layer may act. */
   isComplete = false;
+  /** An observer was elected. It never acts as a leader, and hands over to a member that has its whole log. */
+  isCaretaker = false;
   /** The own log is durable up to here. */
   storedIndex = 0;
   /** Who confirmed exactly this index. nats-server's leaders count so, and what they count must be sent to them. */

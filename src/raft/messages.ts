@@ -56,16 +56,21 @@ export interface VoteResponse {
   readonly granted: boolean;
   /** The voter's log is empty, or it cannot vouch for it: the vote counts only if all members grant theirs. */
   readonly empty: boolean;
+  /** It answers a pre-vote (pre-vote.ts). Only a member that has asked for one is sent this flag. */
+  readonly isPreVote?: true;
 }
 
 const voteResponseBytes = 17;
-const voteFlags = { granted: 1, empty: 2 } as const;
+const voteFlags = { granted: 1, empty: 2, preVote: 4 } as const;
 
 export function encodeVoteResponse(vote: VoteResponse): Buffer {
   const to = Buffer.allocUnsafe(voteResponseBytes);
   writeCount(to, 0, vote.term);
   writePeer(to, 8, vote.voter);
-  to[16] = (vote.granted ? voteFlags.granted : 0) | (vote.empty ? voteFlags.empty : 0);
+  to[16] =
+    (vote.granted ? voteFlags.granted : 0) |
+    (vote.empty ? voteFlags.empty : 0) |
+    (vote.isPreVote ? voteFlags.preVote : 0);
   return to;
 }
 
@@ -78,6 +83,7 @@ export function decodeVoteResponse(from: Buffer): VoteResponse {
     voter: readPeer(from, 8),
     granted: (flags & voteFlags.granted) !== 0,
     empty: (flags & voteFlags.empty) !== 0,
+    ...((flags & voteFlags.preVote) !== 0 && { isPreVote: true }),
   };
 }
 

@@ -3,7 +3,7 @@
  * effects.ts for what the caller does with them, after every call.
  *
  * - term-runs.ts: which term an index has. membership.ts: who is a member at an index.
- * - elect.ts, lead.ts, follow.ts: the roles. catch-up.ts: a member that lacks entries.
+ * - elect.ts (with pre-vote.ts), lead.ts, follow.ts: the roles. catch-up.ts: a member that lacks entries.
  *
  * An index is an append entry, whatever number of entries it has. Payloads pass through and are not kept.
  */
@@ -17,6 +17,7 @@ import {
   onLeaderGone,
   processVoteRequest,
   processVoteResponse,
+  reconsiderVote,
   requestVotes,
 } from './elect.ts';
 import { EntryList, entryTypes } from './entry-list.ts';
@@ -220,8 +221,10 @@ export class RaftCore {
     if (!this.advance(nowMs)) return;
     const { state } = this;
     const { message, reply, inbox, round } = incoming;
-    if (message.kind === 'appendEntry') processAppendEntry(state, { message, reply, inbox });
-    else if (message.kind === 'voteRequest') processVoteRequest(state, message, reply);
+    if (message.kind === 'appendEntry') {
+      processAppendEntry(state, { message, reply, inbox });
+      reconsiderVote(state);
+    } else if (message.kind === 'voteRequest') processVoteRequest(state, message, reply);
     else if (message.kind === 'voteResponse') processVoteResponse(state, message);
     else if (inbox !== 0) processProgress(state, message, inbox);
     else {
@@ -355,11 +358,20 @@ export class RaftCore {
     return this.advance(nowMs) ? rescueQuorum(this.state, quorum) : 'raft: node is closed';
   }
 
-  /** An observer stores and votes, and does not campaign. */
-  observe(isObserver: boolean, nowMs: number): void {
-    if (!this.advance(nowMs) || isObserver === this.state.isObserver) return;
-    this.state.isObserver = isObserver;
-    if (!isObserver) this.state.awaitLeader();
+  /** An observer stores and votes, and does not lead. For caretakers see elect.ts. */
+  observe(isObserver: boolean, nowMs: number, mayBeCaretaker = false): void {
+    const { state } = this;
+    state.mayBeCaretaker = mayBeCaretaker;
+    if (!this.advance(nowMs) || isObserver === state.isObserver) return;
+    state.isObserver = isObserver;
+    if (isObserver) {
+      state.preVotes = undefined;
+      return;
+    }
+    if (!state.isSuccessor) state.awaitLeader();
+    if (state.leadership === undefined) return;
+    state.leadership.isCaretaker = false;
+    this.onApplied(state.applied, nowMs);
   }
 
   /**
@@ -377,7 +389,7 @@ export class RaftCore {
     state.applied = Math.max(state.applied, Math.min(index, state.commitIndex));
     members.forgetBefore(state.applied);
     if (state.isSuccessor && state.applied === state.commitIndex) state.electionMs = nowMs;
-    if (leadership === undefined || leadership.isComplete) return;
+    if (leadership === undefined || leadership.isComplete || leadership.isCaretaker) return;
     if (state.applied < leadership.firstIndex) return;
     leadership.isComplete = true;
     state.effects.leads = true;

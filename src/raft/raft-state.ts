@@ -2,11 +2,13 @@
  * One member of a group, as far as all of its roles share it, and the steps that all of them take. What it tells the
  * outside goes through `effects`; nothing here waits, reads a clock or holds a payload.
  */
+
 import { invariant } from '../base/invariant.ts';
 import type { AppendEntry } from './append-entry.ts';
 import { Effects, type Outgoing } from './effects.ts';
 import type { Leadership } from './leadership.ts';
 import { Membership } from './membership.ts';
+import type { VoteRequest } from './messages.ts';
 import type { PeerState } from './peer-state.ts';
 import { type RaftRules, raftLimits, raftTimes } from './rules.ts';
 import { TermRuns } from './term-runs.ts';
@@ -75,6 +77,14 @@ export class RaftState {
   electionMs = 0;
   /** Votes in this term, and whether they come with an empty log. */
   readonly votes = new Map<PeerId, boolean>();
+  /** Who has consented to its pre-vote. Undefined: none is under way. */
+  preVotes: Set<PeerId> | undefined;
+  /** Until then a follower takes its leader for alive, and does not help to elect another. */
+  leaderLivesUntilMs = 0;
+  /** The last request that was ignored for that reason. It may have overtaken the news that the leader is gone. */
+  ignoredVote:
+    | { readonly request: VoteRequest; readonly reply: string; readonly untilMs: number }
+    | undefined;
   leadership: Leadership | undefined;
   catchUp: FollowerCatchUp | undefined;
   /** What was committed when this follower's log came level with its leader's. Infinity while it is not level. */
@@ -86,6 +96,13 @@ export class RaftState {
   /** Number of the last inbox for a catch-up. */
   inboxes = 0;
   isObserver = false;
+  /** Of an observer: it may be elected as a caretaker, which only passes its log on (elect.ts). */
+  mayBeCaretaker = false;
+  /** Its next election timeout makes it one. */
+  isCaretakerDue = false;
+  /** Who last handed over to it as a caretaker, and when. */
+  predecessor: PeerId = '';
+  caretakerMs = Number.NEGATIVE_INFINITY;
   isNew: boolean;
   isJoining: boolean;
   isInDoubt: boolean;
@@ -196,7 +213,17 @@ export class RaftState {
     this.leadership = undefined;
     this.role = 'follower';
     this.isSuccessor = false;
+    this.preVotes = undefined;
     this.leader = leader;
+    this.awaitLeader();
+  }
+
+  /** The leader of this term has spoken. */
+  hearLeader(): void {
+    this.leaderLivesUntilMs = this.nowMs + raftTimes.live;
+    this.preVotes = undefined;
+    if (this.isSuccessor) return;
+    this.isCaretakerDue = false;
     this.awaitLeader();
   }
 

@@ -51,7 +51,7 @@ export function followAtRest(state: RaftState, { leader, term, index }: Rest): b
     state.isInDoubt || state.isJoining || state.isSuccessor || state.isResting || state.hurries;
   if (!isSame || !isLevel || isBusy || (state.catchUp ?? state.conflict) !== undefined)
     return false;
-  state.awaitLeader();
+  state.hearLeader();
   return true;
 }
 

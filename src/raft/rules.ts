@@ -13,6 +13,8 @@ export const raftTimes = {
   split: 100,
   /** For the preferred first leader of a new group. */
   preferred: 50,
+  /** Before an observer campaigns as a caretaker: members that can lead go first. */
+  caretaker: 1500,
   observer: 48 * 3_600_000,
   /** Before a member that has not applied everything looks again. */
   applying: 1000,

@@ -2,6 +2,7 @@
  * A core in the place of a member of a recorded nats-server group: it hears what that one heard, and must answer the
  * same bytes to the same subjects.
  */
+
 import { decodeAppendEntry } from '../../../src/raft/append-entry.ts';
 import type { Outgoing } from '../../../src/raft/effects.ts';
 import {
@@ -13,6 +14,7 @@ import {
 } from '../../../src/raft/messages.ts';
 import type { PeerState } from '../../../src/raft/peer-state.ts';
 import { RaftCore } from '../../../src/raft/raft-core.ts';
+import { raftTimes } from '../../../src/raft/rules.ts';
 import { RaftFormatError } from '../../../src/raft/words.ts';
 import { type Recorded, readRecording } from './recorded.ts';
 
@@ -45,6 +47,9 @@ function answerOf(outgoing: Outgoing): string[] {
 
 const isAbout = (message: Recorded, area: string, { group }: Part): boolean =>
   message.subject === `$NRG.${area}.${group}`;
+
+const isPreVote = (message: Recorded, part: Part): boolean =>
+  isAbout(message, 'V', part) && message.bytes.subarray(0, 8).equals(Buffer.alloc(8));
 
 /** What the real member answered to messages of this group, and the inboxes where it was caught up. */
 function toldBy(part: Part, messages: readonly Recorded[]): { told: string[]; inboxes: string[] } {
@@ -104,7 +109,12 @@ export function followRecording(part: Part): { answers: string[]; expected: stri
   };
   flush();
   const { told, inboxes } = toldBy(part, messages);
-  for (const heard of heardBy(part, messages)) {
+  let delayMs = 0;
+  for (const recorded of heardBy(part, messages)) {
+    // Two deliberate differences: term 0 is a pre-vote, and a follower that hears its leader ignores vote requests.
+    if (isPreVote(recorded, part)) continue;
+    if (isAbout(recorded, 'V', part)) delayMs += raftTimes.live;
+    const heard = { ...recorded, seconds: recorded.seconds + delayMs / 1000 };
     hear(core, heard, part, inboxes.indexOf(heard.subject) + 1);
     core.onApplied(core.commitIndex, msOf(heard));
     flush();

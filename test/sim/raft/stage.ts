@@ -53,10 +53,13 @@ function showPeers({ size, peers }: PeerState): string {
 
 function showMessage({ message }: Outgoing): string {
   if (message.kind === 'voteRequest') {
+    if (message.term === 0)
+      return `would you vote for me? My log ends at ${message.lastTerm}/${message.lastIndex}`;
     return `vote for me in term ${message.term}, my log ends at ${message.lastTerm}/${message.lastIndex}`;
   }
   if (message.kind === 'voteResponse') {
     const { granted, empty, term } = message;
+    if (message.isPreVote) return `I would${granted ? '' : ' not'}, and am in term ${term}`;
     return `${granted ? 'yes' : 'no'} in term ${term}${empty ? ', with an empty log' : ''}`;
   }
   if (message.kind === 'appendEntryResponse') {
@@ -108,6 +111,17 @@ export class Stage {
       this.nowMs = Math.max(this.nowMs, core.dueMs);
       this.act(letter, () => core.tick(this.nowMs));
     },
+    /** A timeout whose pre-vote, if there is one, succeeds without a word. For scripts about the election itself. */
+    campaign: (letter) => {
+      const underWay = this.letters.length;
+      this.commands['timeout']!(letter, '', '');
+      const { core } = this.actor(letter);
+      if (!this.lines.at(-1)?.includes('would you vote')) return;
+      this.lines.pop();
+      this.letters.length = underWay;
+      for (const peer of core.members.peers)
+        this.commands['refuse']!(peer[0]!, String(core.term), letter);
+    },
     wait: (ms) => {
       this.nowMs += Number(ms);
       for (const { letter, core } of this.actors.values()) {
@@ -127,6 +141,26 @@ export class Stage {
     remove: (letter, peer) => this.change(letter, 'remove', peer),
     handover: (letter, peer) => {
       this.act(letter, (core) => core.stepDown(nameOf(peer), this.nowMs));
+    },
+    /** `unfit b`: its data is damaged. It does not lead, and may be a caretaker. */
+    unfit: (letter) => {
+      this.act(letter, (core) => core.observe(true, this.nowMs, true));
+    },
+    /** `request c 5 1/2,b`: from a member that holds no pre-vote: its term, where its log ends, to whom. */
+    request: (from, term, rest) => {
+      const [last, to] = rest.split(',');
+      const [lastTerm, lastIndex] = last!.split('/').map(Number) as [number, number];
+      const request = { term: Number(term), lastTerm, lastIndex, candidate: nameOf(from) };
+      const message = { kind: 'voteRequest', ...request } as const;
+      this.act(to!, (core) =>
+        core.receive({ message, reply: `$NRG.R.${from}.0`, inbox: 0 }, this.nowMs),
+      );
+    },
+    /** `refuse c 1 b`: what a nats-server in that term answers to a pre-vote. */
+    refuse: (from, term, to) => {
+      const vote = { term: Number(term), voter: nameOf(from), granted: false, empty: false };
+      const message = { kind: 'voteResponse', ...vote } as const;
+      this.act(to, (core) => core.receive({ message, reply: '', inbox: 0 }, this.nowMs));
     },
     snapshot: (letter) => this.takeSnapshot(letter),
     slow: (letter) => {

@@ -19,6 +19,8 @@ export interface GroupView {
   stepDown(preferred?: PeerId): Promise<void>;
   /** While there is any reason it neither leads nor campaigns. */
   abstain(reason: string, holds?: boolean): Promise<void>;
+  /** The same, but it may be elected for a moment to pass its log on. */
+  standAside(reason: string, holds?: boolean): Promise<void>;
   close(): Promise<void>;
   /** Removes its files, too. */
   destroy(): Promise<void>;

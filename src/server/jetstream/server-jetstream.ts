@@ -27,6 +27,7 @@ import { makeTempDirectory, removeTempDirectory } from '../../platform/files/tem
 import type { Platform } from '../../platform/platform.ts';
 import { openCommitter } from '../../store/commit/open-committer.ts';
 import type { StoreLock } from '../../store/lock/store-lock.ts';
+import { doubtAllGroups } from '../../store/raft/doubt-all-groups.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import { isOneOfMany, mayExtendHub, sharesJetStream } from '../logins/account-rules.ts';
 import { isOperatorMode } from '../logins/operator-mode.ts';
@@ -149,6 +150,14 @@ export class ServerJetStream {
       availableBytes: platform.machine.availableBytes(storeDir),
       mode: syncsAlways(options) ? 'always' : 'interval',
       syncIntervalMs: Number(options.jetstream.syncIntervalNs) / 1e6,
+      hasWitness: isClustered && syncsAlways(options),
+      onLoss: async () => {
+        if ((await doubtAllGroups(disk, storeDir)) === 0) return;
+        logger.error(
+          'JetStream may have forgotten what this server confirmed to its Raft groups. Until a group has caught up, ' +
+            'it elects a leader only with a majority of the other servers, or with the votes of all servers',
+        );
+      },
     });
     await convertKeys(server, { committer, disk: committer.disk ?? disk, random, storeDir });
     const jetstream = new JetStream(this.host(committer.disk ?? disk), {

@@ -31,6 +31,8 @@ export interface FoundSegment {
   readonly end: number;
   /** Neither batches nor zeros. */
   readonly isForeign: boolean;
+  /** It has no size that a segment is made with, and does not end with a whole batch. */
+  readonly isCut: boolean;
 }
 
 export interface JournalScan {
@@ -66,7 +68,13 @@ export async function scanJournal(disk: Disk, directory: string): Promise<Journa
     const batches = batchesOf(bytes, ids);
     if (batches.length === 0 && isOtherVersion(bytes)) throw new JournalVersionError(directory);
     const isForeign = batches.length === 0 && isNoBatch(bytes);
-    segments.push({ name, bytes: bytes.length, ...lastOf(batches), isForeign });
+    segments.push({
+      name,
+      bytes: bytes.length,
+      ...lastOf(batches),
+      isForeign,
+      isCut: isCut(bytes, batches),
+    });
     for (const batch of batches) {
       nextSegment = Math.max(nextSegment, batch.segment + 1);
       const known = bySequence.get(batch.sequence);
@@ -83,6 +91,11 @@ export class JournalVersionError extends Error {
       `another version of tnatsd did not stop in order and left a journal that this one cannot read (${directory}): start and stop that version once`,
     );
   }
+}
+
+function isCut({ length }: Buffer, batches: readonly JournalBatch[]): boolean {
+  const last = batches.at(-1);
+  return last !== undefined && length % batchAlignment !== 0 && length !== last.at + last.length;
 }
 
 /** A torn batch begins with what batches begin with, or with zeros. */

@@ -15,6 +15,7 @@
  * number. After a failed write or sync a segment is not used any more. The next batch goes to a new segment and gets
  * the sequence of the failed batch, which it replaces.
  */
+
 import type { Timers } from '../../platform/clock.ts';
 import type { FileAccess } from './file-access.ts';
 import {
@@ -26,6 +27,7 @@ import {
   noBytes,
 } from './journal-format.ts';
 import { type FoundSegment, scanJournal } from './journal-scan.ts';
+import type { JournalWitness } from './journal-witness.ts';
 import { gather } from './replay.ts';
 import { closeSegment, type Segment, SpareSegments } from './segments.ts';
 import { isOutOfSpace, writeParts } from './write-all.ts';
@@ -57,6 +59,9 @@ export class Journal {
   doubtfulBase: number;
   /** Of the next batch. */
   sequence: number;
+  /** Of a server in a cluster, which syncs every batch. */
+  private witness: JournalWitness | undefined;
+  private witnessedBase = 0;
   private readonly access: FileAccess;
   private readonly directory: string;
   private readonly id: Buffer;
@@ -80,6 +85,12 @@ export class Journal {
     this.doubtfulBase = parts.nextSequence;
     this.nextSegment = parts.nextSegment;
     this.spares = new SpareSegments({ ...parts, nextFile: parts.nextSegment });
+  }
+
+  /** From now on the witness hears of every durable batch. */
+  testifyTo(witness: JournalWitness | undefined): void {
+    this.witness = witness;
+    witness?.note(this.sequence - 1, this.base, { syncs: true });
   }
 
   /** Why large batches are refused. */
@@ -194,6 +205,11 @@ export class Journal {
   }
 
   private appended(segment: Segment, length: number, synced: boolean): void {
+    if (synced) {
+      const syncs = segment.end === 0 || this.base > this.witnessedBase;
+      this.witness?.note(this.sequence, this.base, { syncs });
+      this.witnessedBase = this.base;
+    }
     segment.end += alignBatch(length);
     segment.bytes = Math.max(segment.bytes, segment.end);
     segment.lastSequence = this.sequence;
@@ -325,6 +341,8 @@ export class Journal {
     this.filled = [];
     this.current = undefined;
     const removes = remove && current !== undefined;
+    await this.witness?.close(removes);
+    this.witness = undefined;
     for (const segment of filled) await (removes ? spares.remove(segment) : closeSegment(segment));
     const gone = await spares.close(removes);
     if (current === undefined) return;

@@ -20,7 +20,9 @@ import type { CheckpointRules } from './checkpoint.ts';
 import { FileAccess } from './file-access.ts';
 import { Journal, type JournalParts } from './journal.ts';
 import { entryKinds, type JournalEntry, journalIdBytes, noBytes } from './journal-format.ts';
-import { type FoundSegment, type JournalScan, scanJournal } from './journal-scan.ts';
+import { scanWitnessedJournal } from './journal-loss.ts';
+import type { FoundSegment, JournalScan } from './journal-scan.ts';
+import { JournalWitness, readWitness, removeWitness } from './journal-witness.ts';
 import { largeAppendBytes } from './large-appends.ts';
 import { OpenFiles } from './open-files.ts';
 import { type Replayed, replay } from './replay.ts';
@@ -46,6 +48,10 @@ export interface CommitterParts {
   readonly logger?: Logger | undefined;
   /** What the disk has free, if known: a small one gets a small journal. */
   readonly availableBytes?: number | undefined;
+  /** The loss of the journal's end is to be noticed (journal-witness.ts). Only where every batch is synced. */
+  readonly hasWitness?: boolean | undefined;
+  /** Batches that were durable are lost. Called after the replay, and again at the next start until it has resolved. */
+  readonly onLoss?: (() => Promise<void>) | undefined;
   /** For tests. */
   readonly segmentBytes?: number | undefined;
   readonly checkpoint?: CheckpointRules | undefined;
@@ -60,12 +66,13 @@ export async function openCommitter(parts: CommitterParts): Promise<Committer> {
   const journalDirectory = `${directory}/${journalDirectoryName}`;
   await makeDirectory(disk, journalDirectory, directoryPermissions);
   const access = new FileAccess(disk, directory, new OpenFiles(disk, parts.openFilesMax));
-  const scan = await scanJournal(disk, journalDirectory);
+  const scan = await scanWitnessedJournal(disk, directory, journalDirectory);
   await removeVoid(disk, journalDirectory, scan);
   const replayed = await replay(access, scan.batches);
   // Owners may put other files in their places before they have told us of any.
   await access.open.closeAll();
   report(logger, scan, replayed);
+  if (hasLostBatches(scan, replayed)) await parts.onLoss?.();
   const { journal, isResumed } = await openJournal(parts, scan, replayed, {
     access,
     timers: parts.timers,
@@ -75,6 +82,8 @@ export async function openCommitter(parts: CommitterParts): Promise<Committer> {
     base: scan.batches[0]?.sequence ?? scan.nextSequence,
     nextSegment: scan.nextSegment,
   });
+  if (parts.hasWitness) journal.testifyTo(await JournalWitness.open(disk, directory));
+  else if ((await readWitness(disk, directory)) !== undefined) await removeWitness(disk, directory);
   if (access.losesEntries) {
     logger.warn(
       'JetStream store: this file system cannot sync directories; a power cut may take new files, with acknowledged messages in them',
@@ -99,6 +108,10 @@ export async function openCommitter(parts: CommitterParts): Promise<Committer> {
       delayMs: mode === 'always' ? checkpointDelayMs : syncIntervalMs,
     },
   });
+}
+
+export function hasLostBatches(scan: JournalScan, replayed: Replayed): boolean {
+  return scan.damage.length + replayed.errors.length > 0;
 }
 
 /** Begins anew, or goes on where there is no room for that. */

@@ -400,6 +400,15 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     return this.applier.isEnforcing;
   }
 
+  get config(): StoreConfig {
+    return this.core.config;
+  }
+
+  /** Nothing is staged, and no removal is under way. */
+  get isSettled(): boolean {
+    return this.works.size === 0 && this.staging.queue.length === 0 && !this.isEnforcing;
+  }
+
   async settled(): Promise<void> {
     while (this.works.size > 0) await Promise.all(this.works);
     if (this.staging.queue.length > 0) await this.staging.act(() => {});

@@ -1,5 +1,7 @@
 /** Opening a file store: what is on disk becomes the state, silently, then its owner listens. */
+
 import type { StoreConfig, StoreListener } from '../stream-store.ts';
+import { censusKey, checkCensus } from './census.ts';
 import { FileStreamStore } from './file-store.ts';
 import { recoverStore } from './recovery.ts';
 import { StoreCore } from './store-core.ts';
@@ -28,6 +30,13 @@ export async function openFileStore(
   if (!isNew) await recoverStore(core, keys);
   const store = new FileStreamStore(core, keys);
   await store.begin();
+  const census = parts.committer.takeNotes(censusKey(parts.path)).at(-1);
+  const loss = census && checkCensus(store, census.toString(), parts.path);
+  if (loss !== undefined) {
+    await parts.beforeMending?.();
+    listener.onDamage(loss);
+  }
+  parts.committer.dropNotes(censusKey(parts.path));
   store.listener = listener;
   return store;
 }

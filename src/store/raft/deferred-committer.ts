@@ -25,6 +25,8 @@ interface HeldWrite {
 export class DeferredCommitter implements Committer, CommitBatch {
   readonly mode: Committer['mode'];
   readonly afterCrash: boolean;
+  /** May add to what is handed over next. Files are removed or replaced only after it has been called. */
+  beforeFlush: (() => void) | undefined;
   private readonly real: Committer;
   private readonly time: { readonly timers: Timers; readonly scheduler: Scheduler };
   private readonly writes: StagedWrites;
@@ -146,6 +148,7 @@ export class DeferredCommitter implements Committer, CommitBatch {
   }
 
   private flush(): void {
+    this.beforeFlush?.();
     const { held, heldBytes, writes } = this;
     if (held.length === 0) return;
     const number = ++this.handOvers;

@@ -13,8 +13,11 @@
  * All changes are staged: they reach the disk together, and in order, with those of other groups.
  */
 
+import { parseObject } from '../../base/foreign-json.ts';
 import { HighwayKey, hashedContent, withHash } from '../../codec/highway-hash.ts';
+import type { Disk } from '../../platform/disk.ts';
 import { readIfThere, removeIfThere, removeTree } from '../../platform/files/read-if-there.ts';
+import { replaceFile } from '../../platform/files/replace-file.ts';
 import { type AppendEntry, decodeAppendEntry } from '../../raft/append-entry.ts';
 import { decodePeerState, encodePeerState, type PeerState } from '../../raft/peer-state.ts';
 import { decodeSnapshot, encodeSnapshot, type Snapshot } from '../../raft/snapshot-file.ts';
@@ -30,6 +33,7 @@ import {
 import { keepDamaged } from '../file/quarantine.ts';
 import { leaveDirectory } from '../file/removal.ts';
 import { StoreKeys } from '../file/store-keys.ts';
+import { filePermissions } from '../file/store-parts.ts';
 import { raftGroupCipher } from '../format/cipher.ts';
 import { encodeMeta, storeNames } from '../format/meta-files.ts';
 import { MemoryLog } from './memory-log.ts';
@@ -70,6 +74,8 @@ export interface FoundGroup extends MemberMarks {
   readonly commit: number;
   /** Something could not be read, and was put aside. */
   readonly isDamaged: boolean;
+  /** The files can be read, and have less than this member has promised (promise-ledger.ts). */
+  readonly hasForgotten?: boolean;
 }
 
 const nothingFound: FoundGroup = {
@@ -334,9 +340,18 @@ function decodeVote(file: Buffer | undefined): { readonly term: number; readonly
   return { term: decodeOr(file, (from) => readCount(from, 0, names.vote), 0), vote };
 }
 
+/** A file that cannot be read may have said that the member is in doubt. */
 function decodeMarks(file: Buffer | undefined): MemberMarks {
-  const marks = decodeOr(file, (from) => JSON.parse(from.toString()) as Partial<MemberMarks>, {});
-  return { ...noMarks, ...marks };
+  if (file === undefined) return noMarks;
+  const { isJoining, isInDoubt } = parseObject(file.toString()) ?? {};
+  return { isJoining: isJoining === true, isInDoubt: isInDoubt !== false };
+}
+
+/** Of a group that is not open, and of whose files the journal has nothing. Resolves when the mark is durable. */
+export async function markInDoubt(disk: Disk, directory: string): Promise<void> {
+  const path = `${directory}/${names.marks}`;
+  const marks = { ...decodeMarks(await readIfThere(disk, path)), isInDoubt: true };
+  await replaceFile(disk, path, Buffer.from(JSON.stringify(marks)), filePermissions);
 }
 
 function definition(name: string, created: Date): object {

@@ -60,10 +60,13 @@ function planOffered(stored: Stored, wanted: Assigned | undefined, facts: Facts)
   return { action: facts.isCaughtUp ? 'offer' : 'wait' };
 }
 
-function planOwn({ unreadable }: Stored, wanted: Assigned, { kind }: Facts): Step {
+function planOwn({ unreadable }: Stored, wanted: Assigned, { kind, runsElsewhere }: Facts): Step {
   if (unreadable === undefined) return { action: 'keep' };
   // The state of a consumer comes back from the others.
   if (kind === 'consumer' && wanted.isShared) return { action: 'quarantine' };
+  // So does a stream, once another replica is known to run.
+  if (wanted.isShared && runsElsewhere === undefined) return { action: 'ask', about: 'holders' };
+  if (wanted.isShared && runsElsewhere) return { action: 'quarantine' };
   return { action: 'offline', because: 'unreadable' };
 }
 

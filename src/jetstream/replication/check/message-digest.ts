@@ -55,6 +55,13 @@ export const mix = (hash: number, value: number): number => {
   return mixed ^ (mixed >>> 15);
 };
 
+/** At the same last sequence. */
+export function hasMoreMessages(digest: string, than: string): boolean {
+  const [msgs, , last] = digest.split(' ');
+  const [otherMsgs, , otherLast] = than.split(' ');
+  return last === otherLast && Number(msgs) > Number(otherMsgs);
+}
+
 /** Where a member has more messages than the leader had when it chose the range, it ends earlier, and so differs. */
 export async function digestMessages(
   store: Readable,

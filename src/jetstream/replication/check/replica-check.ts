@@ -17,6 +17,8 @@ export interface Checked {
   readonly label: string;
   /** Undefined: it cannot say now. The log is not applied meanwhile. */
   digest(check: Check): string | undefined | Promise<string | undefined>;
+  /** Whether one digest shows more messages than another. */
+  readonly hasMore?: (digest: string, than: string) => boolean;
   /** A check was applied, and perhaps more is to come. */
   onCheck(check: Check, index: number): void;
   /** A member has data that was never compared. */
@@ -148,7 +150,12 @@ export class ReplicaCheck {
     this.rounds.delete(key);
     if (check === undefined) return;
     const reported = new Map([...digests].filter(([, digest]) => digest !== ''));
-    const verdict = validate(this.parts.exchange.self, this.members, reported);
+    const verdict = validate(
+      this.parts.exchange.self,
+      this.members,
+      reported,
+      this.checked.hasMore,
+    );
     const isSure = check.isRepeat && this.suspicion === verdict;
     if (showsDifference(verdict)) this.suspicion = verdict;
     else if (check.isRepeat) this.suspicion = undefined;
@@ -166,6 +173,9 @@ export class ReplicaCheck {
       logger.error(
         `JetStream ${label} on this server differs from the majority of its replicas, and is repaired from them`,
       );
+    } else if (verdict === 'lacks') {
+      exchange.counts.differences++;
+      logger.error(`JetStream ${label} on this server lacks messages that another replica has`);
     } else if (verdict === 'disputed' && this.dispute === undefined) {
       exchange.counts.differences++;
       logger.error(

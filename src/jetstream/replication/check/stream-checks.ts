@@ -3,7 +3,7 @@ import type { Clock } from '../../../platform/clock.ts';
 import type { StreamStore } from '../../../store/stream-store.ts';
 import type { Check } from './check-entry.ts';
 import { GroupChecks, type GroupChecksParts } from './group-checks.ts';
-import { digestMessages } from './message-digest.ts';
+import { digestMessages, hasMoreMessages } from './message-digest.ts';
 import { StreamPlan } from './stream-plan.ts';
 import type { Verdict } from './verdict.ts';
 
@@ -15,10 +15,12 @@ export interface CheckedStream {
   /** The store is what the log has made of it so far: it lacks nothing, and is not ahead. */
   isComparable(): boolean;
   onOutvoted(): void;
+  onLacking(): void;
 }
 
 export class StreamChecks extends GroupChecks {
   readonly label: string;
+  readonly hasMore = hasMoreMessages;
   protected readonly plan: StreamPlan;
   private readonly stream: CheckedStream;
 
@@ -56,5 +58,6 @@ export class StreamChecks extends GroupChecks {
   override onVerdict(verdict: Verdict, check: Check, isSure: boolean): void {
     super.onVerdict(verdict, check, isSure);
     if (verdict === 'outvoted' && isSure) this.stream.onOutvoted();
+    if (verdict === 'lacks' && isSure) this.stream.onLacking();
   }
 }

@@ -4,10 +4,12 @@ import type { PeerId } from '../../../raft/words.ts';
 export type Verdict =
   /** All that have answered have the same, and they are a majority. */
   | 'equal'
-  /** It has what a majority has, and another member has not. */
+  /** It has what a majority has, or more messages than all that differ from it. */
   | 'outvotes'
   /** A majority has something else. */
   | 'outvoted'
+  /** Another member has more messages. However many lack them, that is no reason to delete them. */
+  | 'lacks'
   /** All have answered, and no majority has the same. */
   | 'disputed'
   /** There is a difference, which a member that is silent could settle. */
@@ -19,16 +21,20 @@ export function validate(
   self: PeerId,
   members: readonly PeerId[],
   digests: ReadonlyMap<PeerId, string>,
+  hasMore: (digest: string, than: string) => boolean = () => false,
 ): Verdict {
   const own = members.includes(self) ? digests.get(self) : undefined;
   if (own === undefined) return 'unknown';
-  const reported = members.flatMap((peer) => digests.get(peer) ?? []);
+  const all = members.flatMap((peer) => digests.get(peer) ?? []);
+  if (all.some((other) => hasMore(other, own))) return 'lacks';
+  const reported = all.filter((other) => !hasMore(own, other));
+  if (reported.length < all.length && reported.every((digest) => digest === own)) return 'outvotes';
   const isMajority = (digest: string): boolean =>
     reported.filter((other) => other === digest).length > members.length / 2;
   if (reported.every((digest) => digest === own)) return isMajority(own) ? 'equal' : 'unknown';
   if (isMajority(own)) return 'outvotes';
   if (reported.some(isMajority)) return 'outvoted';
-  return reported.length === members.length ? 'disputed' : 'undecided';
+  return all.length === members.length ? 'disputed' : 'undecided';
 }
 
 export const showsDifference = (verdict: Verdict): boolean =>

@@ -19,6 +19,7 @@ import { RaftCore } from '../../../raft/raft-core.ts';
 import type { Rest } from '../../../raft/rest.ts';
 import type { PeerId } from '../../../raft/words.ts';
 import type { FoundGroup, GroupFiles } from '../../../store/raft/group-files.ts';
+import type { PromiseLedger } from '../../../store/raft/promise-ledger.ts';
 import type { StagedWrites } from '../../../store/raft/staged-writes.ts';
 import { Condition } from '../../context/condition.ts';
 import { ApplyQueue } from './apply-queue.ts';
@@ -31,7 +32,7 @@ import { GroupSnapshots } from './group-snapshots.ts';
 import { ProposedEntries } from './proposed-entries.ts';
 import type { RaftAlarms, Sleeper } from './raft-alarms.ts';
 import type { GroupLink, RaftTransport } from './raft-transport.ts';
-import { restoredGroup } from './restored-group.ts';
+import { lastOpIndex, restoredGroup } from './restored-group.ts';
 import type { SharedHeartbeats } from './shared-heartbeats.ts';
 import type { SnapshotTurns } from './snapshot-turns.ts';
 import type { StallLog } from './stall-log.ts';
@@ -47,6 +48,7 @@ export interface RaftGroupHost {
   readonly transport: RaftTransport;
   readonly alarms: RaftAlarms;
   readonly writes: StagedWrites;
+  readonly ledger: PromiseLedger;
   readonly budgets: GroupBudgets;
   readonly stalls: StallLog;
   readonly snapshotTurns: SnapshotTurns;
@@ -101,7 +103,10 @@ export class RaftGroup implements Sleeper {
   /** The leader that was found to contradict this member. */
   private contradicted: PeerId | undefined;
   private readonly pace: CommitPace;
-  private readonly abstains = new Set<string>();
+  /** The reasons not to lead, and whether each allows it to be a caretaker. */
+  private readonly abstains = new Map<string, boolean>();
+  /** The last entry with ops that an earlier run of this server may have applied. */
+  private readonly formerIndex: number;
 
   constructor(
     host: RaftGroupHost,
@@ -124,6 +129,7 @@ export class RaftGroup implements Sleeper {
       flush: () => this.flush(),
     });
     this.recoverThrough = this.core.commitIndex;
+    this.formerIndex = lastOpIndex(found);
     // Out of step with the other groups.
     this.sharedInRow = random.below(sharedInRowMax);
     this.queue = new ApplyQueue(
@@ -186,6 +192,11 @@ export class RaftGroup implements Sleeper {
     const hasInterest =
       core.leader !== '' && this.host.clock.monotonicMs() - this.lastContactMs <= currentMs;
     return hasInterest && core.isLevel && this.applied >= this.snapshots.index;
+  }
+
+  /** Whether the state that this server started with may hold the effects of entries behind `index`. */
+  mayHaveAppliedAfter(index: number): boolean {
+    return index < this.formerIndex;
   }
 
   // ---- what happens to it ----
@@ -348,10 +359,21 @@ export class RaftGroup implements Sleeper {
   }
 
   /** While there is any reason it neither leads nor campaigns. It stores and votes. */
-  async abstain(reason: string, holds = true): Promise<void> {
-    if (holds) this.abstains.add(reason);
-    else this.abstains.delete(reason);
-    this.act((core, nowMs) => core.observe(this.abstains.size > 0, nowMs));
+  abstain(reason: string, holds = true): Promise<void> {
+    return this.setReason(reason, holds, false);
+  }
+
+  /** The same for a member that cannot serve, though its log is sound. It may be a caretaker (raft/elect.ts). */
+  standAside(reason: string, holds = true): Promise<void> {
+    return this.setReason(reason, holds, true);
+  }
+
+  private async setReason(reason: string, holds: boolean, allowsCaretaker: boolean): Promise<void> {
+    const { abstains } = this;
+    if (holds) abstains.set(reason, allowsCaretaker);
+    else abstains.delete(reason);
+    const mayBeCaretaker = [...abstains.values()].every(Boolean);
+    this.act((core, nowMs) => core.observe(abstains.size > 0, nowMs, mayBeCaretaker));
     if (holds) await this.stepDown();
   }
 
@@ -407,6 +429,8 @@ export class RaftGroup implements Sleeper {
     files.saveMarks({ isJoining: core.isJoining, isInDoubt: core.isInDoubt });
     // Before anything that follows from it: a start knows of every stream that it finds.
     if (applyThrough > 0 && !this.rules.isManaged) files.saveCommit(applyThrough);
+    if ((applyThrough > 0 || hardState !== undefined) && this.rules.inMemory !== true)
+      this.host.ledger.note(this.name, core);
     return truncateTo >= 0 || (hardState ?? install) !== undefined || append.length > 0;
   }
 
@@ -454,7 +478,7 @@ export class RaftGroup implements Sleeper {
   private fail(error: Error): void {
     this.error = errorText(error);
     this.host.logger.error(`Raft group ${this.name} stops to apply: ${this.error}`);
-    void this.abstain('failed');
+    void this.standAside('failed');
   }
 
   /** To the others it is as if this server had crashed. Its files stay as they are for the next start. */
@@ -482,12 +506,14 @@ export class RaftGroup implements Sleeper {
   get formerLog(): FormerLog {
     const { name, files, core, applied } = this;
     invariant(this.isClosed, 'a former log does not change');
+    this.host.ledger.forget(name);
     return new FormerLog(name, files, { lastIndex: core.lastIndex, applied });
   }
 
   /** Ends it without a successor, and removes its files. Rejects with the error of the disk. */
   async destroy(): Promise<void> {
     await this.end();
+    this.host.ledger.forget(this.name);
     await this.files.destroy();
   }
 

@@ -4,6 +4,7 @@ import type { InternalClient } from '../../../deliver/internal-client.ts';
 import type { Scheduler } from '../../../platform/clock.ts';
 import type { PeerId } from '../../../raft/words.ts';
 import { storeNames } from '../../../store/format/meta-files.ts';
+import { PromiseLedger } from '../../../store/raft/promise-ledger.ts';
 import { StagedWrites } from '../../../store/raft/staged-writes.ts';
 import type { FormerLog } from './former-log.ts';
 import { GroupBudgets } from './group-budgets.ts';
@@ -49,6 +50,7 @@ export class RaftGroups {
     this.parts = parts;
     const { self, clock, timers, scheduler, committer, system } = parts;
     this.stalls = new StallLog(clock, parts.logger);
+    const writes = new StagedWrites(committer, timers);
     this.host = {
       ...parts,
       stalls: this.stalls,
@@ -57,7 +59,8 @@ export class RaftGroups {
       heartbeats:
         system && new SharedHeartbeats({ self, system, clock, scheduler, groups: this.all }),
       snapshotTurns: new SnapshotTurns(timers),
-      writes: new StagedWrites(committer, timers),
+      writes,
+      ledger: new PromiseLedger({ ...parts, writes }),
       onClosed: (group) => this.all.get(group.name) === group && this.all.delete(group.name),
     };
     this.metaHost = {
@@ -80,7 +83,15 @@ export class RaftGroups {
       inMemory: rules.inMemory === true,
       writes: host.writes,
     });
-    const found = await withFirstSnapshot(opened, rules, machine);
+    const read = await withFirstSnapshot(opened, rules, machine);
+    const verified = await host.ledger.verify(name, read);
+    const found = rules.isNew || rules.inMemory === true ? read : verified;
+    if (found.hasForgotten) {
+      this.parts.logger.error(
+        `Raft group ${name} has lost entries or a vote that this server confirmed. Until it has caught up, ` +
+          'the group elects a leader only with a majority of the other servers, or with the votes of all servers',
+      );
+    }
     const group = new RaftGroup(host, rules, { files: opened.files, found, machine });
     if (found.isDamaged) {
       this.parts.logger.error(
@@ -111,6 +122,7 @@ export class RaftGroups {
   /** Resolves when everything that was staged is durable. */
   async close(): Promise<void> {
     await Promise.all([...this.all.values()].map((group) => group.close()));
+    this.host.ledger.close();
     this.host.alarms.close();
     this.host.snapshotTurns.close();
     await this.parts.committer.settled().catch(() => {});

@@ -1,10 +1,10 @@
 /** Finds out which messages a damaged store has lost, by the state of its leader, and fetches just those. */
 import type { RestoredMsg } from '../../../store/file/restore-messages.ts';
 import { StoreFormatError } from '../../../store/format/format-error.ts';
-import type { StreamStore } from '../../../store/stream-store.ts';
+import type { StoreConfig, StreamStore } from '../../../store/stream-store.ts';
 import { isCorrection, stateOfCorrection } from './correction.ts';
 import { MessageOp, streamOps } from './stream-op.ts';
-import type { StreamState } from './stream-state.ts';
+import { decodeStreamState, type StreamState } from './stream-state.ts';
 import type { SyncRounds } from './sync-round.ts';
 
 export interface LostMessages {
@@ -79,6 +79,22 @@ function decodeMessage(bytes: Buffer): RestoredMsg | undefined {
   } catch {
     return undefined;
   }
+}
+
+/**
+ * Whether a store that has applied nothing behind a snapshot lacks messages of it. Under a nats-server as leader, age and
+ * interest remove messages without an entry in the log, so those are not judged here.
+ */
+export function lacksMessagesOf(
+  store: StreamStore,
+  config: StoreConfig,
+  snapshot: Buffer,
+): boolean {
+  const { maxAgeNs, allowMsgTtl, retention } = config;
+  if (allowMsgTtl || retention !== 'limits') return false;
+  const state = decodeStreamState(snapshot);
+  const first = Math.max(state.first, maxAgeNs > 0n ? store.state().firstSequence : 0);
+  return lostRanges(store, { ...state, first }).some(([from]) => from <= state.last);
 }
 
 /** What the store does not have, up to its end, though `theirs` does. */

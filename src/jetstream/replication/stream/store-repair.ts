@@ -93,6 +93,13 @@ export class StoreRepair {
     this.begin();
   }
 
+  /** A snapshot or another replica has messages that no entry of the log has removed from this one. */
+  onLacking(): void {
+    if (!this.mayBegin) return;
+    void markDamaged(this.host.stream);
+    this.onDamage();
+  }
+
   onOutvoted(): void {
     if (!this.mayBegin) return;
     this.isOutvoted = true;

@@ -26,7 +26,9 @@ import type { StateMachine } from '../driver/state-machine.ts';
 import { MemberFeatures } from '../member-features.ts';
 import type { Replica, ReplicaParts } from '../replica.ts';
 import type { ConfigSource } from './applied-config.ts';
+import { CensusTaker } from './census-taker.ts';
 import { MessageFetch } from './fetch-messages.ts';
+import { lacksMessagesOf } from './lost-messages.ts';
 import { OrderedConfig } from './ordered-config.ts';
 import { Proposals } from './proposals.ts';
 import { ReadBarrier } from './read-barrier.ts';
@@ -74,6 +76,7 @@ export class StreamReplica implements Replica, StateMachine {
   private readonly repair: StoreRepair;
   private readonly part: StreamPart;
   private readonly features: MemberFeatures;
+  private census: CensusTaker | undefined;
   private server: MessageServer | undefined;
   /** Of the term in which this member leads, from its first strong read on. */
   private barrier: ReadBarrier | undefined;
@@ -132,6 +135,13 @@ export class StreamReplica implements Replica, StateMachine {
     stream.account.streams.set(stream.name, stream);
     await this.config.open();
     await Promise.all([this.repair.open(), this.applier.correction.open()]);
+    this.census = new CensusTaker({
+      committer,
+      timers: stream.host.timers,
+      path: stream.account.storeParts(stream.name).path,
+      store: () => (this.repair.isDamaged ? undefined : store.local),
+    });
+    this.census.update();
     group.drain = () => this.drain();
     stream.ingest.onCommitted();
     stream.consumers.start();
@@ -164,6 +174,7 @@ export class StreamReplica implements Replica, StateMachine {
           !applier.isStoreAhead &&
           !applier.correction.isDue,
         onOutvoted: () => this.repair.onOutvoted(),
+        onLacking: () => this.repair.onLacking(),
       },
     );
   }
@@ -240,8 +251,13 @@ export class StreamReplica implements Replica, StateMachine {
     return this.config.encodeAnnex();
   }
 
-  restoreSnapshot(state: Buffer, index: number, annex: Buffer): Promise<void> {
-    return this.applier.restoreSnapshot(state, index, annex);
+  async restoreSnapshot(state: Buffer, index: number, annex: Buffer): Promise<void> {
+    const { applier, group, store } = this;
+    // Such a store may lack messages because later entries have removed them.
+    const mayBeAhead = applier.correction.isDue || group.mayHaveAppliedAfter(index);
+    const isComparable = !mayBeAhead && annex.length > 0 && !this.isMixed();
+    if (isComparable && lacksMessagesOf(store.local, store.config, state)) this.repair.onLacking();
+    await applier.restoreSnapshot(state, index, annex);
   }
 
   onCurrent(): void {
@@ -409,7 +425,8 @@ export class StreamReplica implements Replica, StateMachine {
 
   onRepair(): void {
     const isLacking = this.lag > 0;
-    void this.group.abstain('lacks messages', isLacking);
+    void this.group.standAside('lacks messages', isLacking);
+    this.census?.update();
     this.stream.consumers.onStoreChanged();
     if (isLacking) this.stream.directGet.stop();
     else {
@@ -486,6 +503,7 @@ export class StreamReplica implements Replica, StateMachine {
     if (this.lag > 0 || committer.hasBackPressure) void group.queue.stop();
     this.fetching?.cancel();
     await (deleted ? group.end() : group.close());
+    this.census?.close();
     repair.close();
   }
 }

@@ -5,6 +5,8 @@
 const features = [
   /** A leader puts the configuration into the log of its group. */
   'ordered_config',
+  /** The leader of an interest stream says in its log how far it knows the consumers. */
+  'known_consumers',
   /** Members compare their data. */
   'replica_check',
   /** What streams and consumers switch on by their metadata (jetstream/config/feature-keys.ts). */

@@ -71,6 +71,8 @@ export interface AssetDirectory {
   awaitsBackup(assignment: Assignment): boolean;
   /** Its newest assignment is not followed yet. */
   isChanging(assignment: Assignment): boolean;
+  /** Of one that this server leads: a client that asks for it again may be told that it is there. */
+  isInEffect(assignment: Assignment): Promise<boolean>;
   /** Has a stream and its consumers reconciled again. */
   revisit(account: string, stream: string): void;
 }

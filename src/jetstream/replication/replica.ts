@@ -15,6 +15,9 @@ export interface MetaPosition {
   readonly index: number;
 }
 
+/** Before the first entry. */
+export const noPosition: MetaPosition = { term: 0, index: 0 };
+
 /** What the meta group wants, as far as this server has applied its log. */
 export interface Assigned<Config> {
   readonly config: Config;

@@ -27,6 +27,8 @@ type ClusterView = Pick<
 type StreamView = Pick<StreamContext, 'account' | 'name'>;
 
 const noPayload = Buffer.alloc(0);
+/** For an info that confirms a request. Servers that do not know the question answer with any info. */
+const inEffectQuestion = Buffer.from('{"in_effect":true}');
 /** Its leader may not have listened yet. */
 const askAgainMs = 1000;
 /** For what was assigned a moment ago. */
@@ -95,7 +97,22 @@ export class AssetInfos {
   }
 
   /** The JSON that its leader answers; empty when none does, or it is deleted meanwhile. */
-  async ask(assignment: Assignment, timeoutMs: number, isNew = false): Promise<string> {
+  ask(assignment: Assignment, timeoutMs: number, isNew = false): Promise<string> {
+    return this.askWith(noPayload, assignment, timeoutMs, isNew);
+  }
+
+  /** The same, but an empty object for a consumer that is not in effect yet (consumer-in-effect.ts). */
+  askToConfirm(assignment: Assignment, timeoutMs: number): Promise<string> {
+    const question = assignment.kind === 'consumer' ? inEffectQuestion : noPayload;
+    return this.askWith(question, assignment, timeoutMs, false);
+  }
+
+  private async askWith(
+    question: Buffer,
+    assignment: Assignment,
+    timeoutMs: number,
+    isNew: boolean,
+  ): Promise<string> {
     const { questions, meta } = this.cluster;
     let json = '';
     const take = (response: Buffer): boolean => {
@@ -106,7 +123,7 @@ export class AssetInfos {
       if (meta.applied.current(assignment) === undefined) break;
       await questions.ask(
         subjectOf(assignment),
-        noPayload,
+        question,
         Math.min(leftMs, askAgainMs),
         take,
         isNew ? openingMs : undefined,
@@ -187,15 +204,15 @@ export class AssetInfos {
     if (!isValidLiteralSubject(subjectOf(named))) return undefined;
     return system.subscribe(subjectOf(named), (_subject, reply, _header, payload) => {
       if (!isValidLiteralSubject(reply)) return;
-      const asked: { state?: unknown } | undefined =
+      const asked: { state?: unknown; in_effect?: unknown } | undefined =
         payload.length > 0 ? parseObject(payload.toString()) : undefined;
       const stream = assets.of(named)?.stream;
-      if (asked?.state !== true) void this.respond(named, reply);
+      if (asked?.state !== true) void this.respond(named, reply, asked?.in_effect === true);
       else if (stream !== undefined) this.send(reply, { peer: self, state: streamState(stream) });
     });
   }
 
-  private async respond(named: Assignment, reply: string): Promise<void> {
+  private async respond(named: Assignment, reply: string, confirms: boolean): Promise<void> {
     const { cluster } = this;
     const { assets, changes, meta } = cluster;
     const consumer = named.kind === 'consumer' ? named.name : undefined;
@@ -207,6 +224,7 @@ export class AssetInfos {
       () => disposition() === 'none' || (disposition() === 'handle' && !assets.isChanging(named)),
       suspicionMs,
     );
+    const isWithheld = confirms && !(await assets.isInEffect(named));
     this.waiting--;
     const assignment = meta.applied.current(named);
     if (
@@ -218,7 +236,8 @@ export class AssetInfos {
       return;
     const asset = assets.of(assignment);
     const offline_reason = assets.offlineReasonOf(assignment);
-    if (asset?.consumer !== undefined) this.send(reply, listedInfo(asset.consumer));
+    if (isWithheld) this.send(reply, {});
+    else if (asset?.consumer !== undefined) this.send(reply, listedInfo(asset.consumer));
     else if (asset !== undefined)
       this.send(reply, { ...streamInfo(asset.stream, asset.stream.config), domain: undefined });
     else if (offline_reason !== undefined)

@@ -2,6 +2,7 @@
 
 import { errorText } from '../../../base/error-text.ts';
 import type { Subscription } from '../../../subject/subscription.ts';
+import { type MetaPosition, noPosition } from '../../replication/replica.ts';
 import type { ClusterContext } from '../cluster-context.ts';
 import type { Assignment, MetaOp } from '../group/assignment.ts';
 import type { OpOrigin } from '../group/assignment-follower.ts';
@@ -24,6 +25,8 @@ export class AssetRecord<A extends Assignment = Assignment> {
   readonly history: History;
   running: RunningAsset | undefined;
   error: string | undefined;
+  /** Of the last op about it, or of a snapshot that has that op. */
+  assignedAt: MetaPosition = noPosition;
   /** The name of a group that was assigned a moment ago, and has not been opened here. */
   newGroup: string | undefined;
   /** Its files wait for the cluster to adopt them. */
@@ -62,6 +65,7 @@ export class AssetRecord<A extends Assignment = Assignment> {
 
   note(op: MetaOp, before: Assignment | undefined, origin: OpOrigin): void {
     const { group } = op.assignment;
+    this.assignedAt = this.cluster.meta.position;
     const isMember = group.peers.includes(this.cluster.self);
     if (isMember && origin.age !== 'replayed') this.responses.add(op, before, this.running);
     if (origin.age === 'news' && group.name !== before?.group.name)

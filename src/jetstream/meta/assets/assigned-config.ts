@@ -3,6 +3,7 @@
 import type { ConsumerConfig } from '../../config/consumer-config.ts';
 import { streamConfigOf } from '../../config/decode-config.ts';
 import type { StreamConfig } from '../../config/stream-config.ts';
+import type { Condition } from '../../context/condition.ts';
 import type { Assigned } from '../../replication/replica.ts';
 import type { ConfigSource } from '../../replication/stream/applied-config.ts';
 import type { Assignment, StreamAssignment } from '../group/assignment.ts';
@@ -10,7 +11,7 @@ import { isSameAsset } from '../group/assignments.ts';
 import type { MetaGroup } from '../group/meta-group.ts';
 import { mayFollow } from '../group/meta-state.ts';
 
-type Meta = Pick<MetaGroup, 'applied' | 'group' | 'state'>;
+type Meta = Pick<MetaGroup, 'applied' | 'position' | 'group' | 'state'>;
 
 /** While its consumers are being moved, a stream whose retention changes keeps everything. */
 export function runningConfig({ config, group }: StreamAssignment): StreamConfig {
@@ -25,11 +26,13 @@ function assignedNow(meta: Meta, followed: Assignment): Assigned<Assignment> | u
   const now = mayFollow(meta.state) ? meta.applied.current(followed) : undefined;
   if (now === undefined || now.unsupported !== undefined || !isSameAsset(now, followed))
     return undefined;
-  const { applied: index, core } = meta.group;
-  return { config: now, position: { term: core.describe(index).term, index } };
+  return { config: now, position: meta.position };
 }
 
-export function streamConfigSource(meta: Meta, followed: () => Assignment): ConfigSource {
+export function streamConfigSource(
+  { meta, changes }: { readonly meta: Meta; readonly changes: Pick<Condition, 'notify'> },
+  followed: () => Assignment,
+): ConfigSource {
   return {
     assigned() {
       const now = assignedNow(meta, followed());
@@ -39,6 +42,7 @@ export function streamConfigSource(meta: Meta, followed: () => Assignment): Conf
     },
     isBehind: () => meta.state !== 'current',
     catchUp: (withinMs) => meta.group.changes.until(() => meta.state === 'current', withinMs),
+    onPosition: () => changes.notify(),
   };
 }
 

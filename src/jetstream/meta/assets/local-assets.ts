@@ -29,6 +29,8 @@ import { GroupFolders } from '../reconcile/group-folders.ts';
 import type { ClusterKnowledge } from '../reconcile/run.ts';
 import { type ReconcilerParts, StreamReconciler } from '../reconcile/stream-reconciler.ts';
 import type { AssetRecord } from './asset-record.ts';
+import { whenInEffect } from './consumer-in-effect.ts';
+import { KnownConsumers } from './known-consumers.ts';
 import { respondToRemoval } from './pending-responses.ts';
 
 /** The name of a stream has no dot. */
@@ -41,8 +43,7 @@ export class LocalAssets implements AssetDirectory, ConsumerCluster, AssignmentF
   private readonly reconcilers = new Map<string, StreamReconciler>();
   private readonly due = new Set<StreamReconciler>();
   private working = 0;
-  /** Those that were told to wait for the meta group. */
-  private readonly doubting = new Set<StreamContext>();
+  private readonly known: KnownConsumers;
 
   constructor(cluster: ClusterContext) {
     const { committer, storeDir, host } = cluster.js;
@@ -50,6 +51,7 @@ export class LocalAssets implements AssetDirectory, ConsumerCluster, AssignmentF
     const view = viewOf(cluster);
     const quarantine = new Quarantine({ disk, clock, logger, committer, storeDir });
     this.cluster = cluster;
+    this.known = new KnownConsumers(cluster);
     this.groupFolders = new GroupFolders({
       disk,
       logger,
@@ -66,7 +68,7 @@ export class LocalAssets implements AssetDirectory, ConsumerCluster, AssignmentF
       view,
       quarantine,
       groupFolders: this.groupFolders,
-      complete: new WeakSet(),
+      complete: this.known.complete,
       revisit: (account, stream) => this.revisit(account, stream),
     };
   }
@@ -116,6 +118,12 @@ export class LocalAssets implements AssetDirectory, ConsumerCluster, AssignmentF
     );
   }
 
+  async isInEffect(assignment: Assignment): Promise<boolean> {
+    const record = this.recordOf(assignment);
+    if (record?.running === undefined) return false;
+    return whenInEffect(this.cluster, record.running, record.assignedAt, 0);
+  }
+
   private recordOf(assignment: Assignment): AssetRecord | undefined {
     return this.reconcilerOf(assignment)?.find(assignment);
   }
@@ -142,7 +150,10 @@ export class LocalAssets implements AssetDirectory, ConsumerCluster, AssignmentF
       group.peers.includes(self) ||
       this.reconcilers.has(keyOf(account, stream)) ||
       js.account(account)?.streams.has(stream);
-    return isHere ? this.reconciler(account, stream).mark(assignment) : undefined;
+    if (!isHere) return undefined;
+    const reconciler = this.reconciler(account, stream);
+    if (assignment.kind === 'consumer') this.known.onAssigned(reconciler.streamRecord);
+    return reconciler.mark(assignment);
   }
 
   // ---- what happens ----
@@ -216,14 +227,12 @@ export class LocalAssets implements AssetDirectory, ConsumerCluster, AssignmentF
       void reconciler.work().then(() => this.onWorked(reconciler));
     }
     this.groupFolders.sweepIfDue();
-    if (meta.state !== 'current') return;
-    for (const { account, name, closed } of this.doubting)
-      if (!closed) this.cluster.js.account(account.name)?.streams.get(name)?.consumers.onKnown();
-    this.doubting.clear();
+    this.known.proceed();
   }
 
   private onWorked(reconciler: StreamReconciler): void {
     this.working--;
+    this.known.onReconciled(reconciler.records());
     this.cluster.changes.notify();
     if (reconciler.isWorking) return;
     if (reconciler.isMarked) {
@@ -248,9 +257,7 @@ export class LocalAssets implements AssetDirectory, ConsumerCluster, AssignmentF
   // ---- ConsumerCluster ----
 
   knowsAll(stream: StreamContext): boolean {
-    if (this.cluster.meta.state === 'current') return this.parts.complete.has(stream);
-    this.doubting.add(stream);
-    return false;
+    return this.known.knowsAll(stream);
   }
 
   onUnused({ stream, name }: Pick<Consumer, 'stream' | 'name'>): void {

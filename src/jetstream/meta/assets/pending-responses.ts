@@ -13,17 +13,23 @@ import { apiError } from '../../errors/error-table.ts';
 import { LeadershipLost } from '../../errors/leadership-lost.ts';
 import type { Stream } from '../../local/stream.ts';
 import { streamInfo } from '../../local/stream-info.ts';
+import type { MetaPosition } from '../../replication/replica.ts';
 import { identityBlock } from '../../stream/stream-identity.ts';
 import { reportFailure } from '../assign/member-requests.ts';
 import type { ClusterContext } from '../cluster-context.ts';
 import type { LocalAsset } from '../cluster-part.ts';
 import { type Assignment, accountOf, type MetaOp } from '../group/assignment.ts';
+import { whenInEffect } from './consumer-in-effect.ts';
 
-type ClusterView = Pick<ClusterContext, 'js' | 'self' | 'system' | 'meta' | 'peers' | 'responses'>;
+type ClusterView = Pick<
+  ClusterContext,
+  'js' | 'self' | 'system' | 'meta' | 'peers' | 'responses' | 'changes'
+>;
 
 interface PendingResponse {
   readonly op: MetaOp['op'];
   readonly assignment: Assignment;
+  readonly position: MetaPosition;
   /** The op makes it. */
   readonly isFirst: boolean;
   /** Of a removal: this server sends the advisory. */
@@ -33,6 +39,8 @@ interface PendingResponse {
 
 /** The oldest have given up long ago. */
 const pendingMax = 10_000;
+/** A stream whose leader has fallen silent has another one by then. */
+const inEffectMsMax = 10_000;
 
 export class PendingResponses {
   private readonly cluster: ClusterView;
@@ -59,6 +67,7 @@ export class PendingResponses {
     this.waiting.push({
       op,
       assignment,
+      position: this.cluster.meta.position,
       isFirst: before === undefined,
       advises,
       isFollowed: false,
@@ -101,7 +110,7 @@ export class PendingResponses {
     for (const pending of due) {
       const { assignment } = pending;
       const responded = consumer
-        ? this.respondForConsumer(consumer, pending)
+        ? this.respondForConsumer(asset, consumer, pending)
         : this.respondForStream(stream, pending);
       responded.catch((error: unknown) => {
         if (error instanceof LeadershipLost) return;
@@ -140,8 +149,9 @@ export class PendingResponses {
   }
 
   private async respondForConsumer(
+    asset: LocalAsset,
     consumer: Consumer,
-    { assignment, isFirst }: PendingResponse,
+    { assignment, position, isFirst }: PendingResponse,
   ): Promise<void> {
     const { responses } = this.cluster;
     const { sourcing, pause_until } = consumer.config;
@@ -149,7 +159,11 @@ export class PendingResponses {
     const info = reportedInfo(consumer);
     if (isFirst) consumer.events.created();
     if (isFirst && consumer.isPaused) consumer.events.paused(true, pause_until);
-    await responses.whenAnnounced(assignment);
+    const [isInEffect] = await Promise.all([
+      whenInEffect(this.cluster, asset, position, inEffectMsMax),
+      responses.whenAnnounced(assignment),
+    ]);
+    if (!isInEffect) throw apiError('JSClusterNotAvail');
     if (sourcing)
       responses.send(
         assignment,

@@ -83,7 +83,7 @@ export class RunningAsset implements LocalAsset {
 
   private async replay(log: FormerLog): Promise<void> {
     const { stream, consumer } = this;
-    const source = streamConfigSource(this.record.cluster.meta, () => this.assignment);
+    const source = streamConfigSource(this.record.cluster, () => this.assignment);
     if (consumer === undefined) await replayStreamLog(stream, log, source);
     // One that has gone on alone is ahead of its log.
     else if (!consumer.isLeader) await replayConsumerLog(consumer, log);
@@ -136,7 +136,7 @@ export class RunningAsset implements LocalAsset {
       recordLog(consumer, rules.name).catch(() => {});
     this.logName = rules.name;
     if (assignment.kind === 'stream') {
-      const source = streamConfigSource(meta, () => this.assignment);
+      const source = streamConfigSource(this.record.cluster, () => this.assignment);
       const whenWithdrawn = () => responses.whenWithdrawn(stream.account.name);
       await StreamReplica.open(stream, {
         ...parts,

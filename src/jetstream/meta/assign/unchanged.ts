@@ -25,7 +25,7 @@ export function isSettled({ meta, js }: ClusterView, known: Assignment): boolean
   return meta.isApplied(known) && known.group.desired === undefined && ageNs > settledAfterNs;
 }
 
-/** Undefined: its leader does not answer, or has something else. Then it is to be assigned again. */
+/** Undefined: its leader does not answer, has something else, or cannot confirm it yet. Then it is to be assigned again. */
 export async function unchangedResponse(
   { infos }: ClusterView,
   known: Assignment,
@@ -35,7 +35,7 @@ export async function unchangedResponse(
       ? [streamConfigOf(known.config), streamConfigOf(reported(known.config))]
       : [consumerConfigOf(known.config), consumerConfigOf(reported(known.config))];
   try {
-    const info = rawMembers(Buffer.from(await infos.ask(known, responseWithinMs), 'utf8'));
+    const info = rawMembers(Buffer.from(await infos.askToConfirm(known, responseWithinMs), 'utf8'));
     const isSame =
       info.config?.text === goJson(config) &&
       (info.offline_reason ?? info.error ?? info.type) === undefined;

@@ -16,6 +16,7 @@ import type { JetStream } from '../../local/jetstream.ts';
 import type { RaftGroup } from '../../replication/driver/raft-group.ts';
 import { metaGroupName, type RaftGroups } from '../../replication/driver/raft-groups.ts';
 import type { StateMachine } from '../../replication/driver/state-machine.ts';
+import { type MetaPosition, noPosition } from '../../replication/replica.ts';
 import type { ClusterPart } from '../cluster-part.ts';
 import type { Questions } from '../questions.ts';
 import { type Assignment, accountOf, type MetaOp } from './assignment.ts';
@@ -49,6 +50,8 @@ export class MetaGroup implements StateMachine {
   /** Set by `open`. */
   group!: RaftGroup;
   applied = new Assignments();
+  /** Of the last entry that has gone into `applied`, or is going there. */
+  position: MetaPosition = noPosition;
   readonly keeper: TombstoneKeeper;
   private recovery: Recovery = 'replaying';
   /** What the follower was told of last. */
@@ -154,6 +157,7 @@ export class MetaGroup implements StateMachine {
   apply({ entries, previousIndex }: AppendEntry): void {
     this.updateSoon();
     const index = previousIndex + 1;
+    this.reach(index);
     const age = this.ageOf(index);
     const origin = { age, isBeforeStart: index <= this.replayedThrough };
     for (const { type, data } of entries) {
@@ -166,6 +170,10 @@ export class MetaGroup implements StateMachine {
         );
       }
     }
+  }
+
+  private reach(index: number): void {
+    this.position = { term: this.group.core.describe(index).term, index };
   }
 
   private ageOf(index: number): OpAge {
@@ -212,6 +220,7 @@ export class MetaGroup implements StateMachine {
   restoreSnapshot(state: Buffer, index: number): void {
     const { applied: before, keeper } = this;
     this.applied = decodeMetaSnapshot(state);
+    this.reach(index);
     for (const one of this.applied.all())
       keeper.tombstones.onAssigned(before.current(one), one, this.applied);
     keeper.onGap();
@@ -233,6 +242,7 @@ export class MetaGroup implements StateMachine {
     const [any] = this.applied.all();
     if (any !== undefined) return false;
     if (this.recovery === 'confirmed') this.recovery = 'replayed';
+    this.position = noPosition;
     this.confirmedFrom = undefined;
     this.replayedThrough = 0;
     this.missedThrough = 0;

@@ -50,7 +50,7 @@ const leadershipChange = statusHeader(409, 'Leadership Change');
 /** The log has every change: o.dat counts only without it (consumer-log.ts). */
 const writeWithinMs = 2000;
 const drainMsMax = 500;
-/** How long a new consumer waits for the leader of its stream to know it. */
+/** How long a new consumer waits for a leader of its stream that does not say which consumers it knows. */
 const knownMsMax = 1000;
 /** How long a new leader waits for the meta group to tell it of settings that its predecessor had. */
 const outdatedMsMax = 2000;
@@ -126,6 +126,11 @@ export class ConsumerReplica implements Replica, StateMachine {
 
   hasMemberWithout(feature: Feature, evenSilent: boolean): boolean {
     return this.features.isLacking(feature, evenSilent);
+  }
+
+  /** Of the leader; see RaftCommitLog. */
+  async whenFiltersCommitted(): Promise<void> {
+    await this.log?.whenFiltersCommitted();
   }
 
   private get isOnlyMember(): boolean {
@@ -242,7 +247,10 @@ export class ConsumerReplica implements Replica, StateMachine {
     return log;
   }
 
-  /** Who has made a consumer counts on where it begins, and on its interest in what is published next. */
+  /**
+   * Who has made a consumer counts on where it begins, and on its interest in what is published next. A leader of the stream
+   * without `known_consumers` shows that it has the consumer only by answering in the consumer's group.
+   */
   private async makeKnown(log: RaftCommitLog): Promise<void> {
     await log.settled();
     const { stream } = this.consumer;
@@ -251,7 +259,8 @@ export class ConsumerReplica implements Replica, StateMachine {
     const isKnown = (): boolean => {
       const peer = stream.replica?.group.core.leader ?? '';
       if (stream.leads || this.log !== log || !group.core.members.peers.includes(peer)) return true;
-      return group.core.progressOf(peer) !== undefined;
+      const isSaidInLog = this.parts.hasFeature(peer, 'known_consumers');
+      return isSaidInLog || group.core.progressOf(peer) !== undefined;
     };
     // That server may have joined the group only after the last heartbeat.
     for (let waitMs = 2, leftMs = knownMsMax; leftMs > 0 && !isKnown(); waitMs *= 2) {

@@ -52,6 +52,8 @@ export class RaftCommitLog implements CommitLog, Proposer {
   /** A delivery that is not proposed yet, unless its sequence is 0. */
   private readonly latest = { delivery: 0, sequence: 0, nowMs: 0 };
   private latestTimer: Timer | undefined;
+  /** The filters that this term has proposed last, and the number of the op that brought them. */
+  private filters: { readonly text: string; readonly op: number } | undefined;
   private isEnded = false;
 
   /** `inherited`: the pull requests that waited at the last leader. */
@@ -99,6 +101,13 @@ export class RaftCommitLog implements CommitLog, Proposer {
 
   onSettings(): void {
     this.propose(this.settings.encodeEntry(this.group.core.term), entryTypes.config);
+    const text = this.consumer.settings.filters.join(' ');
+    if (text !== this.filters?.text) this.filters = { text, op: this.proposed };
+  }
+
+  /** Resolves when every later leader will have the present filters. Rejects with LeadershipLost. */
+  async whenFiltersCommitted(): Promise<void> {
+    if (this.applied < (this.filters?.op ?? 0)) await this.settled();
   }
 
   noteLatest(delivery: number, sequence: number, nowMs: number): void {

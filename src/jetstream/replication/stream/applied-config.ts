@@ -11,7 +11,7 @@ import { streamConfigOf } from '../../config/decode-config.ts';
 import type { StreamConfig } from '../../config/stream-config.ts';
 import type { Stream } from '../../local/stream.ts';
 import { decodeLoggedConfig, encodeLoggedConfig, type LoggedConfig } from '../logged-config.ts';
-import { type Assigned, isBefore } from '../replica.ts';
+import { type Assigned, isBefore, type MetaPosition, noPosition } from '../replica.ts';
 import { ConfigStore, configText } from './config-store.ts';
 import type { ReplicatedStore } from './replicated-store.ts';
 
@@ -22,6 +22,8 @@ export interface ConfigSource {
   isBehind(): boolean;
   /** Resolves when it is not any more, or after so long. */
   catchUp(withinMs: number): Promise<unknown>;
+  /** The stream's log may have a later position. */
+  onPosition?(): void;
 }
 
 export interface AppliedConfigParts {
@@ -58,6 +60,11 @@ export class AppliedConfig<Parts extends AppliedConfigParts = AppliedConfigParts
     return this.files.open();
   }
 
+  /** A leader of the stream has had the assignments up to there. */
+  get position(): MetaPosition {
+    return this.logged?.position ?? noPosition;
+  }
+
   /** What is assigned, unless the log has something newer. */
   protected get assigned(): Assigned<StreamConfig> | undefined {
     const assigned = this.parts.source.assigned();
@@ -88,6 +95,7 @@ export class AppliedConfig<Parts extends AppliedConfigParts = AppliedConfigParts
   ): Promise<void> | undefined {
     const config = own ?? streamConfigOf(decodeStrictly(logged.json, streamConfigShape));
     this.logged = logged;
+    this.parts.source.onPosition?.();
     this.compared = undefined;
     if (own === undefined && (this.hasSeen(index) || this.files.has(config))) return undefined;
     return this.use(config, index);

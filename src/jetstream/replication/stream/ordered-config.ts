@@ -3,6 +3,9 @@
  * stream's leader proposes that in the stream's own log, and accepts no message until the entry is applied. So every
  * member applies each operation under the configuration under which it was accepted (applied-config.ts), however far it
  * lags in either log.
+ *
+ * The entry also says how far the leader has applied the meta group's log. It is repeated when that is news for the consumers of
+ * an interest stream (meta/assets/known-consumers.ts).
  */
 import type { Timer } from '../../../platform/clock.ts';
 import { entryTypes } from '../../../raft/entry-list.ts';
@@ -34,6 +37,8 @@ const retryMs = 250;
 export class OrderedConfig extends AppliedConfig<OrderedConfigParts> {
   private change: Change | undefined;
   private retry: Timer | undefined;
+  /** The leader is to propose an entry even if the configuration stays. */
+  private isPositionDue = false;
 
   constructor(parts: OrderedConfigParts) {
     super(parts, parts.group.name);
@@ -59,7 +64,9 @@ export class OrderedConfig extends AppliedConfig<OrderedConfigParts> {
     const { group } = this.parts;
     if (this.assigned === undefined) this.followLater();
     while (group.leads) {
-      if (this.change === undefined && this.differs(this.assigned)) this.propose();
+      const { assigned } = this;
+      const isDue = this.differs(assigned) || (this.isPositionDue && assigned !== undefined);
+      if (this.change === undefined && isDue) this.propose();
       if (this.change === undefined) return this.files.finished;
       await this.change.done;
     }
@@ -94,10 +101,18 @@ export class OrderedConfig extends AppliedConfig<OrderedConfigParts> {
     return this.change && followed;
   }
 
+  /** If this member leads, the log gets the position that its assignments have now. */
+  proposePosition(): void {
+    if (!this.parts.group.leads) return;
+    this.isPositionDue = true;
+    void this.follow();
+  }
+
   private propose(): void {
     const { stream, group } = this.parts;
     const { assigned } = this;
-    const position = assigned?.position ?? this.logged?.position ?? { term: 0, index: 0 };
+    const position = assigned?.position ?? this.position;
+    this.isPositionDue = assigned === undefined;
     const config = assigned?.config ?? stream.config;
     const json = Buffer.from(configText(config));
     const logged = { term: group.core.term, position, json };

@@ -17,6 +17,7 @@ export const slowTests = [
   'sim/replication/replication.test.ts',
   'crash/crash.test.ts',
   'crash/sim-crash.test.ts',
+  'sim/replication/interest.test.ts',
   'replication/streams.test.ts',
   'replication/replica-check.test.ts',
   'replication/healing.test.ts',

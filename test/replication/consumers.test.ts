@@ -245,7 +245,7 @@ for (const replicas of [3, 1]) {
   });
 }
 
-test('a new leader keeps what is older than all consumers, as after a restore without them', async (t) => {
+test('a new leader keeps what is older than the stream, as after a restore without consumers', async (t) => {
   const cluster = await SimJsCluster.start();
   const s = new ConsumedStream(cluster, 'S');
   const config = { name: 'S', subjects: ['S.*'], num_replicas: 3, retention: 'interest' };
@@ -255,7 +255,13 @@ test('a new leader keeps what is older than all consumers, as after a restore wi
   await s.store(2, 'b');
   await cluster.sleep(1000);
   await s.configure({ filter_subject: 'S.a' });
-  await s.leadBy(cluster.others(first)[0]!, '');
+  const next = cluster.others(first)[0]!;
+  // A restored stream is made after its messages. The third message is its own, and goes.
+  Object.assign(streamOn(next), { createdNs: cluster.platform.clock.nowNs() });
+  await cluster.sleep(1000);
+  await s.store(1, 'b');
+  assert.equal(await s.stored(), 3);
+  await s.leadBy(next, '');
   await cluster.sleep(3000);
   assert.equal(await s.stored(), 2);
 });

@@ -1,7 +1,13 @@
 /**
- * What retention could not remove when it was due is made up for by a sweep, as soon as possible. That happens when a commit
- * fails, which takes its removals with it while consumers keep their acknowledgements. And it happens in a cluster, where only
- * the leader of a stream removes, and only while it knows all consumers and where they stand.
+ * The messages about which retention has not decided yet. There is one rule:
+ *
+ *     A message that cannot be judged at once is due, with all behind it, until a sweep has seen it in the store.
+ *
+ * It cannot be judged when a commit has failed, which takes its removals with it while consumers keep their acknowledgements. And
+ * in a cluster only the leader of a stream judges, only while it knows all consumers and where they stand, and only what it has
+ * applied. A new leader does not know what was due before it, so for it everything is.
+ *
+ * A sweep first waits until the store has all that is staged or proposed. What it then cannot look at is due again.
  */
 
 import { errorText } from '../../base/error-text.ts';
@@ -13,8 +19,8 @@ import type { ConsumerCluster } from './consumer-cluster.ts';
 import type { DeliveryState } from './state/delivery-state.ts';
 
 /**
- * Each covers those before it. `acked`: what consumers have passed. `inherited`: what an earlier leader, or this server before its
- * start, may have owed. `unwanted`: all that is for no consumer.
+ * Which messages a sweep looks at. `acked`: those that a consumer has passed. `unwanted`: all, also those that are for no consumer.
+ * `inherited`: both, but messages from a backup wait for consumers that may be restored later.
  */
 const sweepKinds = ['acked', 'inherited', 'unwanted'] as const;
 export type SweepKind = (typeof sweepKinds)[number];
@@ -23,7 +29,6 @@ export type SweepKind = (typeof sweepKinds)[number];
 export interface Retaining {
   readonly committed: DeliveryState;
   readonly settings: ConsumerSettings;
-  readonly createdNs: bigint;
 }
 
 /** Looks at the messages from a sequence on; resolves when their removal is durable. */
@@ -31,18 +36,31 @@ type Sweep = (kind: SweepKind, from: number) => Promise<void>;
 
 const retryMs = 1000;
 
-/** The smallest sweep that covers all that was added. */
-class Debt {
-  kind: SweepKind | undefined = undefined;
-  from = 0;
+const never = Number.POSITIVE_INFINITY;
+
+/** For each kind of sweep, the first sequence that it has to look at. */
+class DueMessages {
+  private readonly from: Record<SweepKind, number> = {
+    acked: never,
+    inherited: never,
+    unwanted: never,
+  };
+  isEmpty = true;
 
   add(kind: SweepKind, from: number): void {
-    if (this.kind === undefined || from < this.from) this.from = from;
-    if (sweepKinds.indexOf(kind) >= sweepKinds.indexOf(this.kind ?? kind)) this.kind = kind;
+    if (from < this.from[kind]) this.from[kind] = from;
+    this.isEmpty = false;
+  }
+
+  takeAll(): { readonly kind: SweepKind; readonly from: number }[] {
+    const all = sweepKinds.map((kind) => ({ kind, from: this.from[kind] }));
+    this.clear();
+    return all.filter(({ from }) => from !== never);
   }
 
   clear(): void {
-    this.kind = undefined;
+    for (const kind of sweepKinds) this.from[kind] = never;
+    this.isEmpty = true;
   }
 }
 
@@ -51,30 +69,21 @@ export class PendingSweeps {
   readonly unsettled = new Set<Retaining>();
   private readonly stream: StreamContext;
   private readonly cluster: ConsumerCluster | undefined;
-  private readonly consumers: ReadonlySet<Retaining>;
   private readonly sweep: Sweep;
-  private readonly pending = new Debt();
+  private readonly due = new DueMessages();
   /** Removals that may not be on disk yet. */
-  private readonly unsure = new Debt();
+  private readonly unsure = new DueMessages();
   /** The pause after a failure. */
   private retry: Timer | undefined = undefined;
   private isRunning = false;
   /** Since the last sweep that worked. */
   private hasComplained = false;
-  /** An acknowledgement has overtaken this message; 0: none has. */
-  private awaited = 0;
 
-  constructor(
-    stream: StreamContext,
-    consumers: ReadonlySet<Retaining>,
-    cluster: ConsumerCluster | undefined,
-    sweep: Sweep,
-  ) {
-    this.consumers = consumers;
+  constructor(stream: StreamContext, cluster: ConsumerCluster | undefined, sweep: Sweep) {
     this.stream = stream;
     this.cluster = cluster;
     this.sweep = sweep;
-    if (this.cluster !== undefined) this.pending.add('inherited', 1);
+    if (cluster !== undefined) this.due.add('inherited', 1);
   }
 
   get mayRemove(): boolean {
@@ -84,24 +93,18 @@ export class PendingSweeps {
     return stream.leads && this.unsettled.size === 0 && cluster.knowsAll(stream);
   }
 
-  /** Whether the message may be removed now. If not, it is looked at later. */
-  allows(sequence: number): boolean {
-    if (this.mayRemove) return !this.awaits(sequence);
-    this.pending.add('acked', 1);
+  /** Whether the message can be judged now. If not, it is due. */
+  allows(kind: SweepKind, sequence: number): boolean {
+    if (this.mayRemove) return true;
+    this.due.add(kind, sequence);
     return false;
   }
 
-  /** Whether a message that no consumer here is interested in must be stored all the same. */
+  /** Whether the next message must be stored, whoever seems to want it or not. Then it is due. */
   keepsUnwanted(): boolean {
-    if (this.cluster === undefined || this.cluster.knowsAll(this.stream)) return false;
-    this.pending.add('unwanted', 1);
-    return true;
-  }
-
-  private awaits(sequence: number): boolean {
-    const { replica, store } = this.stream;
-    if (replica === undefined || sequence <= store.state().lastSequence) return false;
-    this.awaited = Math.min(this.awaited || sequence, sequence);
+    const { cluster, stream } = this;
+    if (cluster === undefined || cluster.knowsAll(stream)) return false;
+    this.due.add('unwanted', stream.store.tailSequence + 1);
     return true;
   }
 
@@ -110,19 +113,12 @@ export class PendingSweeps {
     this.unsure.add(kind, sequence);
   }
 
-  /** Removals may be durable, and the stream may have more messages. */
   onCommitted(): void {
-    const { store } = this.stream;
-    if (this.unsure.kind !== undefined && store.stagedCount === 0) this.unsure.clear();
-    if (this.awaited === 0 || this.awaited > store.state().lastSequence) return;
-    this.awaited = 0;
-    this.ask('acked');
+    if (!this.unsure.isEmpty && this.stream.store.stagedCount === 0) this.unsure.clear();
   }
 
   onFailed(): void {
-    const { kind, from } = this.unsure;
-    this.unsure.clear();
-    if (kind !== undefined) this.askLater(kind, from);
+    for (const { kind, from } of this.unsure.takeAll()) this.askLater(kind, from);
   }
 
   onSweepFailed(kind: SweepKind, from: number, error: unknown): void {
@@ -135,13 +131,13 @@ export class PendingSweeps {
     );
   }
 
-  ask(kind: SweepKind): void {
-    this.pending.add(kind, 1);
+  ask(kind: SweepKind, from = 1): void {
+    this.due.add(kind, from);
     this.resume();
   }
 
   private askLater(kind: SweepKind, from: number): void {
-    this.pending.add(kind, from);
+    this.due.add(kind, from);
     if (this.stream.closed) return;
     this.retry ??= this.stream.host.timers.after(retryMs, () => {
       this.retry = undefined;
@@ -152,7 +148,7 @@ export class PendingSweeps {
   /** What stood in the way may be gone. */
   resume(): void {
     const { config, account } = this.stream;
-    if (this.pending.kind === undefined || this.isRunning || config.retention === 'limits') return;
+    if (this.due.isEmpty || this.isRunning || config.retention === 'limits') return;
     this.isRunning = true;
     account.host.scheduler.yieldThen(() => void this.run());
   }
@@ -162,21 +158,20 @@ export class PendingSweeps {
   }
 
   private async run(): Promise<void> {
-    const { pending } = this;
-    while (pending.kind !== undefined && this.retry === undefined && this.mayRemove) {
-      const { kind, from } = pending;
-      pending.clear();
-      try {
-        await this.sweep(kind, from);
-      } catch (error) {
-        this.onSweepFailed(kind, from, error);
-        break;
-      }
-      this.hasComplained = false;
-      // It may have been cut short.
-      if (pending.kind !== undefined) pending.add(kind, from);
-      for (const { committed } of this.consumers) this.awaits(committed.deliveredStream);
-    }
+    const { due } = this;
+    while (!due.isEmpty && this.retry === undefined && this.mayRemove)
+      for (const { kind, from } of due.takeAll()) await this.runSweep(kind, from);
     this.isRunning = false;
+  }
+
+  private async runSweep(kind: SweepKind, from: number): Promise<void> {
+    try {
+      await this.stream.store.settled();
+      if (!this.allows(kind, from)) return;
+      await this.sweep(kind, from);
+      this.hasComplained = false;
+    } catch (error) {
+      this.onSweepFailed(kind, from, error);
+    }
   }
 }

@@ -36,9 +36,7 @@ export class Retention {
   ) {
     this.stream = stream;
     this.consumers = consumers;
-    this.sweeps = new PendingSweeps(stream, consumers.all, cluster, (kind, from) =>
-      this.makeUpFor(kind, from),
-    );
+    this.sweeps = new PendingSweeps(stream, cluster, (kind, from) => this.makeUpFor(kind, from));
   }
 
   /** Acknowledgements remove messages. */
@@ -48,7 +46,13 @@ export class Retention {
 
   /** A consumer is done with a message: remove it when nobody else needs it. */
   onAcked(sequence: number): void {
-    if (!this.active || !this.sweeps.allows(sequence)) return;
+    if (!this.active || !this.sweeps.allows('acked', sequence)) return;
+    const { replica, store } = this.stream;
+    // The consumer's log may be applied further than the stream's.
+    if (replica !== undefined && sequence > store.state().lastSequence) {
+      this.sweeps.ask('acked', sequence);
+      return;
+    }
     const { all } = this.consumers;
     if (all.size <= askedMax) {
       let perhaps = false;
@@ -97,7 +101,7 @@ export class Retention {
     let sequence = from;
     for (let looked = 1; sequence <= through && !this.stream.closed; looked++) {
       const { store, replica } = this.stream;
-      if (!this.sweeps.allows(0)) return;
+      if (!this.active || !this.sweeps.allows(kind, sequence)) return;
       const read = store.readNext(sequence, filters, msg);
       if (read === 'cold') await store.warmNext(sequence, filters);
       else if (read !== 'ok') return;
@@ -132,40 +136,40 @@ export class Retention {
 
   private async makeUpFor(kind: SweepKind, from: number): Promise<void> {
     const { stream } = this;
-    const { all } = this.consumers;
-    const { lastSequence } = stream.store.state();
-    if (kind === 'acked' || stream.config.retention !== 'interest') await this.onRecovered(from);
-    else if (kind === 'inherited') {
-      await this.onRecovered(from);
-      const needsSearch = all.size > 0 && [...all].every(({ settings }) => settings.filtered);
-      if (needsSearch) await this.sweepAll(kind, Math.max(from, await this.firstOfConsumers()));
-    } else if (all.size > 0) await this.sweepAll(kind, from);
-    else {
-      if (lastSequence > 0) await stream.purge({ filter: '', below: lastSequence + 1, keep: 0 });
-      stream.onEmptied();
+    if (kind !== 'unwanted') await this.onRecovered(from);
+    if (kind !== 'acked' && stream.config.retention === 'interest') {
+      const first = kind === 'unwanted' ? from : await this.firstOfOwn();
+      if (first !== undefined) await this.sweepUnwanted(first);
     }
     await stream.store.settled();
   }
 
-  private sweepAll(kind: SweepKind, from: number): Promise<void> {
-    const { firstSequence, lastSequence } = this.stream.store.state();
+  private async sweepUnwanted(from: number): Promise<void> {
+    const { stream } = this;
+    const { all } = this.consumers;
+    if (stream.config.retention !== 'interest' || !this.sweeps.allows('unwanted', from)) return;
+    const { firstSequence, lastSequence } = stream.store.state();
+    if (all.size === 0 && from <= Math.max(1, firstSequence)) {
+      if (lastSequence > 0) await stream.purge({ filter: '', below: lastSequence + 1, keep: 0 });
+      stream.onEmptied();
+      return;
+    }
     let through = lastSequence;
-    for (const { settings, committed } of this.consumers.all) {
+    for (const { settings, committed } of all) {
       if (!settings.filtered) through = Math.min(through, committed.deliveredStream);
     }
-    return this.sweep(kind, Math.max(from, firstSequence), ['>'], through);
+    await this.sweep('unwanted', Math.max(from, firstSequence), ['>'], through);
   }
 
-  /** The first message that came when the stream had one of its consumers. Older ones may be of a backup, and wait for theirs. */
-  private firstOfConsumers(): Promise<number> {
+  /** The first message that is not older than the stream, as those of a backup are. Undefined: there is none. */
+  private async firstOfOwn(): Promise<number | undefined> {
     const { store, createdNs } = this.stream;
-    let sinceNs = -1n;
-    for (const consumer of this.consumers.all)
-      if (sinceNs < 0n || consumer.createdNs < sinceNs) sinceNs = consumer.createdNs;
-    if (sinceNs < createdNs) sinceNs = createdNs;
+    const { msgs, lastSequence } = store.state();
+    if (msgs === 0) return undefined;
     const time = { hi: 0, lo: 0 };
-    setNanosFromBigInt(time, sinceNs);
-    return store.sequenceFromTime(time.hi, time.lo);
+    setNanosFromBigInt(time, createdNs);
+    const first = await store.sequenceFromTime(time.hi, time.lo);
+    return first <= lastSequence ? first : undefined;
   }
 
   /** Where a consumer of a cluster stands is no guess any more, or does not matter. */
@@ -216,8 +220,9 @@ export class Retention {
     for (const consumer of [...this.consumers.all]) {
       const { committed, settings } = consumer;
       const { firstSequence } = this.stream.store.state();
-      const through =
-        committed.pending.count > 0 ? committed.deliveredStream : committed.floorStream;
+      // A message that was given up holds the floor back, as a pending one does.
+      const isFloorHeld = committed.pending.count > 0 || committed.redeliveries.size > 0;
+      const through = isFloorHeld ? committed.deliveredStream : committed.floorStream;
       await this.sweep('acked', Math.max(from, firstSequence), settings.filters, through);
     }
   }

@@ -317,9 +317,9 @@ export class StreamConsumers implements StreamPart {
 
   /** Retention by interest: would a consumer get a message on this subject? */
   isInterested(subject: string): boolean {
-    if (this.unfiltered.length > 0) return true;
-    if (this.filtered.count > 0 && !this.filtered.matchString(subject).isEmpty) return true;
-    return this.retention.sweeps.keepsUnwanted();
+    // First, because a consumer that is being made may yet begin behind this message.
+    if (this.retention.sweeps.keepsUnwanted() || this.unfiltered.length > 0) return true;
+    return this.filtered.count > 0 && !this.filtered.matchString(subject).isEmpty;
   }
 
   /** Does a consumer that gets this subject still need the message? */

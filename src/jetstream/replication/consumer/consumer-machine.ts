@@ -30,7 +30,6 @@ type Applied = Pick<
   | 'isLeader'
   | 'leads'
   | 'nowMs'
-  | 'createdNs'
 >;
 
 const reader = new ConsumerOp();
@@ -66,7 +65,7 @@ export class ConsumerMachine {
         );
       } else if (type === entryTypes.snapshot)
         this.applyState(decodeConsumerState(entries.entryAt(at).data));
-      else if (type === entryTypes.config) this.settings.apply(entries.entryAt(at).data);
+      else if (type === entryTypes.config) this.applySettings(entries.entryAt(at).data);
       else {
         other(entries.entryAt(at));
         continue;
@@ -107,6 +106,13 @@ export class ConsumerMachine {
     }
   }
 
+  /** The stream's leader may have had the new filters first, and stored messages that the consumer has passed over by the old ones. */
+  private applySettings(entry: Buffer): void {
+    const { stream, retention } = this.consumer;
+    const hasOtherFilters = this.settings.apply(entry);
+    if (hasOtherFilters && stream.config.retention === 'interest') retention.sweeps.ask('unwanted');
+  }
+
   private beginAt(sequence: number): void {
     const { committed, retention } = this.consumer;
     if (committed.deliveredConsumer === 0) {
@@ -142,7 +148,7 @@ export class ConsumerMachine {
 
   /** A snapshot of the group. */
   restore(state: Buffer, annex: Buffer): void {
-    this.settings.apply(annex);
+    this.applySettings(annex);
     this.waiting.clear();
     this.restoreSnapshot(decodeConsumerState(state));
   }

@@ -19,6 +19,8 @@ export class LoggedSettings {
   private readonly assigned: () => Assigned<ConsumerConfig> | undefined;
   private logged: LoggedConfig | undefined;
   private maxDeliver = 0;
+  /** As JSON. */
+  private filters: string | undefined;
 
   constructor(consumer: Configured, assigned: () => Assigned<ConsumerConfig> | undefined) {
     this.consumer = consumer;
@@ -51,10 +53,14 @@ export class LoggedSettings {
     return encodeLoggedConfig({ term, position, json: this.json });
   }
 
-  /** An entry of the log, or the annex of a snapshot. */
-  apply(bytes: Buffer): void {
+  /** An entry of the log, or the annex of a snapshot. Returns whether the log had other filters before. */
+  apply(bytes: Buffer): boolean {
+    const before = this.filters;
     this.logged = decodeLoggedConfig(bytes);
-    this.maxDeliver = countOf(parseObject(this.logged?.json.toString('utf8') ?? '')?.max_deliver);
+    const settings = parseObject(this.logged?.json.toString('utf8') ?? '');
+    this.maxDeliver = countOf(settings?.max_deliver);
+    this.filters = JSON.stringify(settings?.filters);
+    return before !== undefined && before !== this.filters;
   }
 
   /** For the deliveries of this term. */

@@ -12,7 +12,7 @@ import type { Consumer } from '../../consumer/consumer.ts';
 import type { DeliveryState } from '../../consumer/state/delivery-state.ts';
 import { LeadershipLost } from '../../errors/leadership-lost.ts';
 import type { RaftGroup } from '../driver/raft-group.ts';
-import { encodeAcked, encodeDelivered, encodeRequest } from './consumer-ops.ts';
+import { encodeAcked, encodeDelivered, encodePosition, encodeRequest } from './consumer-ops.ts';
 import { HeldDeliveries } from './held-deliveries.ts';
 import type { LoggedSettings } from './logged-settings.ts';
 import type { Proposer } from './proposing-state.ts';
@@ -25,7 +25,7 @@ const latestMs = 20;
 
 type Logged = Pick<
   Consumer,
-  'host' | 'account' | 'settings' | 'committed' | 'retention' | 'leader' | 'changed'
+  'host' | 'account' | 'stream' | 'settings' | 'committed' | 'retention' | 'leader' | 'changed'
 >;
 
 interface Waiter {
@@ -100,9 +100,18 @@ export class RaftCommitLog implements CommitLog, Proposer {
   }
 
   onSettings(): void {
-    this.propose(this.settings.encodeEntry(this.group.core.term), entryTypes.config);
     const text = this.consumer.settings.filters.join(' ');
-    if (text !== this.filters?.text) this.filters = { text, op: this.proposed };
+    const areOther = text !== this.filters?.text;
+    if (areOther) this.proposePassed();
+    this.propose(this.settings.encodeEntry(this.group.core.term), entryTypes.config);
+    if (areOther) this.filters = { text, op: this.proposed };
+  }
+
+  /** An interest stream would keep what was passed over by the old filters and matches the new ones. */
+  private proposePassed(): void {
+    const { nextSequence, deliveredStream } = this.state;
+    if (this.filters === undefined || this.consumer.stream.config.retention !== 'interest') return;
+    if (nextSequence > deliveredStream + 1) this.propose(encodePosition('skip', nextSequence));
   }
 
   /** Resolves when every later leader will have the present filters. Rejects with LeadershipLost. */

@@ -36,6 +36,7 @@ import {
 } from '../format/consumer-state.ts';
 import { encodeMeta, metaHashNames, storeNames } from '../format/meta-files.ts';
 import { createDefinitionKey, openDefinitionKey } from '../keys/definition-key.ts';
+import { isPlainConsumerState } from '../keys/plain-files.ts';
 import type { DamageReport } from '../stream-store.ts';
 import { applyConsumerDelta, decodeDeltas, encodeDeltas, sortPending } from './consumer-delta.ts';
 
@@ -90,6 +91,8 @@ class ConsumerFiles {
   /** Also the key of its notes. */
   readonly path: string;
   key: StoreKey | undefined;
+  /** The state that was found is not sealed, though there is a key. */
+  wasPlain = false;
 
   constructor(parts: ConsumerStoreParts, consumer: string) {
     this.parts = parts;
@@ -147,7 +150,15 @@ class ConsumerFiles {
   }
 
   open(sealed: Buffer): Buffer {
-    return this.key === undefined || sealed.length === 0 ? sealed : this.key.open(sealed);
+    if (this.key === undefined || sealed.length === 0) return sealed;
+    try {
+      return this.key.open(sealed);
+    } catch (error) {
+      // nats-server gives a consumer its first key before it seals the state, and may have ended in between.
+      if (!isPlainConsumerState(sealed)) throw error;
+      this.wasPlain = true;
+      return sealed;
+    }
   }
 
   /** Puts a file aside. Returns where it is now. */
@@ -246,7 +257,7 @@ export class FileConsumerStore implements ConsumerStore, CommitParticipant {
     this.hasNotes = files.parts.committer.takeNotes(files.path).length > 0;
     if (recovered !== undefined) this.noteKnown(recovered);
     // What notes told goes into o.dat with the first write.
-    if (this.hasNotes) this.markDirty();
+    if (this.hasNotes || files.wasPlain) this.markDirty();
   }
 
   private noteKnown(state: ConsumerStateView): void {

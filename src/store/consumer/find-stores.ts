@@ -3,13 +3,14 @@
  * definition.
  *
  * The search deletes temporary files of an unfinished replacement, streams that were being removed (names with a dot
- * in front) or restored, and directories of consumers without any file. Anything else that cannot be read is left as
- * it is and reported.
+ * in front) or restored, and directories of consumers without any file. It settles an update that nats-server has not
+ * finished. Anything else that cannot be read is left as it is and reported.
  */
 import { mapConcurrently } from '../../base/concurrently.ts';
 import type { Random } from '../../platform/clock.ts';
 import type { Disk } from '../../platform/disk.ts';
 import { namesIn, readIfThere, removeTree } from '../../platform/files/read-if-there.ts';
+import { settleUpdate } from '../file/interrupted-update.ts';
 import type { StoreEncryption } from '../file/store-parts.ts';
 import { keyContexts } from '../format/cipher.ts';
 import { decodeMeta, metaHashNames, storeNames, temporarySuffix } from '../format/meta-files.ts';
@@ -103,7 +104,17 @@ export async function findConsumers(
   const names = await directoriesIn(disk, around);
   const found = await mapConcurrently(names, parallelConsumers, async (name) => {
     const directory = `${around}/${name}`;
-    const files = await removeTemporaries(disk, directory);
+    const folder = {
+      kind: 'consumer',
+      directory,
+      name: metaHashNames.consumer(stream, name),
+    } as const;
+    let files: readonly string[] = await removeTemporaries(disk, directory);
+    try {
+      files = await settleUpdate(disk, folder, files);
+    } catch (error) {
+      return unreadable(name, directory, error);
+    }
     if (!isRemains(files)) return readConsumer(parts, stream, name, directory);
     await removeTree(disk, directory);
     return undefined;
@@ -148,8 +159,9 @@ async function removeTemporary(disk: Disk, path: string): Promise<void> {
 }
 
 async function readStream(parts: FindParts, name: string, directory: string): Promise<FoundStore> {
-  await removeTemporaries(parts.disk, directory);
+  const files = await removeTemporaries(parts.disk, directory);
   return readDefinition(name, directory, async () => {
+    await settleUpdate(parts.disk, { kind: 'stream', directory, name }, files);
     await refuseHalfConverted(parts.disk, directory);
     const meta = await readMeta(parts.disk, directory, storeNames.meta);
     const sum = await readMeta(parts.disk, directory, storeNames.sum);
@@ -158,7 +170,7 @@ async function readStream(parts: FindParts, name: string, directory: string): Pr
   });
 }
 
-/** nats-server does not compare the sums of consumers, so neither is a wrong one a reason to be without. */
+/** Older nats-servers do not compare the sums of consumers, and may have left a wrong one. */
 function readConsumer(
   parts: FindParts,
   stream: string,
@@ -186,6 +198,10 @@ async function readDefinition(
   try {
     return { name, directory, definition: await read(), error: undefined };
   } catch (error) {
-    return { name, directory, definition: undefined, error: (error as Error).message };
+    return unreadable(name, directory, error);
   }
+}
+
+function unreadable(name: string, directory: string, error: unknown): FoundStore {
+  return { name, directory, definition: undefined, error: (error as Error).message };
 }

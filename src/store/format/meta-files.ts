@@ -38,7 +38,7 @@ export const storeNames = {
 } as const;
 
 export const temporarySuffix = '.tmp';
-/** Of a compacted block. */
+/** Of a compacted block, and of a definition or key that nats-server has staged. */
 export const newSuffix = '.new';
 /** Of a file with the next key, until what belongs to it has that key too (store/keys). */
 export const stagedSuffix = '.next';

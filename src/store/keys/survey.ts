@@ -6,6 +6,7 @@
 import { mapConcurrently } from '../../base/concurrently.ts';
 import { HighwayKey } from '../../codec/highway-hash.ts';
 import type { Disk } from '../../platform/disk.ts';
+import { settleUpdate } from '../file/interrupted-update.ts';
 import { keyContexts, type StoreKey } from '../format/cipher.ts';
 import { openIndexDb } from '../format/index-db.ts';
 import {
@@ -49,13 +50,16 @@ export function needsConversion(state: FolderState): boolean {
   return state === 'plain' || state === 'stale';
 }
 
-/** Changes nothing, but that a folder with the current key loses its leftovers. Rejects with the error of the disk. */
+/**
+ * Changes nothing, but that an interrupted update is settled, and that a folder with the current key loses its leftovers. Rejects
+ * with the error of the disk.
+ */
 export async function surveyFolder(
   parts: ConversionParts,
   folder: KeyedFolder,
 ): Promise<FolderState> {
   const { disk, keys } = parts;
-  const names = await listFolder(disk, folder.directory);
+  const names = await settleUpdate(disk, folder, await listFolder(disk, folder.directory));
   const keyNames = [storeNames.key, stagedKeyName].filter((name) => names.includes(name));
   if (keyNames.length === 0) return surveyKeyless(parts, folder, names);
   const opened: OpenedKey[] = [];

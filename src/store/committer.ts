@@ -116,3 +116,6 @@ export interface Committer {
   /** Commits what is staged, checkpoints, empties the journal. */
   close(): Promise<void>;
 }
+
+/** Ends the key of a note that holds no data. A clean shutdown discards such a note if its owner was never opened. */
+export const dispensableSuffix = '.hint';

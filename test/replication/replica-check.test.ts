@@ -87,21 +87,41 @@ for (const storage of ['file', 'memory']) {
   }
 }
 
-test('a missing message and an extra one are noticed, however old, and what the replica had is kept', async () => {
-  const { cluster, client, n2, n3 } = await withStream();
+test('a missing message is noticed, however old, and fetched', async () => {
+  const { cluster, client, n3 } = await withStream();
   await fill(client, 5000);
   await cluster.sleep(120_000);
   streamReplicaOf(streamOn(n3)).store.local.stageRemove(3, 'delete');
   await client.store('S.x');
   await assertRepaired(cluster, n3);
+  assert.equal(streamOn(n3).store.state().msgs, 5001);
+});
+
+for (const keeper of ['n1', 'n2']) {
+  test(`two replicas that lack a message do not outvote the third, which is ${keeper}`, async () => {
+    const { cluster, client } = await withStream();
+    await fill(client, 100);
+    await cluster.sleep(120_000);
+    const lacking = cluster.others(cluster.node(keeper));
+    for (const node of lacking)
+      streamReplicaOf(streamOn(node)).store.local.stageRemove(4, 'delete');
+    await client.store('S.x');
+    await cluster.sleep(180_000);
+    for (const node of cluster.nodes) {
+      assert.equal(streamOn(node).store.state().msgs, 101, node.name);
+      assert.equal(ailmentOf(node), undefined);
+    }
+  });
+}
+
+test('what an outvoted replica had is kept in quarantine', async (t) => {
+  const { cluster, client, n3 } = await withStream();
+  alter(t, n3, 7);
+  await fill(client, 20);
+  await assertRepaired(cluster, n3);
   const [, kept] = /what it had is kept in (\S+)/.exec(logged(n3, / was repaired /)[0]!)!;
-  assert.ok(n3.disk.filesBelow(kept!).some((path) => n3.disk.readFileSync(path).includes('right')));
+  assert.ok(n3.disk.filesBelow(kept!).some((path) => n3.disk.readFileSync(path).includes('wrong')));
   assert.deepEqual(await quarantined(cluster, n3), ['stream S']);
-  for (const node of cluster.others(n2))
-    streamReplicaOf(streamOn(node)).store.local.stageRemove(4, 'delete');
-  n3.log.length = 0;
-  await client.store('S.x');
-  await assertRepaired(cluster, n2);
 });
 
 test('a message that was altered long ago is found by the pass after a restart', async (t) => {

@@ -390,7 +390,7 @@ export class BatchCommitter implements Committer, CheckpointHost {
     for (let i = 0; i < lastCheckpointsMax && (i === 0 || !this.writer.isVoid); i++)
       await checkpoints.run();
     await this.flusher.stop();
-    const isEmpty = this.writer.isVoid && this.error === undefined && this.notes.isEmpty;
+    const isEmpty = this.writer.isVoid && this.error === undefined && this.notes.areDispensable;
     try {
       await this.journal.end(isEmpty);
     } finally {

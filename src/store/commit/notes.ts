@@ -2,6 +2,7 @@
  * Notes that are still needed, which a crash would give back to their owners. A batch that ends the validity of
  * earlier batches repeats them, until their owner drops them.
  */
+import { dispensableSuffix } from '../committer.ts';
 import type { GatheredBatch } from './commit-batch.ts';
 import { entryKinds } from './journal-format.ts';
 import { PathMap } from './path-map.ts';
@@ -17,8 +18,9 @@ export class Notes {
     for (const [key, notes] of found) this.alive.set(key, [...notes]);
   }
 
-  get isEmpty(): boolean {
-    return this.alive.size === 0;
+  /** Whether a clean shutdown may remove the journal, and these notes with it. */
+  get areDispensable(): boolean {
+    return [...this.alive.entries()].every(([key]) => key.endsWith(dispensableSuffix));
   }
 
   of(key: string): readonly Buffer[] {

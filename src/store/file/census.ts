@@ -6,6 +6,7 @@
  * The census is a note in the journal, so it exists only while the server runs and after a crash. After a clean shutdown
  * index.db is exact.
  */
+import { dispensableSuffix } from '../committer.ts';
 import { storeNames } from '../format/meta-files.ts';
 import type { DamageReport, StoreConfig } from '../stream-store.ts';
 import type { FileStreamStore } from './file-store.ts';
@@ -13,7 +14,7 @@ import type { FileStreamStore } from './file-store.ts';
 type Counted = Pick<FileStreamStore, 'state' | 'deletedRanges' | 'config'>;
 
 /** `path`: of the stream's folder, relative to the store directory. */
-export const censusKey = (path: string): string => `${path}/census`;
+export const censusKey = (path: string): string => `${path}/census${dispensableSuffix}`;
 
 /** Other limits remove other messages when the store is opened. */
 const limitsOf = ({ maxMsgs, maxBytes, maxMsgsPerSubject, maxAgeNs }: StoreConfig): string =>

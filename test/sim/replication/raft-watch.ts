@@ -121,6 +121,7 @@ export class RaftWatch {
 
 function isEarly(message: RaftMessage, { term, vote, lastIndex }: Durable): boolean {
   if (message.kind === 'appendEntryResponse') return message.success && message.index > lastIndex;
-  const isVote = message.kind === 'voteResponse' && message.granted;
+  // A pre-vote promises nothing, so nothing is stored for it.
+  const isVote = message.kind === 'voteResponse' && message.granted && !message.isPreVote;
   return isVote && (message.term > term || (message.term === term && vote === ''));
 }

@@ -130,7 +130,10 @@ const cases: Case[] = [
   ['is detached, as all replicas are', 'offline doubt', detached, member(first), [held(first)], { runsElsewhere: false }],
   ['is detached, and its stream was deleted', 'quarantine', detached, undefined, [ended(first, 'removed')], buried(first)],
 
-  ['cannot be read', 'offline unreadable', broken(marked(first)), member(first), [held(first)]],
+  ['cannot be read', 'ask holders', broken(marked(first)), member(first), [held(first)]],
+  ['cannot be read, and runs elsewhere', 'quarantine', broken(marked(first)), member(first), [held(first)], { runsElsewhere: true }],
+  ['cannot be read, and runs nowhere', 'offline unreadable', broken(marked(first)), member(first), [held(first)], { runsElsewhere: false }],
+  ['cannot be read, and is the only copy', 'offline unreadable', broken(marked(first)), single(first), [held(first)]],
   ['cannot be read, and is not assigned', 'none', broken(unmarked(0n)), undefined, []],
   ['cannot be read, and was deleted', 'delete removed', broken(marked(first)), undefined, [], buried(first)],
 

@@ -2,14 +2,16 @@
 
 import { Buffer } from 'node:buffer';
 import { mapConcurrently } from '../../../base/concurrently.ts';
-import { parseObject } from '../../../base/foreign-json.ts';
+import { objectOf, parseObject } from '../../../base/foreign-json.ts';
 import { goJson } from '../../../base/go-json.ts';
 import { rfc3339, zeroTimeText } from '../../../base/rfc3339.ts';
 import type { Subscription } from '../../../subject/subscription.ts';
 import { wireSubject } from '../../../subject/tokens.ts';
 import { isValidLiteralSubject } from '../../../subject/validate.ts';
 import { consumerStateOf } from '../../backup/restored-consumer.ts';
+import { consumerEntry } from '../../backup/send-snapshot.ts';
 import { streamConfigOf } from '../../config/decode-config.ts';
+import type { Consumer } from '../../consumer/consumer.ts';
 import { listedInfo } from '../../consumer/reported-info.ts';
 import type { BackedUpConsumer } from '../../local/cluster-hooks.ts';
 import { type StreamInfo, streamInfo, streamState } from '../../local/stream-info.ts';
@@ -35,7 +37,16 @@ const askAgainMs = 1000;
 const openingMs = 20;
 /** Questions that wait for a leader. */
 const waitingMax = 10_000;
-const forBackup = { together: 64, timeoutMs: 4000 } as const;
+const forBackup = { together: 64, timeoutMs: 4000, entriesMax: 10_000 } as const;
+/** For the whole state of a consumer. Servers that do not know the question answer with the info alone. */
+const backupQuestion = Buffer.from('{"backup":true}');
+
+/** Undefined: the state has too many entries for one message between servers. */
+function backupOf(consumer: Consumer): object | undefined {
+  const { pending, redelivered } = consumer.viewState();
+  if (pending.size + redelivered.size > forBackup.entriesMax) return undefined;
+  return consumerEntry(consumer, Number.MAX_SAFE_INTEGER);
+}
 
 function subjectOf(assignment: Assignment): string {
   const stream = `${accountOf(assignment)}.${assignment.stream}`;
@@ -173,8 +184,8 @@ export class AssetInfos {
   }
 
   /**
-   * For a backup. Of one that another server leads only its info is known: it will deliver again what is above its
-   * floor of acknowledgements, as with nats-server. Rejects when one does not answer.
+   * For a backup. The leader of each consumer is asked for its state. If it sends only the info, as nats-server does,
+   * the restored consumer delivers again what is above its floor of acknowledgements. Rejects when one does not answer.
    */
   consumersOf({ account, name: stream }: StreamView): Promise<BackedUpConsumer[]> {
     const { meta, assets } = this.cluster;
@@ -185,14 +196,18 @@ export class AssetInfos {
         const { name, config } = assignment;
         const local = assets.of(assignment)?.consumer;
         if (local?.leads) return local;
-        const info = parseObject(await this.ask(assignment, forBackup.timeoutMs));
+        const info = parseObject(
+          await this.askWith(backupQuestion, assignment, forBackup.timeoutMs, false),
+        );
         if (info === undefined)
           throw new Error(`failed to get consumer state for '${stream} > ${name}'`);
         const { ack_floor, delivered, num_ack_pending } = info;
-        const state = consumerStateOf({
-          ack_floor,
-          delivered: num_ack_pending ? ack_floor : delivered,
-        });
+        const state = consumerStateOf(
+          objectOf(info.backup).state ?? {
+            ack_floor,
+            delivered: num_ack_pending ? ack_floor : delivered,
+          },
+        );
         return { name, config, encodeState: () => state };
       },
     );
@@ -204,15 +219,23 @@ export class AssetInfos {
     if (!isValidLiteralSubject(subjectOf(named))) return undefined;
     return system.subscribe(subjectOf(named), (_subject, reply, _header, payload) => {
       if (!isValidLiteralSubject(reply)) return;
-      const asked: { state?: unknown; in_effect?: unknown } | undefined =
+      const asked: { state?: unknown; in_effect?: unknown; backup?: unknown } | undefined =
         payload.length > 0 ? parseObject(payload.toString()) : undefined;
       const stream = assets.of(named)?.stream;
-      if (asked?.state !== true) void this.respond(named, reply, asked?.in_effect === true);
+      if (asked?.state !== true)
+        void this.respond(named, reply, {
+          confirms: asked?.in_effect === true,
+          isForBackup: asked?.backup === true,
+        });
       else if (stream !== undefined) this.send(reply, { peer: self, state: streamState(stream) });
     });
   }
 
-  private async respond(named: Assignment, reply: string, confirms: boolean): Promise<void> {
+  private async respond(
+    named: Assignment,
+    reply: string,
+    { confirms, isForBackup }: { confirms: boolean; isForBackup: boolean },
+  ): Promise<void> {
     const { cluster } = this;
     const { assets, changes, meta } = cluster;
     const consumer = named.kind === 'consumer' ? named.name : undefined;
@@ -237,8 +260,10 @@ export class AssetInfos {
     const asset = assets.of(assignment);
     const offline_reason = assets.offlineReasonOf(assignment);
     if (isWithheld) this.send(reply, {});
-    else if (asset?.consumer !== undefined) this.send(reply, listedInfo(asset.consumer));
-    else if (asset !== undefined)
+    else if (asset?.consumer !== undefined) {
+      const backup = isForBackup ? backupOf(asset.consumer) : undefined;
+      this.send(reply, { ...listedInfo(asset.consumer), backup });
+    } else if (asset !== undefined)
       this.send(reply, { ...streamInfo(asset.stream, asset.stream.config), domain: undefined });
     else if (offline_reason !== undefined)
       this.send(reply, { ...this.withoutState(assignment), offline_reason });

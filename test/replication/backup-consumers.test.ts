@@ -1,0 +1,30 @@
+/** A backup has the whole state of a consumer, whichever server leads it. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { withStream } from './healing-steps.ts';
+import { addConsumer, backUp, restore } from './meta-steps.ts';
+
+for (const retention of ['limits', 'interest']) {
+  test(`a consumer that another server leads is restored with its pending messages: ${retention}`, async () => {
+    const { cluster, n1, client } = await withStream({ retention, subjects: ['S'] });
+    await addConsumer(client, 'S', 'C', { ack_wait: 3600e9 });
+    while ((await cluster.leaderOf('S', 'C')) === n1)
+      await client.api('CONSUMER.LEADER.STEPDOWN.S.C');
+    for (let count = 0; count < 5; count++) await client.store('S');
+    await client.ack((await client.fetch('S', 'C', 3))[1]!);
+    const backup = await backUp(cluster, client, 'S');
+    await client.api('STREAM.DELETE.S');
+    await restore(cluster, client, backup);
+    for (let round = 0; round < 4; round++) {
+      await cluster.leaderOf('S');
+      await cluster.leaderOf('S', 'C');
+      const { delivered, num_ack_pending, num_pending } = await client.api('CONSUMER.INFO.S.C');
+      assert.deepEqual([delivered.stream_seq, num_ack_pending, num_pending], [3, 2, 2]);
+      const { state } = await client.api('STREAM.INFO.S');
+      assert.equal(state.messages, retention === 'interest' ? 4 : 5);
+      await client.api('CONSUMER.LEADER.STEPDOWN.S.C');
+      await client.api('STREAM.LEADER.STEPDOWN.S');
+      await cluster.sleep(1000);
+    }
+  });
+}

@@ -59,10 +59,10 @@ export class RouteDialer {
   }
 
   /** The connection was there, and is gone. */
-  redial(target: RouteTarget): void {
+  redial(target: RouteTarget, isUrgent = false): void {
     const { retries } = this;
     const again = (): void => void this.attempt({ ...target, gossipMode: 0 }, retries.begin(false));
-    retries.afterLoss(target.explicit, again);
+    retries.afterLoss(target.explicit && !isUrgent, again);
   }
 
   /** The target is worth another attempt. */

@@ -21,12 +21,16 @@ import type { RouteDialer } from './route-dialer.ts';
 import { RemoteServer, type RouteTable } from './route-table.ts';
 import { readRouteUrl } from './route-url.ts';
 
+/** A connection that ends this soon after a crossing was closed as a duplicate, and is dialled again at once. */
+const crossingMs = 500;
+
 export class RoutePlaces {
   private readonly host: ClusterHost;
   private readonly table: RouteTable;
   private readonly dialer: RouteDialer;
   private readonly urls: ClientUrls;
   private readonly neighbours: Neighbours;
+  private readonly crossedAtMs = new WeakMap<Route, number>();
   /** While the pool is being rebuilt nobody may join it. */
   rejecting = false;
 
@@ -99,6 +103,7 @@ export class RoutePlaces {
     const routes = this.table.dedicated.get(matched.accountName)!;
     const known = routes.get(info.server_id);
     if (known !== undefined) {
+      this.noteCrossing(matched, known);
       giveWay(matched, known, true);
       return false;
     }
@@ -138,6 +143,7 @@ export class RoutePlaces {
     }
     const known = server.pool[index];
     if (known !== undefined) {
+      this.noteCrossing(matched, known);
       giveWay(matched, known, false);
       return false;
     }
@@ -155,6 +161,12 @@ export class RoutePlaces {
       matched.connection.sendPing();
     }
     return true;
+  }
+
+  /** Both servers dialled at once. Each may keep its own connection and close the other's, which leaves none. */
+  private noteCrossing(extra: Route, kept: Route): void {
+    if (extra.target === undefined && kept.target !== undefined)
+      this.crossedAtMs.set(kept, this.host.clock.monotonicMs());
   }
 
   /** Who dialled tells who it is only now that it knows the place of the connection. */
@@ -196,7 +208,10 @@ export class RoutePlaces {
       logger.debug(`Detected route to self, ignoring ${goQuote(redactUrl(url))}`);
     } else {
       logger.debug(`Attempting reconnect for solicited route ${goQuote(redactUrl(url))}`);
-      this.dialer.redial({ url, explicit, accountName, gossipMode: 0 });
+      const sinceCrossingMs =
+        host.clock.monotonicMs() - (this.crossedAtMs.get(matched) ?? -Infinity);
+      const isUrgent = sinceCrossingMs < crossingMs;
+      this.dialer.redial({ url, explicit, accountName, gossipMode: 0 }, isUrgent);
     }
   }
 

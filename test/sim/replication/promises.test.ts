@@ -37,6 +37,14 @@ async function twoLeaders(trial: Trial): Promise<void> {
   await trial.work(30);
 }
 
+/** An old leader refuses a stale compare-and-set only before it has proposed a write of its own to that key. */
+async function twoLeadersOften(trial: Trial): Promise<void> {
+  for (let i = 0; i < 4 && !trial.hasFailed; i++) {
+    await twoLeaders(trial);
+    await trial.settle();
+  }
+}
+
 async function targetIsFull(trial: Trial): Promise<void> {
   const { users, cluster } = trial;
   const limit = (max_msgs: number) =>
@@ -128,7 +136,7 @@ const sabotages: readonly Sabotage[] = [
       patches.around(PublishResponses, 'error', (responses, _, reply, error) =>
         responses['queueError'](reply, error),
       ),
-    play: script({ workloads: ['strongReads'] }, twoLeaders),
+    play: script({ workloads: ['strongReads'] }, twoLeadersOften),
   },
   {
     checker: 'declared',

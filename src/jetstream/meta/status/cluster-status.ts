@@ -68,7 +68,8 @@ export class ClusterStatus {
     if (meta.state === 'replaying') return 'JetStream is still recovering meta layer';
     if (group.core.conflict !== undefined)
       return 'JetStream meta layer contradicts the log of the meta leader';
-    if (group.core.leader === '') return 'JetStream has not established contact with a meta leader';
+    if (group.core.leader === '')
+      return `JetStream has not established contact with a meta leader${this.waitOf(group)}`;
     // Nothing is placed on a server before it is a member.
     return group.isCurrent && isConfirmed(meta.state) && group.core.members.peers.includes(self)
       ? undefined
@@ -94,7 +95,16 @@ export class ClusterStatus {
     if (!isReplicated(group)) return undefined;
     if (replica === undefined) return 'group node missing';
     if (replica.group.error !== undefined) return `${kind} write error: ${replica.group.error}`;
-    return replica.error ?? (replica.group.isCurrent ? undefined : 'group node unhealthy');
+    const error = replica.error ?? (replica.group.isCurrent ? undefined : 'group node unhealthy');
+    return error && `${error}${this.waitOf(replica.group, replica.error !== undefined)}`;
+  }
+
+  /** Why a majority of running servers may not be enough to have a leader. Empty: that is not the reason. */
+  private waitOf({ core }: RaftGroup, isDamaged = false): string {
+    if (!(core.isInDoubt || isDamaged) || core.leader !== '' || core.term === 0) return '';
+    const others = without(core.members.peers, [this.cluster.self]);
+    const names = others.map((peer) => this.table.nameOf(peer) || peer).sort();
+    return `; this server may lack data, and waits for a leader among ${names.join(', ') || 'the other servers'}`;
   }
 
   /** The groups of one account, by default of the system account; `wanted`: only the group of this name. */

@@ -1,0 +1,139 @@
+/**
+ * Plays the table of storage faults in src/jetstream/replication/README.md. The files of one kind are damaged on n1, which
+ * led the stream. Whatever the other servers do meanwhile, all three end up with everything that was acknowledged.
+ */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { firstSeed } from '../../src/base/test-support/seeds.ts';
+import {
+  copyStore,
+  type Damage,
+  damageFile,
+  damages,
+  type FileKind,
+  fileKinds,
+  filesOfKind,
+} from '../sim/replication/damage.ts';
+import { ailmentOf as ailmentOfCluster } from '../sim/replication/health.ts';
+import { copiesOf, messagesOf } from '../sim/replication/replicas.ts';
+import type { JsClient } from './harness/js-client.ts';
+import type { SimJsCluster } from './harness/sim-js-cluster.ts';
+import { ailmentOf, streamOn, withStream } from './healing-steps.ts';
+import { lead } from './stream-works.ts';
+
+/**
+ * `whole`: both other servers have everything, and run.
+ * `one away`: n3 has missed the last messages, and returns later.
+ * `stale`: n3 has missed the last messages and returns with n1, while n2, which has them, is down.
+ */
+export type Others = 'whole' | 'one away' | 'stale';
+
+/** What clients were promised. */
+class Promised {
+  readonly messages = new Map<number, string>();
+  acknowledged = 0;
+  private sent = 0;
+
+  async publish(client: JsClient): Promise<boolean> {
+    const payload = `${++this.sent} `.padEnd(1000, 'x');
+    const { seq } = (await client.ask('S.x', payload, { timeoutMs: 1000 })) ?? {};
+    if (!(seq > 0)) return false;
+    assert.ok(!this.messages.has(seq), `sequence ${seq} is given twice`);
+    this.messages.set(seq, payload);
+    return true;
+  }
+
+  async work(cluster: SimJsCluster, client: JsClient, count: number): Promise<void> {
+    await cluster.leaderOf('S');
+    await cluster.leaderOf('S', 'C1');
+    for (let i = 0; i < count; i++) assert.ok(await this.publish(client));
+    for (const message of await client.fetch('S', 'C1', 3)) {
+      assert.ok(await client.ack(message));
+      this.acknowledged++;
+    }
+  }
+
+  async assertKept(cluster: SimJsCluster): Promise<void> {
+    const copies = copiesOf(cluster, 'S');
+    assert.equal(copies.length, 3);
+    for (const { node, stream } of copies) {
+      const held = await cluster.time.drive(messagesOf(stream));
+      const wholes = new Map(held.map(({ sequence, whole }) => [sequence, whole]));
+      const lost = [...this.messages].filter(([at, payload]) => !wholes.get(at)?.endsWith(payload));
+      assert.deepEqual(
+        lost.map(([at]) => at),
+        [],
+        `${node.name} lacks messages`,
+      );
+      const { ack_floor: floor } = stream.consumers.get('C1')!.info();
+      assert.equal(floor.stream_seq, this.acknowledged, `the consumer on ${node.name}`);
+    }
+  }
+}
+
+interface Cell {
+  readonly kind: FileKind;
+  readonly damage: Damage;
+  readonly others: Others;
+  readonly end: 'stop' | 'kill';
+  readonly seed: number;
+}
+
+async function play({ kind, damage, others, end, seed }: Cell): Promise<void> {
+  // Such a stream has blocks of 32 kB.
+  const { cluster, n1, n2, n3, client } = await withStream(
+    { max_bytes: 127_000 },
+    { seed, cluster: 'pool_size: 1' },
+  );
+  const config = { durable_name: 'C1', ack_policy: 'explicit' };
+  await client.api('CONSUMER.CREATE.S.C1', { stream_name: 'S', config });
+  const promised = new Promised();
+  await promised.work(cluster, client, 20);
+  // So that there are snapshots and indexes, and later terms than in the older copy.
+  await n1.stop();
+  let older = copyStore(n1);
+  await n1.start();
+  await cluster.until('all are current', () => ailmentOfCluster(cluster) === undefined);
+  if (kind === 'journal') older = copyStore(n1);
+  const again = await lead(cluster, 'S', n1);
+  if (others !== 'whole') await n3.stop();
+  await promised.work(cluster, again, 50);
+  await cluster.sleep(1500);
+  await n1[end]();
+  if (others === 'stale') await n2.kill();
+
+  const paths = filesOfKind(n1, kind);
+  assert.ok(paths.length > 0, `there is no ${kind}`);
+  // Of the blocks only one, which is harder to notice.
+  for (const path of kind === 'block' ? [n1.disk.random.pick(paths)] : paths)
+    damageFile(n1, path, damage, older);
+  await n1.start();
+  if (others === 'stale') await n3.start();
+  await cluster.sleep(25_000);
+  const isServed = await promised.publish(cluster.client(n1));
+  if (others === 'whole') assert.ok(isServed, 'two whole members serve');
+  if (!isServed) assert.match(ailmentOf(n1) ?? 'healthy', /waits for/);
+
+  await cluster.startAll();
+  await cluster.until('the cluster heals', () => ailmentOfCluster(cluster) === undefined);
+  // Long enough for the replicas to compare themselves, and to act on it.
+  await cluster.sleep(45_000);
+  assert.equal(ailmentOfCluster(cluster), undefined);
+  assert.ok(await promised.publish(await lead(cluster, 'S', n1)));
+  await cluster.sleep(1500);
+  assert.ok(streamOn(n1).leads);
+  await promised.assertKept(cluster);
+}
+
+/** One column. The seed decides which cells follow a crash, and which a clean shutdown. */
+export function testDamages(others: Others): void {
+  let seed = firstSeed;
+  for (const kind of Object.keys(fileKinds) as FileKind[]) {
+    for (const damage of damages) {
+      // A clean shutdown leaves no journal.
+      const end = kind === 'journal' || ++seed % 2 === 0 ? 'kill' : 'stop';
+      const cell = { kind, damage, others, end, seed } as const;
+      test(`${kind}, ${damage}, after a ${end}; others: ${others}`, () => play(cell));
+    }
+  }
+}

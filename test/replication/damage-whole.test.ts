@@ -1,0 +1,3 @@
+import { testDamages } from './damage-table.ts';
+
+testDamages('whole');

@@ -13,6 +13,8 @@ const features = [
   'order',
   'dead_letter',
   'read_consistency',
+  /** Members compare their clocks. */
+  'clock_check',
 ] as const;
 
 export type Feature = (typeof features)[number];

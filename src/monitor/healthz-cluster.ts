@@ -13,7 +13,7 @@ import {
 } from './healthz-jetstream.ts';
 
 export function clusterFindings(cluster: JetStreamCluster, options: HealthzOptions): Finding[] {
-  const { js, meta, peers, self } = cluster;
+  const { js, meta, peers, self, clockWatch } = cluster;
   const { metaError } = peers.status;
   if (metaError !== undefined) {
     // The first is nats-server's text, and the only one without `details`.
@@ -39,7 +39,8 @@ export function clusterFindings(cluster: JetStreamCluster, options: HealthzOptio
     ];
   }
   const unadopted = account === '' ? [cluster.assets.adoptionError ?? []].flat() : [];
-  return [...serverFindings(js), ...unadopted.map(serverFinding), ...assetFindings(cluster, here)];
+  const ofServer = [clockWatch.error ?? [], unadopted].flat().map(serverFinding);
+  return [...serverFindings(js), ...ofServer, ...assetFindings(cluster, here)];
 }
 
 function isAskedFor(one: Assignment, { stream, consumer }: HealthzOptions): boolean {

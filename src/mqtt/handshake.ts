@@ -144,7 +144,8 @@ export class Handshake implements Tenant {
 
   private async enter(): Promise<void> {
     const { client, connection, connect } = this;
-    if (connect.will !== undefined) willMessage(client, connect.will, client.host.clock.nowMs());
+    if (connect.will !== undefined)
+      willMessage(client, connect.will, client.host.expiryClock.nowMs());
     const account = client.service.accountOf(connection.account);
     const { hash } = this.record;
     if (!client.v5 && !isStrict(client.host.options, false) && account.sessions.isJailed(hash)) {

@@ -3,12 +3,14 @@ import type { ConnectionHost } from '../connection/connection-host.ts';
 import type { Deliverer } from '../deliver/deliver.ts';
 import { deviceTimeoutSeconds, isAlone } from '../options/baseline-options.ts';
 import type { Options } from '../options/types.ts';
-import type { Scheduler } from '../platform/clock.ts';
+import type { Clock, Scheduler } from '../platform/clock.ts';
 
 /** What MQTT needs from its server. JetStream is not among it: that is asked by messages, wherever it runs. */
 export interface MqttHost extends ConnectionHost {
   readonly deliverer: Deliverer;
   readonly scheduler: Scheduler;
+  /** For times that are stored or that other servers read: in a JetStream cluster it shows the cluster's time. */
+  readonly expiryClock: Clock;
   readonly serverHash: string;
   readonly lameDuck: boolean;
   /** This server and those that it has routes to. */

@@ -548,6 +548,10 @@ export class Server implements ClusterHost, ClientListenerHost {
     return all.filter(({ streams }) => streams.has(name)).map(({ account }) => account);
   }
 
+  get expiryClock(): Clock {
+    return this.jetstream?.current?.host.clock ?? this.clock;
+  }
+
   get clusterSize(): number {
     return 1 + this.peerIds.size;
   }

@@ -168,7 +168,7 @@ export function openStore(stream: Stream, clear?: () => Promise<void>): Promise<
     ...account.storeParts(config.name),
     committer,
     beforeMending: () => markDamaged(stream),
-    keepsExpired: account.js.isClustered && config.num_replicas > 1,
+    keepsExpired: account.js.isClustered,
   };
   return openFileStore(parts, storeConfigOf(config), stream, clear);
 }

@@ -182,6 +182,10 @@ export class Stream implements StreamContext, StoreListener {
     for (const part of this.parts) part.onFailed?.(error);
   }
 
+  onClockSet(): void {
+    for (const part of this.parts) part.onClockSet?.();
+  }
+
   onSuspect(file: string): void {
     if (!isOfMessages({ file })) return;
     void markDamaged(this);

@@ -50,6 +50,8 @@ export interface ClusterContext {
   /** Notified when the assignments, or what runs on this server, may have changed. */
   readonly changes: Condition;
   readonly checks: CheckExchange;
+  /** See clock/clock-watch.ts. */
+  readonly clockWatch: { readonly allowsStreams: boolean };
   readonly isStopped: boolean;
   /** The part hears what happens from now on. */
   add<Part extends ClusterPart>(part: Part): Part;
@@ -75,6 +77,8 @@ export interface AssetDirectory {
   isInEffect(assignment: Assignment): Promise<boolean>;
   /** Has a stream and its consumers reconciled again. */
   revisit(account: string, stream: string): void;
+  /** Begins the work that is due. */
+  proceed(): void;
 }
 
 /** The servers of the cluster, and which of them are to run what (peers/cluster-peers.ts). */

@@ -1,8 +1,12 @@
 /** What clustered JetStream takes from its server, beyond JetStreamHost. */
+
 import type { Account } from '../../account/account.ts';
 import type { Connection } from '../../connection/connection.ts';
+import type { ClusterClock } from '../context/cluster-clock.ts';
 
 export interface JetStreamClusterHost {
+  /** The same clock as that of JetStreamHost. */
+  readonly clock: ClusterClock;
   readonly clusterName: string;
   /** The servers that routes lead to, each once. */
   routedServers(): { readonly name: string; readonly hasJetStream: boolean }[];

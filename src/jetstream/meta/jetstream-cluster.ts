@@ -21,6 +21,7 @@ import { AssetInfos } from './assets/asset-infos.ts';
 import { LocalAssets } from './assets/local-assets.ts';
 import { Adoptions } from './assign/adoption.ts';
 import { MemberRequests } from './assign/member-requests.ts';
+import { ClockWatch } from './clock/clock-watch.ts';
 import { ClusterApi } from './cluster-api.ts';
 import type { ClusterContext } from './cluster-context.ts';
 import type { JetStreamClusterHost } from './cluster-host.ts';
@@ -57,6 +58,7 @@ export class JetStreamCluster implements ClusterContext {
   readonly checks: CheckExchange;
   readonly usage: SharedUsage;
   readonly crashes: CrashWatch;
+  readonly clockWatch: ClockWatch;
   /** Undefined: it is no leaf node that may be a part of its hub's JetStream. */
   readonly extension: HubExtension | undefined;
   /** These two are set by `open`. */
@@ -109,6 +111,7 @@ export class JetStreamCluster implements ClusterContext {
       groups: () => this.groups.all.values(),
       isRouted: (name) => host.routedServers().some((one) => one.name === name),
     });
+    this.clockWatch = this.add(new ClockWatch(this));
     this.extension = host.mayExtend ? this.add(new HubExtension(this)) : undefined;
     this.add(new MemberRequests(this));
     this.add(new Adoptions(this));
@@ -171,6 +174,7 @@ export class JetStreamCluster implements ClusterContext {
     if (extension !== undefined)
       logger.notice('Turning JetStream metadata controller Observer Mode on');
     group.start();
+    this.clockWatch.start();
     extension?.update();
     void this.leaderWait.run();
   }

@@ -467,6 +467,10 @@ export class StreamIngest implements StreamPart, IngestContext {
     this.timers.onMarkerDue(subject);
   }
 
+  onClockSet(): void {
+    this.timers.onClockSet();
+  }
+
   private forgetAfter(lastSequence: number): void {
     this.dedupe.dropAfter(lastSequence);
     this.lastMsgId = this.dedupe.idOf(lastSequence);

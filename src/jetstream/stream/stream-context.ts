@@ -79,6 +79,8 @@ export interface StreamPart {
   onConfig?(old: StreamConfig): void;
   /** It begins to serve on this server, or ends to. */
   onLeader?(leads: boolean): void;
+  /** The cluster has set the clock, so timers may be out of date. */
+  onClockSet?(): void;
   /** A file of its messages is damaged. */
   onSuspect?(): void;
   /** The stream ends: stop timers and subscriptions. `deleted`: for good. */

@@ -6,7 +6,7 @@
 
 import { formatDuration } from '../../base/duration.ts';
 import { setNanosFromBigInt } from '../../base/nanos.ts';
-import type { Timer } from '../../platform/clock.ts';
+import { certainMs, type Timer } from '../../platform/clock.ts';
 import { StoredMsg } from '../../store/stored-msg.ts';
 import type { DueSchedule } from '../../store/stream-store.ts';
 import type { IngestContext } from './ingest-context.ts';
@@ -55,14 +55,14 @@ class Alarm {
     this.timer?.clear();
     this.dueMs = dueMs;
     const { clock, timers } = this.stream.host;
-    const nowMs = clock.nowMs();
+    const nowMs = certainMs(clock);
     // The clock may have been put back since.
     const earliest = Math.max(dueMs, Math.min(this.lastRunMs, nowMs) + this.gapMs);
     const delay = Math.min(Math.max(earliest - nowMs, this.delayMs), timerMaxMs);
     this.timer = timers.after(Math.ceil(delay), () => {
       this.timer = undefined;
       this.dueMs = Number.POSITIVE_INFINITY;
-      this.lastRunMs = clock.nowMs();
+      this.lastRunMs = certainMs(clock);
       this.run();
     });
   }
@@ -84,6 +84,7 @@ export class StreamTimers implements StreamPart {
   /** The last call of `expire` left something. */
   private expiring = false;
   private producing = false;
+  private isStarted = false;
   private readonly time = { hi: 0, lo: 0 };
   private readonly read = new StoredMsg();
 
@@ -101,6 +102,7 @@ export class StreamTimers implements StreamPart {
   }
 
   start(): void {
+    this.isStarted = true;
     this.arm();
   }
 
@@ -123,6 +125,12 @@ export class StreamTimers implements StreamPart {
     this.arm();
   }
 
+  onClockSet(): void {
+    this.expiring = false;
+    this.stop();
+    if (this.isStarted) this.arm();
+  }
+
   stop(): void {
     this.expiry.clear();
     this.schedules.clear();
@@ -131,21 +139,24 @@ export class StreamTimers implements StreamPart {
 
   private arm(): void {
     const { ingest } = this;
-    const { store, closed } = this.stream;
-    if (closed) return;
+    const { store, closed, host } = this.stream;
+    // Nothing is due before the time is known, which `onClockSet` tells.
+    if (closed || host.clock.doubtMs === Number.POSITIVE_INFINITY) return;
     this.expiry.set(store.nextExpiryMs());
     this.msgIds.set(ingest.dedupe.nextExpiryMs);
     if (ingest.rules.allowSchedules && !this.producing) this.schedules.set(store.nextScheduleMs());
   }
 
+  /** The time that has certainly come. */
   private readTime(): bigint {
-    const ns = this.stream.host.clock.nowNs();
+    const { clock } = this.stream.host;
+    const ns = clock.doubtMs ? BigInt(Math.floor(certainMs(clock))) * 1_000_000n : clock.nowNs();
     setNanosFromBigInt(this.time, ns);
     return ns;
   }
 
   private forgetMsgIds(): void {
-    this.msgIds.set(this.ingest.dedupe.expire(this.stream.host.clock.nowMs()));
+    this.msgIds.set(this.ingest.dedupe.expire(certainMs(this.stream.host.clock)));
   }
 
   private expire(): void {
@@ -154,7 +165,7 @@ export class StreamTimers implements StreamPart {
     // In a cluster a stream that has not joined its group yet may have an old configuration.
     if (!(replica?.config.expiresByClock ?? (leads || !account.js.isClustered))) {
       this.expiring = false;
-      this.expiry.set(account.host.clock.nowMs() + expiryRetryMs);
+      this.expiry.set(certainMs(account.host.clock) + expiryRetryMs);
       return;
     }
     this.readTime();

@@ -182,7 +182,7 @@ export class Publisher {
     let reason = 0;
     if (properties !== noProperties) {
       reason = setProperties(message, properties);
-      const { nowMs } = this.channel.host.deliverer;
+      const nowMs = this.channel.host.expiryClock.nowMs();
       message.lines = linesOfProperties(properties) + expiryLine(properties.messageExpiry, nowMs);
     }
     return isTooLong(message, this.subjectBytesMax) ? reasons.badTopic : reason;

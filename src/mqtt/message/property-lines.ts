@@ -3,6 +3,7 @@
  * would not come back unchanged, or could steer the server as `Nats-…` does, it goes percent-encoded into `Nmqtt-User`.
  */
 
+import { type Clock, certainMs } from '../../platform/clock.ts';
 import { fieldMax, isMqttString } from '../wire/cursor.ts';
 import type { Properties } from '../wire/properties.ts';
 import { topicOfSubject } from '../wire/topic.ts';
@@ -66,10 +67,11 @@ export function isInstant(lines: string, sinceMs: number): boolean {
 }
 
 /** How long the message may still wait; 0: it has expired; undefined: for ever. */
-export function secondsLeft(lines: string, nowMs: number): number | undefined {
-  const leftMs = expiryMs(lines) - nowMs;
-  if (Number.isNaN(leftMs)) return undefined;
-  return Math.min(Math.max(0, Math.ceil(leftMs / 1000)), 0xffff_ffff);
+export function secondsLeft(lines: string, clock: Clock): number | undefined {
+  const dueMs = expiryMs(lines);
+  if (Number.isNaN(dueMs)) return undefined;
+  if (dueMs <= certainMs(clock)) return 0;
+  return Math.min(Math.max(1, Math.ceil((dueMs - clock.nowMs()) / 1000)), 0xffff_ffff);
 }
 
 /** The lines may be any NATS client's: what MQTT cannot carry is left out. */

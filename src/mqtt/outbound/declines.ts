@@ -52,7 +52,7 @@ export class Declines {
 
   /** It has expired; or it is too large for this client, and perhaps not for another member. */
   onUnfit(inFlight: InFlightMessage, { lines }: Message): void {
-    const hasExpired = secondsLeft(lines, this.channel.host.clock.nowMs()) === 0;
+    const hasExpired = secondsLeft(lines, this.channel.host.expiryClock) === 0;
     if (inFlight.begunSequence > 0) this.removeBegun(inFlight);
     else if (!hasExpired && inFlight.deliveries < promptDeliveriesMax) this.giveBack(inFlight);
     else this.discard(inFlight.ackSubject);

@@ -26,6 +26,7 @@ const varintSize = (value: number): number =>
 
 export class PublishWriter {
   private readonly channel: Channel;
+  private readonly connectedMs: number;
   private readonly bytesMax: number;
   private readonly aliasesMax: number;
   private readonly aliases: Map<string, number> | undefined;
@@ -33,7 +34,10 @@ export class PublishWriter {
   private isTrial = false;
 
   constructor(channel: Channel) {
-    const { limits } = channel;
+    const { limits, host, connection } = channel;
+    // The start of the connection is by the machine's clock, which may differ from the cluster's.
+    this.connectedMs =
+      connection.startMs + Math.round(host.expiryClock.nowMs() - host.clock.nowMs());
     this.channel = channel;
     this.bytesMax = Math.min(limits.maximumPacketSize ?? packetBytesMax, packetBytesMax);
     this.aliasesMax = Math.min(limits.topicAliasMaximum ?? 0, aliasesMax);
@@ -42,10 +46,10 @@ export class PublishWriter {
 
   /** `flags` are those of the packet. False: the message has expired, has no topic, or is too large for the client. */
   write(message: Message, flags: number, packetId: number, subscriptionId: number): boolean {
-    const { v5, host, connection } = this.channel;
+    const { v5, host } = this.channel;
     const { subject, lines, reply } = message;
-    const expiry = lines === '' ? undefined : secondsLeft(lines, host.clock.nowMs());
-    if (expiry === 0 && !isInstant(lines, packetId === 0 ? 0 : connection.startMs)) return false;
+    const expiry = lines === '' ? undefined : secondsLeft(lines, host.expiryClock);
+    if (expiry === 0 && !isInstant(lines, packetId === 0 ? 0 : this.connectedMs)) return false;
     if (!subjectToTopic(subject, topic, v5)) return false;
     const kind = sparkplugKind(subject);
     const payload =

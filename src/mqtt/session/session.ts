@@ -141,7 +141,7 @@ export class Session implements SubscribeTarget {
     const isTakenOver = connection.closeReason === closeReasons.duplicateClientId;
     if (will === undefined || (isTakenOver && !v5 && !isStrict(channel.host.options, v5))) return;
     const delayMs = Math.min(will.properties.willDelay ?? 0, this.expirySeconds) * 1000;
-    const dueMs = Math.floor(channel.host.clock.nowMs()) + delayMs;
+    const dueMs = Math.floor(channel.host.expiryClock.nowMs()) + delayMs;
     const message = permittedWill(channel, will, dueMs);
     const { user } = connection.options;
     if (message === undefined || (await this.hasMoved())) return;

@@ -9,6 +9,7 @@ import { goQuote } from '../../base/go-quote.ts';
 import { closeReasons } from '../../connection/close-reason.ts';
 import type { Connection } from '../../connection/connection.ts';
 import { isAlone } from '../../options/baseline-options.ts';
+import { certainMs } from '../../platform/clock.ts';
 import type { InboundMsg } from '../../wire/inbound-msg.ts';
 import { pause } from '../mqtt-host.ts';
 import { JsError, tolerate } from '../stored/js-error.ts';
@@ -97,7 +98,7 @@ export class Sessions {
   async leave(record: SessionRecord, mayHold: boolean): Promise<void> {
     const { store, sweeper } = this;
     if (record.expirySeconds === 0) return await store.discard(record, mayHold);
-    record.leftMs = Math.floor(store.js.host.clock.nowMs());
+    record.leftMs = Math.floor(store.js.host.expiryClock.nowMs());
     const isSaved = await this.saveWhenPossible(record).catch(tolerate(...conflicts));
     if (isSaved) sweeper.watch(record);
   }
@@ -126,7 +127,7 @@ export class Sessions {
     const { store } = this;
     const { id, hash, expirySeconds } = tenant.record;
     const found = await store.load(id, hash);
-    const nowMs = store.js.host.clock.nowMs();
+    const nowMs = certainMs(store.js.host.expiryClock);
     const resumes =
       found !== undefined && !cleanStart && found.expirySeconds > 0 && found.endMs > nowMs;
     if (found !== undefined && !resumes) await store.clear(found);

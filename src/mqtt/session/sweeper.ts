@@ -6,7 +6,7 @@
  */
 
 import { isAlone } from '../../options/baseline-options.ts';
-import type { Timer } from '../../platform/clock.ts';
+import { certainMs, type Timer } from '../../platform/clock.ts';
 import { errorCodes, JsError, tolerate, tolerateLimit } from '../stored/js-error.ts';
 import { sessionSubject, streams } from '../stored/names.ts';
 import { decodeRecord, never, type SessionRecord } from './record.ts';
@@ -54,8 +54,12 @@ export class Sweeper {
   }
 
   watch(record: SessionRecord): void {
-    const leftMs = this.dueMs(record) - this.store.js.host.clock.nowMs();
-    if (Number.isFinite(leftMs)) this.lookAfter(leftMs, record.id, record.hash);
+    const { expiryClock } = this.store.js.host;
+    const dueMs = this.dueMs(record);
+    const leftMs = dueMs - expiryClock.nowMs();
+    const isInDoubt = leftMs <= 0 && dueMs > certainMs(expiryClock);
+    if (Number.isFinite(leftMs))
+      this.lookAfter(isInDoubt ? againMs : leftMs, record.id, record.hash);
   }
 
   forget(hash: string): void {
@@ -124,11 +128,12 @@ export class Sweeper {
     if (connected?.isUnsaved) await store.save(connected);
     const record = connected !== undefined ? undefined : await store.load(id, hash);
     if (record === undefined) return;
-    const nowMs = Math.floor(store.js.host.clock.nowMs());
+    const { expiryClock } = store.js.host;
+    const nowMs = Math.floor(certainMs(expiryClock));
     if (this.dueMs(record) <= nowMs) {
       const { will } = record;
       record.will = undefined;
-      record.leftMs ||= nowMs;
+      record.leftMs ||= expiryClock.doubtMs ? Math.floor(expiryClock.nowMs()) : nowMs;
       const saving = store.save(record);
       // A session that ends makes room.
       await (record.endMs <= nowMs ? saving.catch(tolerateLimit) : saving);

@@ -6,7 +6,7 @@
 
 import { mapConcurrently } from '../../base/concurrently.ts';
 import { countOf } from '../../base/foreign-json.ts';
-import type { Timer } from '../../platform/clock.ts';
+import { certainMs, type Timer } from '../../platform/clock.ts';
 import { expiryMs } from '../message/property-lines.ts';
 import type { JsClient } from './js-client.ts';
 import { prefixes, streams } from './names.ts';
@@ -77,7 +77,7 @@ export class Expiries {
       if (last < this.readThrough) this.readThrough = 0;
       this.lastSequence = last;
     }
-    const nowMs = this.js.host.clock.nowMs();
+    const nowMs = certainMs(this.js.host.expiryClock);
     await forDue(
       this.queued,
       (dueMs) => dueMs <= nowMs,
@@ -116,7 +116,7 @@ export class Expiries {
   private async remove(sequence: number): Promise<void> {
     const { js } = this;
     const found = await js.load(streams.messages, { seq: sequence });
-    if (found === undefined || !(expiryMs(found.lines) <= js.host.clock.nowMs())) return;
+    if (found === undefined || !(expiryMs(found.lines) <= certainMs(js.host.expiryClock))) return;
     await js.remove(streams.messages, sequence);
     this.removedCount++;
   }

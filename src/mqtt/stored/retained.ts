@@ -164,7 +164,7 @@ export class Retained {
         ? recent
         : await this.fetching.run(() => this.fetch(subject, sequence));
     if (found === undefined) this.index.subjects.remove(subject, sequence);
-    else if (secondsLeft(found.message.lines, js.host.clock.nowMs()) !== 0) return found;
+    else if (secondsLeft(found.message.lines, js.host.expiryClock) !== 0) return found;
     else await this.remove(subject, found.sequence, found.sequence);
     return undefined;
   }

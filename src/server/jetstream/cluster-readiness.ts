@@ -16,12 +16,13 @@ export function missingInCluster(servers: readonly Server[]): string | undefined
 function missingInJetStream(members: readonly JetStreamCluster[]): string | undefined {
   const leader = members.find(({ meta }) => meta.leads);
   if (leader === undefined) return 'JetStream has no meta leader';
-  for (const { self, js, groups } of members) {
+  for (const { self, js, groups, clockWatch } of members) {
     const { serverName } = js.host;
     const { table } = leader.peers;
     const isKnown = table.isOnline(self) && table.get(self)?.free !== undefined;
     if (!isKnown || !leader.meta.group.core.members.peers.includes(self))
       return `${serverName} has not joined`;
+    if (!clockWatch.isChecked) return `${serverName} has not compared its clock`;
     if (js.declared?.missing !== undefined) return `${serverName} lacks the ${js.declared.missing}`;
     for (const { name, isCurrent } of groups.all.values()) {
       const isLed = members.some((member) => member.groups.all.get(name)?.leads);

@@ -16,11 +16,13 @@ import type { Connection } from '../../connection/connection.ts';
 import { requesterIn } from '../../deliver/service-imports.ts';
 import { ApiDispatch } from '../../jetstream/api/dispatch.ts';
 import { SystemApi } from '../../jetstream/api/system-api.ts';
+import { ClusterClock } from '../../jetstream/context/cluster-clock.ts';
 import type { JetStreamHost } from '../../jetstream/context/jetstream-host.ts';
 import { JetStream } from '../../jetstream/local/jetstream.ts';
 import type { JetStreamClusterHost } from '../../jetstream/meta/cluster-host.ts';
 import { clusterOf } from '../../jetstream/meta/cluster-of.ts';
 import { formatDuration } from '../../options/duration.ts';
+import type { Clock } from '../../platform/clock.ts';
 import type { Disk } from '../../platform/disk.ts';
 import { makeDirectory } from '../../platform/files/replace-file.ts';
 import { makeTempDirectory, removeTempDirectory } from '../../platform/files/temp-directory.ts';
@@ -160,14 +162,15 @@ export class ServerJetStream {
       },
     });
     await convertKeys(server, { committer, disk: committer.disk ?? disk, random, storeDir });
-    const jetstream = new JetStream(this.host(committer.disk ?? disk), {
+    const clusterClock = isClustered ? new ClusterClock(clock) : undefined;
+    const jetstream = new JetStream(this.host(committer.disk ?? disk, clusterClock ?? clock), {
       committer,
       storeDir,
       maxMemory,
       maxStore,
       syncsAlways: syncsAlways(options),
     });
-    if (isClustered) await this.openCluster(jetstream);
+    if (clusterClock !== undefined) await this.openCluster(jetstream, clusterClock);
     else serveAlone(jetstream);
     this.watch = new JetStreamStorageWatch(jetstream);
     jetstream.dynamicStore = dynamicStore;
@@ -198,10 +201,10 @@ export class ServerJetStream {
     return why === undefined;
   }
 
-  private async openCluster(jetstream: JetStream): Promise<void> {
+  private async openCluster(jetstream: JetStream, clock: ClusterClock): Promise<void> {
     try {
       const { JetStreamCluster } = await import('../../jetstream/meta/jetstream-cluster.ts');
-      await JetStreamCluster.open(jetstream, this.clusterHost());
+      await JetStreamCluster.open(jetstream, this.clusterHost(clock));
     } catch (error) {
       await jetstream.close();
       throw error;
@@ -326,11 +329,12 @@ export class ServerJetStream {
     return done;
   }
 
-  private clusterHost(): JetStreamClusterHost {
+  private clusterHost(clock: ClusterClock): JetStreamClusterHost {
     const { server } = this;
     const { links, accounts } = server;
     const hubs = () => links.leafNodes?.systemHubs() ?? [];
     return {
+      clock,
       get clusterName() {
         return server.clusterName;
       },
@@ -354,9 +358,9 @@ export class ServerJetStream {
   }
 
   /** `disk` knows what is committed. */
-  private host(disk: Disk): JetStreamHost {
+  private host(disk: Disk, clock: Clock): JetStreamHost {
     const { server, platform } = this;
-    const { clock, timers, scheduler, random } = platform;
+    const { timers, scheduler, random } = platform;
     const { logger, deliverer, serverName } = server;
     // Of requests that streams make for their sources.
     const start = timeText(server.startMs);

@@ -33,7 +33,7 @@ export interface FileStoreParts {
   readonly quarantine: string;
   /** Awaited before a damaged file is changed. */
   readonly beforeMending?: () => Promise<void>;
-  /** Opening removes nothing by age: the configuration may have changed elsewhere. */
+  /** Opening removes nothing by age: the configuration may have changed elsewhere, and the clock is not checked yet. */
   readonly keepsExpired?: boolean;
   readonly encryption: StoreEncryption | undefined;
   /** A new block larger than this begins a new file; unset: as nats-server decides. */

@@ -16,10 +16,13 @@ export class AckWait implements ExpiryRules {
   private readonly leader: LeaderView;
   private timer: Timer | null = null;
   private timerAtMs = 0;
+  /** `Clock.setBackMs` when the stamps were last looked at. */
+  private setBackMs: number;
 
   constructor(consumer: ConsumerView, leader: LeaderView) {
     this.consumer = consumer;
     this.leader = leader;
+    this.setBackMs = consumer.host.clock.setBackMs ?? 0;
   }
 
   open(): void {
@@ -97,12 +100,26 @@ export class AckWait implements ExpiryRules {
   private readonly onTimer = (): void => {
     this.timer = null;
     if (this.consumer.closed || this.consumer.stream.closed) return;
+    this.followClock();
     const queued = this.consumer.state.queue.size;
     const nextMs = this.consumer.state.expire(this.consumer.nowMs, this);
     this.consumer.changed();
     if (this.consumer.state.queue.size > queued) this.leader.signal();
     if (nextMs > 0) this.arm(nextMs);
   };
+
+  /** Deliveries from before the cluster put the clock back would otherwise wait that much longer. */
+  private followClock(): void {
+    const { host, state, nowMs } = this.consumer;
+    const stepMs = (host.clock.setBackMs ?? 0) - this.setBackMs;
+    if (stepMs === 0) return;
+    this.setBackMs += stepMs;
+    const { pending } = state;
+    for (let slot = 0; slot < pending.slots; slot++) {
+      if (!pending.isLive(slot) || pending.isUnsent(slot) || pending.stamp(slot) <= nowMs) continue;
+      pending.setStamp(slot, Math.max(nowMs, pending.stamp(slot) - stepMs));
+    }
+  }
 
   redeliverAll(): void {
     if (this.consumer.state.pending.count === 0) return;

@@ -218,8 +218,8 @@ export class LocalAssets implements AssetDirectory, ConsumerCluster, AssignmentF
 
   /** Begins the work that is due, if the assignments can be followed. */
   proceed(): void {
-    const { meta, isStopped } = this.cluster;
-    if (isStopped || !mayFollow(meta.state)) return;
+    const { meta, clockWatch, isStopped } = this.cluster;
+    if (isStopped || !mayFollow(meta.state) || !clockWatch.allowsStreams) return;
     for (const reconciler of this.due) {
       this.due.delete(reconciler);
       if (reconciler.isWorking) continue;

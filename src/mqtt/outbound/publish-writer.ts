@@ -46,7 +46,7 @@ export class PublishWriter {
 
   /** `flags` are those of the packet. False: the message has expired, has no topic, or is too large for the client. */
   write(message: Message, flags: number, packetId: number, subscriptionId: number): boolean {
-    const { v5, host } = this.channel;
+    const { v5, host, connection } = this.channel;
     const { subject, lines, reply } = message;
     const expiry = lines === '' ? undefined : secondsLeft(lines, host.expiryClock);
     if (expiry === 0 && !isInstant(lines, packetId === 0 ? 0 : this.connectedMs)) return false;

@@ -4,9 +4,11 @@ import { test } from 'node:test';
 import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
 import type { SimJsNode } from './harness/sim-js-node.ts';
 import { logged, streamOn, withStream } from './healing-steps.ts';
+import { create, lead } from './stream-works.ts';
 
 const hourMs = 3_600_000;
 const config = { max_age: 3600e9, allow_msg_ttl: true };
+const shortLived = { headers: { 'Nats-TTL': '1s' } };
 const countOn = (node: SimJsNode): number => streamOn(node).store.state().msgs;
 const errorOf = (node: SimJsNode): string => clusterOf(node.jetstream)!.clockWatch.error ?? '';
 
@@ -19,12 +21,25 @@ for (const offsetMs of [2 * hourMs, -2 * hourMs]) {
         const [wrong, right] = when === 'while it leads' ? [n1, n2] : [n2, n1];
         await client.store('S.a', 'before');
         await client.store('S.a', 'with a TTL', { headers: { 'Nats-TTL': '30m' } });
+        // Only an empty stream takes a time stamp from the past.
+        await create(client, 'EMPTY', config);
+        await lead(cluster, 'EMPTY', n1);
         if (isAbsent) await n3.stop();
         if (when === 'at its start') await wrong.stop();
         wrong.clockOffsetMs = offsetMs;
         if (when === 'at its start') await wrong.start();
         else await client.store('S.a', 'at the jump');
-        await cluster.sleep(45_000);
+        await cluster.sleep(15_000);
+        const other = cluster.client(right);
+        for (const name of ['S', 'EMPTY']) {
+          if ((await cluster.leaderOf(name)) === wrong) continue;
+          const placement = { preferred: wrong.name };
+          await other.tryApi(`STREAM.LEADER.STEPDOWN.${name}`, { placement });
+        }
+        await cluster.sleep(15_000);
+        await other.store('EMPTY.a', 'first');
+        await other.store('S.a', 'wakes the timer', shortLived);
+        await cluster.sleep(3000);
         assert.notEqual(await cluster.leaderOf('S'), wrong);
         await cluster.client(wrong).store('S.a', 'after');
         assert.match(errorOf(wrong), new RegExp(`2h0m0s ${way}`));
@@ -33,6 +48,9 @@ for (const offsetMs of [2 * hourMs, -2 * hourMs]) {
         wrong.clockOffsetMs = 0;
         await cluster.startAll();
         await cluster.sleep(15_000);
+        await other.store('EMPTY.a', 'wakes the timer', shortLived);
+        await cluster.sleep(3000);
+        assert.equal(streamOn(right, 'EMPTY').store.state().msgs, 1);
         const count = when === 'at its start' ? 3 : 4;
         assert.deepEqual(cluster.nodes.map(countOn), [count, count, count]);
         assert.equal(errorOf(wrong), '');

@@ -1,5 +1,6 @@
 // Runs test files, each in a process of its own and some at a time. Prints a line for each, everything for one that
-// fails, and the sum as Node's own runner does. What fails runs once more at the end, alone: who passes then is told as
+// fails, and the sum as Node's own runner does. What fails runs once more at the end, alone, to name the test at fault.
+// A simulated or unit test has failed whatever that run shows. A file that uses real processes or sockets, and passes then, is told as
 //
 //   FLAKY <file>: <first error>
 //
@@ -21,6 +22,8 @@ const firstRunFlags = [
   `--require=${fileURLToPath(new URL('test-preload.cjs', import.meta.url))}`,
   '--min-semi-space-size=16',
 ];
+/** What test-preload.cjs prints when a file starts a process or opens a socket. */
+const realMark = '# uses real processes or sockets';
 const counters = ['tests', 'pass', 'fail', 'cancelled', 'skipped', 'todo'];
 
 const running = new Set();
@@ -38,7 +41,7 @@ function runFile({ path, msMax = fileMsMax }, { cwd, flags = [], env = process.e
   const child = spawn(process.execPath, [...args, path], {
     cwd,
     // An exception must fail the test, where it would otherwise only close a connection.
-    env: { ...env, TNATSD_EXIT_ON_FAULT: '1' },
+    env: { ...env, TNATSD_EXIT_ON_FAULT: '1', TNATSD_REAL_MARK: realMark },
     stdio: ['ignore', 'pipe', 'pipe'],
   });
   running.add(child);
@@ -118,9 +121,12 @@ export async function runTests(files, options) {
   for (const { file, outcome } of failed) {
     const again = failed.length > retriesMax ? outcome : await runFile(file, options);
     if (again !== outcome) tell(`${file.name}, once more and alone`, again);
-    add(again);
-    if (again.ok) console.log(`FLAKY ${file.name}: ${firstErrorOf(outcome.output)}`);
-    (again.ok ? result.flaky : result.failed).push(file.name);
+    const isForgiven = again.ok && outcome.output.includes(realMark);
+    add(again.ok && !isForgiven ? outcome : again);
+    if (isForgiven) console.log(`FLAKY ${file.name}: ${firstErrorOf(outcome.output)}`);
+    else if (again.ok)
+      console.log(`FAILED ${file.name}: it has no processes or sockets, so its first run counts`);
+    (isForgiven ? result.flaky : result.failed).push(file.name);
   }
   for (const name of counters) console.log(`# ${name} ${total[name]}`);
   console.log(`# duration_ms ${Math.round(performance.now() - began)}`);

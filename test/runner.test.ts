@@ -10,7 +10,7 @@ import { pathToFileURL } from 'node:url';
 function outputFor(text: string): string {
   const cwd = mkdtempSync(join(tmpdir(), 'tnatsd-runner-'));
   try {
-    const head = `import assert from 'node:assert'; import fs from 'node:fs';
+    const head = `import assert from 'node:assert'; import fs from 'node:fs'; import net from 'node:net';
       import { after, describe, test } from 'node:test';`;
     writeFileSync(join(cwd, 'one.mjs'), `${head}\n${text}`);
     const runner = pathToFileURL(join(__PROJECT_ROOT__, 'scripts/run-tests.mjs'));
@@ -41,12 +41,20 @@ test('an error that nobody catches fails the file, and the second run names the 
   assert.match(output, /^# fail 1$/m);
 });
 
-test('a file that fails once is told with its first error', () => {
-  const output = outputFor(`test('careless', async () => {
-    if (fs.existsSync('ran')) return;
-    fs.writeFileSync('ran', ''); ${stray} });`);
+const failsOnce = `test('careless', async () => {
+  if (fs.existsSync('ran')) return;
+  fs.writeFileSync('ran', ''); ${stray} });`;
+
+test('a file with real sockets that fails once is told with its first error', () => {
+  const output = outputFor(`net.createServer().listen(0, '127.0.0.1').unref(); ${failsOnce}`);
   assert.match(output, /^FLAKY one: .*stray/m);
   assert.match(output, /^# fail 0$/m);
+});
+
+test('a simulated or unit test that fails once has failed', () => {
+  const output = outputFor(failsOnce);
+  assert.doesNotMatch(output, /^FLAKY/m);
+  assert.match(output, /^# fail 1$/m);
 });
 
 test('what a test that passes had to play again is told', () => {

@@ -125,13 +125,15 @@ async function play({ kind, damage, others, end, seed }: Cell): Promise<void> {
   await promised.assertKept(cluster);
 }
 
+/** A clean shutdown leaves no journal. After a crash the recent entries of a Raft log are in the journal alone. */
+const ends: Partial<Record<FileKind, Cell['end']>> = { journal: 'kill', 'Raft log': 'stop' };
+
 /** One column. The seed decides which cells follow a crash, and which a clean shutdown. */
 export function testDamages(others: Others): void {
   let seed = firstSeed;
   for (const kind of Object.keys(fileKinds) as FileKind[]) {
     for (const damage of damages) {
-      // A clean shutdown leaves no journal.
-      const end = kind === 'journal' || ++seed % 2 === 0 ? 'kill' : 'stop';
+      const end = ends[kind] ?? (++seed % 2 === 0 ? 'kill' : 'stop');
       const cell = { kind, damage, others, end, seed } as const;
       test(`${kind}, ${damage}, after a ${end}; others: ${others}`, () => play(cell));
     }

@@ -3,8 +3,10 @@
  * families of faults, so that those meet often, and a failure has a short story. Faults strike within milliseconds of a
  * burst, while its messages are on their way.
  */
+
 import { SimRandom } from '../../../src/platform/sim/sim-random.ts';
 import { type Absence, playAbsence } from './absence.ts';
+import { playDoubleFault } from './double-fault.ts';
 import { type FaultFamily, faults, type Scene } from './faults.ts';
 import { featureWorkloads } from './feature-workloads.ts';
 import { promiseWorkloads } from './promise-workloads.ts';
@@ -131,6 +133,9 @@ export function simulateReplication(
     // With fewer replicas nothing may be acknowledged meanwhile.
     if (late.chance(0.3) && !plan.families.includes('members'))
       await playAbsence(trial, absenceOf(trial, late));
+    const double = new SimRandom(seed).fork('double fault');
+    if (double.chance(0.5) && !plan.families.includes('members') && plan.stream.storage === 'file')
+      await playDoubleFault(trial, double);
     if (late.chance(0.5)) return;
     await trial.settle();
     await trial.awaitChecks();

@@ -23,7 +23,7 @@ const usage = `Usage: tnatsd store fold -sd <dir>
 fold     Writes what a crash left in the journal into the files, and removes the journal, so that nats-server finds
          everything that was acknowledged. A server that was stopped in order has left no journal.
 list     Shows what is in quarantine: streams, consumers and Raft logs that their cluster does not know, and copies
-         of damaged files.
+         of damaged files. Streams that were deleted while the server was down stay there for 24 hours.
 restore  Moves a stream or consumer from quarantine back into the store. A stream is detached.
 delete   Removes entries from quarantine for good.
 detach   Takes a stream out of its cluster. A single server then serves it. In a cluster it becomes the stream of

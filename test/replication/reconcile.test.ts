@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encodeOwner, ownerFileName } from '../../src/jetstream/context/owner-file.ts';
+import { deletedKeptMs } from '../../src/jetstream/meta/reconcile/deleted-streams.ts';
 import { replaceFile } from '../../src/platform/files/replace-file.ts';
 import type { SimJsCluster } from './harness/sim-js-cluster.ts';
 import type { SimJsNode } from './harness/sim-js-node.ts';
@@ -33,7 +34,19 @@ function forgetOwner(cluster: SimJsCluster, node: SimJsNode, name: string): Prom
   return cluster.time.drive(node.disk.unlink(`${store}/A/streams/${name}/${ownerFileName}`));
 }
 
+/** Nothing is left in the store now, and nothing is left in quarantine a day later. */
 async function assertGone(cluster: SimJsCluster, node: SimJsNode, text = 'old-'): Promise<void> {
+  const isKept = (path: string): boolean => path.startsWith(`${store}.quarantine/strays/deleted-`);
+  const files = await filesWith(cluster, node, text);
+  assert.deepEqual(
+    files.filter((path) => !isKept(path)),
+    [],
+  );
+  await node.stop();
+  node.clockOffsetMs += deletedKeptMs;
+  await node.start();
+  await cluster.sleep(500);
+  await node.stop();
   assert.deepEqual(await filesWith(cluster, node, text), []);
   assert.deepEqual(await quarantined(cluster, node), []);
 }
@@ -101,6 +114,8 @@ test('a stream with one replica that is made again behind a partition begins emp
   cluster.heal();
   await cluster.until('the new stream', () => messagesOf(away, 'S') === 0);
   assert.equal(await cluster.client(away).store('S', 'new'), 1);
+  // The server was running all the time, so nobody can have put these files back.
+  assert.deepEqual(await filesWith(cluster, away, 'old-'), []);
   await assertGone(cluster, away);
 });
 

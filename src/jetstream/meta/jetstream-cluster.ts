@@ -173,6 +173,7 @@ export class JetStreamCluster implements ClusterContext {
     group.start();
     extension?.update();
     void this.leaderWait.run();
+    this.assets.deletedStreams.watch();
   }
 
   /** The account has got JetStream, has lost it, or has other settings. */
@@ -203,6 +204,7 @@ export class JetStreamCluster implements ClusterContext {
 
   async close(): Promise<void> {
     await this.assets.groupFolders.idle();
+    await this.assets.deletedStreams.idle();
     await this.groups.close();
     this.transports.close();
     this.system.close();

@@ -24,9 +24,20 @@ import { replayStreamLog } from './stream/replay-stream-log.ts';
  * error of the disk or of an entry; it can be tried again.
  */
 export async function completeCopy(account: JsAccount, copy: DetachedCopy): Promise<StreamConfig> {
-  const { js } = account;
   // It is no replica any more, should a crash come in between: it may get entries that were never committed.
   await writeOwner(account, copy, encodeDetached(copy.logName));
+  const config = await replayLogs(account, copy);
+  await writeOwner(account, copy, encodeOwner('detached'));
+  await retire(account, config.name);
+  return config;
+}
+
+/**
+ * Does the same, but leaves the owner file of the stream as it is. This is for a stream that the cluster has deleted:
+ * after a crash its files must still be known as those of that stream, or a new stream of the name could take them over.
+ */
+export async function replayLogs(account: JsAccount, copy: DetachedCopy): Promise<StreamConfig> {
+  const { js } = account;
   // Consumers are opened when the stream is whole, or they would be taken back to its earlier end.
   const config = await whileOpen(account, copy, async (stream) => {
     const log = await findLog(js, copy.logName);
@@ -34,8 +45,6 @@ export async function completeCopy(account: JsAccount, copy: DetachedCopy): Prom
     if (log !== undefined) await replayStreamLog(stream, log);
   });
   await whileOpen(account, { ...copy, config }, completeConsumers);
-  await writeOwner(account, copy, encodeOwner('detached'));
-  await retire(account, config.name);
   return config;
 }
 

@@ -23,11 +23,21 @@ export async function moveTree(disk: Disk, from: string, to: string): Promise<vo
 
 /** The copy gets its name when it is complete. */
 export async function copyTree(disk: Disk, from: string, to: string): Promise<void> {
-  const unfinished = `${dirname(to)}/.${basename(to).slice(0, 60)}`;
-  if ((await disk.stat(unfinished)) !== undefined) await removeTree(disk, unfinished);
+  const unfinished = unfinishedPlace(to);
+  await removeUnfinishedCopy(disk, to);
   await copy(disk, from, unfinished);
   await disk.rename(unfinished, to);
   await disk.syncDirectory(dirname(to));
+}
+
+/** Removes what an interrupted or failed copy to `to` has left behind. */
+export async function removeUnfinishedCopy(disk: Disk, to: string): Promise<void> {
+  const unfinished = unfinishedPlace(to);
+  if ((await disk.stat(unfinished)) !== undefined) await removeTree(disk, unfinished);
+}
+
+function unfinishedPlace(to: string): string {
+  return `${dirname(to)}/.${basename(to).slice(0, 60)}`;
 }
 
 async function copy(disk: Disk, from: string, to: string): Promise<void> {

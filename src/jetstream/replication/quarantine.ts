@@ -30,8 +30,12 @@ export interface QuarantineParts {
 
 /** Where the folder at `path` of a store goes at this time. */
 export function orphanPlace(storeDir: string, path: string, nowNs: bigint): string {
-  const time = rfc3339(nowNs).replaceAll(':', '');
-  return `${storeDir}.quarantine/${orphansFolder}/${time}/${path}`;
+  return `${storeDir}.quarantine/${orphansFolder}/${folderTime(nowNs)}/${path}`;
+}
+
+/** A time as it is written in the name of a folder: RFC 3339 without the colons. */
+export function folderTime(ns: bigint): string {
+  return rfc3339(ns).replaceAll(':', '');
 }
 
 /** Replaces the owner file of a stream that nobody has open. */
@@ -68,14 +72,25 @@ export class Quarantine {
 
   /** Resolves with where it is now; undefined: there is nothing at `path`. */
   async take(path: string, why?: string): Promise<string | undefined> {
-    const { disk, storeDir, committer } = this.parts;
     const to = await this.placeFor(path);
     if (to === undefined) return undefined;
+    await this.move(path, to);
+    if (why !== undefined) this.notify(why, to);
+    return to;
+  }
+
+  /** Moves it to a place that the caller has chosen. Resolves with false if there is nothing at `path`. */
+  async moveTo(path: string, to: string): Promise<boolean> {
+    if (!(await this.exists(path))) return false;
+    await this.move(path, to);
+    return true;
+  }
+
+  private async move(path: string, to: string): Promise<void> {
+    const { disk, storeDir, committer } = this.parts;
     // What only the journal has must be in the files before they leave it.
     await retireTree(this.parts, path);
     await committer.remove([path], () => moveTree(disk, `${storeDir}/${path}`, to));
-    if (why !== undefined) this.notify(why, to);
-    return to;
   }
 
   /** Of something that is open, and is deleted afterwards. */

@@ -25,6 +25,7 @@ import type { AssignmentFollower, OpOrigin } from '../group/assignment-follower.
 import type { Assignments } from '../group/assignments.ts';
 import { isConfirmed, mayFollow } from '../group/meta-state.ts';
 import { isOnlyHolder } from '../place/peer-sets.ts';
+import { DeletedStreams } from '../reconcile/deleted-streams.ts';
 import { GroupFolders } from '../reconcile/group-folders.ts';
 import type { ClusterKnowledge } from '../reconcile/run.ts';
 import { type ReconcilerParts, StreamReconciler } from '../reconcile/stream-reconciler.ts';
@@ -38,6 +39,7 @@ const keyOf = (account: string, stream: string): string => `${stream}.${account}
 
 export class LocalAssets implements AssetDirectory, ConsumerCluster, AssignmentFollower {
   readonly groupFolders: GroupFolders;
+  readonly deletedStreams: DeletedStreams;
   private readonly parts: ReconcilerParts;
   private readonly cluster: ClusterContext;
   private readonly reconcilers = new Map<string, StreamReconciler>();
@@ -52,6 +54,8 @@ export class LocalAssets implements AssetDirectory, ConsumerCluster, AssignmentF
     const quarantine = new Quarantine({ disk, clock, logger, committer, storeDir });
     this.cluster = cluster;
     this.known = new KnownConsumers(cluster);
+    const { delays } = cluster;
+    this.deletedStreams = new DeletedStreams({ disk, clock, logger, storeDir, quarantine, delays });
     this.groupFolders = new GroupFolders({
       disk,
       logger,
@@ -67,6 +71,7 @@ export class LocalAssets implements AssetDirectory, ConsumerCluster, AssignmentF
       cluster,
       view,
       quarantine,
+      deletedStreams: this.deletedStreams,
       groupFolders: this.groupFolders,
       complete: this.known.complete,
       revisit: (account, stream) => this.revisit(account, stream),

@@ -9,6 +9,8 @@ export interface OpOrigin {
   readonly age: OpAge;
   /** The own files had it at the start, committed or not: the server's last life may have followed it. */
   readonly isBeforeStart: boolean;
+  /** The server had already caught up with a meta leader since its start when this arrived. */
+  readonly isAfterConfirmed: boolean;
 }
 
 export interface AssignmentFollower {

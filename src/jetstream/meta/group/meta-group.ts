@@ -159,7 +159,7 @@ export class MetaGroup implements StateMachine {
     const index = previousIndex + 1;
     this.reach(index);
     const age = this.ageOf(index);
-    const origin = { age, isBeforeStart: index <= this.replayedThrough };
+    const origin = this.originOf(index, age);
     for (const { type, data } of entries) {
       if (type === entryTypes.normal) this.applyOp(decodeMetaOp(data), origin);
       else if (type === entryTypes.snapshot) this.restoreSnapshot(data, index);
@@ -179,6 +179,14 @@ export class MetaGroup implements StateMachine {
   private ageOf(index: number): OpAge {
     if (this.recovery === 'replaying') return 'replayed';
     return index <= Math.max(this.replayedThrough, this.missedThrough) ? 'missed' : 'news';
+  }
+
+  private originOf(index: number, age: OpAge): OpOrigin {
+    return {
+      age,
+      isBeforeStart: index <= this.replayedThrough,
+      isAfterConfirmed: this.recovery === 'confirmed',
+    };
   }
 
   private applyOp(op: MetaOp, origin: OpOrigin): void {
@@ -225,8 +233,7 @@ export class MetaGroup implements StateMachine {
       keeper.tombstones.onAssigned(before.current(one), one, this.applied);
     keeper.onGap();
     void this.whenDurable();
-    const isBeforeStart = index <= this.replayedThrough;
-    this.cluster.assets.onReplaced(before, { age: 'replayed', isBeforeStart });
+    this.cluster.assets.onReplaced(before, this.originOf(index, 'replayed'));
     this.updateSoon();
   }
 

@@ -40,7 +40,12 @@ export interface Tenure {
   /** Its files may have the time of the stream that was backed up. */
   readonly isRestored: boolean;
   /** `unexplained`: a snapshot lacks it, or it has lost all who held its data. */
-  readonly end?: { readonly how: Departure | 'unexplained'; readonly isBeforeStart: boolean };
+  readonly end?: {
+    readonly how: Departure | 'unexplained';
+    readonly isBeforeStart: boolean;
+    /** The server had already caught up with a meta leader since its start. */
+    readonly isAfterConfirmed: boolean;
+  };
 }
 
 export interface Facts {

@@ -31,9 +31,11 @@ export class History {
     }
   }
 
-  end(how: NonNullable<Tenure['end']>['how'], { isBeforeStart }: OpOrigin): void {
+  end(how: NonNullable<Tenure['end']>['how'], origin: OpOrigin): void {
+    const { isBeforeStart, isAfterConfirmed } = origin;
     const { open } = this;
-    if (open !== undefined) this.replaceLast({ ...open, end: { how, isBeforeStart } });
+    if (open !== undefined)
+      this.replaceLast({ ...open, end: { how, isBeforeStart, isAfterConfirmed } });
   }
 
   /** What is stored, if anything, belongs to what is assigned now. */

@@ -46,7 +46,7 @@ const held = (id: AssetId, began: Tenure['began'] = 'beforeStart'): Tenure => ({
 type How = NonNullable<Tenure['end']>['how'];
 const ended = (id: AssetId, how: How, isBeforeStart = false): Tenure => ({
   ...held(id),
-  end: { how, isBeforeStart },
+  end: { how, isBeforeStart, isAfterConfirmed: false },
 });
 const buried = (dead: AssetId, how: 'removed' | 'moved' = 'removed'): Partial<Facts> => ({
   tombstoneOf: (id) => (isSameId(id, dead) ? how : undefined),

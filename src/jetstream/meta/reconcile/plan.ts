@@ -3,6 +3,7 @@
  *
  * What must stay true:
  * - Files are deleted only when an op of the meta log has deleted their owner, or moved it off this server.
+ *   Even then a stream stays in quarantine for a day if an operator may have put it back (put-back.ts).
  * - Nothing begins empty in the place of files that may be its own. Then it is offline, and an operator decides.
  * - Files of one stream or consumer never serve as those of another.
  */

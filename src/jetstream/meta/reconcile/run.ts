@@ -10,6 +10,7 @@ import { holdersOf } from '../place/peer-sets.ts';
 import type { Assigned, Facts, Stored } from './facts.ts';
 import type { History } from './history.ts';
 import { type Deletion, plan } from './plan.ts';
+import { mayBePutBack } from './put-back.ts';
 
 /** What streams and consumers do in their own ways. All reject with the error of the disk. */
 export interface Steps<A extends Assignment> {
@@ -23,6 +24,8 @@ export interface Steps<A extends Assignment> {
   /** Makes it if it is not stored, and has it follow the assignment. */
   run(wanted: A): Promise<void>;
   delete(because: Deletion): Promise<void>;
+  /** Only streams have this. It is called instead of `delete` for files that an operator may have put back. */
+  keepDeleted?(because: Deletion): Promise<void>;
   quarantine(): Promise<void>;
   /** Of streams. Resolves when this server has applied what the leader has assigned; rejects with its refusal. */
   offer?(): Promise<void>;
@@ -57,7 +60,8 @@ export async function reconcile<A extends Assignment>(
     if (!view.mayAct()) return 'interrupted';
     const assignment = steps.assigned();
     const runsElsewhere = asked?.of === assignment ? asked?.runsElsewhere : undefined;
-    const step = plan({ ...factsOf(steps, assignment, view), stored, runsElsewhere });
+    const facts: Facts = { ...factsOf(steps, assignment, view), stored, runsElsewhere };
+    const step = plan(facts);
     switch (step.action) {
       case 'wait':
         return 'waiting';
@@ -72,7 +76,9 @@ export async function reconcile<A extends Assignment>(
       case 'offline':
         throw new Error(step.because === 'doubt' ? steps.advice : stored?.unreadable);
       case 'delete':
-        await steps.delete(step.because);
+        if (steps.keepDeleted && mayBePutBack(facts, step.because))
+          await steps.keepDeleted(step.because);
+        else await steps.delete(step.because);
         break;
       case 'quarantine':
         await steps.quarantine();

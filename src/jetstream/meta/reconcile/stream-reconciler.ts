@@ -17,6 +17,7 @@ import type { ClusterContext } from '../cluster-context.ts';
 import { idOf, isSameId } from '../group/asset-id.ts';
 import type { Assignment, ConsumerAssignment, StreamAssignment } from '../group/assignment.ts';
 import { ConsumerSteps } from './consumer-steps.ts';
+import type { DeletedStreams } from './deleted-streams.ts';
 import type { GroupFolders } from './group-folders.ts';
 import { type ClusterKnowledge, reconcile, type Steps } from './run.ts';
 import { StreamSteps } from './stream-steps.ts';
@@ -30,6 +31,7 @@ export interface ReconcilerParts {
   readonly cluster: ClusterContext;
   readonly view: ClusterKnowledge;
   readonly quarantine: Quarantine;
+  readonly deletedStreams: DeletedStreams;
   readonly groupFolders: GroupFolders;
   /** Streams of which every assigned consumer is open here. */
   readonly complete: WeakSet<StreamContext>;
@@ -131,11 +133,18 @@ export class StreamReconciler {
 
   private async roundWithoutAccount(): Promise<void> {
     const { streamRecord: record, accountName: account, name } = this;
-    const { cluster, quarantine, view } = this.parts;
+    const { cluster, quarantine, deletedStreams, view } = this.parts;
     if (record.wanted !== undefined) throw apiError('JSNotEnabledForAccount');
     if (!view.mayAct()) return;
     this.isStreamMarked = false;
-    const steps = new UnservedSteps({ js: cluster.js, account, name, record, quarantine });
+    const steps = new UnservedSteps({
+      js: cluster.js,
+      account,
+      name,
+      record,
+      quarantine,
+      deletedStreams,
+    });
     if (!(await record.attempt(() => this.carryOut(steps)))) this.markStream();
     await this.reconcileConsumers(this.consumers.keys(), false);
   }
@@ -163,12 +172,13 @@ export class StreamReconciler {
   }
 
   private streamSteps(account: JsAccount): StreamSteps {
-    const { cluster, quarantine, groupFolders } = this.parts;
+    const { cluster, quarantine, deletedStreams, groupFolders } = this.parts;
     return new StreamSteps({
       account,
       name: this.name,
       record: this.streamRecord,
       quarantine,
+      deletedStreams,
       groupFolders,
       consumers: () =>
         this.assignedConsumers().filter(({ group }) => group.peers.includes(cluster.self)),

@@ -10,8 +10,9 @@ import { deleteStream } from '../../local/delete-stream.ts';
 import type { JsAccount } from '../../local/js-account.ts';
 import type { Stream } from '../../local/stream.ts';
 import { createStream } from '../../local/stream-life.ts';
-import { completeCopy } from '../../replication/complete-copy.ts';
+import { completeCopy, replayLogs } from '../../replication/complete-copy.ts';
 import type { Quarantine } from '../../replication/quarantine.ts';
+import { prepareCleanup } from '../../sourcing/consumer-cleanup.ts';
 import type { AssetRecord } from '../assets/asset-record.ts';
 import { runningConfig } from '../assets/assigned-config.ts';
 import { RunningAsset } from '../assets/running-asset.ts';
@@ -23,6 +24,7 @@ import {
   isReplicated,
   type StreamAssignment,
 } from '../group/assignment.ts';
+import type { DeletedStreams } from './deleted-streams.ts';
 import type { Stored } from './facts.ts';
 import type { GroupFolders } from './group-folders.ts';
 import type { History } from './history.ts';
@@ -34,6 +36,7 @@ export interface StreamStepsParts {
   readonly name: string;
   readonly record: AssetRecord<StreamAssignment>;
   readonly quarantine: Quarantine;
+  readonly deletedStreams: DeletedStreams;
   readonly groupFolders: GroupFolders;
   /** Those that are assigned to this server. */
   consumers(): readonly ConsumerAssignment[];
@@ -219,20 +222,57 @@ export class StreamSteps implements Steps<StreamAssignment> {
     await deleteStream(stream);
   }
 
-  async quarantine(): Promise<void> {
-    const { record, quarantine, groupFolders } = this.parts;
+  async keepDeleted(because: Deletion): Promise<void> {
+    const { record, deletedStreams } = this.parts;
     const { stream } = this;
-    const logName = record.running?.logName ?? (stream && logNameIn(ownerFiles.get(stream)));
+    if (stream?.config.storage === 'memory') return this.delete(because);
+    if (stream !== undefined) await this.closeDeleted(stream);
+    await this.quarantineAssignedLogs();
+    await deletedStreams.keep(this.path, record.label);
+    this.forgetOffline();
+  }
+
+  /** Its Raft logs are deleted afterwards, so they are applied now. A full disk must not keep the stream in the store. */
+  private async closeDeleted(stream: Stream): Promise<void> {
+    const { account } = this.parts;
+    const { config, createdNs, label } = stream;
+    const { logName } = this;
+    const cleanUp = prepareCleanup(stream);
+    try {
+      await this.stop('it was deleted, and its files could not be taken into quarantine yet');
+      if (logName !== undefined) await replayLogs(account, { config, createdNs, logName });
+    } catch (error) {
+      account.host.logger.warn(
+        `The files of the deleted stream ${label} may lack its last changes: ${errorText(error)}`,
+      );
+    }
+    cleanUp();
+  }
+
+  /** The Raft log that may be ahead of the files of the open stream. */
+  private get logName(): string | undefined {
+    const { stream } = this;
+    return this.parts.record.running?.logName ?? (stream && logNameIn(ownerFiles.get(stream)));
+  }
+
+  async quarantine(): Promise<void> {
+    const { record, quarantine } = this.parts;
+    const { stream, logName } = this;
     // Until its files are gone no other stream may be made over them.
     await this.stop('its files have no assignment, and could not be taken into quarantine');
     if (stream?.config.storage === 'file' && logName !== undefined)
       await this.applyLogs(stream, logName);
-    // The logs go first: one that outlived its store would pass for the owner of the next.
-    for (const { group } of [...(record.wanted ? [record.wanted] : []), ...this.parts.consumers()])
-      await groupFolders.quarantine(group.name);
+    await this.quarantineAssignedLogs();
     const why = record.wanted ? 'is not the one that is assigned' : 'is not assigned';
     await quarantine.takeStream(this.path, `Stream '${record.label}' ${why} to this server`);
     this.forgetOffline();
+  }
+
+  /** The logs go first: one that outlived its store would pass for the owner of the next. */
+  private async quarantineAssignedLogs(): Promise<void> {
+    const { record, groupFolders } = this.parts;
+    for (const { group } of [...(record.wanted ? [record.wanted] : []), ...this.parts.consumers()])
+      await groupFolders.quarantine(group.name);
   }
 
   /** So that the copy in quarantine is whole. The logs go there in any case. */

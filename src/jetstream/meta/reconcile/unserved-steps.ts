@@ -12,6 +12,7 @@ import type { JetStream } from '../../local/jetstream.ts';
 import type { Quarantine } from '../../replication/quarantine.ts';
 import type { AssetRecord } from '../assets/asset-record.ts';
 import type { StreamAssignment } from '../group/assignment.ts';
+import type { DeletedStreams } from './deleted-streams.ts';
 import type { Stored } from './facts.ts';
 import type { History } from './history.ts';
 import type { Steps } from './run.ts';
@@ -22,6 +23,7 @@ export interface UnservedStepsParts {
   readonly name: string;
   readonly record: AssetRecord<StreamAssignment>;
   readonly quarantine: Quarantine;
+  readonly deletedStreams: DeletedStreams;
 }
 
 const notEnabled = (): Error => apiError('JSNotEnabledForAccount');
@@ -70,11 +72,21 @@ export class UnservedSteps implements Steps<StreamAssignment> {
   }
 
   delete(): Promise<void> {
-    const { js, account, name, quarantine } = this.parts;
+    return this.leaveStore(() => this.parts.quarantine.discard(this.path));
+  }
+
+  keepDeleted(): Promise<void> {
+    return this.leaveStore(() =>
+      this.parts.deletedStreams.keep(this.path, this.parts.record.label),
+    );
+  }
+
+  private leaveStore(removeFiles: () => Promise<void>): Promise<void> {
+    const { js, account, name } = this.parts;
     // It has come meanwhile, and has the files open.
     if (js.account(account) !== undefined) return Promise.reject(notEnabled());
     return js.afterLeft(account, async () => {
-      await quarantine.discard(this.path);
+      await removeFiles();
       const others = await js.host.disk.readdir(dirname(`${js.storeDir}/${this.path}`));
       js.unserved = js.unserved.filter(
         (one) => one.account !== account || (others.length > 0 && one.stream !== name),

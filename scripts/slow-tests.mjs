@@ -8,6 +8,7 @@ export const slowTests = [
   'mqtt/across-servers.test.ts',
   'fuzz/forged/forged.test.ts',
   'replication/reconcile.test.ts',
+  'replication/put-back.test.ts',
   'ocsp/other-servers.test.ts',
   'cluster/leaf-limits.test.ts',
   'mqtt/memory.test.ts',

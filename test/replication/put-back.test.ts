@@ -179,12 +179,23 @@ test('a running server removes a deleted stream after 24 hours, and nothing else
   }
   await node.start();
   await loggedEntry(cluster, node);
-  node.clockOffsetMs = deletedKeptMs - 1.5 * deletedCheckMs;
+  for (const one of cluster.nodes) one.clockOffsetMs = deletedKeptMs - 1.5 * deletedCheckMs;
   await cluster.sleep(deletedCheckMs + 1000);
   assert.deepEqual(await quarantined(cluster, node), ['stream ORPHAN', 'stream OTHER', 'stream S']);
   await cluster.sleep(deletedCheckMs);
   assert.deepEqual(await quarantined(cluster, node), ['stream ORPHAN', 'stream OTHER']);
   assert.deepEqual(await filesWith(cluster, node, 'old-'), []);
+});
+
+test('a clock that is a day ahead of the other servers does not remove a deleted stream', async () => {
+  const { cluster, node } = await missedDelete();
+  await node.start();
+  await loggedEntry(cluster, node);
+  await node.stop();
+  node.clockOffsetMs = 2 * deletedKeptMs;
+  await node.start();
+  await cluster.sleep(deletedCheckMs + 5000);
+  assert.deepEqual(await quarantined(cluster, node), ['stream S']);
 });
 
 test('the stream is deleted with a warning when the disk has no room for the move', async () => {
@@ -222,4 +233,18 @@ test('a power cut on the way into quarantine loses nothing, and gives nothing to
       `after ${afterMs} ms`,
     );
   }
+});
+
+test('a mirror that goes to quarantine deletes the consumer with which it read a work queue', async () => {
+  const { cluster, leader, client, node } = await started();
+  await addStream(client, 'JOBS', { ...onlyOn(leader), retention: 'workqueue' });
+  await client.api('STREAM.CREATE.M', { name: 'M', mirror: { name: 'JOBS' }, ...onlyOn(node) });
+  const consumers = (): number => metaOf(leader).applied.consumerCount('A', 'JOBS');
+  await cluster.until('the consumer of the mirror', () => consumers() === 1);
+  await node.stop();
+  await client.tryApi('STREAM.DELETE.M', '', { timeoutMs: 500 });
+  assert.equal(consumers(), 1);
+  await node.start();
+  await loggedEntry(cluster, node);
+  await cluster.until('the end of that consumer', () => consumers() === 0);
 });

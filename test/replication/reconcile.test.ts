@@ -42,11 +42,16 @@ async function assertGone(cluster: SimJsCluster, node: SimJsNode, text = 'old-')
     files.filter((path) => !isKept(path)),
     [],
   );
-  await node.stop();
-  node.clockOffsetMs += deletedKeptMs;
-  await node.start();
-  await cluster.sleep(500);
-  await node.stop();
+  if ((await quarantined(cluster, node)).length > 0) {
+    await node.stop();
+    for (const one of cluster.nodes) one.clockOffsetMs += deletedKeptMs;
+    await node.start();
+    await cluster.until('the removal', () =>
+      node.log.some((line) => line.includes('after 24 hours')),
+    );
+    await cluster.sleep(100);
+    await node.stop();
+  }
   assert.deepEqual(await filesWith(cluster, node, text), []);
   assert.deepEqual(await quarantined(cluster, node), []);
 }

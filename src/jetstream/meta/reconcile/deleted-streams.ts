@@ -6,6 +6,7 @@
 import { dirname } from 'node:path';
 import { errorText } from '../../../base/error-text.ts';
 import { parseRfc3339 } from '../../../base/rfc3339.ts';
+import { certainMs } from '../../../platform/clock.ts';
 import { namesIn, removeTree } from '../../../platform/files/read-if-there.ts';
 import { isOutOfSpace } from '../../../store/commit/write-all.ts';
 import { encodeOwner } from '../../context/owner-file.ts';
@@ -21,8 +22,10 @@ import type { Delays } from '../delays.ts';
 
 const keptHours = 24;
 export const deletedKeptMs = keptHours * 3_600_000;
-/** How often the wall clock is compared with the entries, as long as there are any. */
+/** How often the clock is compared with the entries, as long as there are any. */
 export const deletedCheckMs = 60_000;
+/** The same for an entry that is due by a clock that the other servers have not confirmed yet, as after a start. */
+const doubtfulCheckMs = 2000;
 
 export interface DeletedStreamsParts extends Omit<QuarantineParts, 'committer'> {
   readonly quarantine: Quarantine;
@@ -35,6 +38,7 @@ export class DeletedStreams {
   private isWatching = false;
   /** There may be entries that have not expired yet. */
   private hasEntries = false;
+  private checkAfterMs: number = deletedCheckMs;
   private removing: Promise<void> = Promise.resolve();
 
   constructor(parts: DeletedStreamsParts) {
@@ -91,6 +95,7 @@ export class DeletedStreams {
     this.isWatching = true;
     do {
       this.hasEntries = false;
+      this.checkAfterMs = deletedCheckMs;
       this.removing = this.removeExpired().catch((error: unknown) => {
         this.hasEntries = true;
         if (errorText(error) === lastError) return;
@@ -98,7 +103,7 @@ export class DeletedStreams {
         logger.warn(`Deleted streams could not be removed from quarantine: ${lastError}`);
       });
       await this.removing;
-    } while (this.hasEntries && (await delays.wait(deletedCheckMs)));
+    } while (this.hasEntries && (await delays.wait(this.checkAfterMs)));
     this.isWatching = false;
   }
 
@@ -108,8 +113,11 @@ export class DeletedStreams {
     for (const name of await namesIn(disk, directory)) {
       const sinceMs = keptSinceMs(name);
       if (sinceMs === undefined) continue;
-      if (clock.nowMs() - sinceMs < deletedKeptMs) this.hasEntries = true;
-      else {
+      const dueMs = sinceMs + deletedKeptMs;
+      if (certainMs(clock) < dueMs) {
+        this.hasEntries = true;
+        if (clock.nowMs() >= dueMs) this.checkAfterMs = doubtfulCheckMs;
+      } else {
         await removeTree(disk, `${directory}/${name}`);
         logger.notice(`Removed ${directory}/${name} from quarantine after ${keptHours} hours`);
       }

@@ -69,7 +69,7 @@ test('the oldest tombstones are forgotten', () => {
 
 test('a long history keeps its first tenure and its last', () => {
   const history = new History('a');
-  const origin = { age: 'missed', isBeforeStart: false } as const;
+  const origin = { age: 'missed', isBeforeStart: false, isAfterConfirmed: false } as const;
   for (let number = 0; number <= tenuresMax; number++) {
     for (const op of ['assign', 'remove'] as const)
       history.onApplied({ op, assignment: stream(number, 'a') }, undefined, origin);

@@ -26,7 +26,9 @@
  * 7. checkpoints (checkpoint.ts), and owners that wait for a batch because they replace or remove a file
  * 8. the end of the committer
  */
+
 import { errorText } from '../../base/error-text.ts';
+import { invariant } from '../../base/invariant.ts';
 import type { Clock, Scheduler, Timers } from '../../platform/clock.ts';
 import type { Disk } from '../../platform/disk.ts';
 import type { Logger } from '../../platform/logger.ts';
@@ -265,6 +267,7 @@ export class BatchCommitter implements Committer, CheckpointHost {
   }
 
   private form(): void {
+    invariant(!this.underWay, 'only one batch is under way at a time');
     const alone = this.takeAlone();
     // Who collects may leave something for the next batch, and enlist.
     this.underWay = true;
@@ -309,6 +312,7 @@ export class BatchCommitter implements Committer, CheckpointHost {
   /** Adds the committer's own records; returns the base that the batch will carry. */
   private addOwn(batch: GatheredBatch): number {
     const { base } = this.checkpoints;
+    invariant(base >= this.journal.base, 'a batch that is void never counts again');
     this.notes.collectDrops(batch);
     if (base > this.journal.base) this.notes.carry(batch);
     return base;

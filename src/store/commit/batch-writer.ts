@@ -1,7 +1,9 @@
 /**
  * Writes a batch: large pieces to their files, the rest to the journal. Afterwards readers see all of it.
  */
+
 import { errorText } from '../../base/error-text.ts';
+import { invariant } from '../../base/invariant.ts';
 import type { Logger } from '../../platform/logger.ts';
 import type { GatheredBatch } from './commit-batch.ts';
 import type { FileTable } from './file-table.ts';
@@ -69,6 +71,10 @@ export class BatchWriter {
 
   private layOver(batch: GatheredBatch, placed = false): void {
     const { journal, large } = this.parts;
+    invariant(
+      journal.sequence - 1 > this.applied,
+      'readers see a batch only after the journal has it',
+    );
     this.applied = journal.sequence - 1;
     large.committed(this.applied);
     if (this.addToFiles(batch) || placed) this.noteWrites();

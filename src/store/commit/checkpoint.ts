@@ -3,7 +3,9 @@
  * This happens at intervals, and when the journal has become large. In interval mode files are synced once per
  * interval; if the journal becomes large before that, it is enough that the files are written.
  */
+
 import { errorText } from '../../base/error-text.ts';
+import { invariant } from '../../base/invariant.ts';
 import type { Timer, Timers } from '../../platform/clock.ts';
 import type { Logger } from '../../platform/logger.ts';
 import type { FileAccess } from './file-access.ts';
@@ -137,6 +139,7 @@ export class Checkpoints {
 
   private async voidThrough(sequence: number): Promise<void> {
     const { host } = this.parts;
+    invariant(sequence <= host.applied, 'a checkpoint voids only batches that the files have');
     if (sequence < this.base && !host.mustGoOn) return;
     this.base = Math.max(this.base, sequence + 1);
     // On a full disk what is void takes room that others wait for.

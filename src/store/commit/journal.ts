@@ -16,6 +16,7 @@
  * the sequence of the failed batch, which it replaces.
  */
 
+import { invariant } from '../../base/invariant.ts';
 import type { Timers } from '../../platform/clock.ts';
 import type { FileAccess } from './file-access.ts';
 import {
@@ -304,6 +305,8 @@ export class Journal {
   }
 
   private take(segment: Segment): Segment {
+    const isInUse = segment === this.current || this.filled.includes(segment);
+    invariant(!isInUse, 'a segment is written over only after its batches are void');
     segment.number = this.nextSegment++;
     segment.end = 0;
     segment.lastSequence = 0;

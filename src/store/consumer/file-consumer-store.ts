@@ -14,7 +14,9 @@
  * After a crash, the state is o.dat with the notes applied. If o.dat cannot be read, it is kept aside and reported.
  * The consumer then begins anew: it delivers acknowledged messages again, and loses none.
  */
+
 import { dirname } from 'node:path';
+import { invariant } from '../../base/invariant.ts';
 import type { Clock, Random, Timer, Timers } from '../../platform/clock.ts';
 import type { Disk } from '../../platform/disk.ts';
 import { namesIn, removeIfThere, removeTree } from '../../platform/files/read-if-there.ts';
@@ -352,6 +354,8 @@ export class FileConsumerStore implements ConsumerStore, CommitParticipant {
   // ---- batches ----
 
   collect(batch: CommitBatch): void {
+    const isIdle = this.collected.length === 0 && !this.collectedState;
+    invariant(isIdle, 'the changes of one batch are committed or void before the next takes any');
     this.collected = this.waiting;
     this.waiting = [];
     const { deltas } = this;

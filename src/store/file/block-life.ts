@@ -5,6 +5,7 @@
  * It is still needed if messages for it are staged, if it has tombstones for older blocks, or if it has the record of
  * the stream's last sequence, which another block must get first.
  */
+import { invariant } from '../../base/invariant.ts';
 import type { Block } from './block.ts';
 import type { Remover } from './remover.ts';
 import type { Staging } from './staging.ts';
@@ -61,9 +62,11 @@ export class BlockLife {
   }
 
   private retire(index: number): void {
-    const { core, remover, later } = this.parts;
+    const { core, tail, remover, later } = this.parts;
     const [block] = core.blocks.splice(index, 1);
     if (block === undefined) return;
+    invariant(block.msgs === 0, 'a block is retired only when it has no messages');
+    invariant(block !== tail.block, 'the block that is being written to is not retired');
     if (block.lastSequence < core.lastSequence) remover.add(block);
     else later(() => this.retireLast(block));
   }

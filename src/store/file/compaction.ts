@@ -9,6 +9,7 @@
  * If something is written to the block meanwhile (an erasure), the result is discarded, and the next round begins
  * again.
  */
+import { invariant } from '../../base/invariant.ts';
 import { compressBlockInSteps } from '../format/block-compression.ts';
 import type { Block } from './block.ts';
 import type { Loader } from './loader.ts';
@@ -217,6 +218,7 @@ export class Compaction {
       await disk.unlink(fresh).catch(() => {});
       return false;
     }
+    invariant(block.pendingOverwrites === 0, 'no erasure is on its way to a file that is replaced');
     // From here on what is read belongs to neither: wait for the new table.
     const swap = this.swap(block, fresh, install);
     block.swapping = swap.catch(() => {});

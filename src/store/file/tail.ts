@@ -5,6 +5,7 @@
  *
  * A segment stays pinned in the cache until all its bytes are in the file and a later segment has begun.
  */
+import { invariant } from '../../base/invariant.ts';
 import type { CommitBatch } from '../committer.ts';
 import type { Block } from './block.ts';
 import type { BlockCache } from './block-cache.ts';
@@ -132,6 +133,8 @@ export class Tail {
 
   /** Hands over what was added, up to a segment that is left for the next batch. */
   collect(batch: CommitBatch, left?: Segment): void {
+    const isIdle = this.inFlight.length === 0 && this.overwriting.length === 0;
+    invariant(isIdle, 'the bytes of one batch are committed or void before the next takes any');
     this.host.cache.endTurn();
     const count = left === undefined ? this.dirty.length : this.dirty.indexOf(left);
     const rest = this.dirty.splice(count);

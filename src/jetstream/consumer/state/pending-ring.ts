@@ -9,6 +9,8 @@
  *
  * Slots are counted from the oldest entry: 0 is the head. A slot is good until the next change.
  */
+import { invariant } from '../../../base/invariant.ts';
+
 const smallest = 16;
 /** Rings above this are given back when nothing is pending. */
 const keptMax = 4096;
@@ -138,6 +140,7 @@ export class PendingRing {
       this.deliveries[this.used] = deliveries[from]!;
       this.stamps[this.used++] = stamps[from]!;
     }
+    invariant(this.used < size, 'the next pending message does not overwrite the oldest');
   }
 
   private setArrays(size: number): void {

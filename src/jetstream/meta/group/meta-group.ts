@@ -6,6 +6,7 @@
  * A start and a catch-up pass through states of the past. Nothing may follow those: see meta-state.ts.
  */
 
+import { invariant } from '../../../base/invariant.ts';
 import type { InternalClient } from '../../../deliver/internal-client.ts';
 import type { AppendEntry } from '../../../raft/append-entry.ts';
 import { entryTypes } from '../../../raft/entry-list.ts';
@@ -201,7 +202,10 @@ export class MetaGroup implements StateMachine {
     this.own.applied++;
     if (!applied.apply(op)) return;
     if (op.op !== 'remove') tombstones.onAssigned(before, assignment, applied);
-    else if (before !== undefined) tombstones.onRemoved(before, consumers, applied);
+    else {
+      invariant(before !== undefined, 'a removal takes effect only on what was assigned');
+      tombstones.onRemoved(before, consumers, applied);
+    }
     this.cluster.assets.onApplied(op, before, origin);
   }
 

@@ -2,6 +2,7 @@
  * Carries out the plan for one name, step by step. Each step is planned from the facts of that moment, and leaves
  * files from which a start plans the rest: so neither a crash nor an op that comes meanwhile needs a way of its own.
  */
+import { invariant } from '../../../base/invariant.ts';
 import type { AssetId } from '../../context/owner-file.ts';
 import { idOf } from '../group/asset-id.ts';
 import type { Assignment } from '../group/assignment.ts';
@@ -9,7 +10,7 @@ import type { Departure } from '../group/tombstones.ts';
 import { holdersOf } from '../place/peer-sets.ts';
 import type { Assigned, Facts, Stored } from './facts.ts';
 import type { History } from './history.ts';
-import { type Deletion, plan } from './plan.ts';
+import { type Deletion, plan, type Step } from './plan.ts';
 import { mayBePutBack } from './put-back.ts';
 
 /** What streams and consumers do in their own ways. All reject with the error of the disk. */
@@ -62,6 +63,7 @@ export async function reconcile<A extends Assignment>(
     const runsElsewhere = asked?.of === assignment ? asked?.runsElsewhere : undefined;
     const facts: Facts = { ...factsOf(steps, assignment, view), stored, runsElsewhere };
     const step = plan(facts);
+    assertSafe(step, facts);
     switch (step.action) {
       case 'wait':
         return 'waiting';
@@ -91,6 +93,24 @@ export async function reconcile<A extends Assignment>(
         else asked = { of: assignment!, runsElsewhere: await steps.runsElsewhere(assignment!) };
     }
   }
+}
+
+/** What every plan promises, whatever the facts are. It is checked here once more, just before files are changed. */
+function assertSafe({ action }: Step, { stored, assigned, isCaughtUp }: Facts): void {
+  if (action === 'keep' || action === 'create')
+    invariant(assigned?.isHere === true, 'only what is assigned to this server runs here');
+  if (action === 'create') invariant(stored === undefined, 'nothing begins empty over files');
+  if (action !== 'delete' && action !== 'quarantine') return;
+  invariant(stored !== undefined, 'only what is stored leaves the store');
+  invariant(
+    stored.recorded !== 'offered',
+    'files that are offered to the cluster stay in the store',
+  );
+  if (action === 'delete' && !stored.isRunning && !stored.isFromBackup)
+    invariant(
+      isCaughtUp,
+      'files found at the start are deleted only after the server has caught up',
+    );
 }
 
 function factsOf<A extends Assignment>(

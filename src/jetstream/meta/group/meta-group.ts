@@ -6,6 +6,7 @@
  * A start and a catch-up pass through states of the past. Nothing may follow those: see meta-state.ts.
  */
 
+import { invariant } from '../../../base/invariant.ts';
 import type { InternalClient } from '../../../deliver/internal-client.ts';
 import type { AppendEntry } from '../../../raft/append-entry.ts';
 import { entryTypes } from '../../../raft/entry-list.ts';
@@ -159,7 +160,7 @@ export class MetaGroup implements StateMachine {
     const index = previousIndex + 1;
     this.reach(index);
     const age = this.ageOf(index);
-    const origin = { age, isBeforeStart: index <= this.replayedThrough };
+    const origin = this.originOf(index, age);
     for (const { type, data } of entries) {
       if (type === entryTypes.normal) this.applyOp(decodeMetaOp(data), origin);
       else if (type === entryTypes.snapshot) this.restoreSnapshot(data, index);
@@ -181,6 +182,14 @@ export class MetaGroup implements StateMachine {
     return index <= Math.max(this.replayedThrough, this.missedThrough) ? 'missed' : 'news';
   }
 
+  private originOf(index: number, age: OpAge): OpOrigin {
+    return {
+      age,
+      isBeforeStart: index <= this.replayedThrough,
+      isAfterConfirmed: this.recovery === 'confirmed',
+    };
+  }
+
   private applyOp(op: MetaOp, origin: OpOrigin): void {
     const { applied } = this;
     const { tombstones } = this.keeper;
@@ -193,7 +202,10 @@ export class MetaGroup implements StateMachine {
     this.own.applied++;
     if (!applied.apply(op)) return;
     if (op.op !== 'remove') tombstones.onAssigned(before, assignment, applied);
-    else if (before !== undefined) tombstones.onRemoved(before, consumers, applied);
+    else {
+      invariant(before !== undefined, 'a removal takes effect only on what was assigned');
+      tombstones.onRemoved(before, consumers, applied);
+    }
     this.cluster.assets.onApplied(op, before, origin);
   }
 
@@ -225,8 +237,7 @@ export class MetaGroup implements StateMachine {
       keeper.tombstones.onAssigned(before.current(one), one, this.applied);
     keeper.onGap();
     void this.whenDurable();
-    const isBeforeStart = index <= this.replayedThrough;
-    this.cluster.assets.onReplaced(before, { age: 'replayed', isBeforeStart });
+    this.cluster.assets.onReplaced(before, this.originOf(index, 'replayed'));
     this.updateSoon();
   }
 

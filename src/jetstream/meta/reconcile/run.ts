@@ -2,6 +2,7 @@
  * Carries out the plan for one name, step by step. Each step is planned from the facts of that moment, and leaves
  * files from which a start plans the rest: so neither a crash nor an op that comes meanwhile needs a way of its own.
  */
+import { invariant } from '../../../base/invariant.ts';
 import type { AssetId } from '../../context/owner-file.ts';
 import { idOf } from '../group/asset-id.ts';
 import type { Assignment } from '../group/assignment.ts';
@@ -9,7 +10,8 @@ import type { Departure } from '../group/tombstones.ts';
 import { holdersOf } from '../place/peer-sets.ts';
 import type { Assigned, Facts, Stored } from './facts.ts';
 import type { History } from './history.ts';
-import { type Deletion, plan } from './plan.ts';
+import { type Deletion, plan, type Step } from './plan.ts';
+import { mayBePutBack } from './put-back.ts';
 
 /** What streams and consumers do in their own ways. All reject with the error of the disk. */
 export interface Steps<A extends Assignment> {
@@ -23,6 +25,8 @@ export interface Steps<A extends Assignment> {
   /** Makes it if it is not stored, and has it follow the assignment. */
   run(wanted: A): Promise<void>;
   delete(because: Deletion): Promise<void>;
+  /** Only streams have this. It is called instead of `delete` for files that an operator may have put back. */
+  keepDeleted?(because: Deletion): Promise<void>;
   quarantine(): Promise<void>;
   /** Of streams. Resolves when this server has applied what the leader has assigned; rejects with its refusal. */
   offer?(): Promise<void>;
@@ -57,7 +61,9 @@ export async function reconcile<A extends Assignment>(
     if (!view.mayAct()) return 'interrupted';
     const assignment = steps.assigned();
     const runsElsewhere = asked?.of === assignment ? asked?.runsElsewhere : undefined;
-    const step = plan({ ...factsOf(steps, assignment, view), stored, runsElsewhere });
+    const facts: Facts = { ...factsOf(steps, assignment, view), stored, runsElsewhere };
+    const step = plan(facts);
+    assertSafe(step, facts);
     switch (step.action) {
       case 'wait':
         return 'waiting';
@@ -72,7 +78,9 @@ export async function reconcile<A extends Assignment>(
       case 'offline':
         throw new Error(step.because === 'doubt' ? steps.advice : stored?.unreadable);
       case 'delete':
-        await steps.delete(step.because);
+        if (steps.keepDeleted && mayBePutBack(facts, step.because))
+          await steps.keepDeleted(step.because);
+        else await steps.delete(step.because);
         break;
       case 'quarantine':
         await steps.quarantine();
@@ -85,6 +93,24 @@ export async function reconcile<A extends Assignment>(
         else asked = { of: assignment!, runsElsewhere: await steps.runsElsewhere(assignment!) };
     }
   }
+}
+
+/** What every plan promises, whatever the facts are. It is checked here once more, just before files are changed. */
+function assertSafe({ action }: Step, { stored, assigned, isCaughtUp }: Facts): void {
+  if (action === 'keep' || action === 'create')
+    invariant(assigned?.isHere === true, 'only what is assigned to this server runs here');
+  if (action === 'create') invariant(stored === undefined, 'nothing begins empty over files');
+  if (action !== 'delete' && action !== 'quarantine') return;
+  invariant(stored !== undefined, 'only what is stored leaves the store');
+  invariant(
+    stored.recorded !== 'offered',
+    'files that are offered to the cluster stay in the store',
+  );
+  if (action === 'delete' && !stored.isRunning && !stored.isFromBackup)
+    invariant(
+      isCaughtUp,
+      'files found at the start are deleted only after the server has caught up',
+    );
 }
 
 function factsOf<A extends Assignment>(

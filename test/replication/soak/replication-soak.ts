@@ -1,7 +1,8 @@
 /**
  * Replicated JetStream on three processes. A stream, a work queue, an interest stream, a key-value bucket and consumers are
  * in use, and a stream is changed, while servers are killed, paused, cut off and emptied, for moments or for minutes,
- * leaders step down, and the work queue is scaled and moved. For a third of the time each server is held to a quarter of a
+ * leaders step down, and the work queue is scaled and moved. Without nats-servers, one server also gets a damaged disk, a wrong
+ * clock or a broken link while a second one is down. For a third of the time each server is held to a quarter of a
  * core. After each fault all of them must be healthy soon, and work; in the end every copy must have what the clients were
  * promised.
  * Options: --minutes N, --seed N, --server PATH, --node PATH. SOAK_PROXIES=1 does without network namespaces.
@@ -16,6 +17,7 @@ import type { Cleanup } from '../../conformance/spawned-server.ts';
 import { pause } from '../../patience.ts';
 import type { Json } from '../harness/js-client.ts';
 import { ProcessJsCluster } from '../harness/process-js-cluster.ts';
+import { DoubleFaults } from './double-faults.ts';
 import { judgeSoak } from './judge-soak.ts';
 import { isInOwnNamespace, namespacePartitions, runInOwnNamespace } from './namespaces.ts';
 import type { Partitions } from './partitions.ts';
@@ -149,18 +151,30 @@ async function awaitHealth({ nodes }: ProcessJsCluster, limitMs: number): Promis
   return Math.round(performance.now() - beganMs);
 }
 
-/** What servers mend by themselves is a finding all the same. */
-function checkLogs({ nodes }: ProcessJsCluster, { findings }: SoakLoad): void {
-  const alarm = / differs (from|between) |assertion failed|cannot follow its leader|stops to apply/;
-  for (const { name, log } of nodes) {
-    for (const line of log) if (alarm.test(line)) findings.add('replicas', `${name} ${line}`);
+/** How many lines of each server's log have been checked. */
+const checkedLines = new Map<string, number>();
+
+/** What servers repair by themselves is a finding too, unless the soak has just damaged their files. */
+function checkLogs({ nodes }: ProcessJsCluster, load: SoakLoad, doubles?: DoubleFaults): void {
+  const alarm =
+    / differs (from|between) |lacks messages that|assertion failed|cannot follow its leader|stops to apply/;
+  const repair = / differs from the majority |lacks messages that/;
+  for (const node of nodes) {
+    const { name, log } = node;
+    for (const line of log.slice(checkedLines.get(name) ?? 0)) {
+      const isExpected = doubles?.damaged.has(node) === true && repair.test(line);
+      if (alarm.test(line) && !isExpected) load.findings.add('replicas', `${name} ${line}`);
+    }
+    checkedLines.set(name, log.length);
   }
+  doubles?.damaged.clear();
 }
 
 async function playRound(
   cluster: ProcessJsCluster,
   partitions: Partitions,
   load: SoakLoad,
+  doubles: DoubleFaults | undefined,
 ): Promise<void> {
   const isThrottled = random.chance(1 / 3);
   const running = (): number[] =>
@@ -170,7 +184,8 @@ async function playRound(
   try {
     watchExits(cluster, load);
     await changeLeader(cluster);
-    if (random.chance(0.12)) await beAway(cluster);
+    if (doubles !== undefined && random.chance(0.45)) await doubles.play();
+    else if (random.chance(0.12)) await beAway(cluster);
     else if (random.chance(0.2)) await reshape(cluster, partitions);
     else {
       await strike(cluster, partitions);
@@ -181,7 +196,9 @@ async function playRound(
   } finally {
     release?.();
   }
-  checkLogs(cluster, load);
+  // A server has time to find its damage before the next one gets a fault.
+  if (doubles !== undefined && doubles.damaged.size > 0) await cluster.sleep(20_000);
+  checkLogs(cluster, load, doubles);
 }
 
 async function recover(cluster: ProcessJsCluster, load: SoakLoad, limitMs: number): Promise<void> {
@@ -228,6 +245,9 @@ async function soak(t: Cleanup, references: number): Promise<number> {
     const durable = node.config.replace(/^jetstream \{/m, '$&\nsync_interval: always');
     node.config = `${durable}server_tags: [${node.name}]\n`;
   }
+  const doubles = kinds.includes('nats-server')
+    ? undefined
+    : new DoubleFaults(cluster, partitions, random.fork('doubles'), say);
   const load = new SoakLoad(random.fork('load'));
   const { problems } = load.findings;
   say(
@@ -239,7 +259,7 @@ async function soak(t: Cleanup, references: number): Promise<number> {
     await load.start(cluster);
     await recover(cluster, load, healMsMax.free);
     while (performance.now() < endMs && problems.length === 0)
-      await playRound(cluster, partitions, load);
+      await playRound(cluster, partitions, load, doubles);
     await judgeSoak(cluster, load);
     checkLogs(cluster, load);
   } catch (error) {

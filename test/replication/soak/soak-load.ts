@@ -16,7 +16,8 @@ const wrongLastSequence = 10_071;
 /** Its limits and its transform change all the time. The servers say so if its replicas come to differ. */
 const changed = { name: 'CHANGED', subjects: ['CHANGED.*'], num_replicas: 3, allow_msg_ttl: true };
 
-const shared = { num_replicas: 3, duplicate_window: 600e9 };
+/** Only a wrong clock lets messages expire during a soak. */
+const shared = { num_replicas: 3, duplicate_window: 600e9, max_age: 12 * 3600e9 };
 export const workQueue = { ...shared, name: 'WORK', retention: 'workqueue' };
 /** Its consumer wants only the subject NEWS. */
 const news = { ...shared, name: 'NEWS', retention: 'interest', subjects: ['NEWS', 'GOSSIP'] };

@@ -89,6 +89,15 @@ const harmless: Record<string, (world: Awaited<ReturnType<typeof start>>) => Pro
     await cluster.sleep(900);
     cluster.heal();
   },
+  'one follower hears nothing of the leader for a minute': async ({
+    cluster,
+    leader,
+    followers: [one],
+  }) => {
+    cluster.block(leader, one!);
+    await cluster.sleep(60_000);
+    cluster.heal();
+  },
   'the leader pauses for 2 s': async ({ cluster, leader }) => {
     leader.pause();
     await cluster.sleep(2000);

@@ -80,11 +80,12 @@ export class FakeCommitter implements Committer {
     if (this.scheduled || this.running !== undefined) return;
     this.scheduled = true;
     this.scheduler.endOfTurn(() => {
-      this.scheduled = false;
       this.running = this.commit().finally(() => {
         this.running = undefined;
         if (this.enlisted.length > 0 || this.waiters.length > 0) this.schedule();
       });
+      // Only now, because a participant may enlist again while it collects.
+      this.scheduled = false;
     });
   }
 

@@ -26,10 +26,10 @@ export async function exchange(
   const socket = connect({ port, host: '127.0.0.1', noDelay: true });
   let received = Buffer.alloc(0);
   let ended = false;
-  let last = Date.now();
+  let quietMs = 0;
   socket.on('data', (chunk: Buffer) => {
     received = Buffer.concat([received, chunk]);
-    last = Date.now();
+    quietMs = 0;
   });
   socket.on('error', () => {});
   socket.on('close', () => {
@@ -41,9 +41,9 @@ export async function exchange(
     if (!socket.destroyed) socket.write(piece, 'latin1');
     await sleep(pieces.length > 10 ? 1 : pauseMs);
   }
-  last = Date.now();
   const patienceMs = () => (received.length === 0 ? silenceMs : idleMs);
-  while (!ended && Date.now() - last < patienceMs()) await sleep(10);
+  // Counted in turns, because time in which this process stands still is no silence of the server inside it.
+  for (quietMs = 0; !ended && quietMs < patienceMs(); quietMs += 10) await sleep(10);
   const over = ended;
   socket.destroy();
   return { received: describe(received), ended: over, log: linesOf(log(), local) };

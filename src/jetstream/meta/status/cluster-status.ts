@@ -103,6 +103,8 @@ export class ClusterStatus {
   private waitOf({ core }: RaftGroup, isDamaged = false): string {
     if (!(core.isInDoubt || isDamaged) || core.leader !== '' || core.term === 0) return '';
     const others = without(core.members.peers, [this.cluster.self]);
+    // So begins every server of a new cluster.
+    if (others.length === 0 && core.lastIndex === 0) return '';
     const names = others.map((peer) => this.table.nameOf(peer) || peer).sort();
     return `; this server may lack data, and waits for a leader among ${names.join(', ') || 'the other servers'}`;
   }

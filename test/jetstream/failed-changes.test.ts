@@ -262,6 +262,12 @@ function filterConsumer(world: ApiWorld, name: string, filter_subject: string) {
   return world.ask(`CONSUMER.CREATE.S.${name}`, { stream_name: 'S', config });
 }
 
+function failAfterOneBatch({ platform: { disk } }: ApiWorld): void {
+  // A short write would count twice.
+  disk.shortWrites = 0;
+  disk.fail('write', 'EIO', { ...journal, skip: 1 });
+}
+
 /** The disk goes on failing for a while, and then works. */
 async function assertLeft(world: ApiWorld, left: number): Promise<void> {
   const count = async () => (await world.ask('STREAM.INFO.S')).state!.messages;
@@ -287,7 +293,7 @@ for (const [what, endInterest] of Object.entries(interestEnds)) {
 test('a consumer gets another filter and then the disk fails: it counts anew, and the rest goes later', () =>
   new ApiWorld(7).run(async (world) => {
     await makeInterestStream(world);
-    world.platform.disk.fail('write', 'EIO', { ...journal, skip: 1 });
+    failAfterOneBatch(world);
     assert.equal((await filterConsumer(world, 'A', 's.b')).num_pending, 2);
     await assertLeft(world, 2);
   }));
@@ -297,7 +303,7 @@ test('a stream is kept by interest from now on and then the disk fails: the rest
     await makeInterestStream(world, 'limits');
     for (const name of ['A', 'B']) await world.ask(`CONSUMER.DELETE.S.${name}`);
     await world.sleep(1000);
-    world.platform.disk.fail('write', 'EIO', { ...journal, skip: 2 });
+    failAfterOneBatch(world);
     const config = { name: 'S', subjects: ['s.*'], retention: 'interest' };
     assert.equal((await world.ask('STREAM.UPDATE.S', config)).error, undefined);
     await assertLeft(world, 0);

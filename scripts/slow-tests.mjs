@@ -19,6 +19,7 @@ export const slowTests = [
   'crash/crash.test.ts',
   'crash/sim-crash.test.ts',
   'sim/replication/interest.test.ts',
+  'sim/replication/safeguards.test.ts',
   'replication/damage-whole.test.ts',
   'replication/damage-one-away.test.ts',
   'replication/damage-stale.test.ts',

@@ -79,7 +79,7 @@ interface Cell {
   readonly seed: number;
 }
 
-async function play({ kind, damage, others, end, seed }: Cell): Promise<void> {
+export async function playCell({ kind, damage, others, end, seed }: Cell): Promise<void> {
   // Such a stream has blocks of 32 kB.
   const { cluster, n1, n2, n3, client } = await withStream(
     { max_bytes: 127_000 },
@@ -98,7 +98,8 @@ async function play({ kind, damage, others, end, seed }: Cell): Promise<void> {
   const again = await lead(cluster, 'S', n1);
   if (others !== 'whole') await n3.stop();
   await promised.work(cluster, again, 50);
-  await cluster.sleep(1500);
+  // Recent entries of a Raft log are in the journal alone, until they have outlived a checkpoint.
+  await cluster.sleep(kind === 'Raft log' && end === 'kill' ? 90_000 : 1500);
   await n1[end]();
   if (others === 'stale') await n2.kill();
 
@@ -125,8 +126,8 @@ async function play({ kind, damage, others, end, seed }: Cell): Promise<void> {
   await promised.assertKept(cluster);
 }
 
-/** A clean shutdown leaves no journal. After a crash the recent entries of a Raft log are in the journal alone. */
-const ends: Partial<Record<FileKind, Cell['end']>> = { journal: 'kill', 'Raft log': 'stop' };
+/** A clean shutdown leaves no journal, and a snapshot that covers the Raft log. */
+const ends: Partial<Record<FileKind, Cell['end']>> = { journal: 'kill', 'Raft log': 'kill' };
 
 /** One column. The seed decides which cells follow a crash, and which a clean shutdown. */
 export function testDamages(others: Others): void {
@@ -135,7 +136,7 @@ export function testDamages(others: Others): void {
     for (const damage of damages) {
       const end = ends[kind] ?? (++seed % 2 === 0 ? 'kill' : 'stop');
       const cell = { kind, damage, others, end, seed } as const;
-      test(`${kind}, ${damage}, after a ${end}; others: ${others}`, () => play(cell));
+      test(`${kind}, ${damage}, after a ${end}; others: ${others}`, () => playCell(cell));
     }
   }
 }

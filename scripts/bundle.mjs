@@ -109,8 +109,10 @@ const nothingLate = {
 /** Writes beside and renames: who starts the program meanwhile finds the old file or the new one. */
 function writeWhole(path, contents) {
   mkdirSync(dirname(path), { recursive: true });
-  writeFileSync(`${path}.new`, contents);
-  renameSync(`${path}.new`, path);
+  // Servers that start at the same time may all be building.
+  const temporary = `${path}.${process.pid}.new`;
+  writeFileSync(temporary, contents);
+  renameSync(temporary, path);
 }
 
 /** A start reads all of a file that it needs something of: what many starts do without lies in others than the first. */

@@ -39,8 +39,8 @@ export interface Shown {
   readonly header?: Buffer | undefined;
   /** The payload is left out (headers_only). */
   readonly withoutPayload?: boolean;
-  /** Replaces the stored subject. */
-  readonly subject?: string;
+  /** It answers a request, so the receiver sees its own reply subject instead of the stored one. */
+  readonly isAnswer?: boolean;
 }
 
 export class StoredDelivery {
@@ -89,7 +89,7 @@ export class StoredDelivery {
     }
     const known = this.knownSingle(to);
     if (known !== null && this.isPlain(known, msg, shown)) {
-      return this.append(known, msg, reply, shown);
+      return this.append(known, to, msg, reply, shown);
     }
     const matched = this.match(to);
     let count = 0;
@@ -97,7 +97,7 @@ export class StoredDelivery {
       const single = this.singleReceiver(matched);
       if (single !== null && this.isPlain(single, msg, shown)) {
         this.remember(to, single);
-        count = this.append(single, msg, reply, shown);
+        count = this.append(single, to, msg, reply, shown);
       } else count = this.deliverGenerally(to, matched, msg, reply, shown);
     }
     sublist.release(matched);
@@ -184,6 +184,7 @@ export class StoredDelivery {
 
   private append(
     sub: Subscription,
+    inbox: string,
     msg: StoredMsg,
     reply: string | NumberedReply,
     shown: Shown | undefined,
@@ -194,7 +195,8 @@ export class StoredDelivery {
     const headerSize = header === undefined ? msg.headerEnd - msg.headerStart : header.length;
     const payloadSize = shown?.withoutPayload === true ? 0 : msg.payloadEnd - msg.payloadStart;
     const size = headerSize + payloadSize;
-    const subjectSize = shown?.subject?.length ?? msg.subjectEnd - msg.subjectStart;
+    const isAnswer = shown?.isAnswer === true;
+    const subjectSize = isAnswer ? inbox.length : msg.subjectEnd - msg.subjectStart;
     const replySize = typeof reply === 'string' ? reply.length : reply.size;
     const need = size + subjectSize + sub.sid.length + replySize + lineSlack;
     if (out.limit - out.pos < need) out.makeRoom(need);
@@ -204,7 +206,7 @@ export class StoredDelivery {
     if (headerSize > 0) buffer[pos++] = 0x48;
     view.setInt32(pos, msgWord);
     pos += 4;
-    if (shown?.subject !== undefined) pos += buffer.latin1Write(shown.subject, pos);
+    if (isAnswer) pos += buffer.latin1Write(inbox, pos);
     else pos = this.source.copy(buffer, view, pos, msg.subjectStart, msg.subjectEnd);
     buffer[pos++] = 0x20;
     const { sid } = sub;
@@ -282,6 +284,6 @@ function messageOf(
   shown: Shown | undefined,
 ): InboundMsg {
   const payload = shown?.withoutPayload === true ? empty : msg.payload();
-  const subject = shown?.subject ?? msg.subject();
+  const subject = shown?.isAnswer === true ? to : msg.subject();
   return buildMsg(subject, reply, payload, shown?.header ?? msg.header(), to);
 }

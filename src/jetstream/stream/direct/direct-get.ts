@@ -223,7 +223,7 @@ export class DirectGet implements StreamPart {
       return;
     }
     const header = noHeaders ? none : this.headerOf(msg, extra);
-    const shown: Shown = { subject: reply, header };
+    const shown: Shown = { isAnswer: true, header };
     this.stream.account.delivery.deliver(reply, msg, '', shown);
   }
 

@@ -171,12 +171,20 @@ export class MqttClient implements AnyClient, Channel, Dialect, PacketTarget, St
     this.input.count();
   }
 
-  validatePacket(first: number, size: number, length: number): void {
+  validatePacket(first: number, size: number, length: number): boolean {
+    const isPublish = first >> 4 === packetTypes.publish;
     if (this.session === undefined) this.validateEarly(first, size);
-    else if (size > publishOverhead && size > this.packetBytesMax)
+    else if (size > publishOverhead && size > this.packetBytesMax) {
+      // Only MQTT 5 has told the client of the limit.
+      if (isPublish && !this.v5) return false;
       throw tooLarge(size, this.packetBytesMax);
-    if (first >> 4 !== packetTypes.publish)
-      checkFixedHeader(first, length, this.handshake?.connect.level ?? 0);
+    }
+    if (!isPublish) checkFixedHeader(first, length, this.handshake?.connect.level ?? 0);
+    return true;
+  }
+
+  beginDrop(first: number, head: Cursor, length: number): () => void {
+    return this.session!.publisher.beginDrop(first & 0xf, head, length);
   }
 
   private validateEarly(first: number, size: number): void {

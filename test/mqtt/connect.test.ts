@@ -160,7 +160,7 @@ scenarios('CONNECT', { top: 'max_payload: 2000' }, (it) => {
     assert.equal(await w.dial().send(announce(0x10, 268_435_455)).end(), 'closed');
     const device = await w.connect({ will: { topic: 'w', payload: 'x'.repeat(1900) } });
     await device.publish('t'.repeat(60_000), 'x'.repeat(1900));
-    assert.equal(await device.send(announce(0x30, 2000 + 65_545)).end(), 'closed');
+    assert.equal(await device.send(announce(0x82, 2000 + 65_545)).end(), 'closed');
   });
 
   it('max_payload counts the 25 bytes of the NATS header', async (w) => {
@@ -168,9 +168,22 @@ scenarios('CONNECT', { top: 'max_payload: 2000' }, (it) => {
       const device = await w.connect({ clientId: `large${qos}` });
       await device.publish('t', 'x'.repeat(qos === 2 ? 1900 : 1975), qos);
       device.post('t', 'x'.repeat(qos === 2 ? 1975 : 1976), qos);
-      assert.equal(await device.end(), 'closed');
-      assert.equal(await w.closedBecause(`large${qos}`), 'Maximum Message Payload Exceeded');
+      if (w.isOurs) await w.broker.logs(new RegExp(`large${qos}.*dropped a message of 20\\d\\d bytes`));
+      else assert.equal(await w.closedBecause(`large${qos}`), 'Maximum Message Payload Exceeded');
     }
+  });
+
+  it.ours('a message that is too large is dropped, and the next one arrives', async (w) => {
+    const reader = await w.subscriber('t');
+    const device = await w.connect();
+    for (const qos of everyQos) {
+      for (const size of [2001, 67_540, 3_000_000]) {
+        await device.publish('t', Buffer.alloc(size, 0x30), qos);
+        await device.publish('t', `after ${size}`, qos);
+        assert.equal((await reader.message()).payload.toString(), `after ${size}`);
+      }
+    }
+    await w.broker.logs('dropped a message of 2026 bytes for "t", because max_payload is 2000');
   });
 
   it('max_connections counts devices', { server: { top: 'max_connections: 1' } }, async (w) => {

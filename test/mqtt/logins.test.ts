@@ -238,7 +238,8 @@ scenarios('logins', {}, (it) => {
     assert.equal(await w.verdict(), 'closed');
     assert.deepEqual(await device.trySubscribe(['a', 'b', 'c']), [0, 0, 0x80]);
     device.post('t', 'x'.repeat(101));
-    assert.equal(await device.outcome(), 'closed');
+    if (w.isOurs) await w.broker.logs('because max_payload is 100');
+    else assert.equal(await device.outcome(), 'closed');
   });
 
   it('a token is the password, and the one in mqtt {} replaces the general login', {

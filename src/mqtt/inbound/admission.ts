@@ -38,9 +38,14 @@ export function withdrawReply(message: Message): void {
   message.reply = '';
 }
 
-/** `size`: of payload and headers in NATS. Throws a Refusal. */
-export function checkSize({ maxPayload }: Connection, size: number): void {
-  if (maxPayload >= 0 && size > maxPayload) throw tooLarge(size, maxPayload);
+/** `size`: of payload and headers in NATS. */
+export function isTooLarge({ maxPayload }: Connection, size: number): boolean {
+  return maxPayload >= 0 && size > maxPayload;
+}
+
+/** Throws a Refusal. */
+export function checkSize(connection: Connection, size: number): void {
+  if (isTooLarge(connection, size)) throw tooLarge(size, connection.maxPayload);
 }
 
 export function isTooLong(message: Message, bytesMax: number): boolean {

@@ -24,7 +24,7 @@ import { decodeProperties, noProperties, type Properties } from '../wire/propert
 import { Span } from '../wire/span.ts';
 import { topicToSubject } from '../wire/topic.ts';
 import {
-  checkSize,
+  isTooLarge,
   isTooLong,
   mapSubject,
   mayPublish,
@@ -37,6 +37,7 @@ import { InboundResponses, type PendingAck } from './inbound-responses.ts';
 import { isRetained, type Router, showsRetain } from './router.ts';
 
 export const topicAliasMax = 64;
+const dropLogEveryMs = 10_000;
 const subscribeWait = { msMax: 200, everyMs: 1000 };
 
 /** By QoS. */
@@ -44,6 +45,13 @@ const responseTypes = [0, packetTypes.puback, packetTypes.pubrec];
 /** The packet that is being processed. */
 const current = new Message();
 const currentTopic = new Span();
+
+interface Dropped {
+  readonly topic: string;
+  readonly size: number;
+  readonly qos: number;
+  readonly packetId: number;
+}
 
 export class Publisher {
   readonly responses: InboundResponses;
@@ -58,6 +66,7 @@ export class Publisher {
   /** Marks stored copies as this client's. */
   private ownLine = '';
   private waitedMs = Number.NEGATIVE_INFINITY;
+  private dropLoggedMs = Number.NEGATIVE_INFINITY;
 
   constructor(channel: Channel, account: MqttAccount, clientId: string) {
     this.channel = channel;
@@ -97,6 +106,32 @@ export class Publisher {
     if (reason === 0) this.accept(current, packetId);
     else if (v5 && qos > 0) this.respondAtOnce(qos, packetId, reason);
     else throw new Refusal(reason, reasonText(reason));
+  }
+
+  /** The beginning of a PUBLISH of MQTT 3 that is far too large to be kept. Returns what answers it. Throws a Refusal. */
+  beginDrop(flags: number, head: Cursor, length: number): () => void {
+    const { rest } = head;
+    const qos = (flags >> 1) & 3;
+    const start = rest.start;
+    if (flags > 3) this.checkFlags(flags, qos);
+    currentTopic.set(rest, head.skip(head.uint16('topic'), 'topic'), rest.start);
+    const packetId = qos === 0 ? 0 : head.packetId();
+    const topic = currentTopic.text();
+    const size = length - (rest.start - start);
+    return () => this.drop({ topic, size, qos, packetId });
+  }
+
+  /** As mosquitto does. A bridge that is disconnected instead sends the same message again, and never the next one. */
+  private drop({ topic, size, qos, packetId }: Dropped): void {
+    const { connection, host } = this.channel;
+    const nowMs = host.clock.monotonicMs();
+    this.respondAtOnce(qos, packetId, reasons.notAccepted);
+    if (nowMs - this.dropLoggedMs < dropLogEveryMs) return;
+    this.dropLoggedMs = nowMs;
+    connection.logError(
+      `dropped a message of ${size} bytes for ${JSON.stringify(topic.slice(0, 200))}, because max_payload is ` +
+        `${connection.maxPayload}. Raise max_payload, or send smaller messages`,
+    );
   }
 
   /** A message that was admitted. `lines` are for its stored copy. */
@@ -197,8 +232,12 @@ export class Publisher {
     const published = qos === 2 ? message.subject.text() : '';
     const isKept = mapSubject(connection, message);
     const lines = qos === 2 ? heldLines(message, published) : '';
-    const size = this.count(message, lines);
-    if (!isKept) this.respondAtOnce(qos, packetId, reasons.success);
+    const size = this.count(message);
+    // It has more header lines while it waits for PUBREL.
+    const storedSize = lines === '' ? size : headerOf(lines).length + message.payload.length;
+    if (isTooLarge(connection, storedSize))
+      this.drop({ topic: message.subject.text(), size: storedSize, qos, packetId });
+    else if (!isKept) this.respondAtOnce(qos, packetId, reasons.success);
     else if (!mayPublish(connection, message))
       this.respondAtOnce(qos, packetId, reasons.notAuthorized);
     else if (qos === 2) this.held.hold(message, lines, packetId);
@@ -212,12 +251,11 @@ export class Publisher {
     }
   }
 
-  /** Returns the size of the message in NATS. `held` are its header lines while it waits for PUBREL. */
-  private count({ payload, lines, reply }: Message, held: string): number {
+  /** Returns the size of the message in NATS. */
+  private count({ payload, lines, reply }: Message): number {
     const { connection } = this.channel;
     const noAck = noAckLine(connection.permissions, reply);
     const size = plainHeaderSize + lines.length + noAck.length + payload.length;
-    checkSize(connection, held === '' ? size : headerOf(held).length + payload.length);
     connection.inMsgs++;
     connection.inBytes += size;
     return size;

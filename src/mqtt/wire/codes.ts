@@ -38,6 +38,8 @@ export const reasons = {
   unspecified: 0x80,
   malformed: 0x81,
   protocolError: 0x82,
+  /** In PUBACK and PUBREC, which have no code for a message that is too large. */
+  notAccepted: 0x83,
   unsupportedVersion: 0x84,
   badClientId: 0x85,
   badCredentials: 0x86,

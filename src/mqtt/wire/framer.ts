@@ -14,11 +14,19 @@ export interface PacketTarget {
   readonly v5: boolean;
   /** False: what follows is kept until `resume`. */
   readonly takesPackets: boolean;
-  /** Throws to refuse a packet of `size` bytes, `length` of them behind the fixed header. May be asked repeatedly. */
-  validatePacket(first: number, size: number, length: number): void;
+  /**
+   * Throws to refuse a packet of `size` bytes, `length` of them behind the fixed header. False: it is a PUBLISH that is
+   * dropped while it arrives. May be asked repeatedly.
+   */
+  validatePacket(first: number, size: number, length: number): boolean;
+  /** Gets the beginning of such a packet. Returns what to call when all of it has arrived. */
+  beginDrop(first: number, head: Cursor, length: number): () => void;
   /** The cursor is valid until this returns. */
   processPacket(first: number, body: Cursor): void;
 }
+
+/** The longest topic with its length, and a packet identifier. */
+const publishHeadBytes = 65_539;
 
 /** In the shape of all other bytes here, which keeps the code that reads them fast. */
 let readArea = noBytes;
@@ -27,6 +35,7 @@ export class Framer {
   private readonly target: PacketTarget;
   private readonly cursor = new Cursor();
   private readonly held = new Span();
+  private dropping: { leftBytes: number; readonly onEnd: () => void } | undefined = undefined;
 
   constructor(target: PacketTarget) {
     this.target = target;
@@ -65,7 +74,7 @@ export class Framer {
   private cut(bytes: Bytes, start: number, end: number): number {
     const { target, cursor } = this;
     const { buffer } = bytes;
-    let at = start;
+    let at = this.dropping === undefined ? start : this.skip(start, end);
     while (at < end && target.takesPackets) {
       let body = at + 1;
       let length = 0;
@@ -77,7 +86,14 @@ export class Framer {
         length |= (byte & 0x7f) << shift;
       }
       const first = buffer[at]!;
-      target.validatePacket(first, body - at + length, length);
+      if (!target.validatePacket(first, body - at + length, length)) {
+        const headEnd = body + Math.min(length, publishHeadBytes);
+        if (headEnd > end) break;
+        cursor.rest.set(bytes, body, headEnd);
+        this.dropping = { leftBytes: length, onEnd: target.beginDrop(first, cursor, length) };
+        at = this.skip(body, end);
+        continue;
+      }
       if (body + length > end) break;
       at = body + length;
       cursor.rest.set(bytes, body, at);
@@ -85,6 +101,18 @@ export class Framer {
       target.processPacket(first, cursor);
     }
     return at;
+  }
+
+  /** Returns where the packet that is being dropped ends, or `end`. */
+  private skip(start: number, end: number): number {
+    const dropping = this.dropping!;
+    const count = Math.min(dropping.leftBytes, end - start);
+    dropping.leftBytes -= count;
+    if (dropping.leftBytes === 0) {
+      this.dropping = undefined;
+      dropping.onEnd();
+    }
+    return start + count;
   }
 
   private keep(from: ReadBuffer, start: number, end: number): void {

@@ -59,7 +59,8 @@ test('packets do not depend on how the bytes arrive, nor on pauses', () => {
       const target = {
         v5: false,
         takesPackets: true,
-        validatePacket() {},
+        validatePacket: () => true,
+        beginDrop: () => () => {},
         processPacket(_: number, body: { rest: { text(): string } }) {
           got.push(body.rest.text().slice(3));
           target.takesPackets = steps.next().value[1];

@@ -409,13 +409,13 @@ test('a duplicate confirms a copy only if it has the same subject, headers and p
     await jobs.publish(['a']);
     const patches = new Patches();
     t.after(() => patches.undo());
-    patches.around(StreamIngest, 'writeOwn', (ingest, write, letter) => {
+    patches.around(StreamIngest, 'writeOwn', (ingest, _write, letter) => {
+      // The first attempt gets no answer, so the second one has to judge what it finds.
       patches.undo();
       ingest.writeOwn(forge(letter), () => {});
-      write();
     });
     jobs.say((await jobs.fetch())[0], '+TERM');
-    assert.equal((await lettersOf(jobs)).length, changed === 'none' ? 1 : 2, changed);
+    assert.equal((await lettersOf(jobs, 7000)).length, changed === 'none' ? 1 : 2, changed);
     assert.deepEqual(await jobs.counts(), [0, 0]);
   }
 });
@@ -430,3 +430,95 @@ test('a target republishes its letters to another stream for dead letters', asyn
   assert.equal((await lettersOf(jobs)).length, 1);
   assert.equal((await jobs.client.api('STREAM.INFO.ALL')).state.messages, 1);
 });
+
+for (const change of ['restart', 'power cut', 'step-down', 'kill'] as const) {
+  test(`a +TERM that waits for its letter survives a ${change}`, async () => {
+    const isCluster = change === 'step-down' || change === 'kill';
+    const jobs = await Jobs.start(isCluster ? 3 : 1, { retention: 'workqueue' });
+    await prepare(jobs, { ...withLetters('term'), max_deliver: 1 }, isFull);
+    await jobs.publish(['a']);
+    const [job] = await jobs.fetch();
+    jobs.say(job, '+TERM no');
+    jobs.say(job, '+WPI');
+    await jobs.cluster.sleep(2000);
+    const { node } = await jobs.leader();
+    if (change === 'step-down') await jobs.client.api('CONSUMER.LEADER.STEPDOWN.JOBS.work');
+    else if (change === 'power cut') await jobs.powerCut();
+    else await (change === 'kill' ? node.kill() : node.stop());
+    if (change === 'restart') await node.start();
+    await jobs.cluster.sleep(15_000);
+    assert.equal(await inSource(jobs), 1);
+    await jobs.client.api('STREAM.PURGE.DLQ');
+    assert.deepEqual(await jobs.fetch(1, 35_000), []);
+    assert.deepEqual(reasonsOf(await lettersOf(jobs)), ['1 term']);
+    assert.equal(await inSource(jobs), 0);
+  });
+}
+
+test('a +TERM whose letter was stored just before a change of leaders gets no second one', async (t) => {
+  const jobs = await Jobs.start(3, { retention: 'workqueue' });
+  await prepare(jobs, withLetters('term'));
+  await jobs.publish(['a']);
+  const patches = new Patches();
+  t.after(() => patches.undo());
+  patches.around(StreamIngest, 'writeOwn', (_ingest, write, letter) => write(letter, () => {}));
+  jobs.say((await jobs.fetch())[0], '+TERM no');
+  await jobs.cluster.sleep(500);
+  patches.undo();
+  await jobs.client.api('CONSUMER.LEADER.STEPDOWN.JOBS.work');
+  const letters = await lettersOf(jobs, 5000);
+  assert.deepEqual(letters.map(({ headers }) => headers['Dead-Letter-Detail']), ['no']);
+  assert.equal(await inSource(jobs), 0);
+});
+
+test('a message that fails again after a reset, or for a consumer that was made again, gets a letter again', (t) =>
+  onOneAndThree(t, async (jobs) => {
+    await prepare(jobs);
+    await jobs.publish(['a']);
+    jobs.say((await jobs.fetch())[0], '+TERM');
+    assert.equal((await lettersOf(jobs)).length, 1);
+    await jobs.client.api('CONSUMER.RESET.JOBS.work', { seq: 1 });
+    jobs.say((await jobs.fetch())[0], '+TERM');
+    assert.equal((await lettersOf(jobs)).length, 2);
+    await jobs.client.api('CONSUMER.DELETE.JOBS.work');
+    await jobs.consumer({});
+    jobs.say((await jobs.fetch())[0], '+TERM');
+    assert.deepEqual(reasonsOf(await lettersOf(jobs)), ['1 term', '1 term', '1 term']);
+  }));
+
+for (const way of ['republishes into the source', 'is a source of the source']) {
+  test(`a target that ${way} makes no loop, and a letter that a client sends back gets a letter`, async () => {
+    const jobs = await Jobs.start(1);
+    const back = { src: '_DLQ.JOBS.>', dest: 'jobs.again.>' };
+    const isRepublished = way.startsWith('republishes');
+    await prepare(jobs, withLetters(), isRepublished ? { ...target, republish: back } : target);
+    const sources = [{ name: 'DLQ', subject_transforms: [back] }];
+    if (!isRepublished) await jobs.stream('JOBS', { subjects: ['jobs.>'], sources }, 'UPDATE');
+    await jobs.publish(['a']);
+    const seen: number[] = [];
+    for (let i = 0; i < 4; i++) {
+      for (const job of await jobs.fetch(1, 3000)) {
+        seen.push(job.sequence);
+        jobs.say(job, '+TERM');
+      }
+    }
+    assert.deepEqual(seen, [1, 2]);
+    assert.deepEqual(reasonsOf(await lettersOf(jobs)), ['1 term']);
+    await jobs.publish(['a'], { headers: { 'Dead-Letter-Stream': 'JOBS' } });
+    jobs.say((await jobs.fetch(1))[0], '+TERM');
+    assert.deepEqual(reasonsOf(await lettersOf(jobs)), ['1 term', '3 term']);
+  });
+}
+
+test('a late nak of an earlier delivery makes no letter, and does not free the key', (t) =>
+  onOneAndThree(t, async (jobs) => {
+    await prepare(jobs, withLetters('all', { 'tnatsd.order': 'subject' }));
+    await jobs.publish(['a', 'a']);
+    const [first] = await jobs.fetch();
+    const [second] = await jobs.fetch(1, 5000);
+    jobs.say(first, '-NAK');
+    assert.deepEqual([await jobs.fetch(), await lettersOf(jobs)], [[], []]);
+    jobs.say(second, '-NAK');
+    assert.deepEqual(sequencesOf(await jobs.fetch()), [2]);
+    assert.deepEqual(reasonsOf(await lettersOf(jobs)), ['1 max_deliver']);
+  }));

@@ -279,3 +279,24 @@ test('the order holds while a consumer gets replicas, a new leader, and loses th
     [job] = next;
   }
 });
+
+for (const verb of ['+ACK', '+TERM', '+NXT', '-NAK']) {
+  test(`${verb} from before a reset does not count for a message that is held or released`, (t) =>
+    onOneAndThree(t, async (jobs) => {
+      await jobs.consumer(ordered());
+      await jobs.publish(times(4, 'a'));
+      const before: Job[] = [];
+      for (let i = 0; i < 3; i++) {
+        before.push(...(await jobs.fetch()));
+        if (i < 2) await jobs.client.ack(before[i]!);
+      }
+      await jobs.client.api('CONSUMER.RESET.JOBS.work', { seq: 1 });
+      const replay: number[] = [];
+      for (let sent = await jobs.fetch(); sent.length > 0; sent = await jobs.fetch()) {
+        replay.push(...sequencesOf(sent));
+        await jobs.client.ack(sent[0]!);
+        if (replay.length < 3) jobs.say(before[2], verb);
+      }
+      assert.deepEqual(replay, [1, 2, 3, 4]);
+    }));
+}

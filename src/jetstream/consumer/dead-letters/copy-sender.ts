@@ -6,13 +6,13 @@
 import { errorText } from '../../../base/error-text.ts';
 import type { Timer } from '../../../platform/clock.ts';
 import { StoredMsg } from '../../../store/stored-msg.ts';
-import { deadLetterPrefix, deadLetterRoot } from '../../config/feature-keys.ts';
+import { deadLetterPrefix } from '../../config/feature-keys.ts';
 import type { LetterCopy } from '../../context/letter-targets.ts';
 import { isAheadOfReplica } from '../consumer-cluster.ts';
 import type { ConsumerContext } from '../consumer-context.ts';
-import { copyOf, type LetterFacts } from './letter-copy.ts';
+import { copyOf, isLetterItself, type LetterFacts } from './letter-copy.ts';
 import { TargetLink } from './target-link.ts';
-import { decodeTargetResponse } from './target-response.ts';
+import { decodeTargetResponse, duplicatedSequence } from './target-response.ts';
 
 type ConsumerView = Pick<ConsumerContext, 'host' | 'account' | 'stream' | 'name' | 'retention'>;
 
@@ -28,6 +28,10 @@ interface Copy {
   readonly facts: LetterFacts;
   /** The whole message is too large for the target, or for those who read it there. */
   isOmitted: boolean;
+  /** Nobody has written it yet. So a letter with its id is about an earlier failure, before the consumer was reset. */
+  isNew: boolean;
+  /** False once the id is known to be that of such a letter. */
+  hasId: boolean;
   /** 0 unless it is in flight. */
   bytes: number;
   restMs: number;
@@ -58,8 +62,8 @@ export class CopySender {
     this.link = new TargetLink(consumer, (sequence, body) => this.processResponse(sequence, body));
   }
 
-  add(sequence: number, facts: LetterFacts): void {
-    const copy = { sequence, facts, isOmitted: false, bytes: 0, restMs: 0, timer: undefined };
+  add(sequence: number, facts: LetterFacts, { isNew } = { isNew: false }): void {
+    const copy: Copy = { sequence, facts, isOmitted: false, isNew, hasId: true, bytes: 0, restMs: 0, timer: undefined };
     this.copies.set(sequence, copy);
     this.enqueue(copy);
   }
@@ -117,7 +121,7 @@ export class CopySender {
     const read = this.consumer.stream.store.read(copy.sequence, this.msg);
     if (read === 'cold') this.warm(copy);
     else if (read !== 'ok') this.onUnread(copy);
-    else if (this.msg.subject().startsWith(deadLetterRoot)) this.end(copy, 'letter');
+    else if (isLetterItself(this.msg, this.consumer.stream.name)) this.end(copy, 'letter');
     else return this.send(copy);
     return read !== 'cold';
   }
@@ -140,7 +144,7 @@ export class CopySender {
     const { inFlight, maxPayload } = this;
     const { stream, name } = this.consumer;
     const names = { stream: stream.name, consumer: name };
-    const letter = copyOf(this.msg, names, copy.facts, copy.isOmitted);
+    const letter = copyOf(this.msg, names, copy.facts, copy);
     const bytes = letter.header.length + letter.payload.length;
     if (bytes > maxPayload) {
       this.onTooLarge(
@@ -173,7 +177,10 @@ export class CopySender {
       return;
     }
     const silence = `stream ${target} does not answer: it has no leader, or its leader is a nats-server or an older tnatsd`;
-    copy.timer = host.timers.after(responseMs, () => this.rest(copy, silence));
+    copy.timer = host.timers.after(responseMs, () => {
+      copy.isNew = false;
+      this.rest(copy, silence);
+    });
     if (!this.link.send(target, copy.sequence, letter)) this.rest(copy, silence);
   }
 
@@ -183,10 +190,25 @@ export class CopySender {
     const copy = this.copies.get(sequence);
     if (copy === undefined) return;
     const response = decodeTargetResponse(body);
-    if (response?.kind === 'stored') this.end(copy, 'stored');
+    if (response?.kind === 'stored') this.onStored(copy, duplicatedSequence(body) > 0);
     else if (response === undefined || copy.bytes === 0) return;
-    else if (response.kind === 'refused') this.rest(copy, response.error);
-    else this.onTooLarge(copy, response.error);
+    else if (response.kind === 'tooLarge') this.onTooLarge(copy, response.error);
+    else {
+      // A leader that steps down refuses what its successor may yet store.
+      copy.isNew = false;
+      this.rest(copy, response.error);
+    }
+  }
+
+  private onStored(copy: Copy, isDuplicate: boolean): void {
+    if (!(isDuplicate && copy.isNew)) {
+      this.end(copy, 'stored');
+      return;
+    }
+    this.withdraw(copy);
+    copy.isNew = false;
+    copy.hasId = false;
+    this.enqueue(copy);
   }
 
   private onTooLarge(copy: Copy, error: string): void {

@@ -6,8 +6,8 @@
  * 2. Its copy is sent until the target has stored it (copy-sender.ts).
  * 3. It is acknowledged, and the usual advisory is sent.
  *
- * Nothing of this is stored. The next leader finds a pending message without an attempt left, and begins at 1; a `+TERM` that
- * was not answered is lost, like any acknowledgement. The id of the copy lets the target drop the second one.
+ * The next leader finds a pending message that has no attempt left or is marked as terminated, and begins at 1. The id of the
+ * copy lets the target drop the second one. The text of a `+TERM` is not stored.
  */
 import type { DeadLetterReason } from '../../config/feature-keys.ts';
 import type { ConsumerContext } from '../consumer-context.ts';
@@ -52,6 +52,8 @@ export class DeadLetters implements DeadLetterGate, CopyListener {
   /** By sequence, in the order in which they came. All are pending. */
   private readonly letters = new Map<number, Letter>();
   private readonly sender: CopySender;
+  /** An earlier leader may have written the letters of deliveries up to this consumer sequence. */
+  private readonly inheritedThrough: number;
   private lastError = '';
   private warnedMs = Number.NEGATIVE_INFINITY;
 
@@ -59,6 +61,7 @@ export class DeadLetters implements DeadLetterGate, CopyListener {
     this.consumer = consumer;
     this.leader = leader;
     this.sender = new CopySender(consumer, this);
+    this.inheritedThrough = consumer.state.deliveredConsumer;
   }
 
   /** Messages whose copy is not stored yet. */
@@ -79,7 +82,9 @@ export class DeadLetters implements DeadLetterGate, CopyListener {
   /** An attempt to deliver a pending message has failed. True: it is a dead letter, and there is no other attempt. */
   takesFailed(sequence: number): boolean {
     if (this.letters.has(sequence)) return true;
-    const { maxDeliver } = this.consumer.settings;
+    const { state, settings } = this.consumer;
+    if (state.isTerminated(sequence) && this.begin(sequence, 'term', '') !== undefined) return true;
+    const { maxDeliver } = settings;
     const isLast = maxDeliver > 0 && this.deliveriesOf(sequence) >= maxDeliver;
     return isLast && this.begin(sequence, 'max_deliver', '') !== undefined;
   }
@@ -88,9 +93,9 @@ export class DeadLetters implements DeadLetterGate, CopyListener {
   takesTerminated(sequence: number, text: string, reply: string): boolean {
     const { state, settings } = this.consumer;
     const letter = this.letters.get(sequence) ?? this.begin(sequence, 'term', detailOf(text));
-    // A crash has made it unsent again. It comes once more, and must not end without a copy.
+    // It is still being delivered. It comes once more, and must not end without a copy.
     if (letter === undefined)
-      return settings.deadLetters?.includes('term') === true && state.pending.find(sequence) >= 0;
+      return settings.deadLetters?.includes('term') === true && state.isUnsent(sequence);
     if (reply !== '' && letter.replies.push(reply) > repliesMax) letter.replies.shift();
     return true;
   }
@@ -107,8 +112,12 @@ export class DeadLetters implements DeadLetterGate, CopyListener {
     const deliveries = this.deliveriesOf(sequence);
     const letter = { sequence, delivery, deliveries, reason, detail, replies: [] };
     state.queue.delete(sequence);
+    if (reason === 'term' && !state.isTerminated(sequence)) {
+      state.markTerminated(sequence);
+      this.consumer.changed();
+    }
     this.letters.set(sequence, letter);
-    this.sender.add(sequence, letter);
+    this.sender.add(sequence, letter, { isNew: delivery > this.inheritedThrough });
     return letter;
   }
 

@@ -6,7 +6,7 @@ import { headerValue } from '../../../deliver/message-header.ts';
 import type { StoredMsg } from '../../../store/stored-msg.ts';
 import { wireSubject } from '../../../subject/tokens.ts';
 import { breaksLine } from '../../../subject/validate.ts';
-import { type DeadLetterReason, deadLetterPrefix } from '../../config/feature-keys.ts';
+import { type DeadLetterReason, deadLetterPrefix, deadLetterRoot } from '../../config/feature-keys.ts';
 import type { LetterCopy } from '../../context/letter-targets.ts';
 
 export interface LetterFacts {
@@ -32,14 +32,14 @@ export function copyOf(
   msg: StoredMsg,
   names: { readonly stream: string; readonly consumer: string },
   facts: LetterFacts,
-  isOmitted: boolean,
+  { isOmitted, hasId }: { readonly isOmitted: boolean; readonly hasId: boolean },
 ): LetterCopy {
   const [stream, consumer] = [wireSubject(names.stream), wireSubject(names.consumer)];
   const { sequence, timeHi: hi, timeLo: lo } = msg;
   const subject = msg.subject();
   const lines = [
     'NATS/1.0',
-    `Nats-Msg-Id: ${stream}.${consumer}.${sequence}.${decimalOf(hi, lo)}`,
+    ...(hasId ? [`Nats-Msg-Id: ${stream}.${consumer}.${sequence}.${decimalOf(hi, lo)}`] : []),
     `Dead-Letter-Stream: ${stream}`,
     `Dead-Letter-Consumer: ${consumer}`,
     `Dead-Letter-Subject: ${subject}`,
@@ -55,6 +55,20 @@ export function copyOf(
     header: Buffer.from(`${lines.join('\r\n')}\r\n\r\n`, 'latin1'),
     payload: isOmitted ? Buffer.alloc(0) : msg.payload(),
   };
+}
+
+/**
+ * Whether a copy of this message of `stream` could begin a loop. That is so for a stored letter, and for a letter about this
+ * very stream that the server has brought back, by republishing or as a source. A letter that a client sends back is not one.
+ */
+export function isLetterItself(msg: StoredMsg, stream: string): boolean {
+  if (msg.subject().startsWith(deadLetterRoot)) return true;
+  const lines = msg.header()?.latin1Slice().split('\r\n') ?? [];
+  const origin = `Dead-Letter-Stream: ${wireSubject(stream)}`;
+  return (
+    lines.some((line) => line === origin || line === `Original-${origin}`) &&
+    lines.some((line) => /^Nats-Stream(-Source)?: /.test(line))
+  );
 }
 
 /** The subject of the copy that has this header. Undefined: it is none. */

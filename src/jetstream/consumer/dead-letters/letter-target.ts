@@ -3,7 +3,7 @@
  * other servers reach it in the system account. A letter is never published in its own account.
  *
  * Any publisher can give a message the id of a letter, also by way of a source or a batch. So the stream's "duplicate" confirms
- * a letter only if the stored message is that letter, byte for byte. Otherwise the letter is stored without an id.
+ * a letter only if the stored message is that letter. Otherwise the letter is stored without an id.
  */
 import { nameHash } from '../../../base/name-hash.ts';
 import { InternalClient } from '../../../deliver/internal-client.ts';
@@ -66,9 +66,12 @@ export class StreamLetterTarget implements StreamPart, LetterTarget {
     if (!this.isOpen || stream.store.read(sequence, msg) !== 'ok') return false;
     const { transform } = stream.ingest.rules;
     const subject = (transform && transformed(transform, letter.subject)) ?? letter.subject;
+    const header = msg.header();
+    // A leader that has inherited a `+TERM` does not know its text.
+    const plain = header && withoutHeader(header, 'Dead-Letter-Detail');
     return (
       msg.subject() === subject &&
-      msg.header()?.equals(letter.header) === true &&
+      (header?.equals(letter.header) === true || plain?.equals(letter.header) === true) &&
       msg.payload().equals(letter.payload)
     );
   }

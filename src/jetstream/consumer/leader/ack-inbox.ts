@@ -5,6 +5,9 @@
  * What an acknowledgement changes happens on the spot; what it causes to be published (a reply, an
  * advisory, another pull) waits until the delivery in progress is over. A reply says that the
  * acknowledgement is durable. Out-of-range ones are ignored as nats-server ignores them.
+ *
+ * An acknowledgement counts only for a delivery that took place, so never for a message that order per key holds. With order
+ * per key or dead letters, a nak counts only for the current delivery. nats-server does not tell deliveries apart.
  */
 
 import type { Connection } from '../../../connection/connection.ts';
@@ -124,13 +127,14 @@ export class AckInbox {
     });
   }
 
-  /** `reply` is answered once the acknowledgement is durable. False: it is out of range. */
+  /** `reply` is answered once the acknowledgement is durable. False: it is out of range, or held. */
   private acknowledge(reply: string, mode: '' | 'term'): boolean {
     const { consumer, subject } = this;
     const { state } = consumer;
     const { sequence } = subject;
     if (sequence === 0) return false;
     if (sequence >= state.nextSequence && !consumer.settings.flowControl) return false;
+    if (this.isHeld(sequence)) return false;
     if (mode === '' && consumer.settings.sampling > 0) this.sample();
     const { maxAckPending } = consumer.settings;
     const wasFull = maxAckPending > 0 && state.pending.count >= maxAckPending;
@@ -139,6 +143,10 @@ export class AckInbox {
     consumer.marks.lastAckedMs = consumer.nowMs;
     if (wasFull) this.leader.signal();
     return true;
+  }
+
+  private isHeld(sequence: number): boolean {
+    return this.consumer.state.isUnsent(sequence) && this.leader.features.order?.sending !== sequence;
   }
 
   private sample(): void {
@@ -157,7 +165,7 @@ export class AckInbox {
     const { state } = consumer;
     const { sequence, delivery, deliveries } = subject;
     if (delivery <= state.floorConsumer || delivery > state.nextDelivery) return;
-    if (!state.isSent(sequence)) return;
+    if (!state.isSent(sequence) || this.isOutdated()) return;
     consumer.events.naked({ sequence, delivery, deliveries });
     if (this.leader.features.deadLetters?.takesFailed(sequence) === true) return;
     const delayNs = nakDelay(argument, (text) => this.complain(text));
@@ -171,6 +179,15 @@ export class AckInbox {
     }
     consumer.changed();
     this.leader.signal();
+  }
+
+  /** The message was sent again since, or the consumer was reset. Another worker may be busy with it. */
+  private isOutdated(): boolean {
+    const { state, settings } = this.consumer;
+    if (settings.order === undefined && settings.deadLetters === undefined) return false;
+    const { sequence, delivery, deliveries } = this.subject;
+    if (deliveries !== (state.redeliveries.get(sequence) ?? 0) + 1) return true;
+    return deliveries === 1 && delivery !== state.pending.delivery(state.pending.find(sequence));
   }
 
   private progress(): void {
@@ -190,6 +207,7 @@ export class AckInbox {
 
   private terminate(msg: InboundMsg, reason: string): void {
     const { sequence, delivery, deliveries } = this.subject;
+    if (this.isHeld(sequence)) return;
     const reply = msg.hasReply ? msg.reply() : '';
     if (this.leader.features.deadLetters?.takesTerminated(sequence, reason, reply) === true) return;
     this.acknowledge(reply, 'term');

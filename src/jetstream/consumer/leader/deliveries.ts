@@ -50,14 +50,17 @@ export class Deliveries {
       : state.nextDelivery;
     this.setReply(deliveries, delivery);
     const shown = consumer.settings.headersOnly ? headersOnly(msg) : undefined;
+    const { order } = this.leader.features;
+    if (order !== undefined) order.sending = sequence;
     const delivered =
       push !== null
         ? push.deliver(msg, this.reply, shown, steadyMs)
         : pull!.deliver(msg, this.reply, shown, steadyMs);
+    if (order !== undefined) order.sending = 0;
     if (!delivered) return false;
     if (finder.isReleased) {
       state.deliverReserved(sequence, nowMs);
-      this.leader.features.order?.onReleased(sequence, delivery);
+      order?.onReleased(sequence, delivery);
     } else this.enter(sequence, deliveries, nowMs);
     consumer.marks.lastDeliveredMs = nowMs;
     consumer.changed();

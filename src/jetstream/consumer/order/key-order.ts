@@ -40,6 +40,8 @@ export class KeyOrder implements OrderGate, PendingReader {
   readonly source: KeySource | undefined;
   /** The consumer sequence of what was sent last, which need not be the highest; 0: nothing was. */
   lastDelivery = 0;
+  /** The sequence of the message that is being delivered. A receiver inside the server may acknowledge it meanwhile. */
+  sending = 0;
   isClosed = false;
   private readonly consumer: ConsumerView;
   private readonly leader: LeaderView;

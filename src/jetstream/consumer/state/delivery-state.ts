@@ -17,7 +17,7 @@
  * It has no ack_wait, and does not count against max_ack_pending.
  */
 import type { AckPolicy } from '../../config/consumer-config.ts';
-import { PendingRing, unsentStampMs } from './pending-ring.ts';
+import { PendingRing, terminatedStampMs, unsentStampMs } from './pending-ring.ts';
 import { RedeliveryQueue } from './redelivery-queue.ts';
 
 /** What `expire` does with entries that waited long enough. */
@@ -146,6 +146,23 @@ export class DeliveryState {
     return slot >= 0 && !this.pending.isUnsent(slot);
   }
 
+  /** It is pending, and has not gone out. */
+  isUnsent(sequence: number): boolean {
+    if (this.pending.unsent === 0) return false;
+    const slot = this.pending.find(sequence);
+    return slot >= 0 && this.pending.isUnsent(slot);
+  }
+
+  /** A message that was sent is terminated, and stays pending until its dead letter is stored. */
+  markTerminated(sequence: number): void {
+    this.pending.setStamp(this.pending.find(sequence), terminatedStampMs);
+  }
+
+  isTerminated(sequence: number): boolean {
+    const slot = this.pending.find(sequence);
+    return slot >= 0 && this.pending.stamp(slot) === terminatedStampMs;
+  }
+
   /**
    * Acknowledges one message (policy explicit). False: it was not pending; nothing changes but that
    * its redeliveries are forgotten.
@@ -227,13 +244,13 @@ export class DeliveryState {
     return true;
   }
 
-  /** Its time to be acknowledged runs from `ms`. False: it is not pending, or unsent. */
+  /** Its time to be acknowledged runs from `ms`. False: it is not pending, unsent, or terminated. */
   touch(sequence: number, ms: number): boolean {
     const slot = this.pending.find(sequence);
-    if (slot < 0 || this.pending.isUnsent(slot)) return false;
+    if (slot < 0 || this.pending.isUnsent(slot) || this.isTerminated(sequence)) return false;
     // The delay of a nak may lead anywhere, and o.dat has whole seconds.
-    const looksUnsent = ms >= unsentStampMs && ms < 2 * unsentStampMs;
-    this.pending.setStamp(slot, looksUnsent ? 0 : ms);
+    const looksMarked = ms >= unsentStampMs && ms < terminatedStampMs + 1000;
+    this.pending.setStamp(slot, looksMarked ? 0 : ms);
     return true;
   }
 

@@ -16,6 +16,8 @@ const smallest = 16;
 const keptMax = 4096;
 /** The time of an entry that has its consumer sequence, and was never sent: 1970-01-01T00:00:01Z. It is stored like any other. */
 export const unsentStampMs = 1000;
+/** The time of an entry that was terminated, and waits for its dead letter. Other servers take it for one that is overdue. */
+export const terminatedStampMs = 2000;
 
 export class PendingRing {
   private seqs = new Float64Array(0);

@@ -72,6 +72,11 @@ export class ProposingState extends DeliveryState {
     return true;
   }
 
+  override markTerminated(sequence: number): void {
+    super.markTerminated(sequence);
+    this.proposePending(sequence, 1);
+  }
+
   override giveUp(sequence: number, deliveries: number): void {
     this.proposePending(sequence, deliveries + 1);
     super.giveUp(sequence, deliveries);

@@ -83,7 +83,7 @@ export async function playCell({ kind, damage, others, end, seed }: Cell): Promi
   // Such a stream has blocks of 32 kB.
   const { cluster, n1, n2, n3, client } = await withStream(
     { max_bytes: 127_000 },
-    { seed, cluster: 'pool_size: 1' },
+    { seed, cluster: 'pool_size: 1', jetstream: kind.includes('key') ? 'key: secret' : '' },
   );
   const config = { durable_name: 'C1', ack_policy: 'explicit' };
   await client.api('CONSUMER.CREATE.S.C1', { stream_name: 'S', config });

@@ -24,6 +24,7 @@ import { beginConversion, convertFolder, type FinishConversion } from './folder-
 import { findKeyedFolders, type KeyedFolder, labelOf, listFolder } from './keyed-folder.ts';
 import type { ConversionParts } from './keyring.ts';
 import { removeDeleted } from './leftovers.ts';
+import { replaceLostKey } from './lost-group-key.ts';
 import { type FolderState, needsConversion, surveyFolder } from './survey.ts';
 
 const surveyedTogether = 16;
@@ -68,9 +69,13 @@ class StoreConversion {
     const states = await mapConcurrently(folders, surveyedTogether, (folder) =>
       this.survey(folder),
     );
+    const isWrongKey = !states.includes('current') && !states.includes('stale');
+    for (const [i, folder] of folders.entries()) {
+      if (states[i] === 'locked' && folder.kind === 'Raft group' && !isWrongKey)
+        states[i] = await this.unlockGroup(folder);
+    }
     const locked = folders.filter((_, i) => states[i] === 'locked');
     if (locked[0] !== undefined) {
-      const isWrongKey = !states.includes('current') && !states.includes('stale');
       this.reportLocked(locked[0], locked.length, isWrongKey);
       if (isWrongKey) return;
     }
@@ -98,6 +103,19 @@ class StoreConversion {
       this.fail(folder, error);
     }
     return 'empty';
+  }
+
+  private async unlockGroup(folder: KeyedFolder): Promise<FolderState> {
+    try {
+      if (!(await replaceLostKey(this.partsFor(folder), folder))) return 'locked';
+    } catch (error) {
+      this.fail(folder, error);
+      return 'locked';
+    }
+    this.parts.logger.warn(
+      `JetStream store: ${storeNames.key} of ${labelOf(folder)} was damaged or missing, and is replaced`,
+    );
+    return this.survey(folder);
   }
 
   private reportLocked(first: KeyedFolder, count: number, isWrongKey: boolean): void {

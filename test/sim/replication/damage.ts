@@ -23,6 +23,8 @@ export const fileKinds = {
   'stream definition': /\/streams\/[^/]+\/meta\.(inf|sum)$/,
   'consumer definition': /\/obs\/[^/]+\/meta\.(inf|sum)$/,
   'consumer state': /\/o\.dat$/,
+  'key of a Raft group': /\/_js_\/[^/]+\/meta\.key$/,
+  'other keys': /\/(streams\/.*\/meta|\d+)\.key$/,
   bookkeeping: /\/(journal|promises|owner|tombstones)\.tnatsd$/,
 } as const;
 

@@ -16,7 +16,7 @@ import {
 } from '../sim/replication/damage.ts';
 import { ailmentOf as ailmentOfCluster } from '../sim/replication/health.ts';
 import { copiesOf, messagesOf } from '../sim/replication/replicas.ts';
-import type { JsClient } from './harness/js-client.ts';
+import type { JsClient, Json } from './harness/js-client.ts';
 import type { SimJsCluster } from './harness/sim-js-cluster.ts';
 import { ailmentOf, streamOn, withStream } from './healing-steps.ts';
 import { lead } from './stream-works.ts';
@@ -27,6 +27,8 @@ import { lead } from './stream-works.ts';
  * `stale`: n3 has missed the last messages and returns with n1, while n2, which has them, is down.
  */
 export type Others = 'whole' | 'one away' | 'stale';
+
+type Copy = ReturnType<typeof copiesOf>[number];
 
 /** What clients were promised. */
 class Promised {
@@ -53,20 +55,27 @@ class Promised {
     }
   }
 
+  async assertHeldBy({ node, stream }: Copy, cluster: SimJsCluster): Promise<void> {
+    const held = await cluster.time.drive(messagesOf(stream));
+    const wholes = new Map(held.map(({ sequence, whole }) => [sequence, whole]));
+    const removed = stream.config.retention === 'limits' ? 0 : this.acknowledged;
+    const lost = [...this.messages]
+      .slice(removed)
+      .filter(([at, payload]) => !wholes.get(at)?.endsWith(payload));
+    assert.deepEqual(
+      lost.map(([at]) => at),
+      [],
+      `${node.name} lacks messages`,
+    );
+  }
+
   async assertKept(cluster: SimJsCluster): Promise<void> {
     const copies = copiesOf(cluster, 'S');
     assert.equal(copies.length, 3);
-    for (const { node, stream } of copies) {
-      const held = await cluster.time.drive(messagesOf(stream));
-      const wholes = new Map(held.map(({ sequence, whole }) => [sequence, whole]));
-      const lost = [...this.messages].filter(([at, payload]) => !wholes.get(at)?.endsWith(payload));
-      assert.deepEqual(
-        lost.map(([at]) => at),
-        [],
-        `${node.name} lacks messages`,
-      );
-      const { ack_floor: floor } = stream.consumers.get('C1')!.info();
-      assert.equal(floor.stream_seq, this.acknowledged, `the consumer on ${node.name}`);
+    for (const copy of copies) {
+      await this.assertHeldBy(copy, cluster);
+      const { ack_floor: floor } = copy.stream.consumers.get('C1')!.info();
+      assert.equal(floor.stream_seq, this.acknowledged, `the consumer on ${copy.node.name}`);
     }
   }
 }
@@ -77,12 +86,14 @@ interface Cell {
   readonly others: Others;
   readonly end: 'stop' | 'kill';
   readonly seed: number;
+  /** More of the stream's configuration. Then the newest block is damaged, and otherwise any. */
+  readonly stream?: Json;
 }
 
-export async function playCell({ kind, damage, others, end, seed }: Cell): Promise<void> {
+export async function playCell({ kind, damage, others, end, seed, stream }: Cell): Promise<void> {
   // Such a stream has blocks of 32 kB.
   const { cluster, n1, n2, n3, client } = await withStream(
-    { max_bytes: 127_000 },
+    { max_bytes: 127_000, ...stream },
     { seed, cluster: 'pool_size: 1', jetstream: kind.includes('key') ? 'key: secret' : '' },
   );
   const config = { durable_name: 'C1', ack_policy: 'explicit' };
@@ -106,11 +117,16 @@ export async function playCell({ kind, damage, others, end, seed }: Cell): Promi
   const paths = filesOfKind(n1, kind);
   assert.ok(paths.length > 0, `there is no ${kind}`);
   // Of the blocks only one, which is harder to notice.
-  for (const path of kind === 'block' ? [n1.disk.random.pick(paths)] : paths)
-    damageFile(n1, path, damage, older);
+  const block = stream === undefined ? n1.disk.random.pick(paths) : paths.toSorted().at(-1)!;
+  for (const path of kind === 'block' ? [block] : paths) damageFile(n1, path, damage, older);
   await n1.start();
   if (others === 'stale') await n3.start();
-  await cluster.sleep(25_000);
+  // A leader that lacks messages would let consumers pass over them, even if it is repaired later.
+  for (let i = 0; i < 5; i++) {
+    await cluster.sleep(5000);
+    for (const copy of copiesOf(cluster, 'S'))
+      if (copy.stream.leads) await promised.assertHeldBy(copy, cluster);
+  }
   const isServed = await promised.publish(cluster.client(n1));
   if (others === 'whole') assert.ok(isServed, 'two whole members serve');
   if (!isServed) assert.match(ailmentOf(n1) ?? 'healthy', /waits for/);

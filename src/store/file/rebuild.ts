@@ -353,7 +353,9 @@ export class Rebuild {
     const onlyFrontGoes = config.retention === 'limits' && config.maxMsgsPerSubject <= 0;
     for (const block of prior.missing) {
       const isFront = block.number < first && block.lastSequence <= core.lastSequence;
-      const mustBeThere = this.isAsIndexed(block, prior) || (onlyFrontGoes && !isFront);
+      // A block is removed only when a later one exists.
+      const isNewest = block.number > core.highestBlock && block === prior.missing.at(-1);
+      const mustBeThere = isNewest || this.isAsIndexed(block, prior) || (onlyFrontGoes && !isFront);
       const lost = mustBeThere ? this.lostOf(block, 1) : undefined;
       if (lost !== undefined) this.reportLost(block, lost, 'the block is missing');
     }

@@ -15,7 +15,10 @@ import { type ConversionParts, nextKey, openWithAnyKey } from './keyring.ts';
  * For a locked group, in a store whose other folders the configured keys open. The group writes its definition again when it
  * is opened. False: the group needs a key that is not configured.
  */
-export async function replaceLostKey(parts: ConversionParts, folder: KeyedFolder): Promise<boolean> {
+export async function replaceLostKey(
+  parts: ConversionParts,
+  folder: KeyedFolder,
+): Promise<boolean> {
   const { disk, keys, random } = parts;
   const { directory } = folder;
   const isHalfConverted = (await listFolder(disk, directory)).includes(stagedKeyName);
@@ -35,7 +38,9 @@ async function hasLockedLog(
 ): Promise<boolean> {
   const messages = `${directory}/${storeNames.messages}`;
   let isLocked = false;
-  for (const number of (await listFolder(disk, messages)).flatMap((one) => blockNumber(one) ?? [])) {
+  for (const number of (await listFolder(disk, messages)).flatMap(
+    (one) => blockNumber(one) ?? [],
+  )) {
     const file = await readInFolder(disk, `${messages}/${blockKeyFileName(number)}`);
     if (file === undefined) continue;
     const scope = { account, context: keyContexts.block(name, number) };

@@ -115,7 +115,8 @@ export class GroupFiles {
     const keys = new StoreKeys({ ...parts, encryption });
     if (!isNew || keys.encrypted) await keys.open(true);
     const files = new GroupFiles(parts, keys);
-    const isDefined = !isNew && (await parts.disk.stat(`${parts.directory}/${storeNames.meta}`)) !== undefined;
+    const isDefined =
+      !isNew && (await parts.disk.stat(`${parts.directory}/${storeNames.meta}`)) !== undefined;
     if (!isDefined) files.define(keys);
     return { files, found: isNew ? nothingFound : await files.read() };
   }

@@ -105,7 +105,9 @@ export class ClusterStatus {
     const others = without(core.members.peers, [this.cluster.self]);
     // So begins every server of a new cluster.
     if (others.length === 0 && core.lastIndex === 0) return '';
-    const names = others.map((peer) => this.table.nameOf(peer) || peer).sort();
+    const names = others
+      .map((peer) => this.table.nameOf(peer) || `the server that is down (${peer})`)
+      .sort();
     return `; this server may lack data, and waits for a leader among ${names.join(', ') || 'the other servers'}`;
   }
 

@@ -82,16 +82,16 @@ function decodeMessage(bytes: Buffer): RestoredMsg | undefined {
 }
 
 /**
- * Whether a store that has applied nothing behind a snapshot lacks messages of it. Under a nats-server as leader, age and
- * interest remove messages without an entry in the log, so those are not judged here.
+ * Whether a store that has applied nothing behind a snapshot lacks messages of it. Under a nats-server as leader, messages
+ * expire without an entry in the log, so those are not judged here.
  */
 export function lacksMessagesOf(
   store: StreamStore,
   config: StoreConfig,
   snapshot: Buffer,
 ): boolean {
-  const { maxAgeNs, allowMsgTtl, retention } = config;
-  if (allowMsgTtl || retention !== 'limits') return false;
+  const { maxAgeNs, allowMsgTtl } = config;
+  if (allowMsgTtl) return false;
   const state = decodeStreamState(snapshot);
   const first = Math.max(state.first, maxAgeNs > 0n ? store.state().firstSequence : 0);
   return lostRanges(store, { ...state, first }).some(([from]) => from <= state.last);

@@ -34,5 +34,9 @@ export function decodeFeatures(header: Buffer | undefined): readonly Feature[] {
       ?.slice(headerName.length + 1)
       .trim()
       .split(',') ?? [];
+  return knownFeatures(named);
+}
+
+export function knownFeatures(named: readonly unknown[]): readonly Feature[] {
   return features.filter((feature) => named.includes(feature));
 }

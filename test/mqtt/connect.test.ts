@@ -168,7 +168,8 @@ scenarios('CONNECT', { top: 'max_payload: 2000' }, (it) => {
       const device = await w.connect({ clientId: `large${qos}` });
       await device.publish('t', 'x'.repeat(qos === 2 ? 1900 : 1975), qos);
       device.post('t', 'x'.repeat(qos === 2 ? 1975 : 1976), qos);
-      if (w.isOurs) await w.broker.logs(new RegExp(`large${qos}.*dropped a message of 20\\d\\d bytes`));
+      if (w.isOurs)
+        await w.broker.logs(new RegExp(`large${qos}.*dropped a message of 20\\d\\d bytes`));
       else assert.equal(await w.closedBecause(`large${qos}`), 'Maximum Message Payload Exceeded');
     }
   });

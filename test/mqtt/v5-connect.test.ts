@@ -238,16 +238,19 @@ scenarios('MQTT 5 connections', { versions: [5], top: 'max_payload: 2000' }, (it
     },
   );
 
-  it.ours('a packet above the announced size gets DISCONNECT 0x95, and a large payload PUBACK 0x83', async (w) => {
-    assert.equal(await after(w)(Buffer.of(0x30, 0xff, 0xff, 0x7f)), 'disconnect 0x95, closed');
-    const reader = await w.subscriber('t');
-    const device = await w.connect();
-    device.send(raw(0x30, 't', [3, 'x'.repeat(2001)]));
-    device.post('t', Buffer.alloc(2001), 1);
-    assert.equal((await device.next('puback')).reasonCode, 0x83);
-    await device.publish('t', 'next', 1);
-    assert.equal((await reader.message()).payload.toString(), 'next');
-  });
+  it.ours(
+    'a packet above the announced size gets DISCONNECT 0x95, and a large payload PUBACK 0x83',
+    async (w) => {
+      assert.equal(await after(w)(Buffer.of(0x30, 0xff, 0xff, 0x7f)), 'disconnect 0x95, closed');
+      const reader = await w.subscriber('t');
+      const device = await w.connect();
+      device.send(raw(0x30, 't', [3, 'x'.repeat(2001)]));
+      device.post('t', Buffer.alloc(2001), 1);
+      assert.equal((await device.next('puback')).code, 0x83);
+      await device.publish('t', 'next', 1);
+      assert.equal((await reader.message()).payload.toString(), 'next');
+    },
+  );
 
   it.ours('more open messages than the receive maximum get 0x93', async (w) => {
     const device = await w.connect();

@@ -129,7 +129,7 @@ export async function playCell({ kind, damage, others, end, seed, stream }: Cell
   }
   const isServed = await promised.publish(cluster.client(n1));
   if (others === 'whole') assert.ok(isServed, 'two whole members serve');
-  if (!isServed) assert.match(ailmentOf(n1) ?? 'healthy', /waits for/);
+  if (!isServed) assert.match(ailmentOf(n1) ?? 'healthy', /waits for a leader among n2, n3/);
 
   await cluster.startAll();
   await cluster.until('the cluster heals', () => ailmentOfCluster(cluster) === undefined);

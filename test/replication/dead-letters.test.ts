@@ -467,7 +467,10 @@ test('a +TERM whose letter was stored just before a change of leaders gets no se
   patches.undo();
   await jobs.client.api('CONSUMER.LEADER.STEPDOWN.JOBS.work');
   const letters = await lettersOf(jobs, 5000);
-  assert.deepEqual(letters.map(({ headers }) => headers['Dead-Letter-Detail']), ['no']);
+  assert.deepEqual(
+    letters.map(({ headers }) => headers['Dead-Letter-Detail']),
+    ['no'],
+  );
   assert.equal(await inSource(jobs), 0);
 });
 

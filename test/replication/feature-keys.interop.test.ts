@@ -149,6 +149,8 @@ describe('beside nats-server', { concurrency: 3 }, () => {
       await cluster.until('the warning', () =>
         ours.log.some((line) => line.includes(`on a server without tnatsd.${feature}`)),
       );
+    const { config } = await client.api('STREAM.INFO.JOBS');
+    assert.equal(config.metadata['_nats.tnatsd.active'], undefined);
     await elect(cluster, theirs, 'CONSUMER.LEADER.STEPDOWN.JOBS.work', () =>
       cluster.leaderOf('JOBS', 'work'),
     );

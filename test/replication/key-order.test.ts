@@ -300,3 +300,38 @@ for (const verb of ['+ACK', '+TERM', '+NXT', '-NAK']) {
       assert.deepEqual(replay, [1, 2, 3, 4]);
     }));
 }
+
+for (const retention of ['limits', 'workqueue', 'interest']) {
+  test(`${retention}: held messages that a new filter leaves out are not sent`, (t) =>
+    onOneAndThree(
+      t,
+      async (jobs) => {
+        await jobs.consumer({ ...ordered('tokens:2'), filter_subject: 'jobs.*.*' });
+        await jobs.publish(['a.in', 'a.out', 'a.in', 'a.out']);
+        const [first] = await jobs.fetch();
+        await jobs.consumer({ filter_subject: 'jobs.*.in' });
+        await jobs.client.ack(first!);
+        const rest = await jobs.fetch();
+        assert.deepEqual(sequencesOf(rest), [3]);
+        await jobs.client.ack(rest[0]!);
+        assert.deepEqual([await jobs.fetch(), await jobs.counts()], [[], [0, 0]]);
+        await jobs.powerCut();
+        await jobs.cluster.sleep(3000);
+        const { state } = await jobs.client.api('STREAM.INFO.JOBS');
+        assert.equal(state.messages, { limits: 4, workqueue: 2, interest: 0 }[retention]);
+      },
+      { retention },
+    ));
+}
+
+test('messages are held although a member has been down since before the others started', async () => {
+  const jobs = await Jobs.start(3);
+  const { cluster } = jobs;
+  await jobs.consumer({ ...ordered(), max_deliver: 1 });
+  await jobs.publish(['a', 'a', 'b']);
+  for (const node of cluster.nodes) await node.stop();
+  for (const name of ['n1', 'n2']) await cluster.node(name).start();
+  await cluster.leaderOf('JOBS');
+  await cluster.leaderOf('JOBS', 'work');
+  assert.deepEqual(sequencesOf(await jobs.fetch()), [1, 3]);
+});

@@ -1,7 +1,7 @@
 /** The catalog of a single server: its streams and consumers themselves. A change is answered when it is on disk. */
 
 import { utf8FromLatin1 } from '../../base/go-json.ts';
-import { reported, setConsumerLevel } from '../config/asset-metadata.ts';
+import { reportedOfStream, setConsumerLevel } from '../config/asset-metadata.ts';
 import { checkStreamConfig } from '../config/check-stream-config.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
@@ -29,14 +29,14 @@ export const localCatalog: Catalog = {
   async createStream({ account }, { config, pedantic, namesStorage }) {
     checkNewStreamLimits(account, config, namesStorage);
     const stream = await addStream(account, config, pedantic);
-    return { ...streamInfo(stream, reported(stream.config)), domain: undefined, did_create: true };
+    return { ...streamInfo(stream, reportedOfStream(stream)), domain: undefined, did_create: true };
   },
 
   async updateStream(call, { config, pedantic }) {
     const stream = call.stream(config.name);
     await updateStream(stream, checkStreamUpdate(stream, config, pedantic));
     new Advisories(call.js, call.account.account).stream('UPDATED', config.name);
-    return { ...streamInfo(stream, reported(stream.config)) };
+    return { ...streamInfo(stream, reportedOfStream(stream)) };
   },
 
   async deleteStream(call, name) {

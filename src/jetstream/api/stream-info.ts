@@ -5,7 +5,7 @@
 
 import type { GoInt } from '../../base/go-struct-decode.ts';
 import { wireSubject } from '../../subject/tokens.ts';
-import { reported } from '../config/asset-metadata.ts';
+import { reportedOfStream } from '../config/asset-metadata.ts';
 import { addDeleted, addSubjects } from '../local/stream-details.ts';
 import { streamInfo } from '../local/stream-info.ts';
 import type { ApiHandler } from './api-handler.ts';
@@ -23,7 +23,7 @@ export const streamInfoApi: ApiHandler = {
     if (call.header('Nats-Response-Type') === 'create') call.type = 'stream_create_response';
     const asked = call.hasObject ? (call.decode(shapes.info) as InfoRequest) : {};
     const stream = await call.caughtUpStream(call.token(2));
-    const info = streamInfo(stream, reported(stream.config));
+    const info = streamInfo(stream, reportedOfStream(stream));
     if (asked.deleted_details === true) await addDeleted(stream, info.state);
     const filter = wireSubject(asked.subjects_filter ?? '');
     let page: { total: number; offset: GoInt; limit: number } = { total: 0, offset: 0, limit: 0 };

@@ -2,6 +2,7 @@
  * What a server writes into the metadata of streams and consumers: the API level that the configuration needs
  * is stored (`_nats.req.level`); its own version and level, and the features that it has switched on, are only told.
  */
+import type { Feature } from '../../base/features.ts';
 import { apiLevel, natsVersion } from '../../base/version.ts';
 import type { ConsumerConfig } from './consumer-config.ts';
 import { featuresOf } from './feature-keys.ts';
@@ -11,6 +12,13 @@ const requiredKey = '_nats.req.level';
 const versionKey = '_nats.ver';
 const levelKey = '_nats.level';
 const activeKey = '_nats.tnatsd.active';
+
+interface ReportedStream {
+  readonly config: StreamConfig;
+  readonly replica:
+    | { hasMemberWithout(feature: Feature, evenSilent: boolean): boolean }
+    | undefined;
+}
 
 type Metadata = Map<string, string> | undefined;
 
@@ -58,15 +66,25 @@ export function setConsumerLevel(config: ConsumerConfig): void {
   config.metadata = withLevel(config.metadata, requiredConsumerLevel(config));
 }
 
-/** The same with what is only told. */
-export function reported<Config extends StreamConfig | ConsumerConfig>(config: Config): Config {
+/** The same with what is only told. `isVoid`: the promise of that feature does not hold now. */
+export function reported<Config extends StreamConfig | ConsumerConfig>(
+  config: Config,
+  isVoid: (feature: Feature) => boolean = () => false,
+): Config {
   const metadata = new Map(config.metadata);
-  const active = featuresOf(config).join();
+  const active = featuresOf(config)
+    .filter((feature) => !isVoid(feature))
+    .join();
   if (active === '') metadata.delete(activeKey);
   else metadata.set(activeKey, active);
   metadata.set(versionKey, natsVersion);
   metadata.set(levelKey, String(apiLevel));
   return { ...config, metadata };
+}
+
+/** Any member answers reads, so a stream keeps a promise only if all its members have the feature. */
+export function reportedOfStream({ config, replica }: ReportedStream): StreamConfig {
+  return reported(config, (feature) => replica?.hasMemberWithout(feature, false) === true);
 }
 
 /** Takes over what another configuration says of levels, to compare the two without it. */

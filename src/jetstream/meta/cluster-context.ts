@@ -23,6 +23,7 @@ import type {
 } from './group/assignment.ts';
 import type { MetaGroup } from './group/meta-group.ts';
 import type { PeerTable } from './place/peer-table.ts';
+import type { RememberedPeers } from './place/remembered-peers.ts';
 import type { Questions } from './questions.ts';
 import type { GroupFolders } from './reconcile/group-folders.ts';
 import type { ClusterInfo } from './status/cluster-info.ts';
@@ -43,6 +44,7 @@ export interface ClusterContext {
   readonly meta: MetaGroup;
   readonly assets: AssetDirectory;
   readonly peers: PeerDirectory;
+  readonly remembered: RememberedPeers;
   readonly infos: AssetInfos;
   readonly responses: ClusterResponses;
   readonly questions: Questions;

@@ -37,6 +37,7 @@ import { LeaderWait } from './group/leader-wait.ts';
 import { MetaGroup } from './group/meta-group.ts';
 import { LeaderLog } from './leader-log.ts';
 import { ClusterPeers } from './peers/cluster-peers.ts';
+import { RememberedPeers } from './place/remembered-peers.ts';
 import { Questions } from './questions.ts';
 import { SharedUsage } from './shared-usage.ts';
 
@@ -61,6 +62,7 @@ export class JetStreamCluster implements ClusterContext {
   readonly clockWatch: ClockWatch;
   /** Undefined: it is no leaf node that may be a part of its hub's JetStream. */
   readonly extension: HubExtension | undefined;
+  readonly remembered: RememberedPeers;
   /** These two are set by `open`. */
   peers!: ClusterPeers;
   api!: ClusterApi;
@@ -73,6 +75,10 @@ export class JetStreamCluster implements ClusterContext {
     const { clock, timers, scheduler, random, logger, disk, systemAccount } = js.host;
     const { committer, storeDir, encryption } = js;
     this.js = js;
+    this.remembered = new RememberedPeers(
+      js.host.disk,
+      `${js.storeDir}/${js.host.systemAccount.name}`,
+    );
     this.host = host;
     this.self = nameHash(js.host.serverName);
     this.system = new InternalClient(js.host.deliverer, systemAccount);
@@ -123,6 +129,7 @@ export class JetStreamCluster implements ClusterContext {
     const cluster = new JetStreamCluster(js, host);
     try {
       await cluster.assets.groupFolders.find();
+      await cluster.remembered.open();
       await cluster.meta.open(expectedServers(listedServers(js.host.options, host.clusterName)));
       await cluster.extension?.open();
     } catch (error) {
@@ -209,6 +216,7 @@ export class JetStreamCluster implements ClusterContext {
   async close(): Promise<void> {
     await this.assets.groupFolders.idle();
     await this.assets.deletedStreams.idle();
+    await this.remembered.idle();
     await this.groups.close();
     this.transports.close();
     this.system.close();

@@ -139,6 +139,6 @@ export class RollCall {
 
 const noRoute = 'there is no route to it';
 
-/** A server that has not been heard since this one started is known by its peer id alone. */
+/** A server that this one has never heard is known by its peer id alone. */
 export const peerName = (name: string | undefined, peer: string): string =>
   name || `Server name unknown at this time (peerID: ${peer})`;

@@ -25,7 +25,7 @@ export const fileKinds = {
   'consumer state': /\/o\.dat$/,
   'key of a Raft group': /\/_js_\/[^/]+\/meta\.key$/,
   'other keys': /\/(streams\/.*\/meta|\d+)\.key$/,
-  bookkeeping: /\/(journal|promises|owner|tombstones)\.tnatsd$/,
+  bookkeeping: /\/(journal|promises|members|owner|tombstones)\.tnatsd$/,
 } as const;
 
 export const damages = ['bit flip', 'truncated', 'emptied', 'missing', 'older copy'] as const;

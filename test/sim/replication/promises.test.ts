@@ -72,7 +72,7 @@ async function restarts(trial: Trial): Promise<void> {
 function sendLater(sender: CopySender, _send: unknown, copy: Json): boolean {
   const { host, account, stream, name } = sender['consumer'];
   const names = { stream: stream.name, consumer: name };
-  const { subject, header, payload } = copyOf(sender['msg'], names, copy.facts, false);
+  const { subject, header, payload } = copyOf(sender['msg'], names, copy.facts, copy);
   const kept = Buffer.from(payload);
   host.timers.after(200, () => account.publish(subject, kept, header));
   sender['end'](copy, 'stored');

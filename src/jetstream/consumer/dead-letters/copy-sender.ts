@@ -63,7 +63,16 @@ export class CopySender {
   }
 
   add(sequence: number, facts: LetterFacts, { isNew } = { isNew: false }): void {
-    const copy: Copy = { sequence, facts, isOmitted: false, isNew, hasId: true, bytes: 0, restMs: 0, timer: undefined };
+    const copy: Copy = {
+      sequence,
+      facts,
+      isOmitted: false,
+      isNew,
+      hasId: true,
+      bytes: 0,
+      restMs: 0,
+      timer: undefined,
+    };
     this.copies.set(sequence, copy);
     this.enqueue(copy);
   }

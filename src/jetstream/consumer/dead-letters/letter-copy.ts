@@ -6,7 +6,11 @@ import { headerValue } from '../../../deliver/message-header.ts';
 import type { StoredMsg } from '../../../store/stored-msg.ts';
 import { wireSubject } from '../../../subject/tokens.ts';
 import { breaksLine } from '../../../subject/validate.ts';
-import { type DeadLetterReason, deadLetterPrefix, deadLetterRoot } from '../../config/feature-keys.ts';
+import {
+  type DeadLetterReason,
+  deadLetterPrefix,
+  deadLetterRoot,
+} from '../../config/feature-keys.ts';
 import type { LetterCopy } from '../../context/letter-targets.ts';
 
 export interface LetterFacts {

@@ -146,7 +146,9 @@ export class AckInbox {
   }
 
   private isHeld(sequence: number): boolean {
-    return this.consumer.state.isUnsent(sequence) && this.leader.features.order?.sending !== sequence;
+    return (
+      this.consumer.state.isUnsent(sequence) && this.leader.features.order?.sending !== sequence
+    );
   }
 
   private sample(): void {

@@ -7,6 +7,7 @@ export interface OrderGate {
   readonly lastDelivery: number;
   readonly releasedCount: number;
   readonly deferredCount: number;
+  sending: number;
   firstReleased(): number;
   defers(sequence: number): boolean;
   admit(msg: StoredMsg): 'free' | 'held' | 'stalled';

@@ -33,7 +33,8 @@ export class LeaderFeatures implements StateListener {
   private followOrder(): void {
     const { settings, state } = this.consumer;
     const isNeeded = settings.order !== undefined || state.pending.unsent > 0;
-    if (!isNeeded || !isDeepStrictEqual(this.order?.source, settings.order?.source))
+    const before = [this.order?.source, this.order?.filters];
+    if (!isNeeded || !isDeepStrictEqual(before, [settings.order?.source, settings.filters]))
       this.closeOrder();
     if (!isNeeded || this.order !== undefined) return;
     this.order = new KeyOrder(this.consumer, this.leader);

@@ -7,17 +7,18 @@
  * become the first of its line, which is when the end of its predecessor is committed (finished-messages.ts).
  *
  * Nothing of this is stored but the entries. So there is one of these for each time that a leader begins, the consumer is reset,
- * or the key changes; and nothing is delivered until it has read the keys of what is pending (read-pending.ts).
+ * or the key or the filters change; and nothing is delivered until it has read the keys of what is pending (read-pending.ts).
  */
+
 import { utf8FromLatin1 } from '../../../base/go-json.ts';
 import { DueHeap } from '../../../store/memory/due-heap.ts';
 import { StoredMsg } from '../../../store/stored-msg.ts';
+import { matchesSubject } from '../../../subject/match.ts';
 import type { KeySource } from '../../config/feature-keys.ts';
 import { ackPendingLimit } from '../../context/account-tiers.ts';
 import type { ConsumerContext } from '../consumer-context.ts';
 import type { LeaderContext, OrderGate } from '../leader/leader-context.ts';
 import { unsentStampMs } from '../state/pending-ring.ts';
-import { livePending } from '../state/recovered-state.ts';
 import { FinishedMessages } from './finished-messages.ts';
 import { KeyLines, type LineLength } from './key-lines.ts';
 import { hashKey, keyOf } from './message-key.ts';
@@ -38,6 +39,7 @@ export interface BlockingKey extends LineLength {
 export class KeyOrder implements OrderGate, PendingReader {
   /** Undefined: the order was switched off, and what it has held goes out. */
   readonly source: KeySource | undefined;
+  readonly filters: readonly string[];
   /** The consumer sequence of what was sent last, which need not be the highest; 0: nothing was. */
   lastDelivery = 0;
   /** The sequence of the message that is being delivered. A receiver inside the server may acknowledge it meanwhile. */
@@ -65,6 +67,7 @@ export class KeyOrder implements OrderGate, PendingReader {
     this.consumer = consumer;
     this.leader = leader;
     this.source = settings.order?.source;
+    this.filters = settings.filters;
     this.seed = host.random.below(2 ** 32);
     this.finished = new FinishedMessages(host, leader, (sequences) => this.freeKeys(sequences));
     this.warning = new StallWarning(consumer, () => {
@@ -77,14 +80,8 @@ export class KeyOrder implements OrderGate, PendingReader {
   // ---- beginning and end ----
 
   open(): void {
-    const { state } = this.consumer;
-    if (this.source === undefined) {
-      for (const sequence of livePending(state)) this.enter(sequence, true);
-    } else if (state.deliveredConsumer > 0) {
-      void this.load().finally(this.consumer.hold());
-      return;
-    }
-    this.isLoaded = true;
+    if (this.consumer.state.deliveredConsumer > 0) void this.load().finally(this.consumer.hold());
+    else this.isLoaded = true;
   }
 
   private async load(): Promise<void> {
@@ -100,8 +97,18 @@ export class KeyOrder implements OrderGate, PendingReader {
   }
 
   onPending(msg: StoredMsg): void {
-    const key = hashKey(keyOf(msg, this.source!), this.seed);
-    this.enter(msg.sequence, this.lines.add(key, msg.sequence));
+    const { sequence } = msg;
+    if (this.consumer.state.isUnsent(sequence) && !this.isWanted(msg.subject())) {
+      // This is no acknowledgement: a work queue keeps the message for another consumer.
+      this.consumer.state.remove(sequence);
+      this.consumer.changed();
+    } else if (this.source === undefined) this.enter(sequence, true);
+    else
+      this.enter(sequence, this.lines.add(hashKey(keyOf(msg, this.source), this.seed), sequence));
+  }
+
+  private isWanted(subject: string): boolean {
+    return this.filters.some((filter) => matchesSubject(filter, subject));
   }
 
   private enter(sequence: number, isFirst: boolean): void {

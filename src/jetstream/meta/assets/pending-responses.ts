@@ -4,7 +4,7 @@
  */
 
 import { errorText } from '../../../base/error-text.ts';
-import { reported } from '../../config/asset-metadata.ts';
+import { reportedOfStream } from '../../config/asset-metadata.ts';
 import type { Consumer } from '../../consumer/consumer.ts';
 import { reportedInfo } from '../../consumer/reported-info.ts';
 import { Advisories } from '../../context/advisories.ts';
@@ -140,7 +140,7 @@ export class PendingResponses {
     if (stream.closed) throw apiError('JSStreamNotFound');
     const update = assignment.group.desired?.cancel_move ? 'cancel_move' : 'update';
     const info = {
-      ...streamInfo(stream, reported(stream.config)),
+      ...streamInfo(stream, reportedOfStream(stream)),
       state,
       domain: undefined,
       did_create: isFirst || undefined,

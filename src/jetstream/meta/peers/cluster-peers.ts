@@ -65,6 +65,7 @@ export class ClusterPeers implements PeerDirectory {
     );
     cluster.add({
       onMetaChange: () => {
+        table.remember();
         if (planner.members.some((id) => !table.isOnline(id) || !table.get(id)?.free)) table.ask();
       },
       stop: () => table.close(),

@@ -15,6 +15,7 @@ import { reservedOfServer } from '../../local/server-reservations.ts';
 import type { JetStreamClusterHost } from '../cluster-host.ts';
 import type { MetaGroup } from '../group/meta-group.ts';
 import { decodeStatsz, freeBytes, type Peer, type ReportedPeer } from './peer.ts';
+import type { RememberedPeer, RememberedPeers } from './remembered-peers.ts';
 
 /** Beyond that, the one that was silent for longest is forgotten, unless it is in the meta group. */
 export const peersMax = 10_000;
@@ -34,6 +35,7 @@ interface PeerTableParts {
   /** Of the cluster. */
   readonly name: string;
   readonly meta: Pick<MetaGroup, 'group'>;
+  readonly remembered: RememberedPeers;
   readonly host: Pick<JetStreamClusterHost, 'otherClusters'>;
 }
 
@@ -82,11 +84,23 @@ export class PeerTable {
 
   /** Empty: unknown. */
   nameOf(id: PeerId): string {
-    return this.get(id)?.name ?? '';
+    return id === this.self ? this.own.name : (this.lastKnown(id)?.name ?? '');
   }
 
   hasFeature(id: PeerId, feature: Feature): boolean {
-    return id === this.self || this.heard.get(id)?.features.includes(feature) === true;
+    return id === this.self || this.lastKnown(id)?.features.includes(feature) === true;
+  }
+
+  private lastKnown(id: PeerId): RememberedPeer | undefined {
+    return this.heard.get(id) ?? this.cluster.remembered.get(id);
+  }
+
+  /** The members, or what is known of them, may have changed. */
+  remember(): void {
+    const { core } = this.cluster.meta.group;
+    // Without a leader the list of members may be that of an empty log.
+    if (core.leader !== '')
+      this.cluster.remembered.keep(this.members.flatMap((id) => this.lastKnown(id) ?? []));
   }
 
   /** Known to name no feature of tnatsd. */
@@ -148,6 +162,7 @@ export class PeerTable {
       lastContactMs: host.clock.monotonicMs(),
       isLeaving,
     });
+    if (!wasThere || this.cluster.remembered.get(id) === undefined) this.remember();
     if (!wasThere && !isLeaving && reported.free !== undefined)
       this.onArrived?.(id, before !== undefined && (!isSame || before.free === undefined));
   }

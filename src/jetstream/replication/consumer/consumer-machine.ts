@@ -87,7 +87,8 @@ export class ConsumerMachine {
         break;
       case consumerOps.acked:
         if (!this.isAgreed && committed.deliveredConsumer > 0) this.agree();
-        applyAcked(committed, op, done);
+        // A held message that a new filter leaves out was never sent, so a work queue keeps it.
+        applyAcked(committed, op, committed.isUnsent(op.sequence) ? undefined : done);
         if (!consumer.isLeader) consumer.marks.lastAckedMs = nowMs;
         break;
       case consumerOps.skip:

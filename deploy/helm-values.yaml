@@ -52,12 +52,14 @@ extraResources:
         kind: PodMonitor
         metadata:
           name: {{ include "nats.fullname" $ | quote }}
+          namespace: {{ $.Values.namespaceOverride | default $.Release.Namespace | quote }}
           labels: {{- include "nats.labels" $ | nindent 6 }}
         spec:
           selector:
             matchLabels: {{- include "nats.selectorLabels" $ | nindent 8 }}
           podMetricsEndpoints:
             - port: monitor
+              scheme: {{ $.Values.config.monitor.tls.enabled | ternary "https" "http" }}
       {{- else }}
       []
       {{- end }}

@@ -24,6 +24,20 @@ groups:
         annotations:
           summary: "The replica of {{ $labels.account }} > {{ $labels.stream_name }}{{ with $labels.consumer_name }} > {{ . }}{{ end }} on {{ $labels.server_name }} differs from its peers"
           description: If it is not repaired by itself, read the log of that server and check its disk.
+      - alert: NatsStreamDamaged
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="stream_damaged"})
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.account }} > {{ $labels.stream_name }} has damaged files on {{ $labels.server_name }}"
+          description: Check that disk. A replica is repaired when another one leads; a stream with one replica needs a backup.
+      - alert: NatsClockWrong
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="clock_wrong"})
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The clock of {{ $labels.server_name }} differs from those of the other servers"
+          description: Set the clock that is wrong. No restart is needed.
       - alert: NatsServerUnhealthy
         expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="server_unhealthy"})
         for: 1m
@@ -31,6 +45,41 @@ groups:
         annotations:
           summary: "The server {{ $labels.server_name }} fails its health check"
           description: Read its log, and /healthz?details=true for every reason.
+      - alert: NatsReplicasMissing
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="replicas_missing"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.account }} > {{ $labels.stream_name }} has fewer replicas than it should"
+          description: Add servers that its placement allows, or lower its number of replicas.
+      - alert: NatsStreamQuarantined
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="stream_quarantined"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "A copy of {{ $labels.account }} > {{ $labels.stream_name }} is in the quarantine of {{ $labels.server_name }}"
+          description: Run tnatsd store list on that server, and restore or delete it.
+      - alert: NatsStreamRefuses
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="stream_refuses"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.account }} > {{ $labels.stream_name }} refuses every message"
+          description: Remove messages, raise the limit, or stop its publishers.
+      - alert: NatsConsumerLosesMessages
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="consumer_loses_messages"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.account }} > {{ $labels.stream_name }} > {{ $labels.consumer_name }} loses messages to the limits of its stream"
+          description: Make its client faster, raise the limits of the stream, or set discard to new.
+      - alert: NatsConsumerGivesUp
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="consumer_gives_up"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.account }} > {{ $labels.stream_name }} > {{ $labels.consumer_name }} gives up every message at max_deliver"
+          description: Fix the client that fails on them, or give it a longer ack_wait.
       - alert: NatsRouteMissing
         expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="route_missing"})
         for: 1m
@@ -71,7 +120,7 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "A TLS certificate of {{ $labels.server_name }} ends within 14 days"
+          summary: "A TLS certificate of {{ $labels.server_name }} expires soon"
           description: Renew it, and reload the server.
       - alert: NatsJwtEnds
         expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="jwt_ends"})
@@ -107,7 +156,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.account }} > {{ $labels.stream_name }} > {{ $labels.consumer_name }} delivers a message again and again"
-          description: Mend the client that fails on it, give it a longer ack_wait, or set max_deliver.
+          description: Fix the client that fails on it, give it a longer ack_wait, or set max_deliver.
       - alert: NatsConsumerNotPulled
         expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="consumer_not_pulled"})
         for: 1m
@@ -121,7 +170,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.account }} > {{ $labels.stream_name }} > {{ $labels.consumer_name }} is paused while messages wait"
-          description: Resume it, unless the pause is wanted.
+          description: Resume it, or set its metadata tnatsd.stalled_after to never if the pause is intended.
       - alert: NatsConsumerStalled
         expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="consumer_stalled"})
         for: 1m
@@ -149,3 +198,13 @@ groups:
         annotations:
           summary: "Clients of {{ $labels.server_name }} do not read as fast as it sends"
           description: Make the client faster, share its work in a queue group, or let it pull from a stream.
+  - name: tnatsd-scrapes
+    rules:
+      # A single server has nobody who could report it. The alert ends an hour after the last good scrape.
+      - alert: NatsServerDown
+        expr: up == 0 and on (job, instance) max_over_time(tnatsd_findings{kind="server_offline"}[1h])
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} does not answer on its monitoring port"
+          description: Start the server, or check the network between Prometheus and it.

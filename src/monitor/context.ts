@@ -64,6 +64,7 @@ export interface MonitorContext {
   isLameDuck?(): boolean;
   /** When the first certificate of a tls block expires; undefined when unknown. */
   certificateNotAfterMs(tls: TlsOptions): number | undefined;
+  certificateNotBeforeMs?(tls: TlsOptions): number | undefined;
   /** Undefined while JetStream is off. */
   jetstream?(): JetStream | undefined;
   /** Undefined when there are none. */

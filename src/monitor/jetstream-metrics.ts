@@ -17,6 +17,9 @@ import { addConsumerFeatures, addDeclared, addStrongReads } from './feature-metr
 import { accountStats, jetStreamTotals } from './jetstream-numbers.ts';
 import type { Labels, MetricsText } from './metrics-text.ts';
 
+/** It is a label of each series of its consumer. */
+const descriptionLengthMax = 200;
+
 /** Streams and consumers that are told in a row. */
 const perPiece = 128;
 const streamsMax = 10_000;
@@ -134,7 +137,10 @@ function* addAccount(
         ['consumer_name', consumer.name],
         ['consumer_leader', leaderOf(account.js, consumer.replica)],
         ['is_consumer_leader', String(consumer.leads)],
-        ['consumer_desc', consumer.config.description ?? ''],
+        [
+          'consumer_desc',
+          (consumer.config.description ?? '').slice(0, descriptionLengthMax),
+        ],
       ];
       addConsumer(add, consumer.info(), own);
       addConsumerFeatures(text, consumer, own);

@@ -141,11 +141,19 @@ export class ServerMonitorContext implements MonitorContext {
   }
 
   certificateNotAfterMs(tls: TlsOptions): number | undefined {
+    return this.certificateTimeMs(tls, 'validTo');
+  }
+
+  certificateNotBeforeMs(tls: TlsOptions): number | undefined {
+    return this.certificateTimeMs(tls, 'validFrom');
+  }
+
+  private certificateTimeMs(tls: TlsOptions, which: 'validFrom' | 'validTo'): number | undefined {
     const file = tls.certFile || tls.certificates[0]?.certFile;
     if (!file) return undefined;
     try {
       const certificate = new X509Certificate(textFileBytes(this.platform.disk.readFileSync(file)));
-      return Date.parse(certificate.validTo);
+      return Date.parse(certificate[which]);
     } catch {
       return undefined;
     }

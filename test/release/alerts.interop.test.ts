@@ -25,7 +25,7 @@ test('each finding that metrics can have has its rule, with its severity', () =>
       .filter(([kind]) => !ofSurveysOfTheCluster.includes(kind))
       .map(([kind, { severity }]) => [kind, severity]),
   );
-  assert.match(run(['promtool', 'check', 'rules', rulesFile]), /SUCCESS: 21 rules/);
+  assert.match(run(['promtool', 'check', 'rules', rulesFile]), /SUCCESS: 29 rules/);
 });
 
 test('a finding of a server fires its alert after a minute, and ends it when it goes', async (t) => {
@@ -57,7 +57,32 @@ test('a finding of a server fires its alert after a minute, and ends it when it 
   // A scrape leaves out empty labels.
   const input_series = [{ series: series.replace('server_name="",', ''), values: '1 1 1 stale' }];
   const file = join(temporaryFolder(t), 'test.yaml');
-  const tests = [{ interval: '1m', input_series, alert_rule_test }];
+  const labels = 'job="nats",instance="a:8222"';
+  const down = {
+    exp_labels: { severity: 'critical', job: 'nats', instance: 'a:8222' },
+    exp_annotations: {
+      summary: 'a:8222 does not answer on its monitoring port',
+      description: 'Start the server, or check the network between Prometheus and it.',
+    },
+  };
+  const tests = [
+    { interval: '1m', input_series, alert_rule_test },
+    {
+      interval: '1m',
+      input_series: [
+        { series: `up{${labels}}`, values: '1 1 0x10' },
+        { series: 'up{job="other",instance="b:80"}', values: '0x12' },
+        { series: `tnatsd_findings{${labels},kind="server_offline"}`, values: '0 0 stale' },
+      ],
+      alert_rule_test: Object.entries({ '1m': [], '10m': [down] }).map(
+        ([eval_time, exp_alerts]) => ({
+          eval_time,
+          alertname: 'NatsServerDown',
+          exp_alerts,
+        }),
+      ),
+    },
+  ];
   writeFileSync(file, JSON.stringify({ rule_files: [rulesFile], tests }));
   assert.match(run(['promtool', 'test', 'rules', file]), /SUCCESS/);
 });

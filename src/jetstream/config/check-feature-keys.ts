@@ -17,6 +17,7 @@ import {
   orderKey,
   orderOf,
   readConsistencyKey,
+  stalledAfterKey,
   valueIn,
 } from './feature-keys.ts';
 import type { StreamConfig } from './stream-config.ts';
@@ -55,7 +56,7 @@ function checkKept(key: FeatureKey, old: Metadata, next: Metadata, refuse: Refus
 // ---- consumers ----
 
 export function checkConsumerKeys({ metadata, ack_policy, replay_policy }: ConsumerConfig): void {
-  checkValues(metadata, [orderKey, lookAheadKey, deadLetterKey], ofConsumer);
+  checkValues(metadata, [orderKey, lookAheadKey, deadLetterKey, stalledAfterKey], ofConsumer);
   for (const key of [orderKey, deadLetterKey] as readonly FeatureKey[]) {
     if (valueIn(key, metadata) !== undefined && ack_policy !== 'explicit') {
       throw ofConsumer(`metadata ${key.name} needs ack_policy "explicit", not "${ack_policy}"`);

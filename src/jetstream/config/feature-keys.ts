@@ -2,6 +2,7 @@
  * What streams and consumers switch on by metadata under the prefix `tnatsd.`. nats-server stores these keys and ignores
  * them, so a stored definition may have any value: one that is not understood switches nothing on.
  */
+import { DurationError, millisecond, parseDuration } from '../../base/duration.ts';
 import type { Feature } from '../../base/features.ts';
 import type { ConsumerConfig } from './consumer-config.ts';
 import type { StreamConfig } from './stream-config.ts';
@@ -65,6 +66,23 @@ export const deadLetterKey: FeatureKey<readonly DeadLetterReason[]> = {
   parse(text) {
     if (text === 'all') return ['max_deliver', 'term'];
     return text === 'max_deliver' || text === 'term' ? [text] : undefined;
+  },
+};
+
+/** For findings, in milliseconds. Facts are JSON, so "never" is a number too. */
+export const stalledAfterKey: FeatureKey<number> = {
+  name: 'tnatsd.stalled_after',
+  takes: 'a duration of at least a second, such as "15m" or "26h", or "never"',
+  off: undefined,
+  parse(text) {
+    if (text === 'never') return Number.MAX_SAFE_INTEGER;
+    try {
+      const ms = Number(parseDuration(text) / millisecond);
+      return ms >= 1000 ? ms : undefined;
+    } catch (error) {
+      if (error instanceof DurationError) return undefined;
+      throw error;
+    }
   },
 };
 

@@ -8,7 +8,10 @@ import { rfc3339 } from '../../base/rfc3339.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import type { ConsumerContext } from './consumer-context.ts';
 
-type ConsumerView = Pick<ConsumerContext, 'account' | 'stream' | 'name' | 'isLeader'>;
+type ConsumerView = Pick<
+  ConsumerContext,
+  'account' | 'stream' | 'name' | 'isLeader' | 'marks' | 'nowMs'
+>;
 
 const advisory = '$JS.EVENT.ADVISORY.CONSUMER';
 const advisoryType = 'io.nats.jetstream.advisory.v1.';
@@ -44,6 +47,9 @@ export class ConsumerEvents {
   }
 
   exceeded(sequence: number, deliveries: number): void {
+    const { marks, nowMs } = this.consumer;
+    marks.givenUp.count++;
+    marks.givenUp.lastMs = nowMs;
     this.notify('MAX_DELIVERIES', 'max_deliver', () => ({
       ...this.names(),
       stream_seq: sequence,

@@ -211,11 +211,16 @@ export class Consumer implements ConsumerContext {
     this.ownLeader?.onStored();
   }
 
-  /** Hot. A message that matches is gone; `quietly`: purged, not lost. */
-  onRemoved(sequence: number, quietly: boolean): void {
+  /** Hot. A message that matches is gone; `quietly`: purged, not lost. `byLimits`: those of the whole stream. */
+  onRemoved(sequence: number, quietly: boolean, byLimits = false): void {
     if (sequence === this.lastRemoved && this.settings.filters.length > 1) return;
     this.lastRemoved = sequence;
-    if (this.skipList.isToCome(sequence, this.state.nextSequence)) this.count.value--;
+    const isToCome = this.skipList.isToCome(sequence, this.state.nextSequence);
+    if (isToCome) this.count.value--;
+    if (byLimits && this.isLeader && (isToCome || this.state.pending.find(sequence) >= 0)) {
+      this.marks.missed.count++;
+      this.marks.missed.lastMs = this.nowMs;
+    }
     this.ownLeader?.onRemoved(sequence, quietly);
   }
 

@@ -346,14 +346,17 @@ export class StreamConsumers implements StreamPart {
     this.removals++;
     if (this.all.size === 0) return;
     const quietly = reason === 'purge' || reason === 'rollup' || reason === 'ack';
+    // Where a subject keeps only its last messages, the next one takes the place of what is removed.
+    const byLimits =
+      reason === 'age' || (reason === 'limit' && this.stream.config.max_msgs_per_subject <= 0n);
     const { unfiltered, filtered } = this;
     for (let i = 0; i < unfiltered.length; i++) {
-      unfiltered[i]!.onRemoved(sequence, quietly);
+      unfiltered[i]!.onRemoved(sequence, quietly, byLimits);
     }
     if (filtered.count === 0) return;
     const { subs } = filtered.matchString(subject).plain;
     for (let i = 0; i < subs.length; i++) {
-      (subs[i]!.owner as Consumer).onRemoved(sequence, quietly);
+      (subs[i]!.owner as Consumer).onRemoved(sequence, quietly, byLimits);
     }
   }
 

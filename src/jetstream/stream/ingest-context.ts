@@ -10,6 +10,7 @@ import type { IngestClock } from './ingest-clock.ts';
 import type { IngestRules } from './ingest-rules.ts';
 import type { Tail } from './publish-checks.ts';
 import type { PublishResponses } from './publish-responses.ts';
+import type { RefusalStreak } from './refusal-streak.ts';
 import type { Stager } from './stager.ts';
 import type { StreamContext } from './stream-context.ts';
 
@@ -19,6 +20,7 @@ export interface IngestContext extends Tail {
   readonly rules: IngestRules;
   readonly dedupe: DedupeWindow;
   readonly responses: PublishResponses;
+  readonly refusals: RefusalStreak;
   readonly clock: IngestClock;
   readonly stager: Stager;
   readonly deliverer: Deliverer;

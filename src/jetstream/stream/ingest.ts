@@ -45,6 +45,7 @@ import { commitFailed, publishErrors, refusalTexts, storeFailed } from './publis
 import { PublishResponses } from './publish-responses.ts';
 import { headerOf, PublishValidator } from './publish-validator.ts';
 import { recoverMsgIds, saveMsgIds } from './recover-msg-ids.ts';
+import { RefusalStreak } from './refusal-streak.ts';
 import { replyKinds } from './reply-queue.ts';
 import { Stager } from './stager.ts';
 import type { StreamContext, StreamPart } from './stream-context.ts';
@@ -59,6 +60,7 @@ export class StreamIngest implements StreamPart, IngestContext {
   rules: IngestRules;
   readonly dedupe: DedupeWindow;
   readonly responses: PublishResponses;
+  readonly refusals: RefusalStreak;
   readonly clock: IngestClock;
   /** Of the last message, staged ones included; '' when it had none. */
   lastMsgId = '';
@@ -79,6 +81,7 @@ export class StreamIngest implements StreamPart, IngestContext {
     const { host } = stream.account.js;
     this.rules = new IngestRules(stream.config, host.random);
     this.dedupe = new DedupeWindow(this.rules.windowMs);
+    this.refusals = new RefusalStreak(stream);
     this.responses = new PublishResponses(stream);
     this.responses.on = this.rules.ack;
     this.clock = new IngestClock(host.clock, host.scheduler);
@@ -244,7 +247,10 @@ export class StreamIngest implements StreamPart, IngestContext {
       (first > 0 ? undefined : this.capacityError(subject, headerSize, size - headerSize));
     if (error !== undefined) {
       if (this.mayMakeRoom) this.takeCopy(msg);
-      else if (msg.hasReply) responses.error(msg.reply(), error);
+      else {
+        this.refusals.note(error);
+        if (msg.hasReply) responses.error(msg.reply(), error);
+      }
       return;
     }
     const sequence = first > 0 ? first : this.stagePlain(msg, subject, headerSize, msgId);

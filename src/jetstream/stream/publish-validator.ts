@@ -103,6 +103,7 @@ export class PublishValidator implements LateHost {
     }
     if (error === undefined) stager.stage(c, place);
     else responses.error(c.reply, error);
+    if (error !== undefined && !place.internal) this.ingest.refusals.note(error);
     return error;
   }
 

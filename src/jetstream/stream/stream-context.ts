@@ -48,6 +48,8 @@ export interface StreamContext {
 }
 
 export interface StreamMembership extends GroupMembership {
+  /** It has lost messages to damaged files, and is not repaired yet. */
+  readonly isDamaged: boolean;
   /** Stands in front of the stream's own, and proposes what is staged. */
   readonly store: StreamStore;
   readonly config: { readonly expiresByClock: boolean };

@@ -1,7 +1,7 @@
 /**
  * Why a consumer makes no progress, from the facts of its leader. It has stalled when a message has waited for
  * `stalled_after`, and nothing was acknowledged or newly delivered meanwhile. Of several causes the one is named that has to
- * be mended first.
+ * be fixed first.
  */
 import type { ConsumerFacts } from '../survey/facts.ts';
 import { type Finding, type FindingKind, finding } from './finding.ts';
@@ -49,7 +49,7 @@ function hasStalled(one: ConsumerCase): boolean {
 function hasWaited(one: ConsumerCase): boolean {
   const { facts, nowMs, lastStoredMs, stalledAfterMs, lasting } = one;
   if (facts.behindSinceMs !== undefined) return nowMs - facts.behindSinceMs >= stalledAfterMs;
-  const wasSeen = lasting.hasLasted(keyOf(one, `waits behind ${facts.ackFloor}`));
+  const wasSeen = lasting.hasLasted(keyOf(one, `waits behind ${facts.ackFloor}`), stalledAfterMs);
   return wasSeen || (lastStoredMs > 0 && nowMs - lastStoredMs >= stalledAfterMs);
 }
 
@@ -70,7 +70,11 @@ function heldUp(one: ConsumerCase): Diagnosis | undefined {
   const { blocking, oldest } = one.facts;
   const isFailing = oldest !== undefined && oldest.deliveries >= deliveriesMax && hasWaited(one);
   if (blocking !== undefined) {
-    const hasLasted = one.lasting.hasLasted(keyOf(one, `blocked by ${blocking.sequence}`));
+    // An older tnatsd does not tell since when.
+    const hasLasted =
+      blocking.sinceMs > 0
+        ? one.nowMs - blocking.sinceMs >= one.stalledAfterMs
+        : one.lasting.hasLasted(keyOf(one, `blocked by ${blocking.sequence}`), one.stalledAfterMs);
     const isOldest = blocking.sequence === oldest?.sequence;
     // In a long backlog the longest line may be one whose turn has not come.
     if (isOldest && (hasLasted || isFailing)) return keyBlocks(blocking);
@@ -98,7 +102,7 @@ function paused({ facts, nowMs }: ConsumerCase): Diagnosis {
   return [
     'consumer_paused',
     `is paused for another ${spanText(facts.pausedUntilMs - nowMs)}, with ${counted((facts.lag ?? 0) + facts.unacked, 'message')} waiting`,
-    'Resume it, unless the pause is wanted.',
+    'Resume it, or set its metadata tnatsd.stalled_after to "never" if the pause is intended.',
   ];
 }
 
@@ -115,8 +119,9 @@ function notPulled(one: ConsumerCase): Diagnosis | undefined {
   const { lag = 0, unacked, isPush, isDurable, stream, ackWaitMs, pulledAgoMs } = one.facts;
   // Its client may still be at work.
   if (unacked > 0 && one.nowMs - one.facts.lastDeliveredMs < ackWaitMs) return undefined;
-  // A pull that is refused never waits.
-  if (pulledAgoMs !== undefined && pulledAgoMs < one.stalledAfterMs) return stalled(one);
+  // A pull that is refused never waits. A message that was put off by a nak is not due yet.
+  if (pulledAgoMs !== undefined && pulledAgoMs < one.stalledAfterMs)
+    return lag > 0 ? stalled(one) : undefined;
   // The one ends by itself, and a device may sleep.
   if (!isDurable || stream.startsWith('$MQTT_')) return undefined;
   const nobody = isPush ? 'nobody listens on its deliver subject' : 'nobody pulls';
@@ -140,7 +145,7 @@ function redelivers(facts: ConsumerFacts): Diagnosis {
   return [
     'consumer_redelivers',
     `delivers ${counted(Math.min(facts.unacked, facts.redelivered), 'message')} again and again; the oldest is ${oldestText(facts)}`,
-    'Mend the client that fails on it, give it a longer ack_wait, or set max_deliver.',
+    'Fix the client that fails on it, give it a longer ack_wait, or set max_deliver.',
   ];
 }
 

@@ -1,8 +1,10 @@
 /** All findings of a survey but those of lost servers, which must not wait for one. */
+
 import { nameHash } from '../../base/name-hash.ts';
 import { clusterOf } from '../../jetstream/meta/cluster-of.ts';
 import type { MonitorContext } from '../context.ts';
 import { inTurns } from '../survey/in-turns.ts';
+import { isStarting } from '../survey/own-server.ts';
 import { peerName } from '../survey/roll-call.ts';
 import type { AssetRow, ConsumerRow, StreamRow } from '../survey/rows.ts';
 import { type Survey, streamKey } from '../survey/survey.ts';
@@ -17,6 +19,7 @@ import {
 import { type Finding, type FindingKind, findingKinds } from './finding.ts';
 import type { Lasting } from './lasting.ts';
 import { nearEnds, nearLimits } from './limit-findings.ts';
+import { consumerLosses, streamDamaged, streamLosses } from './loss-findings.ts';
 import { stalledAfterMs } from './progress.ts';
 import { reportMissing, routeMissing, serverFindings } from './server-findings.ts';
 
@@ -28,6 +31,8 @@ interface Examined {
   /** That server has announced lame duck mode or its shutdown. No leader calls its replicas current then. */
   readonly isLeaving: (server: string) => boolean;
 }
+
+const ofLostServers: readonly FindingKind[] = ['no_leader', 'stream_offline', 'consumer_offline'];
 
 /** In the order of their kinds. Each row learns of its first one. */
 export async function examine(
@@ -45,8 +50,10 @@ export async function examine(
     isLeaving,
   };
   const byKind = new Map(Object.keys(findingKinds).map((kind) => [kind, [] as Finding[]]));
+  const startsItself = isStarting(context);
   const keep = (findings: Iterable<Finding>, row?: AssetRow): void => {
     for (const one of findings) {
+      if (startsItself && ofLostServers.includes(one.kind)) continue;
       byKind.get(one.kind)!.push(one);
       if (row !== undefined) row.finding ??= one.kind;
     }
@@ -61,6 +68,7 @@ export async function examine(
     keep(ofConsumer(from, row), row),
   );
   keep(ofDiffering(survey));
+  keep(ofDamaged(survey));
   return [...byKind.values()].flat();
 }
 
@@ -92,11 +100,13 @@ function* ofCluster({ context, survey, lasting }: Examined): Generator<Finding> 
     yield noLeader('JetStream cluster', {}, members.size, lost);
 }
 
-function* ofStream({ lasting, isLeaving }: Examined, row: StreamRow): Generator<Finding> {
+function* ofStream(from: Examined, row: StreamRow): Generator<Finding> {
+  const { lasting, isLeaving } = from;
   const place = { account: row.account, stream: row.name };
   const down = outage(row, place, lasting);
   if (down !== undefined) yield down;
   else if (row.leads) {
+    yield* streamLosses(row, lasting, from.stalledAfterMs);
     yield* replicasBehind(row, place, lasting, isLeaving);
     yield* upstreamsBehind(row, lasting);
   }
@@ -112,16 +122,25 @@ function* ofConsumer(from: Examined, row: ConsumerRow): Generator<Finding> {
   const down = outage(row, place, lasting);
   if (down !== undefined) yield down;
   if (down !== undefined || !row.leads) return;
+  yield* consumerLosses(row, from.stalledAfterMs);
   const stalled = consumerFinding({
     facts: row,
     nowMs: row.reportedMs,
     startMs: survey.servers.get(row.server)!.startMs,
     lastStoredMs: stream?.lastMs ?? 0,
-    stalledAfterMs: from.stalledAfterMs,
+    stalledAfterMs: row.stalledAfterMs || from.stalledAfterMs,
     lasting,
   });
   if (stalled !== undefined) yield stalled;
   yield* replicasBehind(row, place, lasting, from.isLeaving);
+}
+
+function* ofDamaged({ damaged }: Survey): Generator<Finding> {
+  for (const { server, facts } of damaged)
+    yield streamDamaged(
+      { server, account: facts.account, stream: facts.name },
+      facts.group !== undefined,
+    );
 }
 
 function* ofDiffering({ differing }: Survey): Generator<Finding> {

@@ -2,8 +2,10 @@
  * The findings of a server for all who ask: /findings, /metrics and the dashboard. Nothing of it runs by itself, and the
  * surveys are dropped when nobody has asked for a while.
  */
+
 import type { Timer } from '../../platform/clock.ts';
 import type { MonitorContext } from '../context.ts';
+import { isStarting } from '../survey/own-server.ts';
 import { RollCall } from '../survey/roll-call.ts';
 import { type Examination, type Scope, Surveyor } from '../survey/surveyor.ts';
 import type { Finding } from './finding.ts';
@@ -37,7 +39,8 @@ export class Inspection {
 
   /** The servers that are lost now, and then the findings of the survey. */
   findingsOf(examination: Examination | undefined): Finding[] {
-    const lost = this.roll.members().flatMap(({ name, loss }) => {
+    const members = isStarting(this.context) ? [] : this.roll.members();
+    const lost = members.flatMap(({ name, loss }) => {
       return loss === undefined
         ? []
         : serverOffline(name, loss, examination?.survey.servers.get(name));

@@ -26,15 +26,24 @@ export class Lasting {
 
   /** What `key` names is so now. True: it has been for some seconds. */
   hasSettled(key: string): boolean {
-    const sinceMs = this.sinceMsOf(key);
-    if (this.nowMs - sinceMs >= Math.min(settleMsMax, this.stalledAfterMs)) return true;
-    this.suspectedSinceMs = Math.min(sinceMs, this.suspectedSinceMs ?? sinceMs);
+    return this.hasSettledSince(this.nowMs - this.sinceMsOf(key));
+  }
+
+  /** The same of something whose age is known. */
+  hasSettledSince(ageMs: number): boolean {
+    if (ageMs >= Math.min(settleMsMax, this.stalledAfterMs)) return true;
+    this.suspect(this.nowMs - ageMs);
     return false;
   }
 
+  /** A look within seconds will know more. */
+  suspect(sinceMs: number): void {
+    this.suspectedSinceMs = Math.min(sinceMs, this.suspectedSinceMs ?? sinceMs);
+  }
+
   /** The same for as long as a consumer may rest. */
-  hasLasted(key: string): boolean {
-    return this.nowMs - this.sinceMsOf(key) >= this.stalledAfterMs;
+  hasLasted(key: string, forMs = this.stalledAfterMs): boolean {
+    return this.nowMs - this.sinceMsOf(key) >= forMs;
   }
 
   private sinceMsOf(key: string): number {

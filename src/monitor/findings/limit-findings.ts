@@ -56,7 +56,7 @@ function nearLimit(server: string, { name, account, used, max }: LimitFacts): Fi
     : finding('account_near_limit', { account }, `The account ${account} ${use}.`, remedy);
 }
 
-/** A JWT that is renewed every few days is not near its end all its life. */
+/** A certificate or JWT that is renewed every few days is not near its end all its life. */
 function endsSoon({ issuedMs, endMs }: EndFacts, nowMs: number): boolean {
   return endMs - nowMs < Math.min(noticeMs, (endMs - issuedMs) / 4);
 }

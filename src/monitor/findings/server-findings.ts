@@ -1,8 +1,10 @@
 /** What is wrong with a server. */
+
 import type { ServerFacts } from '../survey/facts.ts';
 import type { ServerRow } from '../survey/rows.ts';
 import { type Finding, finding } from './finding.ts';
 import type { Lasting } from './lasting.ts';
+import { streamQuarantined } from './loss-findings.ts';
 import { counted, digits, namesText, spanText } from './wording.ts';
 
 /** `row` has what is down with it, if that is known. */
@@ -45,7 +47,15 @@ export function* serverFindings(
   if (facts.isLameDuck) {
     const cause = `The server ${server} is in lame duck mode, and sends its clients away.`;
     yield finding('lame_duck', { server }, cause, 'Start it again when it has stopped.');
-  } else yield* unhealthy(server, facts, lasting);
+  } else if (facts.isStarting) lasting.suspect(facts.startMs);
+  else yield* unhealthy(server, facts, lasting);
+  if (facts.clockError !== '') {
+    const cause = `The clock of ${server} is not trusted: ${facts.clockError.split('. ')[0]}.`;
+    const remedy = 'Set the clock that is wrong, for example with NTP; no restart is needed.';
+    yield finding('clock_wrong', { server }, cause, remedy);
+  }
+  for (const { account, stream } of facts.quarantined)
+    yield streamQuarantined(server, account, stream);
   for (const name of facts.lostGateways) {
     const remedy = 'Check the servers of that cluster, and the network to them.';
     const cause = `The server ${server} has no gateway to the cluster ${name}.`;
@@ -57,7 +67,8 @@ export function* serverFindings(
 /** A stream or consumer that was made a moment ago fails /healthz until it has a leader. */
 function* unhealthy(server: string, facts: ServerFacts, lasting: Lasting): Generator<Finding> {
   const [first] = facts.errors.filter(
-    ({ text, isOfAsset }) => !isOfAsset || lasting.hasSettled(`health ${server} ${text}`),
+    ({ text, isOfAsset }) =>
+      text !== facts.clockError && (!isOfAsset || lasting.hasSettled(`health ${server} ${text}`)),
   );
   if (first === undefined) return;
   const more = facts.errorCount > 1 ? `, and ${digits(facts.errorCount - 1)} more` : '';

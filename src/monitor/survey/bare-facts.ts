@@ -1,5 +1,7 @@
 /** The facts of a stream or consumer of which only the configuration is known. Whoever knows more fills them in. */
-import { isText, type Json, listOf, textOf } from '../../base/foreign-json.ts';
+
+import { isText, type Json, listOf, objectOf, textOf } from '../../base/foreign-json.ts';
+import { stalledAfterKey } from '../../jetstream/config/feature-keys.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import { type ConsumerFacts, listedMax, type StreamFacts } from './facts.ts';
 
@@ -13,6 +15,12 @@ export function amountOf(value: unknown): number {
 export const timeMsOf = (value: unknown): number => amountOf(Date.parse(textOf(value)));
 
 const textsOf = (value: unknown): string[] => listOf(value).slice(0, listedMax).filter(isText);
+
+function stalledAfterOf(metadata: unknown): number {
+  const { name } = stalledAfterKey;
+  const text = metadata instanceof Map ? metadata.get(name) : objectOf(metadata)[name];
+  return isText(text) ? (stalledAfterKey.parse(text) ?? 0) : 0;
+}
 
 /** `anyConfig` is one of ours, or JSON of a peer. */
 export function bareStream(account: string, name: string, anyConfig: object): StreamFacts {
@@ -35,6 +43,9 @@ export function bareStream(account: string, name: string, anyConfig: object): St
     lastSequence: 0,
     lastMs: 0,
     upstreams: [],
+    replicas: amountOf(config.num_replicas),
+    isDamaged: false,
+    refused: undefined,
   };
 }
 
@@ -75,6 +86,9 @@ export function bareConsumer(
     behindSinceMs: undefined,
     oldest: undefined,
     blocking: undefined,
+    stalledAfterMs: stalledAfterOf(config.metadata),
+    missed: undefined,
+    givenUp: undefined,
     deadLetters: undefined,
   };
 }

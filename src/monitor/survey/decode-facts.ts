@@ -51,6 +51,8 @@ const replica = record<ReplicaFacts>({
 
 const group = optional(record<Group>({ leader: text, replicas: list(replica) }));
 
+const streak = optional(record({ count: amount, lastMs: amount }));
+
 export const decodeStream = record<StreamFacts>({
   account: text,
   name: text,
@@ -77,6 +79,9 @@ export const decodeStream = record<StreamFacts>({
       silentMs: knownAmount,
     }),
   ),
+  replicas: amount,
+  isDamaged: flag,
+  refused: optional(record({ count: amount, firstMs: amount, lastMs: amount, error: text })),
 });
 
 export const decodeConsumer = record<ConsumerFacts>({
@@ -107,7 +112,10 @@ export const decodeConsumer = record<ConsumerFacts>({
   lastAckedMs: amount,
   behindSinceMs: knownAmount,
   oldest: optional(record({ sequence: amount, deliveries: amount })),
-  blocking: optional(record({ sequence: amount, held: amount, isFull: flag })),
+  blocking: optional(record({ sequence: amount, held: amount, isFull: flag, sinceMs: amount })),
+  stalledAfterMs: amount,
+  missed: streak,
+  givenUp: streak,
   deadLetters: optional(record({ waiting: amount, sequence: amount, error: text })),
 });
 
@@ -117,6 +125,9 @@ export const decodeServer = record<ServerFacts>({
   version: text,
   connections: amount,
   isLameDuck: flag,
+  isStarting: flag,
+  clockError: text,
+  quarantined: list(record({ account: text, stream: text })),
   errors: list(record({ text, isOfAsset: flag })),
   errorCount: amount,
   lostGateways: list(text),

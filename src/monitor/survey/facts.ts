@@ -42,6 +42,11 @@ export interface AssetFacts {
   group: Group | undefined;
 }
 
+export interface Streak {
+  count: number;
+  lastMs: number;
+}
+
 export interface StreamFacts extends AssetFacts {
   subjects: string[];
   storage: string;
@@ -55,6 +60,12 @@ export interface StreamFacts extends AssetFacts {
   lastSequence: number;
   lastMs: number;
   upstreams: UpstreamFacts[];
+  /** As configured. */
+  replicas: number;
+  /** This copy has lost messages to damaged files. nats-server tells neither this nor the next. */
+  isDamaged: boolean;
+  /** Publishes in a row for which it had no room. */
+  refused: (Streak & { firstMs: number; error: string }) | undefined;
 }
 
 export interface ConsumerFacts extends AssetFacts {
@@ -87,8 +98,17 @@ export interface ConsumerFacts extends AssetFacts {
   behindSinceMs: number | undefined;
   /** The oldest unacknowledged message. nats-server does not tell it. */
   oldest: { sequence: number; deliveries: number } | undefined;
-  /** With order per key: the message behind whose key most are held. `isFull`: no more can be held. */
-  blocking: { sequence: number; held: number; isFull: boolean } | undefined;
+  /**
+   * With order per key: the message behind whose key most are held. `isFull`: no more can be held.
+   * `sinceMs`: since when it is the oldest unacknowledged one.
+   */
+  blocking: { sequence: number; held: number; isFull: boolean; sinceMs: number } | undefined;
+  /** Its own, by its metadata; 0: that of the server that is asked. */
+  stalledAfterMs: number;
+  /** Messages that limits of the stream took before they were acknowledged. nats-server tells neither this nor the next. */
+  missed: Streak | undefined;
+  /** Messages that have reached max_deliver since the last acknowledgement. */
+  givenUp: Streak | undefined;
   deadLetters: { waiting: number; sequence: number; error: string } | undefined;
 }
 
@@ -126,6 +146,11 @@ export interface ServerFacts {
   version: string;
   connections: number;
   isLameDuck: boolean;
+  /** It has started seconds ago, and has not caught up with its JetStream cluster yet. */
+  isStarting: boolean;
+  /** Why its clock is not trusted, in the words of /healthz. Empty: it is. */
+  clockError: string;
+  quarantined: { account: string; stream: string }[];
   /** The first reasons for which /healthz fails. `isOfAsset`: of a stream or consumer. */
   errors: { text: string; isOfAsset: boolean }[];
   errorCount: number;

@@ -1,4 +1,5 @@
 /** The facts of the streams and consumers that run on this server. Nothing here reads the disk. */
+
 import { millisOf } from '../../base/nanos.ts';
 import type { Consumer } from '../../jetstream/consumer/consumer.ts';
 import type { ConsumerLeader } from '../../jetstream/consumer/leader/consumer-leader.ts';
@@ -6,6 +7,7 @@ import type { GroupMembership } from '../../jetstream/context/membership.ts';
 import type { Stream } from '../../jetstream/local/stream.ts';
 import { clusterOf } from '../../jetstream/meta/cluster-of.ts';
 import type { ClusterInfo } from '../../jetstream/meta/status/cluster-info.ts';
+import { isOfMessages } from '../../jetstream/stream/damage-mark.ts';
 import { bareConsumer, bareStream } from './bare-facts.ts';
 import {
   type ConsumerFacts,
@@ -31,6 +33,9 @@ export function streamFacts(stream: Stream): StreamFacts {
   facts.lastSequence = state.lastSequence;
   facts.lastMs = state.msgs > 0 ? millisOf(state.lastTimeHi, state.lastTimeLo) : 0;
   facts.upstreams = upstreamsOf(stream);
+  facts.isDamaged = replica?.isDamaged ?? stream.damage.some(isOfMessages);
+  const refused = stream.ingest.refusals.current;
+  facts.refused = refused && { ...refused };
   return facts;
 }
 
@@ -76,6 +81,8 @@ export function consumerFacts(consumer: Consumer): ConsumerFacts {
   facts.lastDeliveredMs = marks.lastDeliveredMs;
   facts.lastAckedMs = marks.lastAckedMs;
   facts.oldest = oldestOf(consumer);
+  if (marks.missed.count > 0) facts.missed = { ...marks.missed };
+  if (marks.givenUp.count > 0) facts.givenUp = { ...marks.givenUp };
   const pulledMs = leader?.pull?.lastRequestMs;
   if (pulledMs !== undefined) facts.pulledAgoMs = consumer.steadyMs - pulledMs;
   if (leader !== undefined) addLeader(facts, leader, state.pending.unsent);
@@ -99,7 +106,8 @@ function addLeader(facts: ConsumerFacts, leader: ConsumerLeader, held: number): 
   if (order !== undefined && (held > 0 || order.isStalled)) {
     const [line] = order.blockingKeys(1);
     const sequence = line?.first ?? facts.oldest?.sequence ?? 0;
-    facts.blocking = { sequence, held: line?.behind ?? 0, isFull: order.isStalled };
+    const sinceMs = order.oldestSinceMs(sequence);
+    facts.blocking = { sequence, held: line?.behind ?? 0, isFull: order.isStalled, sinceMs };
   }
   if (deadLetters !== undefined && deadLetters.waitingCount > 0) {
     const { waitingCount, firstWaiting, error } = deadLetters;

@@ -25,7 +25,8 @@ function* certificateEnds(context: MonitorContext): Generator<EndFacts> {
   const blocks = { clients: options, cluster, gateway, leafnodes, websocket, mqtt };
   for (const [name, { tls }] of Object.entries(blocks)) {
     const endMs = tls && context.certificateNotAfterMs(tls);
-    if (endMs !== undefined) yield { kind: 'certificate', name, issuedMs: 0, endMs };
+    const issuedMs = (tls && context.certificateNotBeforeMs?.(tls)) ?? 0;
+    if (endMs !== undefined) yield { kind: 'certificate', name, issuedMs, endMs };
   }
 }
 

@@ -1,12 +1,15 @@
 /** The facts of this server itself. */
+
 import { globalAccountName } from '../../account/account.ts';
 import { closeReasons } from '../../connection/close-reason.ts';
+import { clusterOf } from '../../jetstream/meta/cluster-of.ts';
 import type { MonitorContext } from '../context.ts';
 import { buildHealthz, healthzOptions } from '../healthz.ts';
 import { Query } from '../query.ts';
 import { listedMax, type ServerFacts, type SlowClient } from './facts.ts';
 import { endsOf } from './own-ends.ts';
 import { limitsOf } from './own-limits.ts';
+import { quarantinedStreams } from './own-quarantine.ts';
 
 export const slowReasons: readonly string[] = [
   closeReasons.slowConsumerPendingBytes,
@@ -15,7 +18,21 @@ export const slowReasons: readonly string[] = [
 
 export const isOfAsset = (type: unknown): boolean => type === 'STREAM' || type === 'CONSUMER';
 
-export function serverFacts(context: MonitorContext): ServerFacts {
+/** Longer than a usual election. */
+const startingMsMax = 12_000;
+
+/** The other members look lost until its routes are up. */
+export function isStarting(context: MonitorContext): boolean {
+  const cluster = clusterOf(context.jetstream?.());
+  if (cluster === undefined || context.clock.nowMs() - context.startMs >= startingMsMax)
+    return false;
+  return !cluster.meta.hasCaughtUp || !cluster.clockWatch.isChecked;
+}
+
+export async function serverFacts(context: MonitorContext): Promise<ServerFacts> {
+  const js = context.jetstream?.();
+  const clockWatch = clusterOf(js)?.clockWatch;
+  const quarantined = await quarantinedStreams(js);
   const { errors = [] } = buildHealthz(context, healthzOptions(new Query('details=true')));
   return {
     nowMs: context.clock.nowMs(),
@@ -23,6 +40,9 @@ export function serverFacts(context: MonitorContext): ServerFacts {
     version: `tnatsd ${context.tnatsdVersion}`,
     connections: context.openConnectionCount(),
     isLameDuck: context.isLameDuck?.() ?? false,
+    isStarting: isStarting(context),
+    clockError: clockWatch?.isChecked === true ? (clockWatch.error ?? '') : '',
+    quarantined,
     errors: errors
       .slice(0, listedMax)
       .map(({ error, type }) => ({ text: error ?? type, isOfAsset: isOfAsset(type) })),

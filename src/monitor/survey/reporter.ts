@@ -37,7 +37,7 @@ export class Reporter {
 
   async build(depth: Depth): Promise<Report> {
     const { context } = this;
-    const report: Report = { server: serverFacts(context), streams: [], consumers: [] };
+    const report: Report = { server: await serverFacts(context), streams: [], consumers: [] };
     const quiet = new Map<Consumer, ConsumerFacts>();
     await workTurns(context.scheduler).next();
     await inTurns(context.scheduler, streamsOf(context), (stream) => {
@@ -79,7 +79,9 @@ export class Reporter {
     const { clock, startMs, options } = this.context;
     if (!facts.leads || facts.behindSinceMs !== undefined) return false;
     if (!facts.lag && facts.unacked === 0) return false;
-    const isQuiet = clock.nowMs() - lastProgressMs(facts, startMs) >= stalledAfterMs(options);
+    const isQuiet =
+      clock.nowMs() - lastProgressMs(facts, startMs) >=
+      (facts.stalledAfterMs || stalledAfterMs(options));
     return isQuiet || facts.redelivered > 0;
   }
 
@@ -112,8 +114,11 @@ function* consumersOf(context: MonitorContext): Generator<Consumer> {
 }
 
 /** A follower has nothing to add to its leader's facts, unless something is wrong. */
-const isWorthSending = ({ leads, differs, group }: AssetFacts): boolean =>
-  leads || differs || !group?.leader;
+const isWorthSending = (facts: AssetFacts): boolean =>
+  facts.leads ||
+  facts.differs ||
+  !facts.group?.leader ||
+  ('isDamaged' in facts && facts.isDamaged === true);
 
 /** Numbered, so that a gap is noticed. The last one has `facts`. */
 function* partsOf({ server, streams, consumers }: Report): Generator<object> {

@@ -84,7 +84,10 @@ export class RollCall {
     for (const peer of cluster.meta.group.core.members.peers) {
       if (peer === cluster.self) continue;
       const known = table.get(peer) as ReportedPeer | undefined;
-      const name = peerName(known?.name ?? routed.find((one) => nameHash(one) === peer), peer);
+      const name = peerName(
+        table.nameOf(peer) || routed.find((one) => nameHash(one) === peer),
+        peer,
+      );
       const isFar = known !== undefined && known.cluster !== cluster.name;
       // The meta group knows when it has left for good.
       this.routedMs.delete(name);

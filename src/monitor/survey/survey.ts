@@ -39,6 +39,8 @@ export class Survey {
   readonly consumers = new Map<string, ConsumerRow>();
   /** Replicas that say of themselves that they differ, whether their facts count or not. */
   readonly differing: { server: string; facts: StreamFacts | ConsumerFacts }[] = [];
+  /** The same of those that are damaged. */
+  readonly damaged: { server: string; facts: StreamFacts }[] = [];
   private readonly context: MonitorContext;
 
   constructor(context: MonitorContext, members: readonly Member[]) {
@@ -104,6 +106,7 @@ export class Survey {
 
   private addStream(facts: StreamFacts, source: Source): StreamRow {
     const row = Object.assign(rowOf(facts, source), { consumers: 0, lag: 0 });
+    if (row.isDamaged) this.damaged.push({ server: row.server, facts: row });
     return this.keepBetter(this.streams, streamKey(facts.account, facts.name), row);
   }
 

@@ -141,6 +141,7 @@ export class AckInbox {
     if (state.policy === 'explicit') this.leader.log.ack(sequence, reply);
     else this.leader.log.ackAll(sequence, subject.delivery, reply);
     consumer.marks.lastAckedMs = consumer.nowMs;
+    consumer.marks.givenUp.count = 0;
     if (wasFull) this.leader.signal();
     return true;
   }

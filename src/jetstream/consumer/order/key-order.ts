@@ -57,6 +57,8 @@ export class KeyOrder implements OrderGate, PendingReader {
   private readonly finished: FinishedMessages;
   private readonly warning: StallWarning;
   private isLoaded = false;
+  /** The oldest pending message, and since when it has been that. */
+  private readonly oldest = { sequence: 0, sinceMs: 0 };
   /** Of the new message that was asked about last. */
   private key = 0;
   /** That message could neither be sent nor held. */
@@ -90,7 +92,10 @@ export class KeyOrder implements OrderGate, PendingReader {
     // What was finished before its key was read stands in no line.
     while (!this.isClosed && !this.isLoaded) {
       await this.leader.log.settled().then(
-        () => (this.isLoaded = true),
+        () => {
+          this.isLoaded = true;
+          this.noteOldest();
+        },
         () => new Promise<void>((resolve) => timers.after(readAgainMs, resolve)),
       );
     }
@@ -190,6 +195,7 @@ export class KeyOrder implements OrderGate, PendingReader {
   onDelivered(sequence: number, deliveries: number, nowMs: number): void {
     this.lastDelivery = this.consumer.state.deliveredConsumer;
     this.sent.add(sequence);
+    this.noteOldest();
     if (this.source === undefined) return;
     if (deliveries === 1) this.lines.add(this.key, sequence);
     this.leader.log.onNumbered(sequence, deliveries, nowMs);
@@ -199,6 +205,7 @@ export class KeyOrder implements OrderGate, PendingReader {
   onReleased(sequence: number, delivery: number): void {
     this.lastDelivery = delivery;
     if (this.consumer.state.isSent(sequence)) this.sent.add(sequence);
+    this.noteOldest();
   }
 
   /** See `ExpiryRules`. */
@@ -221,10 +228,25 @@ export class KeyOrder implements OrderGate, PendingReader {
       if (this.deferred.delete(next)) this.consumer.state.nak(next);
       else if (!this.sent.has(next)) this.released.add(0, next);
     }
+    this.noteOldest();
     this.leader.signal();
   }
 
   // ---- what operators see ----
+
+  private noteOldest(): void {
+    const { state, host } = this.consumer;
+    const { pending } = state;
+    const sequence = pending.count > 0 && !pending.isUnsent(0) ? pending.sequence(0) : 0;
+    if (sequence === this.oldest.sequence) return;
+    this.oldest.sequence = sequence;
+    this.oldest.sinceMs = host.clock.nowMs();
+  }
+
+  /** Since when this message has been the oldest one that awaits its acknowledgement; 0: it is not. */
+  oldestSinceMs(sequence: number): number {
+    return sequence === this.oldest.sequence ? this.oldest.sinceMs : 0;
+  }
 
   /** The next message waits for its key, and cannot be held. */
   get isStalled(): boolean {

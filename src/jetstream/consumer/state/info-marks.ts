@@ -8,10 +8,16 @@ export class InfoMarks {
   /** Milliseconds since 1970; 0: never. */
   lastDeliveredMs = 0;
   lastAckedMs = 0;
+  /** For findings: messages that limits of the stream took before they were acknowledged. */
+  readonly missed = { count: 0, lastMs: 0 };
+  /** The same of messages that have reached max_deliver since the last acknowledgement. */
+  readonly givenUp = { count: 0, lastMs: 0 };
 
   /** The consumer begins anew. */
   onReset(): void {
     this.groupFloor = 0;
+    this.missed.count = 0;
+    this.givenUp.count = 0;
     this.lastDeliveredMs = 0;
     this.lastAckedMs = 0;
   }

@@ -122,6 +122,11 @@ export class MetaGroup implements StateMachine {
     );
   }
 
+  /** Since the start, at least once. */
+  get hasCaughtUp(): boolean {
+    return this.recovery === 'confirmed';
+  }
+
   get state(): MetaState {
     return metaStateOf(this.recovery, this.group);
   }

@@ -189,6 +189,10 @@ export class StreamReplica implements Replica, StateMachine {
     return this.lag > 0 ? 'stream catching up' : undefined;
   }
 
+  get isDamaged(): boolean {
+    return this.repair.isDamaged && !this.repair.isOutvoted;
+  }
+
   /** Sequences that are still to be fetched; not 0 while the store is damaged. */
   get lag(): number {
     return this.fetching?.lag || (this.repair.isDamaged ? 1 : 0);

@@ -1,0 +1,88 @@
+/** Messages that are lost, refused or given up, and data that has fewer good copies than it should. */
+import type { ConsumerRow, StreamRow } from '../survey/rows.ts';
+import { type Finding, finding, type Place } from './finding.ts';
+import type { Lasting } from './lasting.ts';
+import { assetText, counted, digits, spanText } from './wording.ts';
+
+/** A loss stays a finding for so many times `stalled_after`, so that a look a few minutes later still sees it. */
+const rememberedFactor = 10;
+/** So many messages in a row are more than a few bad ones. */
+const givenUpMin = 5;
+
+const isRecent = (atMs: number, nowMs: number, stalledAfterMs: number): boolean =>
+  nowMs - atMs < rememberedFactor * stalledAfterMs;
+
+export function streamDamaged(place: Place, isReplica: boolean): Finding {
+  return finding(
+    'stream_damaged',
+    place,
+    `The ${isReplica ? 'replica of the ' : ''}${assetText(place)} on ${place.server} has lost messages to damaged files.`,
+    isReplica
+      ? 'It is repaired as soon as another replica leads, so start the servers that are down; then check that disk.'
+      : 'Read the log of that server for what is lost, check its disk, and restore a backup.',
+  );
+}
+
+export function streamQuarantined(server: string, account: string, stream: string): Finding {
+  return finding(
+    'stream_quarantined',
+    { server, account, stream },
+    `A copy of the ${assetText({ account, stream })} is in the quarantine of ${server}.`,
+    'Run tnatsd store list on that server, and restore or delete it.',
+  );
+}
+
+/** Of a leader. */
+export function* streamLosses(
+  row: StreamRow,
+  lasting: Lasting,
+  stalledAfterMs: number,
+): Generator<Finding> {
+  const place = { account: row.account, stream: row.name };
+  const asset = assetText(place);
+  const copies = row.holders.length;
+  if (copies < row.replicas && lasting.hasSettled(`copies ${asset}`)) {
+    yield finding(
+      'replicas_missing',
+      place,
+      `The ${asset} has only ${digits(copies)} of its ${counted(row.replicas, 'replica')}.`,
+      'Add servers that its placement allows and that have room for it, or lower its number of replicas.',
+    );
+  }
+  const { refused } = row;
+  // The consumers whose dead letters wait are findings.
+  if (refused === undefined || row.subjects.some((one) => one.startsWith('_DLQ.'))) return;
+  if (!isRecent(refused.lastMs, row.reportedMs, stalledAfterMs)) return;
+  // A full work queue refuses for moments.
+  if (!lasting.hasSettledSince(row.reportedMs - refused.firstMs)) return;
+  yield finding(
+    'stream_refuses',
+    place,
+    `The ${asset} has refused the last ${counted(refused.count, 'message')}: ${refused.error}.`,
+    'Remove messages, raise the limit, or stop its publishers.',
+  );
+}
+
+/** Of a leader. */
+export function* consumerLosses(row: ConsumerRow, stalledAfterMs: number): Generator<Finding> {
+  const { account, stream, name: consumer, missed, givenUp, reportedMs } = row;
+  const place = { account, stream, consumer };
+  // A watcher wants the newest messages, and the queue of an absent device has its limit on purpose.
+  if (!row.isDurable || stream.startsWith('$MQTT_')) return;
+  if (missed !== undefined && isRecent(missed.lastMs, reportedMs, stalledAfterMs)) {
+    yield finding(
+      'consumer_loses_messages',
+      place,
+      `The ${assetText(place)} has lost ${counted(missed.count, 'message')} to the limits of its stream, the last one ${spanText(reportedMs - missed.lastMs)} ago.`,
+      'Make its client faster, raise the limits of the stream, or set discard to new.',
+    );
+  }
+  if (givenUp === undefined || givenUp.count < givenUpMin) return;
+  if (!isRecent(givenUp.lastMs, reportedMs, stalledAfterMs)) return;
+  yield finding(
+    'consumer_gives_up',
+    place,
+    `The ${assetText(place)} has given up its last ${counted(givenUp.count, 'message')} at max_deliver, and none was acknowledged.`,
+    'Fix the client that fails on them, or give it a longer ack_wait.',
+  );
+}

@@ -148,3 +148,23 @@ test('the journal of a member is folded with its replicas', async () => {
   await assertEqualReplica(cluster, node);
   assert.deepEqual(await quarantined(cluster, node), []);
 });
+
+test('store fold lets nothing expire in a replica, so it does not take that for damage', async () => {
+  const cluster = await tagged();
+  const node = cluster.node('n1');
+  await fill(cluster.client(), 'S', { max_age: 20e9, duplicate_window: 1e9 });
+  await cluster.sleep(2000);
+  for (const one of cluster.nodes) one.powerCut();
+  await cluster.sleep(30_000);
+  const folded = foldStore({
+    platform: { ...cluster.platform, disk: node.disk },
+    logger: silentLogger,
+    storeDir: '/data',
+    encryption: { key: '', oldKey: '', cipher: 'chacha' },
+  });
+  await cluster.time.drive(folded);
+  assert.deepEqual(
+    node.disk.filesBelow('/data').filter((path) => path.endsWith('damaged.tnatsd')),
+    [],
+  );
+});

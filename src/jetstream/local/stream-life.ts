@@ -168,7 +168,7 @@ export function openStore(stream: Stream, clear?: () => Promise<void>): Promise<
     ...account.storeParts(config.name),
     committer,
     beforeMending: () => markDamaged(stream),
-    keepsExpired: account.js.isClustered,
+    keepsExpired: account.js.isClustered || account.host.options.onlyFolds === true,
   };
   return openFileStore(parts, storeConfigOf(config), stream, clear);
 }

@@ -9,6 +9,8 @@ export const slowTests = [
   'fuzz/forged/forged.test.ts',
   'replication/reconcile.test.ts',
   'replication/put-back.test.ts',
+  'replication/crossed.test.ts',
+  'dashboard/loss-findings.test.ts',
   'ocsp/other-servers.test.ts',
   'cluster/leaf-limits.test.ts',
   'mqtt/memory.test.ts',

@@ -56,6 +56,7 @@ export interface CertificateWish {
   kind?: KeyKind;
   serial?: number;
   sameKeyAs?: Holder;
+  notBeforeMs?: number;
   notAfterMs?: number;
   /** Instead of those that it would have. */
   extensions?: Buffer[];
@@ -152,7 +153,11 @@ export function makeCertificate(wish: CertificateWish): Holder {
     encodeDer(integer, Buffer.from([serial >> 8, serial & 0xff])),
     signatureAlgorithm(issuerKey),
     wish.issuer?.certificate.subject ?? nameDer(wish.name),
-    encodeDer(sequence, utcTime(now - dayMs), utcTime(wish.notAfterMs ?? now + 10 * dayMs)),
+    encodeDer(
+      sequence,
+      utcTime(wish.notBeforeMs ?? now - dayMs),
+      utcTime(wish.notAfterMs ?? now + 10 * dayMs),
+    ),
     nameDer(wish.name),
     spki,
     encodeDer(contextTag(3), encodeDer(sequence, ...extensions(wish))),

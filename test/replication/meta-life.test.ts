@@ -75,7 +75,11 @@ for (const by of ['log', 'snapshot']) {
     );
     const { config, consumers } = streamOf(follower, 'CHANGED')!;
     assert.deepEqual([config.max_msgs, consumers.size], [7n, 0]);
-    assert.deepEqual(keptIn(follower), []);
+    // It cannot tell them from copies that were put back.
+    const kept = keptIn(follower).map(
+      (text) => /strays\/deleted-[^/]+\/A\/streams\/(\w+)/.exec(text)?.[1],
+    );
+    assert.deepEqual(kept.sort(), ['AGAIN', 'GONE']);
     assert.equal((await cluster.time.drive(namesIn(follower.disk, `${store}/SYS/_js_`))).length, 3);
   });
 }

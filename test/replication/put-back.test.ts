@@ -248,3 +248,33 @@ test('a mirror that goes to quarantine deletes the consumer with which it read a
   await loggedEntry(cluster, node);
   await cluster.until('the end of that consumer', () => consumers() === 0);
 });
+
+test('an interest stream that is restored without its consumers keeps its messages for them', async () => {
+  const cluster = await tagged();
+  const node = cluster.node('n1');
+  const config = { retention: 'interest', ...onlyOn(node) };
+  await fill(cluster.client(), 'S', config);
+  await node.stop();
+  const putBack = await copyOf(cluster, node, streamFolder);
+  await node.start();
+  await deleteEverywhere(cluster);
+  await node.stop();
+  await putBack();
+  await node.start();
+  const entry = await loggedEntry(cluster, node);
+  await cluster.ready();
+  await addStream(cluster.client(), 'S', config);
+  await node.stop();
+  await cluster.time.drive(folderOf(cluster, node).restore(entry, true));
+  for (let starts = 0; starts < 2; starts++) {
+    await node.start();
+    await cluster.sleep(15_000);
+    assert.equal(messagesOf(node, 'S'), 1);
+    await node.stop();
+  }
+  await node.start();
+  await cluster.ready();
+  await cluster.leaderOf('S');
+  await addConsumer(cluster.client(), 'S', 'C');
+  assert.equal((await cluster.client().fetch('S', 'C')).length, 1);
+});

@@ -20,8 +20,8 @@ async function raiseTerm(
   }
 }
 
-/** Both know n1 and each other, and n1 is down. */
-async function withPair(terms: { old: number; pair: number }) {
+/** Both know n1 and each other, and n1 is down. `isAlone`: it returns without the other old servers. */
+async function withPair(terms: { old: number; pair: number }, { isAlone = false } = {}) {
   const { cluster, client, n1 } = await withStream();
   const old = [...cluster.nodes];
   await client.store('S.x');
@@ -37,6 +37,7 @@ async function withPair(terms: { old: number; pair: number }) {
   }
   await cluster.until('a leader of the pair', () => pair.some((node) => metaOf(node).leads));
   await raiseTerm(cluster, pair, terms.pair);
+  if (isAlone) for (const node of old.slice(1)) await node.stop();
   await n1.start();
   await cluster.sleep(40_000);
   return { cluster, old, pair };
@@ -56,9 +57,18 @@ for (const terms of [1, 3]) {
   });
 }
 
+test('a majority of the servers with streams wins over a pair with a higher term, which joins', async () => {
+  const { cluster, old } = await withPair({ old: 0, pair: 8 });
+  assert.ok(old.some((node) => metaOf(node).leads));
+  for (const node of cluster.nodes) {
+    await untilHealthy(cluster, node);
+    assert.ok(metaOf(node).applied.stream('A', 'S'));
+  }
+});
+
 test('servers with streams do not follow a leader that has none of their log, and say why', async () => {
-  const { old } = await withPair({ old: 0, pair: 8 });
-  for (const node of old) {
+  const { old } = await withPair({ old: 0, pair: 8 }, { isAlone: true });
+  for (const node of old.filter(({ isUp }) => isUp)) {
     assert.ok(metaOf(node).applied.stream('A', 'S'));
     assert.equal(ailmentOf(node), 'JetStream meta layer contradicts the log of the meta leader');
     assert.equal(logged(node, /\[ERR\] Raft group _meta_ cannot follow its leader/).length, 1);

@@ -11,6 +11,8 @@ interface Member {
 export interface ConsumerCluster {
   /** Every consumer that the stream has anywhere is open here. Asked for each message. */
   knowsAll(stream: StreamContext): boolean;
+  /** When the stream was created in the cluster. Files that were restored into it are older. 0: unknown. */
+  createdNs?(stream: StreamContext): bigint;
   /** On its leader, again and again while nobody uses it. */
   onUnused(consumer: Pick<Member, 'stream' | 'name'>): void;
 }

@@ -27,6 +27,7 @@ export class Retention {
   private readonly consumers: RetainingConsumers;
   readonly sweeps: PendingSweeps;
   private readonly stream: StreamContext;
+  private readonly cluster: ConsumerCluster | undefined;
   private readonly msg = new StoredMsg();
 
   constructor(
@@ -36,6 +37,7 @@ export class Retention {
   ) {
     this.stream = stream;
     this.consumers = consumers;
+    this.cluster = cluster;
     this.sweeps = new PendingSweeps(stream, cluster, (kind, from) => this.makeUpFor(kind, from));
   }
 
@@ -161,13 +163,14 @@ export class Retention {
     await this.sweep('unwanted', Math.max(from, firstSequence), ['>'], through);
   }
 
-  /** The first message that is not older than the stream, as those of a backup are. Undefined: there is none. */
+  /** The first message that is not older than the stream, as those of a backup or from quarantine are. Undefined: there is none. */
   private async firstOfOwn(): Promise<number | undefined> {
     const { store, createdNs } = this.stream;
+    const assignedNs = this.cluster?.createdNs?.(this.stream) ?? 0n;
     const { msgs, lastSequence } = store.state();
     if (msgs === 0) return undefined;
     const time = { hi: 0, lo: 0 };
-    setNanosFromBigInt(time, createdNs);
+    setNanosFromBigInt(time, assignedNs > createdNs ? assignedNs : createdNs);
     const first = await store.sequenceFromTime(time.hi, time.lo);
     return first <= lastSequence ? first : undefined;
   }

@@ -244,8 +244,11 @@ export class StreamConsumers implements StreamPart {
     return this.retention.onRecovered();
   }
 
-  /** Ends a consumer for good. `quietly`: no advisory; in a cluster it only leaves this server. */
-  async delete(consumer: Consumer, quietly = false): Promise<void> {
+  /**
+   * Ends a consumer for good. `quietly`: no advisory; in a cluster it only leaves this server.
+   * `keepsMessages`: an interest stream keeps what only this consumer needed.
+   */
+  async delete(consumer: Consumer, quietly = false, keepsMessages = false): Promise<void> {
     const { name } = consumer;
     if (consumer.closed) {
       await this.ending.get(name);
@@ -255,15 +258,15 @@ export class StreamConsumers implements StreamPart {
     this.forget(consumer);
     const livesOn = quietly && consumer.isAssigned;
     consumer.stop(!livesOn);
-    const ended = this.remove(consumer, livesOn);
+    const ended = this.remove(consumer, livesOn || keepsMessages);
     const settled = ended.catch(() => {});
     this.ending.set(name, settled);
     await ended.finally(() => this.ending.delete(name));
   }
 
-  private async remove(consumer: Consumer, livesOn: boolean): Promise<void> {
+  private async remove(consumer: Consumer, keepsMessages: boolean): Promise<void> {
     if (consumer.replica !== undefined) await consumer.replica.group.destroy();
-    if (!livesOn) await this.retention.onDeleted(consumer);
+    if (!keepsMessages) await this.retention.onDeleted(consumer);
     await consumer.store?.destroy();
   }
 

@@ -30,6 +30,7 @@ import type { ClusterPart } from './cluster-part.ts';
 import { ClusterResponses } from './cluster-responses.ts';
 import { CrashWatch } from './crash-watch.ts';
 import { Delays } from './delays.ts';
+import { createdNsOf } from './group/asset-id.ts';
 import { expectedServers, listedServers } from './group/census.ts';
 import { FirstElection } from './group/first-election.ts';
 import { HubExtension } from './group/hub-extension.ts';
@@ -219,6 +220,10 @@ function hooksOf(cluster: JetStreamCluster): ClusterHooks {
   const { meta, assets, infos, peers, usage } = cluster;
   return {
     knowsAll: (stream) => assets.knowsAll(stream),
+    createdNs({ account, name }) {
+      const assignment = meta.applied.stream(account.name, name);
+      return assignment === undefined ? 0n : createdNsOf(assignment);
+    },
     onUnused: (consumer) => assets.onUnused(consumer),
     streamConfig: (account, stream) => meta.proposed.stream(account, stream)?.config,
     *streamConfigs(account) {

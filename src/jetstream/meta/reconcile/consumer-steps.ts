@@ -134,12 +134,15 @@ export class ConsumerSteps implements Steps<ConsumerAssignment> {
     const { stream, name, record, quarantine, groupFolders } = this.parts;
     const { wanted, label } = record;
     if (wanted !== undefined) await groupFolders.quarantine(wanted.group.name);
-    if (this.consumer === undefined) {
+    const { consumer } = this;
+    if (consumer === undefined) {
       await quarantine.take(this.path, `Consumer '${label}' cannot be read`);
       stream.consumers.offline.delete(name);
       return;
     }
     await quarantine.takeCopy(this.path, `Consumer '${label}' is not assigned to this server`);
-    await this.delete('expired');
+    record.release();
+    // Nobody has deleted it. It may be created again, or restored, and then wants its messages.
+    await stream.consumers.delete(consumer, true, true);
   }
 }

@@ -2,7 +2,7 @@
 import { bytes, count } from '../format.ts';
 import { reload } from '../parts/dialog.tsx';
 import { Field, Form } from '../parts/form.tsx';
-import { Badge, Button, Card, Link, Problem, Tabs, Text } from '../parts/layout.tsx';
+import { Badge, Button, Card, Link, Note, Problem, Tabs, Text } from '../parts/layout.tsx';
 import { type Column, numberColumn, Pager, Search, Table, textColumn } from '../parts/table.tsx';
 import { linkTo, type ViewProps } from '../state/route.ts';
 import type { Config } from './config-fields.ts';
@@ -56,12 +56,12 @@ const columns: Column<Row>[] = [
 export function Data({ status, args }: ViewProps) {
   return (
     <WithLogin status={status}>
-      <Chosen args={args} />
+      <Chosen status={status} args={args} />
     </WithLogin>
   );
 }
 
-function Chosen({ args }: Pick<ViewProps, 'args'>) {
+function Chosen({ status, args }: ViewProps) {
   const [stream, meant, own] = [args.get('stream'), args.get('account'), session.value.account];
   // The user's account may have another stream of that name.
   if (meant && meant !== own)
@@ -69,6 +69,14 @@ function Chosen({ args }: Pick<ViewProps, 'args'>) {
       <Problem
         text={`This is in the account ${meant}, and you are in ${own}. Log out, and in as a user of ${meant}.`}
       />
+    );
+  if (own !== undefined && own === status.systemAccount)
+    return (
+      <Note>
+        The system account has no streams of its own, and cannot read those of others. It shows the
+        whole cluster under Findings, Streams, Consumers and Servers. To read messages, log out, and
+        in as a user of their account.
+      </Note>
     );
   const start = /^[1-9]\d{0,14}$/.exec(args.get('seq') ?? '')?.[0];
   if (stream) return <StreamData stream={stream} start={start ? Number(start) : undefined} />;

@@ -10,6 +10,8 @@ import { Shared } from '../state/shared.ts';
 interface Session {
   client?: NatsConnection;
   account?: string | undefined;
+  /** Only of a login by name and password. */
+  user?: string | undefined;
   /** Why it is interrupted, or has ended. */
   problem?: string | undefined;
 }
@@ -33,7 +35,8 @@ export async function logIn(options: ConnectionOptions): Promise<void> {
   // The server names the account after its first PONG.
   await client.flush();
   logOut();
-  session.set({ client, account: (client.info as { remote_account?: string }).remote_account });
+  const account = (client.info as { remote_account?: string }).remote_account;
+  session.set({ client, account, user: options.user });
   void follow(client);
 }
 

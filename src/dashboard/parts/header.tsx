@@ -15,7 +15,8 @@ export function Header({
   views: string[];
   current: string;
 }) {
-  const [frozen, dark, { client }] = [useShared(isFrozen), useShared(isDark), useShared(session)];
+  const [frozen, dark] = [useShared(isFrozen), useShared(isDark)];
+  const { client, user, account } = useShared(session);
   const links = Object.fromEntries(views.map((name) => [name, linkTo(name.toLowerCase())]));
   return (
     <header>
@@ -34,6 +35,11 @@ export function Header({
           {frozen ? 'Unfreeze' : 'Freeze'}
         </Button>
         <Button onClick={switchTheme}>{dark ? 'Light' : 'Dark'}</Button>
+        {client && (
+          <small class="login">
+            <Text of={[user, account].filter(Boolean).join(' in ')} />
+          </small>
+        )}
         {client && <Button onClick={logOut}>Log out</Button>}
       </div>
     </header>

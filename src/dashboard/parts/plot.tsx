@@ -16,9 +16,12 @@ export interface PlotSpec<Name extends string = string> {
   topMin: number;
   isBytes?: boolean;
   isLarge?: boolean;
+  /** The lines are averages over some samples. The legend has single ones. */
+  isSmoothed?: boolean;
 }
 
 const spanSecondsMin = 60;
+const smoothedSamples = 5;
 const binarySteps = Array.from({ length: 50 }, (_, power) => 2 ** power);
 const wholeSteps = Array.from({ length: 12 }, (_, power) =>
   [1, 2, 5].map((step) => step * 10 ** power),
@@ -90,11 +93,19 @@ function usePlot<Name extends string>(
 }
 
 function dataOf<Name extends string>(
-  { lines }: PlotSpec<Name>,
+  { lines, isSmoothed }: PlotSpec<Name>,
   samples: Sample<Name>[],
 ): uPlot.AlignedData {
   const seconds = samples.map(({ timeMs }) => timeMs / 1000);
-  return [seconds, ...lines.map(([name]) => samples.map((sample) => sample[name]))];
+  const values = lines.map(([name]) => samples.map((sample): number => sample[name]));
+  return [seconds, ...(isSmoothed ? values.map(smoothed) : values)];
+}
+
+function smoothed(values: number[]): number[] {
+  return values.map((_, at) => {
+    const some = values.slice(Math.max(0, at + 1 - smoothedSamples), at + 1);
+    return some.reduce((sum, value) => sum + value) / some.length;
+  });
 }
 
 const color = (name: string): string =>

@@ -1,6 +1,6 @@
 import type { SeriesName, Usage } from '../../monitor/dashboard/documents.ts';
 import { bytes, compact, count, millis } from '../format.ts';
-import { Facts, Share } from '../parts/layout.tsx';
+import { Facts, Note, Share } from '../parts/layout.tsx';
 import { Plot, type PlotSpec } from '../parts/plot.tsx';
 import { linkTo, type ViewProps } from '../state/route.ts';
 import { useShared } from '../state/shared.ts';
@@ -20,6 +20,7 @@ const plots: PlotSpec<SeriesName>[] = [
     format: compact,
     topMin: 10,
     isLarge: true,
+    isSmoothed: true,
   },
   {
     title: 'Bytes/s',
@@ -29,24 +30,35 @@ const plots: PlotSpec<SeriesName>[] = [
     ],
     ...ofBytes,
     isLarge: true,
+    isSmoothed: true,
   },
   { title: 'Connections', lines: [['connections', '']], format: count, topMin: 4 },
   { title: 'New slow consumers', lines: [['slowConsumers', '']], format: count, topMin: 2 },
-  { title: 'Disk syncs/s', lines: [['diskSyncs', '']], format: compact, topMin: 10 },
+  {
+    title: 'Disk syncs/s',
+    lines: [['diskSyncs', '']],
+    format: compact,
+    topMin: 10,
+    isSmoothed: true,
+  },
   { title: 'Memory', lines: [['memoryBytes', '']], ...ofBytes },
   {
     title: 'CPU',
     lines: [['cpuPercent', '']],
     format: (value) => `${count(value)} %`,
     topMin: 100,
+    isSmoothed: true,
   },
   { title: 'Event-loop delay', lines: [['loopDelayMs', '']], format: millis, topMin: 20 },
 ];
 
 export function Overview({ status }: ViewProps) {
   const { connections, subscriptions, jetstream, samples } = status;
-  const { streams = jetstream?.streams ?? 0, consumers = jetstream?.consumers ?? 0 } =
-    useShared(findings) ?? {};
+  const {
+    streams = jetstream?.streams ?? 0,
+    consumers = jetstream?.consumers ?? 0,
+    isPartial,
+  } = useShared(findings) ?? {};
   const counted = (view: string, value: number) => <a href={linkTo(view)}>{count(value)}</a>;
   const tiles = {
     Connections: counted('connections', connections),
@@ -59,6 +71,14 @@ export function Overview({ status }: ViewProps) {
   return (
     <>
       <Facts of={tiles} large />
+      {status.cluster && (
+        <Note>
+          {isPartial === false
+            ? 'Streams and consumers are those of the whole cluster. All other'
+            : 'All'}{' '}
+          figures are of this server. Its rates include the messages that servers send each other.
+        </Note>
+      )}
       <DataLinks status={status} streams={streams} />
       <div class="plots">
         {plots.map((spec) => (

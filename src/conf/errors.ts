@@ -36,3 +36,10 @@ export interface ConfPlace {
   line: number;
   column: number;
 }
+
+/** nats-server names at most the line of such an error; the whole place stands behind its text. */
+export function placedText({ file, line, column, message, hint }: ConfError): string {
+  const place = `${file}:${line}:${column}`;
+  const advised = hint === '' ? message : `${message}: ${hint}`;
+  return line === 0 || message.includes(place) ? advised : `${advised} (${place})`;
+}

@@ -14,6 +14,7 @@ import {
   isConfArray,
   isConfMap,
 } from './node.ts';
+import type { Replacement } from './replacement.ts';
 import { isBroken, textOf } from './runes.ts';
 import { readBoolean, readDate, readFloat, readInteger, type Scalar } from './scalars.ts';
 import { fenceAdvice, isFence, syntaxAdvice } from './syntax-advice.ts';
@@ -44,14 +45,18 @@ export interface ParsedConfig {
   root: ConfMap;
   /** `sha256:…` over the parsed values, equal to the one `nats-server -t` prints. */
   digest: string;
+  /** Blocks and lists whose key was set again. */
+  replacements: Replacement[];
 }
 
 /** Parses `text` as the content of `source.file`. Throws ConfError. */
 export function parseConfig(text: string | Uint8Array, source: ConfSource): ParsedConfig {
   const raw: RawStrings = { keys: new WeakMap(), values: new WeakMap() };
-  const context: Context = { source, budget: new Budget(), raw, environment: undefined };
+  const replacements: Replacement[] = [];
+  const budget = new Budget();
+  const context: Context = { source, budget, raw, replacements, environment: undefined };
   const root = parseBytes(toBytes(text), source.file, context);
-  return { root, digest: configDigest(root, raw) };
+  return { root, digest: configDigest(root, raw), replacements };
 }
 
 /** Reads and parses a file. Throws ConfError, with Go's text for a file that cannot be read. */
@@ -71,6 +76,7 @@ interface Context {
   source: ConfSource;
   budget: Budget;
   raw: RawStrings;
+  replacements: Replacement[];
   /** Inside the value of an environment variable: the place of the reference to it, and whether its key is secret. */
   environment: { file: string; line: number; column: number; secret: boolean } | undefined;
 }
@@ -103,6 +109,8 @@ function blameFence(error: ConfError, bytes: string): ConfError {
 const ENVIRONMENT_KEY = 'pk';
 /** `$2a$11$…`: a bare bcrypt hash looks like a variable and is not one. */
 const BCRYPT = /^2(?:a\$|[bxy]\$\d\d\$)/;
+/** So many slips of a kind are remembered for warnings. */
+const SLIPS_MAX = 100;
 const REDACTED = '[REDACTED]';
 
 class Parser {
@@ -248,8 +256,17 @@ class Parser {
 
   private setKey(map: ConfMap, bytes: string, node: ConfNode): void {
     const key = textOf(bytes);
-    map.entries.set(key, node);
+    this.setEntry(map, key, node);
     if (key.includes('\ufffd') && isBroken(bytes)) this.context.raw.keys.set(node, bytes);
+  }
+
+  private setEntry(map: ConfMap, key: string, later: ConfNode): void {
+    const earlier = map.entries.get(key);
+    map.entries.set(key, later);
+    // A variable that was used has had its effect.
+    if (earlier === undefined || earlier.usedVariable || typeof earlier.value !== 'object') return;
+    const { replacements } = this.context;
+    if (replacements.length < SLIPS_MAX) replacements.push({ key, earlier, later });
   }
 
   private setVariable(item: Item): void {
@@ -357,7 +374,7 @@ class Parser {
   /** Sets an included entry, which keeps its own place. */
   private adopt(key: string, node: ConfNode): void {
     const container = this.open.at(-1);
-    if (container?.kind === 'map') container.entries.set(key, node);
+    if (container?.kind === 'map') this.setEntry(container, key, node);
   }
 
   private readIncluded(path: string, item: Item): string {

@@ -1,6 +1,5 @@
 import { goQuote } from '../base/go-quote.ts';
-import { ConfError } from '../conf/errors.ts';
-import type { ConfMap } from '../conf/node.ts';
+import { ConfError, placedText } from '../conf/errors.ts';
 import { type ConfSource, type ParsedConfig, parseConfig, parseConfigFile } from '../conf/parse.ts';
 import type { OptionsIo } from './options-io.ts';
 import {
@@ -56,7 +55,7 @@ export function processConfigFile(path: string, io: OptionsIo, options: Options)
   if (path === '') return { warnings: [], warningText: '' };
   const parsed = parseOrFail(() => parseConfigFile(path, sourceOf(io)));
   options.configDigest = parsed.digest;
-  return processRoot(parsed.root, path, io, options);
+  return processRoot(parsed, path, io, options);
 }
 
 /** As processConfigFile, of a text; places name no file. */
@@ -67,7 +66,7 @@ export function processConfigString(
   audience = fileAudience,
 ): ConfigResult {
   const parsed = parseOrFail(() => parseConfig(text, { ...sourceOf(io), file: '' }));
-  return processRoot(parsed.root, '', io, options, audience);
+  return processRoot(parsed, '', io, options, audience);
 }
 
 function sourceOf(io: OptionsIo): Omit<ConfSource, 'file'> {
@@ -102,41 +101,39 @@ function parseOrFail(parse: () => ParsedConfig): ParsedConfig {
     if (!(error instanceof ConfError)) throw error;
     const { file, line, column, message } = error;
     const place = { file, line, column };
-    const problem = { line: placed(error), message, place, natsLine: message };
+    const problem = { line: placedText(error), message, place, natsLine: message };
     throw new ConfigFileError(problem.line, [problem], []);
   }
 }
 
-/** nats-server names at most the line of such an error; the whole place stands behind its text. */
-function placed({ file, line, column, message, hint }: ConfError): string {
-  const place = `${file}:${line}:${column}`;
-  const advised = hint === '' ? message : `${message}: ${hint}`;
-  return line === 0 || message.includes(place) ? advised : `${advised} (${place})`;
-}
-
 function processRoot(
-  root: ConfMap,
+  parsed: ParsedConfig,
   file: string,
   io: OptionsIo,
   options: Options,
   audience: Audience = fileAudience,
 ): ConfigResult {
+  const { root } = parsed;
   const context = new ParseContext(io, root);
+  context.noteParsed(parsed);
   if (root.entries.size === 0) {
     context.warn(undefined, `${file}: config has no values or is empty`);
   }
   for (const entry of root.entries.values()) context.guard(() => refusePostQuantum(entry));
   readSystemAccount(context, options);
   readEntries(context, root, optionRows, options);
+  for (const read of context.deferred) context.guard(read);
+  if (context.slips.length > 0) options.slips = [...(options.slips ?? []), ...context.slips];
   checkCalloutAccounts(context, options);
   notePortOrigins(root, options, audience);
   const written = findWritten(root, asChildren(optionRows), audience);
   options.written = options.written.concat(written);
   pointAtNames(context.errors, written, options);
-  const warnings = context.warnings.map((warning) => toProblem(warning, audience));
-  const errors = context.errors
-    .filter((error) => !(error instanceof BlockLost))
-    .map((error) => toProblem(error, audience));
+  // The options of a program may name files.
+  const problemOf = (error: ConfigError): ReportedProblem =>
+    toProblem(error, error.node?.file ? fileAudience : audience);
+  const warnings = context.warnings.map(problemOf);
+  const errors = context.errors.filter((error) => !(error instanceof BlockLost)).map(problemOf);
   const text = linesOf([...warnings, ...errors])
     .map((line) => `${line}\n`)
     .join('');

@@ -423,6 +423,8 @@ export interface Options {
   portOrigins: Partial<Record<ListenerName, string>>;
   /** Options without effect, and those that name something: see written-options.ts. */
   written: WrittenOption[];
+  /** Warnings about what the files say validly, and probably do not mean. */
+  slips?: string[];
   checkConfig: boolean;
   serverName: string;
   host: string;

@@ -27,6 +27,7 @@ const all: Required<Omit<ServerConfig, 'tls'>> = {
   authorization: { timeout: 1.5, users: [{ user: 'u', password: 'p' }] },
   noAuthUser: 'u',
   allowNonTls: true,
+  declarations: ['streams.conf'],
   mqtt: {
     host: '127.0.0.1',
     port: -1,

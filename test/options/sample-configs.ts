@@ -120,6 +120,7 @@ const values: Entries = {
   tpm: '{ keys_file: f }',
   mappings: '{ a: b }',
   resolver: 'MEMORY',
+  declarations: `"${join(__PROJECT_ROOT__, 'test/fixtures/declarations/shop.conf')}"`,
   'exports.accounts': '[B]',
   account_token_position: '0',
   'imports.stream.subject': 'w',

@@ -1,5 +1,7 @@
 import { goQuote } from '../../base/go-quote.ts';
 import { type ConfMap, type ConfNode, type ConfValue, isConfMap } from '../../conf/node.ts';
+import type { ParsedConfig } from '../../conf/parse.ts';
+import { replacementWarning } from '../../conf/replacement.ts';
 import { fenceAdvice, isFence } from '../../conf/syntax-advice.ts';
 import type { OptionsIo } from '../options-io.ts';
 import type { ValueShape } from '../rows/option-row.ts';
@@ -104,6 +106,10 @@ export function endsBlock(block: ConfNode, error: ConfigError): boolean {
 export class ParseContext {
   readonly errors: ConfigError[] = [];
   readonly warnings: ConfigError[] = [];
+  /** Lines for the log. Unlike `warnings`, nats-server does not have them, so `-t` accepts the file. */
+  readonly slips: string[] = [];
+  /** What is read after all other options. */
+  readonly deferred: (() => void)[] = [];
   readonly io: OptionsIo;
   /** The whole file: some options look at another key before it is their turn. */
   readonly root: ConfMap;
@@ -111,6 +117,11 @@ export class ParseContext {
   constructor(io: OptionsIo, root: ConfMap) {
     this.io = io;
     this.root = root;
+  }
+
+  /** Takes over what the parser has noticed in a file and its includes. */
+  noteParsed({ replacements }: ParsedConfig): void {
+    this.slips.push(...replacements.flatMap((one) => replacementWarning(one) ?? []));
   }
 
   error(node: ConfNode | undefined, message: string): void {

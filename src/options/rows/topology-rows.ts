@@ -1,5 +1,6 @@
 import type { Options } from '../types.ts';
 import { clusterRows } from './cluster-block.ts';
+import { declarationsRow } from './declarations-row.ts';
 import { gatewayRows } from './gateway-block.ts';
 import { jetstreamRows, readJetStream, readStoreDir } from './jetstream-block.ts';
 import { leafNodeRows } from './leafnode-block.ts';
@@ -112,4 +113,5 @@ export const jetstreamTopRows: OptionRow<Options>[] = [
     }),
     read: readStoreDir,
   },
+  declarationsRow,
 ];

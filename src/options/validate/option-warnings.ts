@@ -10,6 +10,13 @@ import { refuseUnsupported } from './unsupported-options.ts';
  */
 export function optionWarnings(options: Options): string[] {
   const lines = [...refuseUnsupported(options), ...unknownNameWarnings(options)];
+  lines.push(...(options.slips ?? []));
+  const { jetstream, accounts } = options;
+  if (!jetstream.enabled && [jetstream, ...accounts].some(({ declared }) => declared?.length)) {
+    lines.push(
+      'Declared streams are not created, because JetStream is off: add "jetstream: enabled"',
+    );
+  }
   for (const name of Object.keys(options.featureFlags)) {
     if (!featureFlagDefaults.has(name)) lines.push(`Feature flag ${goQuote(name)} has no effect`);
   }

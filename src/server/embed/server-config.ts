@@ -154,6 +154,8 @@ export interface ServerConfig {
   websocket?: WebSocketConfig;
   mqtt?: MqttConfig;
   jetstream?: JetStreamConfig | boolean;
+  /** Paths of files with declared streams and buckets. */
+  declarations?: readonly string[];
   /** Monitoring: port or `"host:port"`; -1 picks a free port. */
   http?: number | string;
   https?: number | string;

@@ -1,0 +1,94 @@
+/**
+ * `declarations`: files that hold nothing but declared streams and buckets. Unlike includes they add up, and cannot
+ * replace a block or change an option.
+ */
+import { dirname, isAbsolute, join } from 'node:path';
+import { goQuote } from '../../base/go-quote.ts';
+import { ConfError, placedText } from '../../conf/errors.ts';
+import { type ConfMap, type ConfNode, isConfArray } from '../../conf/node.ts';
+import { parseConfigFile } from '../../conf/parse.ts';
+import { nearestKey } from '../read/nearest-key.ts';
+import { ConfigError, type ParseContext } from '../read/parse-context.ts';
+import { asMap, asString } from '../read/readers.ts';
+import type { AccountOptions, Options } from '../types.ts';
+import { declaredRows } from './declared-rows.ts';
+import { type OptionRow, readEntries } from './option-row.ts';
+import { factsOf } from './row-makers.ts';
+
+const accountRows = declaredRows<AccountOptions>((account) => (account.declared ??= []));
+
+const fileRows: OptionRow<Options>[] = [
+  ...declaredRows<Options>(({ jetstream }) => jetstream.declared),
+  {
+    keys: ['accounts'],
+    shape: 'named blocks',
+    ...factsOf({ doc: 'The three lists for each account.' }),
+    read(context, node, options) {
+      for (const [name, entry] of asMap(node).entries) {
+        if (entry.usedVariable) continue;
+        context.guard(() => {
+          const account = accountNamed(name, entry, options);
+          readEntries(context, asMap(entry), accountRows, account, form);
+        });
+      }
+    },
+  },
+];
+
+const form = {
+  unknown: (key: string): string =>
+    `unknown field ${goQuote(key)}: a file of declarations has only the lists streams, buckets and object_stores, ` +
+    'at its top or in accounts { NAME { … } }, without a block jetstream',
+};
+
+export const declarationsRow: OptionRow<Options> = {
+  keys: ['declarations'],
+  shape: 'strings',
+  ...factsOf({
+    doc: 'Files with [declared streams](DECLARED.md#several-files), relative to the file that names them. Their lists add up. Only in tnatsd.',
+    reload: 'hot',
+    fields: [],
+    shownBy: 'test/options/declaration-files.test.ts: files of declarations add up',
+  }),
+  read(context, node, options) {
+    // To nats-server it is a free name for a variable.
+    if (node.usedVariable) return;
+    for (const item of isConfArray(node.value) ? node.value.items : [node]) {
+      const name = asString(item);
+      // The accounts may stand further down.
+      context.deferred.push(() => {
+        readEntries(context, parseFile(context, item, name), fileRows, options, form);
+      });
+    }
+  },
+};
+
+function parseFile(context: ParseContext, item: ConfNode, name: string): ConfMap {
+  const { io } = context;
+  const path = isAbsolute(name) ? name : join(dirname(item.file), name);
+  try {
+    const parsed = parseConfigFile(path, {
+      readFile: (file) => io.readFile(file),
+      env: (variable) => io.env(variable),
+    });
+    context.noteParsed(parsed);
+    return parsed.root;
+  } catch (error) {
+    if (!(error instanceof ConfError)) throw error;
+    throw new ConfigError(item, `error reading declarations: ${placedText(error)}`);
+  }
+}
+
+function accountNamed(name: string, node: ConfNode, { accounts }: Options): AccountOptions {
+  const account = accounts.find((one) => one.name === name);
+  if (account !== undefined) return account;
+  const nearest = nearestKey(
+    name,
+    accounts.map((one) => one.name),
+  );
+  throw new ConfigError(
+    node,
+    `the configuration has no account ${goQuote(name)}: add it there, with JetStream`,
+    nearest === undefined ? '' : ` (did you mean ${goQuote(nearest)}?)`,
+  );
+}

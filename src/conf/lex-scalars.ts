@@ -203,12 +203,16 @@ function lexFraction(lx: Lexer): State | null {
   return lx.failAt("Floats must have a digit after the '.', but got ", rune, ' instead.');
 }
 
+/** Of sizes and durations. */
+const unitOfFraction = /^(?:[kmgtp]i?b?|[num]?s|min|[hdwy])(?![^\s,;}\]])/i;
+
 function lexFloat(lx: Lexer): State | null {
   const rune = lx.next();
   if (isDigit(rune)) return lexFloat;
   if (rune === 0x2e) return lexAddress;
   if (rune === 0x65 || rune === 0x45) return lexExponent(lx);
   lx.backup();
+  lx.pos += unitOfFraction.exec(lx.input.slice(lx.pos, lx.pos + 8))?.[0].length ?? 0;
   lx.emit('float');
   return lx.pop();
 }

@@ -21,6 +21,8 @@ export interface ConfNode {
   usedVariable: boolean;
   /** The variable that the value came from, `$NAME`. */
   variable?: string;
+  /** The text of a number that is more than digits (`30m`, `1.000`), and of `null` without quotes. */
+  written?: string;
 }
 
 export interface ConfMap {

@@ -1,6 +1,8 @@
 import { dirname, join } from 'node:path';
 import { textFileBytes } from '../base/text-file.ts';
 import { Budget, MAX_CHAIN, MAX_DEPTH } from './budget.ts';
+import { closingNumberAdvice, spacedJson } from './closing-number.ts';
+import { type CommaSlip, commaAdvice } from './comma-slip.ts';
 import { configDigest, type RawStrings } from './digest.ts';
 import { ConfError, type ConfErrorCode } from './errors.ts';
 import { fileProblem } from './file-problem.ts';
@@ -47,16 +49,19 @@ export interface ParsedConfig {
   digest: string;
   /** Blocks and lists whose key was set again. */
   replacements: Replacement[];
+  /** Numbers that a comma has cut in two. */
+  commas: CommaSlip[];
 }
 
 /** Parses `text` as the content of `source.file`. Throws ConfError. */
 export function parseConfig(text: string | Uint8Array, source: ConfSource): ParsedConfig {
   const raw: RawStrings = { keys: new WeakMap(), values: new WeakMap() };
   const replacements: Replacement[] = [];
+  const commas: CommaSlip[] = [];
   const budget = new Budget();
-  const context: Context = { source, budget, raw, replacements, environment: undefined };
+  const context: Context = { source, budget, raw, replacements, commas, environment: undefined };
   const root = parseBytes(toBytes(text), source.file, context);
-  return { root, digest: configDigest(root, raw), replacements };
+  return { root, digest: configDigest(root, raw), replacements, commas };
 }
 
 /** Reads and parses a file. Throws ConfError, with Go's text for a file that cannot be read. */
@@ -77,6 +82,7 @@ interface Context {
   budget: Budget;
   raw: RawStrings;
   replacements: Replacement[];
+  commas: CommaSlip[];
   /** Inside the value of an environment variable: the place of the reference to it, and whether its key is secret. */
   environment: { file: string; line: number; column: number; secret: boolean } | undefined;
 }
@@ -94,8 +100,22 @@ function parseBytes(bytes: string, file: string, context: Context): ConfMap {
   try {
     return new Parser(bytes, file, context).parse();
   } catch (error) {
-    throw error instanceof ConfError && error.file === file ? blameFence(error, bytes) : error;
+    if (!(error instanceof ConfError) || error.file !== file) throw error;
+    const spaced = error.code === 'CONF_SYNTAX' ? spacedJson(bytes) : undefined;
+    if (spaced !== undefined) return parseBytes(spaced, file, context);
+    throw blameFence(blameComma(blameClosingNumber(error, bytes), context.commas), bytes);
   }
+}
+
+function blameClosingNumber(error: ConfError, bytes: string): ConfError {
+  if (!error.message.includes('Expected an array value terminator')) return error;
+  const advice = closingNumberAdvice(bytes.split('\n', error.line).slice(-2).join('\n'));
+  return advice === undefined ? error : new ConfError(error.code, error.message, error, advice);
+}
+
+function blameComma(error: ConfError, commas: readonly CommaSlip[]): ConfError {
+  const slip = commas.find(({ file }) => file === error.file);
+  return slip === undefined ? error : new ConfError(error.code, error.message, slip, slip.advice);
 }
 
 /** The language stumbles far from a fence that was copied with the text, mostly at the end of the file. */
@@ -194,6 +214,7 @@ class Parser {
         this.setString(item, text);
         break;
       case 'integer':
+        this.noteComma(item);
         this.setScalar(item, readInteger(text));
         break;
       case 'float':
@@ -212,6 +233,8 @@ class Parser {
 
   private setString(item: Item, text: string): void {
     const node = this.set(item, text);
+    // A text in quotes is emitted with its closing quote read.
+    if (text === 'null' && this.lexer.input.endsWith(text, this.lexer.pos)) node.written = text;
     if (text.includes('\ufffd') && isBroken(item.val)) this.context.raw.values.set(node, item.val);
   }
 
@@ -222,7 +245,20 @@ class Parser {
         : scalar.problem;
       throw this.error('CONF_VALUE', shown, item, 'a text of digits needs quotes');
     }
-    this.set(item, scalar.value);
+    const node = this.set(item, scalar.value);
+    const isNumber = typeof scalar.value === 'bigint' || typeof scalar.value === 'number';
+    if (isNumber && !/^-?\d+$/.test(item.val)) node.written = item.val;
+  }
+
+  /** The lexer stands right behind the item. In a list, a comma between numbers is meant. */
+  private noteComma({ val, line, column }: Item): void {
+    const { input, pos } = this.lexer;
+    const { commas, environment } = this.context;
+    if (input[pos] !== ',' || this.open.at(-1)?.kind !== 'map' || !/^\d+$/.test(val)) return;
+    const advice = commaAdvice(val, input.slice(pos, pos + 64), this.isSecret());
+    if (advice === undefined || commas.length >= SLIPS_MAX) return;
+    const place = environment ?? { file: this.file, line, column };
+    commas.push({ file: place.file, line: place.line, column: place.column, advice });
   }
 
   private openContainer(container: ConfMap | ConfArray, item: Item): void {
@@ -279,6 +315,7 @@ class Parser {
     found.usedVariable = true;
     const node = this.set(item, found.value);
     node.variable = `$${textOf(item.val)}`;
+    if (found.written !== undefined) node.written = found.written;
     const broken = this.context.raw.values.get(found);
     if (broken !== undefined) this.context.raw.values.set(node, broken);
   }

@@ -27,7 +27,8 @@ export function replacementWarning({ key, earlier, later }: Replacement): string
   );
 }
 
-function placeOf({ file, line, column }: ConfNode): string {
+/** For a line of the log. */
+export function placeOf({ file, line, column }: ConfNode): string {
   return file === '' ? `line ${line}` : `${file}:${line}:${column}`;
 }
 

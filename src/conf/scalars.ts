@@ -6,10 +6,11 @@ export type Scalar = { value: ConfValue } | { problem: string };
 const INT64_MAX = 2n ** 63n - 1n;
 const INT64_MIN = -(2n ** 63n);
 
-const UNITS = new Map<string, bigint>([['', 1n]]);
+/** `k` is 1000; `kb`, `ki` and `kib` are 1024. */
+export const sizeUnits = new Map<string, bigint>([['', 1n]]);
 for (const [i, letter] of [...'kmgtpe'].entries()) {
-  UNITS.set(letter, 1000n ** BigInt(i + 1));
-  for (const tail of ['b', 'i', 'ib']) UNITS.set(letter + tail, 1024n ** BigInt(i + 1));
+  sizeUnits.set(letter, 1000n ** BigInt(i + 1));
+  for (const tail of ['b', 'i', 'ib']) sizeUnits.set(letter + tail, 1024n ** BigInt(i + 1));
 }
 
 /**
@@ -24,11 +25,30 @@ export function readInteger(text: string): Scalar {
   if (number > INT64_MAX || number < INT64_MIN) {
     return { problem: `integer '${text}' is out of the range` };
   }
-  const unit = UNITS.get((rest ?? '').trim().toLowerCase());
+  const unit = sizeUnits.get((rest ?? '').trim().toLowerCase());
   return { value: unit === undefined ? text : BigInt.asIntN(64, number * unit) };
 }
 
+/** `digits` may have a fraction. The product is exact, and is cut to a whole number. */
+export function scaled(digits: string, unit: bigint): bigint {
+  const [whole = '', fraction = ''] = digits.split('.');
+  return (BigInt(whole + fraction) * unit) / 10n ** BigInt(fraction.length);
+}
+
+/** `1.5GB` is a size, and `1.5h` a text like `90s`; so is `1.5m`. nats-server refuses them all. */
+function readWithUnit(digits: string, name: string): Scalar {
+  const unit = name === 'm' ? undefined : sizeUnits.get(name.toLowerCase());
+  if (unit === undefined) return { value: digits + name };
+  const value = scaled(digits, unit);
+  // 0 often means that there is no limit.
+  if (value <= INT64_MAX && value >= INT64_MIN && (value !== 0n || Number(digits) === 0))
+    return { value };
+  return { problem: `size '${digits}${name}' is out of the range` };
+}
+
 export function readFloat(text: string): Scalar {
+  const [, digits, unit] = /^(-?[0-9]+\.[0-9]+)([a-z]+)$/i.exec(text) ?? [];
+  if (digits !== undefined && unit !== undefined) return readWithUnit(digits, unit);
   if (!/^-?[0-9]+\.[0-9]+(?:e[+-]?[0-9]+)?$/i.test(text))
     return { problem: `expected float, but got '${text}'` };
   const value = Number(text);

@@ -123,6 +123,7 @@ function processRoot(
   readSystemAccount(context, options);
   readEntries(context, root, optionRows, options);
   for (const read of context.deferred) context.guard(read);
+  context.blameCommas();
   if (context.slips.length > 0) options.slips = [...(options.slips ?? []), ...context.slips];
   checkCalloutAccounts(context, options);
   notePortOrigins(root, options, audience);

@@ -145,6 +145,7 @@ const ofShape: Entries = {
   'boolean map': '{ x: true }',
   duration: '"7s"',
   'duration text': '"7s"',
+  'free duration': '"7s"',
 };
 
 function valueOfShape(shape: ValueShape, byDefault: string): string {

@@ -1,11 +1,14 @@
 import type { ConfNode } from '../../conf/node.ts';
-import type { ConfigError } from './parse-context.ts';
+import { formatDuration } from '../duration.ts';
+import { type ConfigError, type ReadOption, UnreadableValue } from './parse-context.ts';
+import { parseFreeDuration } from './quantities.ts';
 import {
   fileWords,
   fitsShape,
   hasForm,
   quotesAdvice,
   shapeWords,
+  takesGoDuration,
   type ValueWords,
   valueWords,
   wantsUnit,
@@ -56,7 +59,11 @@ export function placeText({ file, line, column }: ConfNode): string {
 }
 
 export function toProblem(error: ConfigError, audience: Audience): ReportedProblem {
-  const wrong = wrongKind(error, audience) ?? wrongForm(error, audience) ?? error.said;
+  const wrong =
+    wrongValue(error, audience) ??
+    wrongKind(error, audience) ??
+    wrongForm(error, audience) ??
+    error.said;
   const node = wrong === undefined ? error.node : error.option?.value;
   const message = wrong ?? audience.names(error.message);
   const hint = wrong === undefined ? audience.names(error.hint) + formHint(error, audience) : '';
@@ -66,6 +73,15 @@ export function toProblem(error: ConfigError, audience: Audience): ReportedProbl
     place: node && { file: node.file, line: node.line, column: node.column },
     natsLine: `${error.node === undefined ? '' : placeText(error.node)}${error.message}`,
   };
+}
+
+function wrongValue(error: ConfigError, { words, option: name }: Audience): string | undefined {
+  const { option, node } = error;
+  if (!(error instanceof UnreadableValue) || option === undefined || node === undefined) return;
+  const { value, written } = node;
+  const shown = typeof value === 'string' ? words.quote(value) : valueWords(value, words);
+  const what = `${shapeWords(error.shape, words)}, not ${(words === fileWords && written) || shown}`;
+  return `${name(option.key, option.value)} takes ${what}: ${error.message}`;
 }
 
 /** `"port" takes a whole number, not a text: …`, where the value is of a kind that the option does not take. */
@@ -95,8 +111,18 @@ const unreadable = /pars(e|ing)|must end|missing unit/;
 
 /** A text that should have had a certain form. */
 function formHint({ option, message }: ConfigError, { words, option: name }: Audience): string {
+  const goForm = option && /unknown unit/.test(message) ? goFormOf(option) : undefined;
+  if (goForm !== undefined)
+    return ` (as in nats-server, the units are ms, s, m and h, without blanks: write ${words.quote(goForm)})`;
   if (option === undefined || !hasForm(option.row.shape) || !unreadable.test(message)) return '';
   const { row, key, value } = option;
   if (typeof value.value !== 'string') return '';
   return ` (${name(key, value)} takes ${shapeWords(row.shape, words)})`;
+}
+
+/** `168h` for `7d`. */
+function goFormOf({ row, value: { value } }: ReadOption): string | undefined {
+  const isText = takesGoDuration(row.shape) && typeof value === 'string';
+  const ns = isText ? parseFreeDuration(value) : undefined;
+  return ns === undefined ? undefined : formatDuration(ns).replace(/(?<=[hm])(0m)?0s$/, '');
 }

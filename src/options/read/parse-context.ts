@@ -1,13 +1,14 @@
 import { goQuote } from '../../base/go-quote.ts';
+import type { CommaSlip } from '../../conf/comma-slip.ts';
 import { type ConfMap, type ConfNode, type ConfValue, isConfMap } from '../../conf/node.ts';
 import type { ParsedConfig } from '../../conf/parse.ts';
-import { replacementWarning } from '../../conf/replacement.ts';
+import { placeOf, replacementWarning } from '../../conf/replacement.ts';
 import { fenceAdvice, isFence } from '../../conf/syntax-advice.ts';
 import type { OptionsIo } from '../options-io.ts';
 import type { ValueShape } from '../rows/option-row.ts';
 import { goTypeName } from './go-values.ts';
 import { nearestKey } from './nearest-key.ts';
-import { makeWhole } from './value-words.ts';
+import { makeWhole, quotesAdvice, takesGoDuration, unquotedMinutes } from './value-words.ts';
 
 /*
  * The frame in which every option of the configuration is read.
@@ -74,6 +75,16 @@ export class BlockLost extends ConfigError {
   }
 }
 
+/** A value that an option of tnatsd alone cannot read. config-problem.ts words it for a file or a program. */
+export class UnreadableValue extends ConfigError {
+  readonly shape: ValueShape;
+
+  constructor(node: ConfNode, shape: ValueShape, advice: string) {
+    super(node, advice);
+    this.shape = shape;
+  }
+}
+
 /** A value of the wrong type, worded as Go's runtime does. */
 export class TypeMismatch extends ConfigError {
   private readonly value: ConfValue;
@@ -108,6 +119,7 @@ export class ParseContext {
   readonly warnings: ConfigError[] = [];
   /** Lines for the log. Unlike `warnings`, nats-server does not have them, so `-t` accepts the file. */
   readonly slips: string[] = [];
+  private readonly commas: CommaSlip[] = [];
   /** What is read after all other options. */
   readonly deferred: (() => void)[] = [];
   readonly io: OptionsIo;
@@ -120,8 +132,20 @@ export class ParseContext {
   }
 
   /** Takes over what the parser has noticed in a file and its includes. */
-  noteParsed({ replacements }: ParsedConfig): void {
+  noteParsed({ replacements, commas }: ParsedConfig): void {
+    this.commas.push(...commas);
     this.slips.push(...replacements.flatMap((one) => replacementWarning(one) ?? []));
+  }
+
+  /** After all was read. The errors that follow from a comma in a number only mislead, so it takes their place. */
+  blameCommas(): void {
+    const isRefused = this.errors.length > 0;
+    if (this.commas.length > 0) this.errors.length = 0;
+    for (const { file, line, column, advice } of this.commas) {
+      const node = { value: '', file, line, column, usedVariable: false };
+      if (isRefused) this.error(node, advice);
+      else this.slips.push(`${placeOf(node)}: ${advice}`);
+    }
   }
 
   error(node: ConfNode | undefined, message: string): void {
@@ -176,7 +200,9 @@ export class ParseContext {
     makeWhole(option.row.shape, option.value);
     const before = [this.errors.length, this.warnings.length];
     try {
-      return read();
+      const result = read();
+      if (this.errors.length === before[0]) this.noteMisread(option, before[1]!);
+      return result;
     } catch (error) {
       if (error instanceof ConfigError) error.option ??= option;
       throw error;
@@ -184,6 +210,21 @@ export class ParseContext {
       for (const error of this.errors.slice(before[0])) error.option ??= option;
       for (const warning of this.warnings.slice(before[1])) warning.option ??= option;
     }
+  }
+
+  /** Numbers that keep the meaning which they have always had, though their author hardly means it. */
+  private noteMisread({ row, key, value }: ReadOption, warningsBefore: number): void {
+    const { written = '' } = value;
+    const about = `"${key}" (${placeOf(value)})`;
+    if (typeof value.value === 'bigint' && /^[1-9]\d{0,2}\.000$/.test(written)) {
+      const meant = written.replace('.', '');
+      this.slips.push(`${about} is ${value.value}: if ${written} means ${meant}, write that`);
+    }
+    if (!takesGoDuration(row.shape) || unquotedMinutes(value) === undefined) return;
+    const advice = quotesAdvice(row.shape, value);
+    const warning = this.warnings[warningsBefore];
+    if (warning === undefined) this.slips.push(`${about} counts seconds: ${advice}`);
+    else warning.hint = `: ${advice}`;
   }
 
   /** Notes a ConfigError; anything else is a programming error and is thrown again. */

@@ -26,6 +26,8 @@ export const fileWords: ValueWords = {
     'storage size': 'a number of bytes such as 10GB',
     duration: 'a duration such as "30s"',
     'duration text': 'a duration such as "30s"',
+    'free duration': 'a duration such as "30s"',
+    'free durations': 'a list of durations such as ["30s", "5m"]',
     seconds: 'seconds or a duration such as "2s"',
     listen: 'a port or "host:port"',
     strings: 'a text or a list of texts',
@@ -60,6 +62,8 @@ export const programWords: ValueWords = {
     'storage size': "a number of bytes or a string such as '10gb'",
     duration: "a string such as '30s'",
     'duration text': "a string such as '30s'",
+    'free duration': "a string such as '30s'",
+    'free durations': "an array of strings such as '30s'",
     seconds: "a number of seconds or a string such as '2s'",
     listen: "a port number or a string such as '127.0.0.1:8222'",
     strings: 'a string or an array of strings',
@@ -122,6 +126,8 @@ const takes: Readonly<Record<PlainShape, (value: ConfValue) => boolean>> = {
   'storage size': (value) => typeof value === 'string' || typeof value === 'bigint',
   duration: (value) => typeof value === 'string' || typeof value === 'bigint',
   'duration text': (value) => typeof value === 'string',
+  'free duration': (value) => typeof value === 'string',
+  'free durations': isConfArray,
   seconds: (value) => ['string', 'bigint', 'number'].includes(typeof value),
   listen: (value) => typeof value === 'string' || typeof value === 'bigint',
   strings: (value) => typeof value === 'string' || areItems(value, 'string'),
@@ -181,14 +187,29 @@ export function hasForm(shape: ValueShape): boolean {
 /** Is a number without a unit only tolerated there? */
 export function wantsUnit(shape: ValueShape): boolean {
   const choices = typeof shape === 'object' && 'oneOf' in shape ? shape.oneOf : [shape];
-  return choices.includes('duration');
+  return choices.includes('duration') || choices.includes('free duration');
 }
 
-const number = /^[+-]?\d+(\.\d+)?([kmgtpe]i?b?)?$/i;
+/** `30m` without quotes, which the language takes for 30 million. */
+export function unquotedMinutes({ value, written = '' }: ConfNode): string | undefined {
+  return typeof value === 'bigint' && /^\d+m$/.test(written) ? written : undefined;
+}
+
+/** Does it take a duration in the forms of nats-server? */
+export function takesGoDuration(shape: ValueShape): boolean {
+  if (typeof shape === 'object') return 'oneOf' in shape && shape.oneOf.some(takesGoDuration);
+  return shape === 'duration' || shape === 'duration text' || shape === 'seconds';
+}
+
+const number = /^(?!.*\.\d+m$)[+-]?\d+(\.\d+)?([kmgtpe]i?b?)?$/i;
 const truth = /^(true|false|yes|no|on|off)$/i;
 
 /** What to do about the value in a file; empty where it is not a matter of quotes. */
-export function quotesAdvice(shape: ValueShape, { value, variable }: ConfNode): string {
+export function quotesAdvice(shape: ValueShape, node: ConfNode): string {
+  const { value, variable } = node;
+  const minutes = takesGoDuration(shape) ? unquotedMinutes(node) : undefined;
+  if (minutes !== undefined)
+    return `without quotes ${minutes} is ${value as bigint}, so write "${minutes}"`;
   const scalar = typeof value !== 'object';
   if (scalar && typeof value !== 'string' && fitsShape(shape, 'text') && !hasForm(shape)) {
     if (variable === undefined) return 'write it in quotes';

@@ -10,9 +10,10 @@ import { unsupportedNote } from '../validate/unsupported-options.ts';
 
 type Schema = Record<string, unknown>;
 
-const sizePattern =
-  '^-?[0-9]+(k|kb|ki|kib|m|mb|mi|mib|g|gb|gi|gib|t|tb|ti|tib|p|pb|pi|pib|e|eb|ei|eib)?$';
+const sizePattern = '^-?[0-9]+(\\.[0-9]+)? ?([kmgtpeKMGTPE][iI]?)?[bB]?$';
 const durationPattern = '^[-+]?(0|([0-9]+(\\.[0-9]*)?|\\.[0-9]+)(ns|us|µs|ms|s|m|h)+.*)$';
+
+const freeDuration: Schema = { type: ['string', 'integer'] };
 
 const plain: Partial<Record<string, Schema>> = {
   string: { type: 'string' },
@@ -23,6 +24,8 @@ const plain: Partial<Record<string, Schema>> = {
   'storage size': { type: ['integer', 'string'] },
   duration: { anyOf: [{ type: 'string', pattern: durationPattern }, { type: 'integer' }] },
   'duration text': { type: 'string', pattern: durationPattern },
+  'free duration': freeDuration,
+  'free durations': { type: 'array', items: freeDuration },
   seconds: { anyOf: [{ type: 'number' }, { type: 'string', pattern: durationPattern }] },
   listen: { type: ['integer', 'string'] },
   strings: { anyOf: [{ type: 'string' }, { type: 'array', items: { type: 'string' } }] },

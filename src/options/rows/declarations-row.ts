@@ -72,11 +72,25 @@ function parseFile(context: ParseContext, item: ConfNode, name: string): ConfMap
       env: (variable) => io.env(variable),
     });
     context.noteParsed(parsed);
-    return parsed.root;
+    return asLists(parsed.root, { ...item, file: path, line: 1, column: 0 });
   } catch (error) {
     if (!(error instanceof ConfError)) throw error;
     throw new ConfigError(item, `error reading declarations: ${placedText(error)}`);
   }
+}
+
+/** A file that is the info or the configuration of one stream is a list of that one. */
+function asLists(root: ConfMap, place: ConfNode): ConfMap {
+  const has = (key: string): boolean => root.entries.get(key)?.usedVariable === false;
+  if (has('stream_name') || has('durable_name')) {
+    throw new ConfigError(
+      place,
+      'this file describes a consumer: add it to its stream, as consumers: [{ include "FILE" }]',
+    );
+  }
+  if (!has('config') && !has('name')) return root;
+  const list: ConfNode = { ...place, value: { kind: 'array', items: [{ ...place, value: root }] } };
+  return { kind: 'map', entries: new Map([['streams', list]]) };
 }
 
 function accountNamed(name: string, node: ConfNode, { accounts }: Options): AccountOptions {

@@ -7,7 +7,7 @@ import type { ConfNode } from '../../conf/node.ts';
 import { ConfigError, type ParseContext } from '../read/parse-context.ts';
 import { asArray } from '../read/readers.ts';
 import type { DeclaredStream, Definition } from '../types.ts';
-import { count, duration, type Field, readDefinition, size, text } from './definition-fields.ts';
+import { count, duration, type Field, readAsset, size, text } from './definition-fields.ts';
 import { asChildren, type OptionRow } from './option-row.ts';
 import { factsOf } from './row-makers.ts';
 import { sharedFields, streamFields } from './stream-fields.ts';
@@ -138,7 +138,7 @@ export function declaredRows<Target>(
     read(context, node, target) {
       context.guardItems(asArray(node).items, (item) => {
         const before = context.errors.length;
-        const definition = readDefinition(context, item, fields);
+        const definition = readAsset(context, item, fields);
         if (context.errors.length === before)
           add(context, item, listOf(target), declare(definition, item));
       });

@@ -4,7 +4,7 @@ import { asInt } from '../read/readers.ts';
 import type { MqttOptions } from '../types.ts';
 import { listenRows, simpleAuthorizationRow } from './listen-rows.ts';
 import type { OptionRow } from './option-row.ts';
-import { boolRow, durationRow, factsOf, intRow, stringRow } from './row-makers.ts';
+import { boolRow, durationRow, factsOf, freeDurationRow, intRow, stringRow } from './row-makers.ts';
 import { tlsRow } from './tls-block.ts';
 
 /** Packet identifiers have 16 bits, so no more can be in flight. */
@@ -97,7 +97,7 @@ export const mqttRows: OptionRow<MqttOptions>[] = [
       mqtt.downgradeQoS2Subscribe = value;
     },
   ),
-  durationRow(
+  freeDurationRow(
     ['session_expiry'],
     {
       doc: 'How long a session of MQTT 3.1.1 is kept without a connection. Only in tnatsd.',
@@ -107,7 +107,7 @@ export const mqttRows: OptionRow<MqttOptions>[] = [
       mqtt.sessionExpiryNs = ns;
     },
   ),
-  durationRow(
+  freeDurationRow(
     ['max_keep_alive'],
     {
       doc: 'The longest keep-alive that MQTT 5 clients may ask for. Only in tnatsd.',

@@ -16,6 +16,9 @@ export type ValueShape =
   /** A duration text (`2m`); a bare number is seconds. */
   | 'duration'
   | 'duration text'
+  /** Of options that only tnatsd has: also `7d`, `7 days`, and `30m` without quotes. */
+  | 'free duration'
+  | 'free durations'
   /** Seconds as a number, or a duration text. */
   | 'seconds'
   /** A port or `host:port`. */

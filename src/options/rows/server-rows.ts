@@ -5,7 +5,7 @@ import { ConfigError, type ParseContext } from '../read/parse-context.ts';
 import { asString, readListen, readStrings, setEntry } from '../read/readers.ts';
 import type { Options } from '../types.ts';
 import type { OptionRow } from './option-row.ts';
-import { boolRow, durationRow, factsOf, intRow, stringRow } from './row-makers.ts';
+import { boolRow, factsOf, freeDurationRow, intRow, stringRow } from './row-makers.ts';
 
 /** Who this server is, where it listens, and its monitoring. */
 export const serverRows: OptionRow<Options>[] = [
@@ -179,7 +179,7 @@ export const serverRows: OptionRow<Options>[] = [
       options.monitorCluster = value;
     },
   ),
-  durationRow(
+  freeDurationRow(
     ['stalled_after'],
     {
       doc: 'A consumer whose messages wait so long without progress is a finding; at least 1s counts. nats-server does not have it.',

@@ -1,6 +1,7 @@
 /** A declared stream: the fields of the API, but for `sealed`, with which none can be created. */
 import { consumerFields } from './consumer-fields.ts';
 import {
+  assets,
   block,
   blocks,
   choice,
@@ -52,7 +53,11 @@ export const sharedFields = {
     [text('cluster', 'Name of a cluster.'), texts('tags', 'Tags that its servers must have.')],
     'Where it is placed.',
   ),
-  compression: choice('compression', ['none', 's2'], 'Compression of its files.'),
+  compression: choice('compression', ['none', 's2'], 'Compression of its files.', {
+    true: 's2',
+    false: 'none',
+    s2compression: 's2',
+  }),
   republish: block(
     'republish',
     [...transformFields, flag('headers_only', 'Without payloads.')],
@@ -64,11 +69,12 @@ export const sharedFields = {
 export const streamFields: Field[] = [
   text('name', 'Its name; required.'),
   texts('subjects', 'What it stores; its name if left out.'),
-  blocks('consumers', consumerFields, 'Its durable consumers.'),
+  assets('consumers', consumerFields, 'Its durable consumers.'),
   choice(
     'retention',
     ['limits', 'interest', 'workqueue'],
     'Whether acknowledgements remove messages.',
+    { work: 'workqueue' },
   ),
   ...Object.values(sharedFields),
   count('max_consumers', 'Most consumers.'),

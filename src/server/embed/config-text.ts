@@ -31,7 +31,7 @@ const sizeKeys = new Set([
   ...['max_mem_store', 'max_file', 'max_buffered_size'],
   ...['max_bytes', 'max_msg_size', 'max_value_size'],
 ]);
-const size = /^\d+[kmgt]i?b?$/i;
+const size = /^\d+(?:\.\d+)?[kmgt]i?b?$/i;
 
 /** Options whose name in a file is another one. */
 const typedNames = new Map([

@@ -1,6 +1,6 @@
 /**
  * Streams, consumers and buckets that an embedded server creates. The fields are those of the JetStream API in camelCase.
- * Durations are texts such as `'30s'`, sizes numbers or texts such as `'64kb'`, times RFC 3339.
+ * Durations are texts such as `'30s'` or `'7d'`, sizes numbers or texts such as `'1.5gb'`, times RFC 3339.
  */
 
 export interface StreamMetadata {

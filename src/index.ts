@@ -291,6 +291,7 @@ function readOptions(given: CreateServerOptions, warn: (line: string) => void): 
   const { configFile, config, logger: _logger, autoListen: _autoListen, ...typed } = given;
   const options = defaultOptions();
   options.noSigs = true;
+  options.needsDeclared = true;
   const report = ({ warnings }: ConfigResult) => {
     for (const { line } of warnings) warn(line);
   };

@@ -430,6 +430,8 @@ export interface Options {
   host: string;
   port: number;
   dontListen: boolean;
+  /** `tnatsd -t` and the library: a declaration that is wrong by itself ends the start. */
+  needsDeclared?: boolean;
   /** `tnatsd store fold`: replicas are opened and closed, and do not begin. */
   onlyFolds?: boolean;
   clientAdvertise: string;

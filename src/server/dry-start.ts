@@ -45,6 +45,7 @@ async function startOn(platform: Platform, options: Options, logger: Logger): Pr
   if (options.logFile !== '') checkLogFile(platform, options.logFile);
   // Whether a certificate has a status to staple only its responder knows; that nobody asks is no fault of the options.
   options.ocsp = { mode: 'never', overrideUrls: [] };
+  options.needsDeclared = true;
   const warn = (line: string): void => {
     if (!line.endsWith('has MustStaple but OCSP is disabled')) logger.warn(line);
   };

@@ -65,3 +65,16 @@ test('servers whose files disagree do not fight', async () => {
   );
   assert.deepEqual(warned, cluster.others(cluster.nodes[config.max_msgs - 1]!));
 });
+
+test('a server starts with a wrong declaration, and creates the others', async () => {
+  const cluster = new SimJsCluster();
+  const one = cluster.node('n1');
+  const refused = '{ name: P, replicas: 4 }, { name: Q, replicas: 5 }';
+  declare(one, `{ name: BAD, max_age: 1ms }, ${refused}, { name: S, consumers: [{ name: C }] }`);
+  await cluster.startAll();
+  await cluster.sleep(120_000);
+  assert.equal(await healthOf(cluster, one), 'ok');
+  assert.ok((await cluster.client().api('CONSUMER.INFO.S.C')).config);
+  const named = one.log.flatMap((line) => /cannot create .*'A > (\w+)'/.exec(line)?.[1] ?? []);
+  assert.deepEqual(named, ['BAD', 'P', 'Q']);
+});

@@ -17,33 +17,38 @@ import { ApiError } from '../errors/api-error.ts';
 import { apiError } from '../errors/error-table.ts';
 import { checkConsumerRequest } from '../local/add-consumer.ts';
 import type { JsAccount } from '../local/js-account.ts';
-import { type Declaration, inStages, labelOf } from './declaration.ts';
+import { type Declaration, inStages } from './declaration.ts';
 
 interface Checked {
   readonly config: StreamConfig;
   readonly consumers: { readonly name: string; readonly config: ConsumerConfig }[];
 }
 
-/** Returns what is wrong with the first one that is wrong. */
+/** Returns those that are wrong, each with its error. */
 export function checkDeclarations(
   all: readonly Declaration[],
   accountOf: (name: string) => JsAccount | undefined,
-): string | undefined {
+): Map<Declaration, string> {
+  const errors = new Map<Declaration, string>();
   const checked = new Map<JsAccount, Map<string, Checked>>();
   for (const one of inStages(all).flat()) {
     const account = accountOf(one.account);
-    if (account === undefined) return `${labelOf(one)}: ${withoutJetStream(one.account)}`;
+    if (account === undefined) {
+      errors.set(one, withoutJetStream(one.account));
+      continue;
+    }
     const streams = checked.get(account) ?? new Map<string, Checked>();
     checked.set(account, streams);
     try {
       if (one.consumer === undefined) checkStream(account, one, streams);
-      else checkConsumer(account, one, streams);
+      else if (streams.has(one.stream)) checkConsumer(account, one, streams);
+      else errors.set(one, 'the declaration of its stream is wrong');
     } catch (error) {
       if (!(error instanceof ApiError || error instanceof GoDecodeError)) throw error;
-      return `${labelOf(one)}: ${error.message}`;
+      errors.set(one, error.message);
     }
   }
-  return undefined;
+  return errors;
 }
 
 function withoutJetStream(account: string): string {

@@ -33,3 +33,7 @@ export function labelOf({ account, stream, consumer }: Declaration): string {
     ? `stream '${account} > ${stream}'`
     : `consumer '${account} > ${stream} > ${consumer}'`;
 }
+
+export function failureText(one: Declaration, error: string): string {
+  return `declared ${labelOf(one)}: ${error}`;
+}

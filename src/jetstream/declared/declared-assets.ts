@@ -9,7 +9,7 @@ import type { DeclaredStatus } from '../context/declared-status.ts';
 import type { JetStreamHost } from '../context/jetstream-host.ts';
 import { apiError } from '../errors/error-table.ts';
 import { type ApiOutcome, ApiRequests } from './api-requests.ts';
-import { type Declaration, inStages, labelOf } from './declaration.ts';
+import { type Declaration, failureText, inStages, labelOf } from './declaration.ts';
 import { differencesOf } from './differences.ts';
 
 interface JetStreamView {
@@ -35,31 +35,66 @@ export class DeclaredAssets implements DeclaredStatus {
   private readonly requests: ApiRequests;
   /** With why; empty: it was not asked for yet. */
   private readonly unsettled: Map<Declaration, string>;
+  /** Those that break a rule of the API are never asked for. */
+  private readonly invalid: ReadonlyMap<Declaration, string>;
   private readonly found = { present: 0, differs: 0 };
   private timer: Timer | undefined;
   private isClosed = false;
 
-  constructor(js: JetStreamView, declarations: readonly Declaration[]) {
+  constructor(
+    js: JetStreamView,
+    declarations: readonly Declaration[],
+    invalid: ReadonlyMap<Declaration, string>,
+  ) {
     this.js = js;
+    this.invalid = invalid;
     this.requests = new ApiRequests(js.isClustered ? responseMs.clustered : responseMs.alone);
-    this.unsettled = new Map(declarations.map((one) => [one, '']));
+    this.unsettled = new Map(
+      declarations.filter((one) => !invalid.has(one)).map((one) => [one, '']),
+    );
+    for (const [one, error] of invalid)
+      js.host.logger.error(
+        `JetStream cannot create the ${failureText(one, error)}. Correct the declaration, and reload`,
+      );
   }
 
   get counts(): DeclaredStatus['counts'] {
     return {
       present: this.found.present,
       differs: this.found.differs,
-      missing: this.unsettled.size,
+      missing: this.invalid.size + this.unsettled.size,
     };
   }
 
   get missing(): string | undefined {
-    const [first] = this.unsettled;
-    return first && `declared ${labelOf(first[0])}: ${first[1] || 'not asked for yet'}`;
+    const [first] = this.invalid.size > 0 ? this.invalid : this.unsettled;
+    return first && failureText(first[0], first[1] || 'not asked for yet');
   }
 
-  /** Asks for each that is not known to be there. Afterwards `missing` says what has failed. */
-  async tryOnce(): Promise<void> {
+  /** For a single server. Afterwards `missing` says what has failed. */
+  async tryAlone(): Promise<void> {
+    await this.tryOnce();
+    if (this.isClosed) return;
+    for (const failure of this.failures()) {
+      this.js.host.logger.error(
+        `JetStream cannot create the ${failure}. Remove the cause or change the declaration, and reload`,
+      );
+    }
+  }
+
+  /** A consumer whose stream is missing has nothing to add. */
+  private failures(): string[] {
+    const keyOf = ({ account, stream }: Declaration): string => `${stream}.${account}`;
+    const streams = new Set(
+      [...this.unsettled.keys()].filter((one) => one.consumer === undefined).map(keyOf),
+    );
+    return [...this.unsettled]
+      .filter(([one]) => one.consumer === undefined || !streams.has(keyOf(one)))
+      .map(([one, error]) => failureText(one, error));
+  }
+
+  /** Asks for each that is not known to be there. */
+  private async tryOnce(): Promise<void> {
     for (const stage of inStages([...this.unsettled.keys()]))
       await mapConcurrently(stage, askedAtOnce, (one) => this.settle(one));
     this.hasTried = true;
@@ -68,15 +103,17 @@ export class DeclaredAssets implements DeclaredStatus {
   /** Until all are there, more and more seldom. `whenReady` resolves with whether there is a meta leader. */
   async keepTrying(whenReady: () => Promise<boolean>): Promise<void> {
     const { timers, logger } = this.js.host;
-    let warned: string | undefined;
+    let warned = new Set<string>();
     for (let tries = 0; !this.isClosed; tries++) {
       while (!(await whenReady())) if (this.isClosed) return;
       await this.tryOnce();
-      const { missing } = this;
-      if (missing === undefined || this.isClosed) return;
-      if (tries >= quietTries && missing !== warned) {
-        logger.warn(`JetStream cannot create the ${missing}. It tries again`);
-        warned = missing;
+      if (this.unsettled.size === 0 || this.isClosed) return;
+      if (tries >= quietTries) {
+        const failures = this.failures();
+        for (const failure of failures)
+          if (!warned.has(failure))
+            logger.warn(`JetStream cannot create the ${failure}. It tries again`);
+        warned = new Set(failures);
       }
       const waitMs = Math.min(retryMs.first * 2 ** tries, retryMs.most);
       await new Promise<void>((resolve) => (this.timer = timers.after(waitMs, resolve)));

@@ -252,8 +252,7 @@ export class ServerJetStream {
       });
     } else if (enabled) await this.applyAccounts();
     server.accounts.mapAgain();
-    const error = this.jetstream && (await this.declarations.follow(this.jetstream, false));
-    if (error !== undefined) server.logger.error(`JetStream cannot create the ${error}`);
+    if (this.jetstream !== undefined) await this.declarations.follow(this.jetstream, false);
   }
 
   /** All accounts, as their specifications have them now. */

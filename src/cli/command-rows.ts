@@ -19,6 +19,12 @@ export const commandRows = [
     doc: 'Tell what is wrong with a server or its cluster, and what to do',
   },
   {
+    name: 'declarations',
+    synopsis: '<url>...',
+    words: ['--json'],
+    doc: 'Print the streams of running servers as declarations',
+  },
+  {
     name: 'completion',
     synopsis: '<shell>',
     words: ['bash', 'zsh', 'fish'],

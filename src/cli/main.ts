@@ -23,6 +23,7 @@ const commandLoaders: Record<CommandName, () => Promise<Command>> = {
   mkpasswd: async () => (await import('./mkpasswd.ts')).mkpasswd,
   store: async () => (await import('./store-command.ts')).storeCommand,
   doctor: async () => (await import('./doctor.ts')).doctorCommand,
+  declarations: async () => (await import('./declarations-command.ts')).declarationsCommand,
   completion: async () => (await import('./completion.ts')).completionCommand,
   man: async () => (await import('./man-page.ts')).manCommand,
 };

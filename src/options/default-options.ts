@@ -1,4 +1,5 @@
 import type {
+  AccountJetStreamOptions,
   ClusterOptions,
   GatewayOptions,
   JetStreamOptions,
@@ -154,6 +155,19 @@ export function emptyRemoteLeaf(): RemoteLeafOptions {
     requestIsolation: false,
     disabled: false,
     ignoreDiscoveredServers: false,
+  };
+}
+
+export function unlimitedAccountJetStream(): AccountJetStreamOptions {
+  return {
+    maxMemory: -1n,
+    maxStore: -1n,
+    maxStreams: -1,
+    maxConsumers: -1,
+    maxAckPending: -1,
+    memoryMaxStreamBytes: -1n,
+    storeMaxStreamBytes: -1n,
+    maxBytesRequired: false,
   };
 }
 

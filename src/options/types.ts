@@ -260,6 +260,8 @@ export interface DeclaredStream {
   name: string;
   config: Definition;
   consumers: { name: string; config: Definition }[];
+  /** It and its consumers are updated where they have a lower one. */
+  revision?: number;
 }
 
 export interface JetStreamOptions {

@@ -60,6 +60,7 @@ const shared = {
   placement: { cluster: 'c', tags: ['t'] },
   compression: 's2',
   metadata: { ownerTeam: 't' },
+  revision: 2,
 } as const;
 const source = {
   name: 'O',
@@ -127,6 +128,7 @@ test('every typed field is read, and every row has one', () => {
     buckets: [bucket],
     objectStores: [objectStore],
   });
+  assert.deepEqual([declared!.revision, values!.revision, objects!.revision], [2, 2, 2]);
   const keysOf = (rows: typeof streamFields): string[] => rows.map(({ keys }) => keys[0]).sort();
   assert.deepEqual([...Object.keys(declared!.config), 'consumers'].sort(), keysOf(streamFields));
   assert.deepEqual(Object.keys(declared!.consumers[0]!.config).sort(), keysOf(consumerFields));

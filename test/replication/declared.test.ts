@@ -78,3 +78,46 @@ test('a server starts with a wrong declaration, and creates the others', async (
   const named = one.log.flatMap((line) => /cannot create .*'A > (\w+)'/.exec(line)?.[1] ?? []);
   assert.deepEqual(named, ['BAD', 'P', 'Q']);
 });
+
+test('the highest revision wins, and servers with older files do not undo it', async () => {
+  const cluster = new SimJsCluster();
+  for (const [index, node] of cluster.nodes.entries()) {
+    const n = index + 1;
+    const consumers = `[{ name: C, max_deliver: ${n} }]`;
+    declare(
+      node,
+      `{ name: S, revision: ${n}, replicas: 3, max_msgs: ${n}, consumers: ${consumers} }`,
+    );
+  }
+  const values = async (): Promise<number[]> => [
+    (await cluster.client().api('STREAM.INFO.S')).config.max_msgs,
+    (await cluster.client().api('CONSUMER.INFO.S.C')).config.max_deliver,
+  ];
+  await cluster.form();
+  await cluster.sleep(60_000);
+  assert.deepEqual(await values(), [3, 3]);
+  for (const node of cluster.nodes) {
+    await node.stop();
+    node.log.length = 0;
+    await node.start();
+    await cluster.sleep(40_000);
+    assert.deepEqual(await values(), [3, 3]);
+    assert.ok(!node.log.some((line) => line.includes('updated the declared')));
+  }
+});
+
+test('a lower revision that was written last is replaced again', async () => {
+  const cluster = await SimJsCluster.start();
+  const late = { name: 'S', num_replicas: 3, max_msgs: 1, metadata: { '_tnatsd.revision': '1' } };
+  await cluster.client().api('STREAM.CREATE.S', late);
+  const node = cluster.others(await cluster.metaLeader())[0]!;
+  await node.stop();
+  declare(node, '{ name: S, revision: 2, max_msgs: 2 }');
+  await node.start();
+  await cluster.until('the update', async () =>
+    node.log.some((line) => line.includes('updated the')),
+  );
+  assert.equal((await cluster.client().api('STREAM.UPDATE.S', late)).config.max_msgs, 1);
+  await cluster.sleep(60_000);
+  assert.equal((await cluster.client().api('STREAM.INFO.S')).config.max_msgs, 2);
+});

@@ -1,6 +1,6 @@
 /** Which limits of an account count for a number of replicas: those of its tier, where it has tiers. */
 
-import { unlimitedAccountJetStream } from '../../options/rows/account-jetstream-block.ts';
+import { unlimitedAccountJetStream } from '../../options/default-options.ts';
 import type { AccountJetStreamOptions } from '../../options/types.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
 import type { ConsumerRules } from '../config/consumer-rules.ts';

@@ -8,14 +8,22 @@ export interface Declaration {
   /** Undefined: it declares the stream. */
   readonly consumer: string | undefined;
   readonly config: Definition;
+  /** A consumer has that of its stream. 0: it has none, and updates nothing. */
+  readonly revision: number;
 }
 
 export function declarationsOf({ jetstream, accounts }: Options): Declaration[] {
   const owners = [{ name: globalAccountName, declared: jetstream.declared }, ...accounts];
   return owners.flatMap(({ name: account, declared = [] }) =>
-    declared.flatMap(({ name: stream, config, consumers }) => [
-      { account, stream, consumer: undefined, config },
-      ...consumers.map(({ name, config }) => ({ account, stream, consumer: name, config })),
+    declared.flatMap(({ name: stream, config, consumers, revision = 0 }) => [
+      { account, stream, consumer: undefined, config, revision },
+      ...consumers.map(({ name, config }) => ({
+        account,
+        stream,
+        consumer: name,
+        config,
+        revision,
+      })),
     ]),
   );
 }

@@ -1,16 +1,16 @@
 /**
- * Creates the streams and consumers of one configuration where they are missing, through the API. Nothing is updated or deleted:
- * a difference is a warning. So servers whose files disagree cannot fight, and no slip in a file costs messages.
+ * Creates the streams and consumers of one configuration where they are missing, through the API, and updates those whose
+ * revision is lower than the declared one (revision.ts). Any other difference is a warning, and nothing is deleted. So servers
+ * whose files disagree cannot fight. A declaration that fails holds up no other.
  */
 import { mapConcurrently } from '../../base/concurrently.ts';
 import type { Timer } from '../../platform/clock.ts';
 import type { AccountContext } from '../context/account-context.ts';
 import type { DeclaredStatus } from '../context/declared-status.ts';
 import type { JetStreamHost } from '../context/jetstream-host.ts';
-import { apiError } from '../errors/error-table.ts';
-import { type ApiOutcome, ApiRequests } from './api-requests.ts';
+import { ApiRequests } from './api-requests.ts';
 import { type Declaration, failureText, inStages, labelOf } from './declaration.ts';
-import { differencesOf } from './differences.ts';
+import { type Ask, type Settlement, settleDeclaration } from './settle-declaration.ts';
 
 interface JetStreamView {
   readonly host: JetStreamHost;
@@ -18,101 +18,91 @@ interface JetStreamView {
   account(name: string): AccountContext | undefined;
 }
 
+type Settled = Exclude<Settlement, { error: string }>;
+
 const askedAtOnce = 16;
 const responseMs = { alone: 60_000, clustered: 5000 } as const;
 const retryMs = { first: 250, most: 30_000 } as const;
 /** While a cluster forms, refusals are usual. */
 const quietTries = 4;
-
-const codesOf = (...names: Parameters<typeof apiError>[0][]): number[] =>
-  names.map((name) => apiError(name, '').errCode);
-const notFound = codesOf('JSStreamNotFound', 'JSConsumerNotFound');
-const offline = codesOf('JSStreamOfflineReason', 'JSConsumerOfflineReason');
+/**
+ * Reading a revision and updating are two requests, so a server with a lower one may write last. It has had its responses or
+ * given up after this time, and then the revision is read once more.
+ */
+const confirmAfterMs = 3 * responseMs.clustered;
 
 export class DeclaredAssets implements DeclaredStatus {
   hasTried = false;
   private readonly js: JetStreamView;
   private readonly requests: ApiRequests;
-  /** With why; empty: it was not asked for yet. */
-  private readonly unsettled: Map<Declaration, string>;
+  private readonly all: readonly Declaration[];
   /** Those that break a rule of the API are never asked for. */
   private readonly invalid: ReadonlyMap<Declaration, string>;
-  private readonly found = { present: 0, differs: 0 };
+  /** Those that are still to be created or updated, with why; empty: it was not asked for yet. */
+  private readonly unsettled: Map<Declaration, string>;
+  private readonly found = new Map<Declaration, 'present' | 'differs'>();
+  /** When each revision is read again, on the monotonic clock. */
+  private readonly unconfirmed = new Map<Declaration, number>();
   private timer: Timer | undefined;
   private isClosed = false;
 
   constructor(
     js: JetStreamView,
-    declarations: readonly Declaration[],
+    all: readonly Declaration[],
     invalid: ReadonlyMap<Declaration, string>,
   ) {
     this.js = js;
-    this.invalid = invalid;
     this.requests = new ApiRequests(js.isClustered ? responseMs.clustered : responseMs.alone);
-    this.unsettled = new Map(
-      declarations.filter((one) => !invalid.has(one)).map((one) => [one, '']),
-    );
-    for (const [one, error] of invalid)
+    this.all = all;
+    this.invalid = invalid;
+    this.unsettled = new Map(all.filter((one) => !invalid.has(one)).map((one) => [one, '']));
+    for (const [one, error] of invalid) {
       js.host.logger.error(
         `JetStream cannot create the ${failureText(one, error)}. Correct the declaration, and reload`,
       );
+    }
   }
 
   get counts(): DeclaredStatus['counts'] {
+    const present = [...this.found.values()].filter((state) => state === 'present').length;
     return {
-      present: this.found.present,
-      differs: this.found.differs,
-      missing: this.invalid.size + this.unsettled.size,
+      present,
+      differs: this.found.size - present,
+      missing: this.all.length - this.found.size,
     };
   }
 
   get missing(): string | undefined {
-    const [first] = this.invalid.size > 0 ? this.invalid : this.unsettled;
+    const first = [...this.invalid, ...this.unsettled].find(([one]) => !this.found.has(one));
     return first && failureText(first[0], first[1] || 'not asked for yet');
   }
 
   /** For a single server. Afterwards `missing` says what has failed. */
   async tryAlone(): Promise<void> {
-    await this.tryOnce();
-    if (this.isClosed) return;
-    for (const failure of this.failures()) {
-      this.js.host.logger.error(
-        `JetStream cannot create the ${failure}. Remove the cause or change the declaration, and reload`,
-      );
+    // An update may free a subject or capacity for another declaration.
+    for (let before = Number.POSITIVE_INFINITY; this.unsettled.size < before; ) {
+      before = this.unsettled.size;
+      await this.tryOnce();
     }
+    if (this.isClosed) return;
+    for (const failure of this.failures())
+      this.js.host.logger.error(
+        `${failure}. Remove the cause or change the declaration, and reload`,
+      );
   }
 
-  /** A consumer whose stream is missing has nothing to add. */
-  private failures(): string[] {
-    const keyOf = ({ account, stream }: Declaration): string => `${stream}.${account}`;
-    const streams = new Set(
-      [...this.unsettled.keys()].filter((one) => one.consumer === undefined).map(keyOf),
-    );
-    return [...this.unsettled]
-      .filter(([one]) => one.consumer === undefined || !streams.has(keyOf(one)))
-      .map(([one, error]) => failureText(one, error));
-  }
-
-  /** Asks for each that is not known to be there. */
-  private async tryOnce(): Promise<void> {
-    for (const stage of inStages([...this.unsettled.keys()]))
-      await mapConcurrently(stage, askedAtOnce, (one) => this.settle(one));
-    this.hasTried = true;
-  }
-
-  /** Until all are there, more and more seldom. `whenReady` resolves with whether there is a meta leader. */
+  /** Until all are settled, more and more seldom. `whenReady` resolves with whether there is a meta leader. */
   async keepTrying(whenReady: () => Promise<boolean>): Promise<void> {
     const { timers, logger } = this.js.host;
     let warned = new Set<string>();
     for (let tries = 0; !this.isClosed; tries++) {
       while (!(await whenReady())) if (this.isClosed) return;
       await this.tryOnce();
-      if (this.unsettled.size === 0 || this.isClosed) return;
+      if (this.unsettled.size + this.unconfirmed.size === 0 || this.isClosed) return;
       if (tries >= quietTries) {
         const failures = this.failures();
         for (const failure of failures)
-          if (!warned.has(failure))
-            logger.warn(`JetStream cannot create the ${failure}. It tries again`);
+          if (!warned.has(failure)) logger.warn(`${failure}. It tries again`);
         warned = new Set(failures);
       }
       const waitMs = Math.min(retryMs.first * 2 ** tries, retryMs.most);
@@ -126,33 +116,61 @@ export class DeclaredAssets implements DeclaredStatus {
     this.requests.close();
   }
 
-  private async settle(one: Declaration): Promise<void> {
-    const account = this.js.account(one.account);
-    if (account === undefined) return void this.unsettled.set(one, 'its account has no JetStream');
-    const names = one.consumer === undefined ? one.stream : `${one.stream}.${one.consumer}`;
-    const kind = one.consumer === undefined ? 'STREAM' : 'CONSUMER';
-    const info = await this.requests.ask(account, `${kind}.INFO.${names}`);
-    if (info.error === undefined || !notFound.includes(info.errCode))
-      return this.onFound(one, info);
-    const { stream: stream_name, config } = one;
-    const body = kind === 'STREAM' ? config : { stream_name, config, action: 'create' };
-    const created = await this.requests.ask(account, `${kind}.CREATE.${names}`, body);
-    if (created.error !== undefined) return void this.unsettled.set(one, created.error);
-    this.js.host.logger.notice(`JetStream created the declared ${labelOf(one)}`);
-    this.onFound(one, created);
+  /** For the log. A consumer whose stream is missing has nothing to add. */
+  private failures(): string[] {
+    const keyOf = ({ account, stream }: Declaration): string => `${stream}.${account}`;
+    const streams = this.all.filter((one) => one.consumer === undefined);
+    const there = new Set(streams.filter((one) => this.found.has(one)).map(keyOf));
+    return [...this.unsettled]
+      .filter(([one]) => one.consumer === undefined || there.has(keyOf(one)))
+      .map(([one, error]) => {
+        const verb = this.found.has(one) ? 'update' : 'create';
+        return `JetStream cannot ${verb} the ${failureText(one, error)}`;
+      });
   }
 
-  /** One that is offline is there, and reported by others. */
-  private onFound(one: Declaration, info: ApiOutcome): void {
-    if (info.error !== undefined && !offline.includes(info.errCode))
-      return void this.unsettled.set(one, info.error);
-    const fields = info.error === undefined ? differencesOf(one.config, info.config) : [];
-    this.unsettled.delete(one);
-    this.found[fields.length === 0 ? 'present' : 'differs']++;
-    if (fields.length === 0) return;
-    this.js.host.logger.warn(
-      `JetStream ${labelOf(one)} does not match its declaration in ${fields.join(', ')}, and stays as it is: ` +
-        'update it through the API, or change the declaration',
-    );
+  private async tryOnce(): Promise<void> {
+    const nowMs = this.js.host.clock.monotonicMs();
+    const due = [...this.unconfirmed].filter(([, atMs]) => atMs <= nowMs).map(([one]) => one);
+    for (const stage of inStages([...this.unsettled.keys(), ...due]))
+      await mapConcurrently(stage, askedAtOnce, (one) => this.settle(one));
+    this.hasTried = true;
   }
+
+  private async settle(one: Declaration): Promise<void> {
+    const account = this.js.account(one.account);
+    const isConfirming = this.unconfirmed.delete(one);
+    if (account === undefined) return void this.unsettled.set(one, 'its account has no JetStream');
+    const ask: Ask = (subject, body) => this.requests.ask(account, subject, body);
+    const result = await settleDeclaration(one, ask, !isConfirming);
+    if (result.kind === 'outdated') this.found.set(one, 'differs');
+    if (!('error' in result)) this.onSettled(one, result, isConfirming);
+    else if (!isConfirming || result.kind === 'outdated') this.unsettled.set(one, result.error);
+  }
+
+  private onSettled(one: Declaration, result: Settled, isConfirming: boolean): void {
+    const { logger, clock } = this.js.host;
+    const { kind, differences, changes } = result;
+    const wasDifferent = isConfirming && this.found.get(one) === 'differs';
+    this.unsettled.delete(one);
+    this.found.set(one, differences.length === 0 ? 'present' : 'differs');
+    if (this.js.isClustered && one.revision > 0 && (kind === 'updated' || !isConfirming))
+      this.unconfirmed.set(one, clock.monotonicMs() + confirmAfterMs);
+    if (kind === 'created') logger.notice(`JetStream created the declared ${labelOf(one)}`);
+    if (kind === 'updated') {
+      const what = changes.length === 0 ? '' : `: ${changes.join(', ')}`;
+      logger.notice(
+        `JetStream updated the declared ${labelOf(one)} to revision ${one.revision}${what}`,
+      );
+    }
+    if (differences.length > 0 && !wasDifferent) logger.warn(differenceWarning(one, result));
+  }
+}
+
+function differenceWarning(one: Declaration, { differences, revision }: Settled): string {
+  const advice =
+    revision > one.revision
+      ? `it has revision ${revision}, which is newer than this server's file`
+      : `declare revision: ${revision + 1} to update it, or change the declaration`;
+  return `JetStream ${labelOf(one)} does not match its declaration in ${differences.join(', ')}, and stays as it is: ${advice}`;
 }

@@ -6,6 +6,8 @@ import type { Definition } from '../../options/types.ts';
 
 /** Infos leave these out. */
 const absent: readonly unknown[] = [false, '', 'none', 'default'];
+/** In these 0 means that there is no limit; in others it asks for the default, which may be anything. */
+const limits = /^max_(age|msgs|bytes|msgs_per_subject|msg_size|consumers|deliver|batch|expires)$/;
 const times = ['opt_start_time', 'pause_until'];
 
 /** The fields, such as `max_age` and `metadata.owner`. `config` is that of an info, and may be anything. */
@@ -30,7 +32,9 @@ function differences(declared: unknown, found: unknown, path: string): string[] 
 }
 
 function isSame(declared: unknown, found: unknown, path: string): boolean {
-  // 0 asks for the default.
+  const isUnlimited = (value: unknown): boolean =>
+    value === undefined || value === 0 || value === -1;
+  if (limits.test(path) && isUnlimited(declared)) return isUnlimited(found);
   if (declared === found || declared === 0) return true;
   if (found === undefined) return absent.includes(declared) && !path.startsWith('metadata.');
   if (typeof declared !== 'string' || typeof found !== 'string') return false;

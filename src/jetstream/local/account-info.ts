@@ -2,7 +2,7 @@
 
 import { omitEmpty } from '../../base/omit-empty.ts';
 import { apiLevel } from '../../base/version.ts';
-import { unlimitedAccountJetStream } from '../../options/rows/account-jetstream-block.ts';
+import { unlimitedAccountJetStream } from '../../options/default-options.ts';
 import type { AccountJetStreamOptions } from '../../options/types.ts';
 import type { Usage } from './account-usage.ts';
 import type { JsAccount } from './js-account.ts';

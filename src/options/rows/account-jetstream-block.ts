@@ -1,5 +1,6 @@
 import { goQuote } from '../../base/go-quote.ts';
 import { type ConfNode, isConfArray, isConfMap } from '../../conf/node.ts';
+import { unlimitedAccountJetStream } from '../default-options.ts';
 import { goTypeName, goValueText } from '../read/go-values.ts';
 import { ConfigError, type ParseContext } from '../read/parse-context.ts';
 import type { AccountJetStreamOptions, AccountOptions, DeclaredStream } from '../types.ts';
@@ -15,18 +16,7 @@ type Limits = AccountJetStreamOptions & {
 type SizeField = 'maxMemory' | 'maxStore' | 'memoryMaxStreamBytes' | 'storeMaxStreamBytes';
 type CountField = 'maxStreams' | 'maxConsumers' | 'maxAckPending';
 
-export function unlimitedAccountJetStream(): AccountJetStreamOptions {
-  return {
-    maxMemory: -1n,
-    maxStore: -1n,
-    maxStreams: -1,
-    maxConsumers: -1,
-    maxAckPending: -1,
-    memoryMaxStreamBytes: -1n,
-    storeMaxStreamBytes: -1n,
-    maxBytesRequired: false,
-  };
-}
+export { unlimitedAccountJetStream };
 
 function wrong(node: ConfNode, wanted: string, key: string): ConfigError {
   return new ConfigError(

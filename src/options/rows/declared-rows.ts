@@ -17,13 +17,19 @@ type Declare = (definition: Definition, node: ConfNode) => DeclaredStream;
 const historyMax = 64n;
 const { republish, ...ofAllBuckets } = sharedFields;
 
-const objectStoreFields: Field[] = [
+const revision = count(
+  'revision',
+  'Asks for [updates](DECLARED.md#updates): what exists with a lower revision gets the declared values.',
+);
+
+export const objectStoreFields: Field[] = [
   { ...text('bucket', 'Its name; required.'), keys: ['bucket', 'name'] },
   duration('ttl', 'How long a value is kept.'),
   ...Object.values(ofAllBuckets),
+  revision,
 ];
 
-const bucketFields: Field[] = [
+export const bucketFields: Field[] = [
   ...objectStoreFields,
   count('history', `Values kept for each key, 1 to ${historyMax}; 1 if left out.`),
   size('max_value_size', 'Largest value.'),
@@ -101,6 +107,21 @@ function declareObjectStore(
   });
 }
 
+function declareRevised(
+  declare: Declare,
+  { revision: given, ...definition }: Definition,
+  node: ConfNode,
+): DeclaredStream {
+  const declared = declare(definition, node);
+  if (given === undefined) return declared;
+  const number = Number(given);
+  if (number >= 1 && Number.isSafeInteger(number)) return { ...declared, revision: number };
+  throw new ConfigError(
+    node,
+    `revision of stream ${declared.name} takes 1 to ${Number.MAX_SAFE_INTEGER}, not ${given as bigint}: begin with 1, and raise it with each change`,
+  );
+}
+
 /** The options of a program are read after its file, and win over it. */
 const readings = new WeakMap<DeclaredStream, ParseContext>();
 
@@ -140,12 +161,12 @@ export function declaredRows<Target>(
         const before = context.errors.length;
         const definition = readAsset(context, item, fields);
         if (context.errors.length === before)
-          add(context, item, listOf(target), declare(definition, item));
+          add(context, item, listOf(target), declareRevised(declare, definition, item));
       });
     },
   });
   return [
-    row('streams', streamFields, declareStream, 'Streams and consumers'),
+    row('streams', [...streamFields, revision], declareStream, 'Streams and consumers'),
     row('buckets', bucketFields, declareBucket, 'Key-value buckets'),
     row('object_stores', objectStoreFields, declareObjectStore, 'Object stores'),
   ];

@@ -17,7 +17,7 @@ const reportKeys = new Set([
   ...['paused', 'pause_remaining'],
 ]);
 
-const zeroTime = '0001-01-01T00:00:00Z';
+export const zeroTime = '0001-01-01T00:00:00Z';
 
 /** Metadata that servers write. */
 export const isServersKey = (key: string): boolean => /^_(nats|tnatsd)\./.test(key);

@@ -43,6 +43,8 @@ export interface StoreDeclaration {
   placement?: { cluster?: string; tags?: readonly string[] };
   compression?: 'none' | 's2';
   metadata?: StreamMetadata;
+  /** Asks for updates: what exists with a lower revision gets the declared values. It counts for the consumers, too. */
+  revision?: number;
 }
 
 export interface StreamDeclaration extends StoreDeclaration {

@@ -127,7 +127,7 @@ export interface JetStreamConfig {
   maxBufferedSize?: number | string;
   requestQueueLimit?: number;
   infoQueueLimit?: number;
-  /** These three are created where they are missing, before clients connect. Nothing is updated or deleted. */
+  /** These three are created where they are missing, before clients connect. Only a higher `revision` updates one, and nothing is deleted. */
   streams?: readonly StreamDeclaration[];
   buckets?: readonly BucketDeclaration[];
   objectStores?: readonly ObjectStoreDeclaration[];

@@ -19,7 +19,7 @@ import type { JetStream } from '../../jetstream/local/jetstream.ts';
 import type { JsAccount } from '../../jetstream/local/js-account.ts';
 import { recoverAccount } from '../../jetstream/local/recover-account.ts';
 import { clusterOf } from '../../jetstream/meta/cluster-of.ts';
-import { unlimitedAccountJetStream } from '../../options/rows/account-jetstream-block.ts';
+import { unlimitedAccountJetStream } from '../../options/default-options.ts';
 import type { Disk } from '../../platform/disk.ts';
 import { isOperatorMode } from '../logins/operator-mode.ts';
 import type { Server } from '../server.ts';

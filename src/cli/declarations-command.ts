@@ -1,0 +1,96 @@
+/** `tnatsd declarations`: prints the streams of running servers as a file for the option `declarations`. */
+import { errorText } from '../base/error-text.ts';
+import { countOf, type Json, listOf, objectOf, parseObject, textOf } from '../base/foreign-json.ts';
+import { NodeHttpClient } from '../transport/http/http-client.ts';
+import { declarationsText } from './declarations-text.ts';
+import { printable } from './doctor-verdict.ts';
+import { ExistingStreams } from './existing-streams.ts';
+import { print } from './print.ts';
+
+const limits = { timeoutMs: 60_000, bytesMax: 256 << 20 };
+const accountsAtOnce = 256;
+const pagesMax = 4096;
+
+const usageOf = (program: string): string => `Usage: ${program} declarations [--json] <url>...
+
+Prints the streams, durable consumers and buckets that exist, as a file for the option "declarations".
+
+    <url>     The monitoring port of a tnatsd or nats-server, such as http://127.0.0.1:8222.
+              Each server shows only what it holds, so name all servers of a cluster.
+    --json    Print JSON in place of the configuration language
+`;
+
+export async function declarationsCommand(
+  args: readonly string[],
+  program: string,
+): Promise<number> {
+  const flags = args.filter((arg) => arg.startsWith('-')).map((arg) => arg.replace(/^--/, '-'));
+  const urls = args.filter((arg) => !arg.startsWith('-'));
+  if (flags.includes('-h') || flags.includes('-help')) {
+    print(1, usageOf(program));
+    return 0;
+  }
+  if (urls.length === 0 || flags.some((flag) => flag !== '-json')) {
+    print(2, usageOf(program));
+    return 2;
+  }
+  const complain = (line: string): void => print(2, `${program}: ${printable(line)}\n`);
+  const client = new NodeHttpClient(undefined);
+  try {
+    const file = await collect(client, urls, (line) => complain(`warning: ${line}`));
+    print(1, declarationsText(file, flags.includes('-json')));
+    return 0;
+  } catch (error) {
+    complain(errorText(error));
+    return 1;
+  } finally {
+    client.close();
+  }
+}
+
+async function collect(
+  client: NodeHttpClient,
+  urls: readonly string[],
+  warn: (line: string) => void,
+): Promise<Json> {
+  const existing = new ExistingStreams(warn);
+  const asked = new Set<string>();
+  let clusterSize = 0;
+  for (const url of urls) {
+    for (let page = 0; page < pagesMax; page++) {
+      const jsz = await fetchJsz(client, url, page * accountsAtOnce);
+      asked.add(textOf(jsz.server_id));
+      clusterSize = Math.max(clusterSize, countOf(objectOf(jsz.meta_cluster).cluster_size));
+      const accounts = listOf(jsz.account_details);
+      for (const account of accounts) existing.addAccount(objectOf(account));
+      if (accounts.length < accountsAtOnce) break;
+    }
+  }
+  if (asked.size < clusterSize)
+    warn(
+      `${asked.size} of ${clusterSize} servers were asked, so streams and consumers may be missing: name them all`,
+    );
+  return existing.buildFile();
+}
+
+async function fetchJsz(client: NodeHttpClient, given: string, offset: number): Promise<Json> {
+  const text = given.includes('://') ? given : `http://${given}`;
+  const url = URL.canParse(text) ? new URL(text) : undefined;
+  if (url === undefined || !/^https?:$/.test(url.protocol))
+    throw new Error('give the address of a monitoring port, such as http://127.0.0.1:8222');
+  url.pathname = url.pathname.replace(/(\/(ui|jsz))?\/*$/, '/jsz');
+  url.search = `accounts=1&streams=1&consumers=1&config=1&limit=${accountsAtOnce}&offset=${offset}`;
+  const question = 'is it the monitoring port of a server?';
+  const { status, statusText, body } = await client
+    .get(url.href, limits)
+    .catch((error: unknown) => {
+      throw new Error(`${errorText(error)}: ${question}`, { cause: error });
+    });
+  const jsz = status === 200 ? parseObject(body.toString()) : undefined;
+  if (jsz === undefined || textOf(jsz.server_id) === '')
+    throw new Error(
+      `${url.host}${url.pathname} does not describe JetStream (${statusText}): ${question}`,
+    );
+  if (jsz.disabled === true) throw new Error(`${url.host} runs without JetStream: leave it out`);
+  return jsz;
+}

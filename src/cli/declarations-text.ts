@@ -1,0 +1,38 @@
+/** Writes a file of declarations. The keys of objects are fields; those of a Map are names, and stand in quotes. */
+import type { Json } from '../base/foreign-json.ts';
+import { goJson } from '../base/go-json.ts';
+
+const step = '  ';
+
+export function declarationsText(file: Json, isJson: boolean): string {
+  return `${isJson ? valueText(file, '', true) : memberLines(file, '', false).join('\n')}\n`;
+}
+
+function memberLines(members: object, indent: string, isJson: boolean): string[] {
+  const areNames = members instanceof Map;
+  const entries: [string, unknown][] = areNames ? [...members] : Object.entries(members);
+  return entries.map(([key, value]) => {
+    const shown = isJson || areNames ? quoted(key) : key;
+    return `${indent}${shown}: ${valueText(value, indent, isJson)}`;
+  });
+}
+
+function valueText(value: unknown, indent: string, isJson: boolean): string {
+  if (typeof value === 'string') return quoted(value);
+  if (typeof value !== 'object' || value === null) return goJson(value);
+  const inner = indent + step;
+  const between = isJson ? ',\n' : '\n';
+  if (!Array.isArray(value))
+    return `{\n${memberLines(value, inner, isJson).join(between)}\n${indent}}`;
+  const items = value.map((item) => valueText(item, inner, isJson));
+  if (value.every((item) => typeof item === 'string')) return `[${items.join(', ')}]`;
+  return `[\n${items.map((item) => inner + item).join(between)}\n${indent}]`;
+}
+
+/** No control character reaches a terminal. */
+function quoted(text: string): string {
+  return JSON.stringify(text).replace(
+    /\p{Cc}/gu,
+    (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  );
+}

@@ -114,20 +114,14 @@ function writtenValue(
   if (shape === 'free duration') return durationText(value);
   if (shape === 'free durations') return listOf(value).map(durationText);
   if (shape === 'size') return sizeText(value);
-  if (shape === 'string map') return ownMetadata(objectOf(value), warn);
+  if (shape === 'string map') return ownMetadata(objectOf(value));
   if (shape === 'block array')
     return listOf(value).map((item) => fieldsOf(objectOf(item), children, {}, warn));
   return isObject(value) ? fieldsOf(value, children, {}, warn) : value;
 }
 
-/** The keys of the configuration language have no escapes. */
-function ownMetadata(metadata: Json, warn: Warn): Map<string, unknown> {
-  const entries = Object.entries(metadata).filter(([key]) => {
-    const isWritable = !/["\\\p{Cc}]/u.test(key);
-    if (!isWritable) warn(`the metadata key ${goJson(key)} cannot be declared, and is left out`);
-    return isWritable && !isServersKey(key);
-  });
-  return new Map(entries);
+function ownMetadata(metadata: Json): Map<string, unknown> {
+  return new Map(Object.entries(metadata).filter(([key]) => !isServersKey(key)));
 }
 
 function durationText(value: unknown): unknown {

@@ -12,7 +12,7 @@ function memberLines(members: object, indent: string, isJson: boolean): string[]
   const areNames = members instanceof Map;
   const entries: [string, unknown][] = areNames ? [...members] : Object.entries(members);
   return entries.map(([key, value]) => {
-    const shown = isJson || areNames ? quoted(key) : key;
+    const shown = isJson || areNames ? quotedKey(key) : key;
     return `${indent}${shown}: ${valueText(value, indent, isJson)}`;
   });
 }
@@ -27,6 +27,11 @@ function valueText(value: unknown, indent: string, isJson: boolean): string {
   const items = value.map((item) => valueText(item, inner, isJson));
   if (value.every((item) => typeof item === 'string')) return `[${items.join(', ')}]`;
   return `[\n${items.map((item) => inner + item).join(between)}\n${indent}]`;
+}
+
+/** A key ends at its first quote, even behind a backslash. */
+function quotedKey(key: string): string {
+  return `"${quoted(key).slice(1, -1).replaceAll('\\"', '\\u0022')}"`;
 }
 
 /** No control character reaches a terminal. */

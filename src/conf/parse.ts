@@ -1,7 +1,8 @@
 import { dirname, join } from 'node:path';
 import { textFileBytes } from '../base/text-file.ts';
+import { withCause } from './blame.ts';
 import { Budget, MAX_CHAIN, MAX_DEPTH } from './budget.ts';
-import { closingNumberAdvice, spacedJson } from './closing-number.ts';
+import { spacedJson } from './closing-number.ts';
 import { type CommaSlip, commaAdvice } from './comma-slip.ts';
 import { configDigest, type RawStrings } from './digest.ts';
 import { ConfError, type ConfErrorCode } from './errors.ts';
@@ -19,7 +20,7 @@ import {
 import type { Replacement } from './replacement.ts';
 import { isBroken, textOf } from './runes.ts';
 import { readBoolean, readDate, readFloat, readInteger, type Scalar } from './scalars.ts';
-import { fenceAdvice, isFence, syntaxAdvice } from './syntax-advice.ts';
+import { syntaxAdvice } from './syntax-advice.ts';
 
 /*
  * Builds values from lexed items. Two stacks do the work: the open containers, and the keys that
@@ -103,26 +104,8 @@ function parseBytes(bytes: string, file: string, context: Context): ConfMap {
     if (!(error instanceof ConfError) || error.file !== file) throw error;
     const spaced = error.code === 'CONF_SYNTAX' ? spacedJson(bytes) : undefined;
     if (spaced !== undefined) return parseBytes(spaced, file, context);
-    throw blameFence(blameComma(blameClosingNumber(error, bytes), context.commas), bytes);
+    throw withCause(error, bytes, context.commas);
   }
-}
-
-function blameClosingNumber(error: ConfError, bytes: string): ConfError {
-  if (!error.message.includes('Expected an array value terminator')) return error;
-  const advice = closingNumberAdvice(bytes.split('\n', error.line).slice(-2).join('\n'));
-  return advice === undefined ? error : new ConfError(error.code, error.message, error, advice);
-}
-
-function blameComma(error: ConfError, commas: readonly CommaSlip[]): ConfError {
-  const slip = commas.find(({ file }) => file === error.file);
-  return slip === undefined ? error : new ConfError(error.code, error.message, slip, slip.advice);
-}
-
-/** The language stumbles far from a fence that was copied with the text, mostly at the end of the file. */
-function blameFence(error: ConfError, bytes: string): ConfError {
-  const line = bytes.split('\n').findIndex(isFence) + 1;
-  if (error.code !== 'CONF_SYNTAX' || line === 0) return error;
-  return new ConfError(error.code, error.message, error, fenceAdvice(line));
 }
 
 /** The name under which the value of an environment variable is parsed. */

@@ -49,7 +49,7 @@ async function fill(jsm: JetStreamManager): Promise<void> {
     max_age: 400 * 86_400e9,
     max_bytes: 3 << 29,
     duplicate_window: 1500e6,
-    metadata: { 'owner team': 'null', empty: '' },
+    metadata: { 'owner team': 'null', empty: '', 'a"b\\n\n': 'c' },
     republish: { src: 'orders.>', dest: 'seen.>' },
     consumer_limits: { max_ack_pending: 2000 },
   });

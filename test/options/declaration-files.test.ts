@@ -94,6 +94,7 @@ test('what is wrong with a file of declarations is said with its place', () => {
   ];
   for (const [text, said] of cases) assert.throws(() => read(main, { 'etc/a.conf': text }), said);
   assert.throws(() => read(main), /main.conf:3:1: .*etc\/a.conf: no such file/);
+  assert.match(optionWarnings(read(main, { 'etc/a.conf': '' })).join(), /a.conf is empty/);
   const twice = { 'etc/a.conf': 'streams: [{ name: A }]\nstreams: [{ name: B }]' };
   const [replaced, off] = optionWarnings(read('declarations: a.conf', twice));
   assert.match(replaced ?? '', /drops streams\[A\]/);

@@ -160,3 +160,13 @@ test('an info may be included, or named as a file of declarations', () => {
   );
   assert.deepEqual([config.name, config.max_age, consumers[0]?.name], ['ORDERS', day, 'work']);
 });
+
+test('what exports and terminals leave in a file is read, or named', () => {
+  const { metadata } = streamOf(
+    String.raw`metadata { "\u00e9quipe": a, "b\/c": d, "e\g": f }`,
+  ).config;
+  assert.deepEqual([...(metadata as Map<string, string>).keys()], ['équipe', 'b/c', 'e\\g']);
+  assert.match(said('jetstream { streams: [{ "name": null }] }'), /"name" .* is the word "null"/);
+  for (const text of ['\x1b[32m# my streams here\x1b[0m\nport: 1', '# streams\0\nport: 1'])
+    assert.match(said(text), /line 1 has a NUL byte or the colour codes of a terminal/);
+});

@@ -37,6 +37,11 @@ export function checkDeclarations(
       errors.set(one, withoutJetStream(one.account));
       continue;
     }
+    // The API's error would not say this, and such a name could not stand in the subject of a request.
+    if (/[ \t\r\n\f\0]/.test(one.consumer ?? one.stream)) {
+      errors.set(one, 'a name cannot contain blanks, line breaks or NUL bytes');
+      continue;
+    }
     const streams = checked.get(account) ?? new Map<string, Checked>();
     checked.set(account, streams);
     try {

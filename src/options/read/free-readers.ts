@@ -45,3 +45,13 @@ export function readAmount(node: ConfNode, shape: 'size' | 'integer'): bigint {
   if (amount !== undefined) return amount;
   throw new UnreadableValue(node, shape, amountAdvice[shape]);
 }
+
+/** The language has no escapes in keys, but programs that write JSON use them: `\u00e9`, `\u003e`, `\/`. */
+export function unescapedKey(key: string): string {
+  if (!key.includes('\\')) return key;
+  try {
+    return JSON.parse(`"${key}"`) as string;
+  } catch {
+    return key;
+  }
+}

@@ -7,6 +7,7 @@ import { goQuote } from '../../base/go-quote.ts';
 import { ConfError, placedText } from '../../conf/errors.ts';
 import { type ConfMap, type ConfNode, isConfArray } from '../../conf/node.ts';
 import { parseConfigFile } from '../../conf/parse.ts';
+import { unescapedKey } from '../read/free-readers.ts';
 import { nearestKey } from '../read/nearest-key.ts';
 import { ConfigError, type ParseContext } from '../read/parse-context.ts';
 import { asMap, asString } from '../read/readers.ts';
@@ -72,6 +73,10 @@ function parseFile(context: ParseContext, item: ConfNode, name: string): ConfMap
       env: (variable) => io.env(variable),
     });
     context.noteParsed(parsed);
+    if (parsed.root.entries.size === 0)
+      context.slips.push(
+        `The file of declarations ${path} is empty: if that is meant, write "streams: []" into it`,
+      );
     return asLists(parsed.root, { ...item, file: path, line: 1, column: 0 });
   } catch (error) {
     if (!(error instanceof ConfError)) throw error;
@@ -94,7 +99,9 @@ function asLists(root: ConfMap, place: ConfNode): ConfMap {
 }
 
 function accountNamed(name: string, node: ConfNode, { accounts }: Options): AccountOptions {
-  const account = accounts.find((one) => one.name === name);
+  const account =
+    accounts.find((one) => one.name === name) ??
+    accounts.find((one) => one.name === unescapedKey(name));
   if (account !== undefined) return account;
   const nearest = nearestKey(
     name,

@@ -1,7 +1,8 @@
 /** Short forms for the rows of declared streams and consumers. Each sets the field of the API that has its key. */
 import { goQuote } from '../../base/go-quote.ts';
 import type { ConfNode } from '../../conf/node.ts';
-import { readAmount, readFreeDuration } from '../read/free-readers.ts';
+import { placeOf } from '../../conf/replacement.ts';
+import { readAmount, readFreeDuration, unescapedKey } from '../read/free-readers.ts';
 import { ConfigError, type ParseContext, UnreadableValue } from '../read/parse-context.ts';
 import { asArray, asBool, asMap, asString } from '../read/readers.ts';
 import { fileWords, shapeWords } from '../read/value-words.ts';
@@ -20,7 +21,12 @@ function fieldOf(shape: ValueShape, read: Read): (key: string, doc: string) => F
     ...factsOf({ doc }),
     read: (context, node, definition) => {
       // JSON has null for what is not set. A name is required, so there it is the word.
-      if (node.written === 'null' && !/(name|bucket)$/.test(key)) return;
+      if (node.written === 'null') {
+        if (!/(name|bucket)$/.test(key)) return;
+        context.slips.push(
+          `"${key}" (${placeOf(node)}) is the word "null": give it a name, or write it in quotes`,
+        );
+      }
       definition[key] = read(node, key, context);
     },
   });
@@ -51,7 +57,8 @@ export const time = fieldOf('string', (node) =>
 );
 export const textMap = fieldOf(
   'string map',
-  (node) => new Map([...asMap(node).entries].map(([name, value]) => [name, asString(value)])),
+  (node) =>
+    new Map([...asMap(node).entries].map(([name, value]) => [unescapedKey(name), asString(value)])),
 );
 
 /** `WorkQueue`, `work_queue` and `Work Queue` are one word. */

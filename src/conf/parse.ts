@@ -283,7 +283,8 @@ class Parser {
     const earlier = map.entries.get(key);
     map.entries.set(key, later);
     // A variable that was used has had its effect.
-    if (earlier === undefined || earlier.usedVariable || typeof earlier.value !== 'object') return;
+    if (earlier === undefined || earlier.usedVariable) return;
+    if (typeof earlier.value !== 'object' && !isConfArray(later.value)) return;
     const { replacements } = this.context;
     if (replacements.length < SLIPS_MAX) replacements.push({ key, earlier, later });
   }

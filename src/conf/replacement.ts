@@ -13,6 +13,9 @@ const nameKeys = ['name', 'bucket', 'durable_name', 'user', 'username'];
 
 /** Undefined: the later value has every key and entry of the earlier one. No value is shown but names. */
 export function replacementWarning({ key, earlier, later }: Replacement): string | undefined {
+  // In an account, `streams` with a number is a limit, which a list of streams takes away.
+  if (key.toLowerCase() === 'streams' && typeof earlier.value === 'bigint')
+    return `"${key}" (${placeOf(later)}) replaces the earlier limit (${placeOf(earlier)}). Write the limit as max_streams`;
   const lost = lostParts(earlier.value, later.value, isConfMap(earlier.value) ? '' : key);
   if (lost.length === 0) return undefined;
   const more = lost.length > shownMax ? ` and ${lost.length - shownMax} more` : '';

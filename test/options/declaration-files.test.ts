@@ -55,6 +55,8 @@ test('every kind of block and list is warned of, and only if something is droppe
     ['T: [a]\nserver_tags: $T\nT: { key: k }\njetstream: $T'],
   ];
   for (const [text, ...expected] of cases) assert.deepEqual(dropped(text), expected, text);
+  const limited = 'jetstream {}\naccounts { A { jetstream { streams: 5, include "a.conf" } } }';
+  assert.match(dropped(limited).join(), /replaces the earlier limit .* as max_streams/);
 });
 
 test('tnatsd -t shows the warning, and accepts the file as nats-server does', (t) => {

@@ -2,9 +2,10 @@ import type { ConfNode } from '../../conf/node.ts';
 import type { ParseContext } from '../read/parse-context.ts';
 import { asInt } from '../read/readers.ts';
 import type { MqttOptions } from '../types.ts';
+import { freeDurationRow } from './free-duration-row.ts';
 import { listenRows, simpleAuthorizationRow } from './listen-rows.ts';
 import type { OptionRow } from './option-row.ts';
-import { boolRow, durationRow, factsOf, freeDurationRow, intRow, stringRow } from './row-makers.ts';
+import { boolRow, durationRow, factsOf, intRow, stringRow } from './row-makers.ts';
 import { tlsRow } from './tls-block.ts';
 
 /** Packet identifiers have 16 bits, so no more can be in flight. */

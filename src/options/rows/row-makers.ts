@@ -1,8 +1,6 @@
 import type { ConfNode } from '../../conf/node.ts';
-import { readFreeDuration } from '../read/free-readers.ts';
 import type { ParseContext } from '../read/parse-context.ts';
 import { asBool, asInt, asInt64, asString, readDuration } from '../read/readers.ts';
-import { unquotedMinutes } from '../read/value-words.ts';
 import type { Options } from '../types.ts';
 import type { OptionRow, ReloadRule } from './option-row.ts';
 
@@ -101,22 +99,5 @@ export function durationRow<Target>(
     ...factsOf(facts),
     read: (context: ParseContext, node: ConfNode, target: Target) =>
       set(target, readDuration(context, field, node)),
-  };
-}
-
-/** A duration that only tnatsd has. Another number than `15m` is seconds and earns a warning, as in `durationRow`. */
-export function freeDurationRow<Target>(
-  keys: Keys,
-  facts: Facts,
-  set: (target: Target, ns: bigint) => void,
-): OptionRow<Target> {
-  return {
-    keys,
-    shape: { oneOf: ['free duration', 'integer'] },
-    ...factsOf(facts),
-    read: (context, node, target) => {
-      const isSeconds = typeof node.value === 'bigint' && unquotedMinutes(node) === undefined;
-      set(target, isSeconds ? readDuration(context, keys[0], node) : readFreeDuration(node));
-    },
   };
 }

@@ -4,8 +4,9 @@ import { goTypeName } from '../read/go-values.ts';
 import { ConfigError, type ParseContext } from '../read/parse-context.ts';
 import { asString, readListen, readStrings, setEntry } from '../read/readers.ts';
 import type { Options } from '../types.ts';
+import { freeDurationRow } from './free-duration-row.ts';
 import type { OptionRow } from './option-row.ts';
-import { boolRow, factsOf, freeDurationRow, intRow, stringRow } from './row-makers.ts';
+import { boolRow, factsOf, intRow, stringRow } from './row-makers.ts';
 
 /** Who this server is, where it listens, and its monitoring. */
 export const serverRows: OptionRow<Options>[] = [

@@ -7,7 +7,7 @@ export function memoryIo(
 ): OptionsIo {
   return {
     readFile(path) {
-      const content = files[path];
+      const content = Object.hasOwn(files, path) ? files[path] : undefined;
       if (content === undefined) throw Object.assign(new Error(path), { code: 'ENOENT' });
       return typeof content === 'string' ? Buffer.from(content) : content;
     },

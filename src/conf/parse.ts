@@ -1,6 +1,9 @@
 import { dirname, join } from 'node:path';
 import { textFileBytes } from '../base/text-file.ts';
+import { withCause } from './blame.ts';
 import { Budget, MAX_CHAIN, MAX_DEPTH } from './budget.ts';
+import { spacedJson } from './closing-number.ts';
+import { type CommaSlip, commaAdvice } from './comma-slip.ts';
 import { configDigest, type RawStrings } from './digest.ts';
 import { ConfError, type ConfErrorCode } from './errors.ts';
 import { fileProblem } from './file-problem.ts';
@@ -14,9 +17,10 @@ import {
   isConfArray,
   isConfMap,
 } from './node.ts';
+import type { Replacement } from './replacement.ts';
 import { isBroken, textOf } from './runes.ts';
 import { readBoolean, readDate, readFloat, readInteger, type Scalar } from './scalars.ts';
-import { fenceAdvice, isFence, syntaxAdvice } from './syntax-advice.ts';
+import { syntaxAdvice } from './syntax-advice.ts';
 
 /*
  * Builds values from lexed items. Two stacks do the work: the open containers, and the keys that
@@ -44,14 +48,21 @@ export interface ParsedConfig {
   root: ConfMap;
   /** `sha256:…` over the parsed values, equal to the one `nats-server -t` prints. */
   digest: string;
+  /** Blocks and lists whose key was set again. */
+  replacements: Replacement[];
+  /** Numbers that a comma has cut in two. */
+  commas: CommaSlip[];
 }
 
 /** Parses `text` as the content of `source.file`. Throws ConfError. */
 export function parseConfig(text: string | Uint8Array, source: ConfSource): ParsedConfig {
   const raw: RawStrings = { keys: new WeakMap(), values: new WeakMap() };
-  const context: Context = { source, budget: new Budget(), raw, environment: undefined };
+  const replacements: Replacement[] = [];
+  const commas: CommaSlip[] = [];
+  const budget = new Budget();
+  const context: Context = { source, budget, raw, replacements, commas, environment: undefined };
   const root = parseBytes(toBytes(text), source.file, context);
-  return { root, digest: configDigest(root, raw) };
+  return { root, digest: configDigest(root, raw), replacements, commas };
 }
 
 /** Reads and parses a file. Throws ConfError, with Go's text for a file that cannot be read. */
@@ -71,6 +82,8 @@ interface Context {
   source: ConfSource;
   budget: Budget;
   raw: RawStrings;
+  replacements: Replacement[];
+  commas: CommaSlip[];
   /** Inside the value of an environment variable: the place of the reference to it, and whether its key is secret. */
   environment: { file: string; line: number; column: number; secret: boolean } | undefined;
 }
@@ -88,21 +101,19 @@ function parseBytes(bytes: string, file: string, context: Context): ConfMap {
   try {
     return new Parser(bytes, file, context).parse();
   } catch (error) {
-    throw error instanceof ConfError && error.file === file ? blameFence(error, bytes) : error;
+    if (!(error instanceof ConfError) || error.file !== file) throw error;
+    const spaced = error.code === 'CONF_SYNTAX' ? spacedJson(bytes) : undefined;
+    if (spaced !== undefined) return parseBytes(spaced, file, context);
+    throw withCause(error, bytes, context.commas);
   }
-}
-
-/** The language stumbles far from a fence that was copied with the text, mostly at the end of the file. */
-function blameFence(error: ConfError, bytes: string): ConfError {
-  const line = bytes.split('\n').findIndex(isFence) + 1;
-  if (error.code !== 'CONF_SYNTAX' || line === 0) return error;
-  return new ConfError(error.code, error.message, error, fenceAdvice(line));
 }
 
 /** The name under which the value of an environment variable is parsed. */
 const ENVIRONMENT_KEY = 'pk';
 /** `$2a$11$…`: a bare bcrypt hash looks like a variable and is not one. */
 const BCRYPT = /^2(?:a\$|[bxy]\$\d\d\$)/;
+/** So many slips of a kind are remembered for warnings. */
+const SLIPS_MAX = 100;
 const REDACTED = '[REDACTED]';
 
 class Parser {
@@ -186,6 +197,7 @@ class Parser {
         this.setString(item, text);
         break;
       case 'integer':
+        this.noteComma(item);
         this.setScalar(item, readInteger(text));
         break;
       case 'float':
@@ -204,6 +216,8 @@ class Parser {
 
   private setString(item: Item, text: string): void {
     const node = this.set(item, text);
+    // A text in quotes is emitted with its closing quote read.
+    if (text === 'null' && this.lexer.input.endsWith(text, this.lexer.pos)) node.written = text;
     if (text.includes('\ufffd') && isBroken(item.val)) this.context.raw.values.set(node, item.val);
   }
 
@@ -214,7 +228,20 @@ class Parser {
         : scalar.problem;
       throw this.error('CONF_VALUE', shown, item, 'a text of digits needs quotes');
     }
-    this.set(item, scalar.value);
+    const node = this.set(item, scalar.value);
+    const isNumber = typeof scalar.value === 'bigint' || typeof scalar.value === 'number';
+    if (isNumber && !/^-?\d+$/.test(item.val)) node.written = item.val;
+  }
+
+  /** The lexer stands right behind the item. In a list, a comma between numbers is meant. */
+  private noteComma({ val, line, column }: Item): void {
+    const { input, pos } = this.lexer;
+    const { commas, environment } = this.context;
+    if (input[pos] !== ',' || this.open.at(-1)?.kind !== 'map' || !/^\d+$/.test(val)) return;
+    const advice = commaAdvice(val, input.slice(pos, pos + 64), this.isSecret());
+    if (advice === undefined || commas.length >= SLIPS_MAX) return;
+    const place = environment ?? { file: this.file, line, column };
+    commas.push({ file: place.file, line: place.line, column: place.column, advice });
   }
 
   private openContainer(container: ConfMap | ConfArray, item: Item): void {
@@ -248,8 +275,18 @@ class Parser {
 
   private setKey(map: ConfMap, bytes: string, node: ConfNode): void {
     const key = textOf(bytes);
-    map.entries.set(key, node);
+    this.setEntry(map, key, node);
     if (key.includes('\ufffd') && isBroken(bytes)) this.context.raw.keys.set(node, bytes);
+  }
+
+  private setEntry(map: ConfMap, key: string, later: ConfNode): void {
+    const earlier = map.entries.get(key);
+    map.entries.set(key, later);
+    // A variable that was used has had its effect.
+    if (earlier === undefined || earlier.usedVariable) return;
+    if (typeof earlier.value !== 'object' && !isConfArray(later.value)) return;
+    const { replacements } = this.context;
+    if (replacements.length < SLIPS_MAX) replacements.push({ key, earlier, later });
   }
 
   private setVariable(item: Item): void {
@@ -262,6 +299,7 @@ class Parser {
     found.usedVariable = true;
     const node = this.set(item, found.value);
     node.variable = `$${textOf(item.val)}`;
+    if (found.written !== undefined) node.written = found.written;
     const broken = this.context.raw.values.get(found);
     if (broken !== undefined) this.context.raw.values.set(node, broken);
   }
@@ -357,7 +395,7 @@ class Parser {
   /** Sets an included entry, which keeps its own place. */
   private adopt(key: string, node: ConfNode): void {
     const container = this.open.at(-1);
-    if (container?.kind === 'map') container.entries.set(key, node);
+    if (container?.kind === 'map') this.setEntry(container, key, node);
   }
 
   private readIncluded(path: string, item: Item): string {

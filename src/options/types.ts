@@ -260,6 +260,8 @@ export interface DeclaredStream {
   name: string;
   config: Definition;
   consumers: { name: string; config: Definition }[];
+  /** It and its consumers are updated where they have a lower one. */
+  revision?: number;
 }
 
 export interface JetStreamOptions {
@@ -423,11 +425,15 @@ export interface Options {
   portOrigins: Partial<Record<ListenerName, string>>;
   /** Options without effect, and those that name something: see written-options.ts. */
   written: WrittenOption[];
+  /** Warnings about what the files say validly, and probably do not mean. */
+  slips?: string[];
   checkConfig: boolean;
   serverName: string;
   host: string;
   port: number;
   dontListen: boolean;
+  /** `tnatsd -t` and the library: a declaration that is wrong by itself ends the start. */
+  needsDeclared?: boolean;
   /** `tnatsd store fold`: replicas are opened and closed, and do not begin. */
   onlyFolds?: boolean;
   clientAdvertise: string;

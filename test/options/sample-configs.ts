@@ -120,6 +120,7 @@ const values: Entries = {
   tpm: '{ keys_file: f }',
   mappings: '{ a: b }',
   resolver: 'MEMORY',
+  declarations: `"${join(__PROJECT_ROOT__, 'test/fixtures/declarations/shop.conf')}"`,
   'exports.accounts': '[B]',
   account_token_position: '0',
   'imports.stream.subject': 'w',
@@ -144,6 +145,7 @@ const ofShape: Entries = {
   'boolean map': '{ x: true }',
   duration: '"7s"',
   'duration text': '"7s"',
+  'free duration': '"7s"',
 };
 
 function valueOfShape(shape: ValueShape, byDefault: string): string {

@@ -2,6 +2,7 @@ import type { ConfNode } from '../../conf/node.ts';
 import type { ParseContext } from '../read/parse-context.ts';
 import { asInt } from '../read/readers.ts';
 import type { MqttOptions } from '../types.ts';
+import { freeDurationRow } from './free-duration-row.ts';
 import { listenRows, simpleAuthorizationRow } from './listen-rows.ts';
 import type { OptionRow } from './option-row.ts';
 import { boolRow, durationRow, factsOf, intRow, stringRow } from './row-makers.ts';
@@ -97,7 +98,7 @@ export const mqttRows: OptionRow<MqttOptions>[] = [
       mqtt.downgradeQoS2Subscribe = value;
     },
   ),
-  durationRow(
+  freeDurationRow(
     ['session_expiry'],
     {
       doc: 'How long a session of MQTT 3.1.1 is kept without a connection. Only in tnatsd.',
@@ -107,7 +108,7 @@ export const mqttRows: OptionRow<MqttOptions>[] = [
       mqtt.sessionExpiryNs = ns;
     },
   ),
-  durationRow(
+  freeDurationRow(
     ['max_keep_alive'],
     {
       doc: 'The longest keep-alive that MQTT 5 clients may ask for. Only in tnatsd.',

@@ -1,6 +1,6 @@
 /**
  * Streams, consumers and buckets that an embedded server creates. The fields are those of the JetStream API in camelCase.
- * Durations are texts such as `'30s'`, sizes numbers or texts such as `'64kb'`, times RFC 3339.
+ * Durations are texts such as `'30s'` or `'7d'`, sizes numbers or texts such as `'1.5gb'`, times RFC 3339.
  */
 
 export interface StreamMetadata {
@@ -43,6 +43,8 @@ export interface StoreDeclaration {
   placement?: { cluster?: string; tags?: readonly string[] };
   compression?: 'none' | 's2';
   metadata?: StreamMetadata;
+  /** Asks for updates: what exists with a lower revision gets the declared values. It counts for the consumers, too. */
+  revision?: number;
 }
 
 export interface StreamDeclaration extends StoreDeclaration {

@@ -9,6 +9,7 @@ export const slowTests = [
   'fuzz/forged/forged.test.ts',
   'replication/reconcile.test.ts',
   'replication/put-back.test.ts',
+  'replication/declared.test.ts',
   'replication/crossed.test.ts',
   'dashboard/loss-findings.test.ts',
   'ocsp/other-servers.test.ts',

@@ -137,10 +137,7 @@ function* addAccount(
         ['consumer_name', consumer.name],
         ['consumer_leader', leaderOf(account.js, consumer.replica)],
         ['is_consumer_leader', String(consumer.leads)],
-        [
-          'consumer_desc',
-          (consumer.config.description ?? '').slice(0, descriptionLengthMax),
-        ],
+        ['consumer_desc', (consumer.config.description ?? '').slice(0, descriptionLengthMax)],
       ];
       addConsumer(add, consumer.info(), own);
       addConsumerFeatures(text, consumer, own);

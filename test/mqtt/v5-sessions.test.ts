@@ -78,7 +78,8 @@ scenarios('MQTT 5 sessions', { versions: [5], mqtt: 'ack_wait: "60s"' }, (it) =>
       [lineOf(message), message.properties],
       ['t=x q1 retain', { subscriptionIdentifier: 7 }],
     );
-    await w.consumers(3);
+    // Those of this session and of its group. The other two sessions have expired.
+    await w.consumers(2);
   });
 
   it('a will waits for its delay or the end of the session, and a reconnect cancels it', async (w) => {

@@ -96,7 +96,7 @@ const ofPackets: Causes = {
   'a second CONNECT': [deviceHello(), violation],
   'a wildcard in a topic': [raw(0x30, 'a/#'), violation],
   'too large a length': [
-    Buffer.of(0x30, 0xff, 0xff, 0xff, 0x7f),
+    Buffer.of(0x82, 0xff, 0xff, 0xff, 0x7f),
     'Maximum Message Payload Exceeded',
   ],
 };

@@ -26,6 +26,7 @@ export const slowTests = [
   'replication/damage-whole.test.ts',
   'replication/damage-one-away.test.ts',
   'replication/damage-stale.test.ts',
+  'replication/damage-newest-block.test.ts',
   'replication/wrong-clock.test.ts',
   'replication/streams.test.ts',
   'replication/replica-check.test.ts',

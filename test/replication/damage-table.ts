@@ -86,11 +86,21 @@ interface Cell {
   readonly others: Others;
   readonly end: 'stop' | 'kill';
   readonly seed: number;
-  /** More of the stream's configuration. Then the newest block is damaged, and otherwise any. */
+  /** Which block is damaged, as for `Array.at`; by default any. */
+  readonly blockAt?: number;
+  /** More of the stream's configuration. */
   readonly stream?: Json;
 }
 
-export async function playCell({ kind, damage, others, end, seed, stream }: Cell): Promise<void> {
+export async function playCell({
+  kind,
+  damage,
+  others,
+  end,
+  seed,
+  stream,
+  blockAt,
+}: Cell): Promise<void> {
   // Such a stream has blocks of 32 kB.
   const { cluster, n1, n2, n3, client } = await withStream(
     { max_bytes: 127_000, ...stream },
@@ -117,7 +127,7 @@ export async function playCell({ kind, damage, others, end, seed, stream }: Cell
   const paths = filesOfKind(n1, kind);
   assert.ok(paths.length > 0, `there is no ${kind}`);
   // Of the blocks only one, which is harder to notice.
-  const block = stream === undefined ? n1.disk.random.pick(paths) : paths.toSorted().at(-1)!;
+  const block = blockAt === undefined ? n1.disk.random.pick(paths) : paths.toSorted().at(blockAt)!;
   for (const path of kind === 'block' ? [block] : paths) damageFile(n1, path, damage, older);
   await n1.start();
   if (others === 'stale') await n3.start();

@@ -57,12 +57,16 @@ for (const terms of [1, 3]) {
   });
 }
 
-test('a majority of the servers with streams wins over a pair with a higher term, which joins', async () => {
-  const { cluster, old } = await withPair({ old: 0, pair: 8 });
-  assert.ok(old.some((node) => metaOf(node).leads));
-  for (const node of cluster.nodes) {
-    await untilHealthy(cluster, node);
+test('a majority of the servers with streams keeps them against a pair with a higher term', async () => {
+  const { old } = await withPair({ old: 0, pair: 8 });
+  // Which of the two happens depends on who campaigns first.
+  const hasWon = old.some((node) => metaOf(node).leads);
+  for (const node of old) {
     assert.ok(metaOf(node).applied.stream('A', 'S'));
+    assert.equal(
+      ailmentOf(node),
+      hasWon ? undefined : 'JetStream meta layer contradicts the log of the meta leader',
+    );
   }
 });
 

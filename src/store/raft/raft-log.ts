@@ -5,6 +5,7 @@
  * Changes are staged (staged-writes.ts), and count here at once. What is cut off is not overwritten: the next entry
  * begins a new block. Blocks that a snapshot covers are removed as a whole.
  */
+
 import { invariant } from '../../base/invariant.ts';
 import { giveBackMemory, type Lease } from '../../base/reused-memory.ts';
 import { checkRecord, HighwayKey } from '../../codec/highway-hash.ts';
@@ -23,6 +24,7 @@ import {
 } from '../file/record.ts';
 import type { StoreKeys } from '../file/store-keys.ts';
 import type { BlockStream } from '../format/block-stream.ts';
+import { StoreFormatError } from '../format/format-error.ts';
 import { blockFileName, blockKeyFileName, blockNumber, storeNames } from '../format/meta-files.ts';
 import type { RaftGroupParts } from './raft-group-parts.ts';
 
@@ -109,7 +111,11 @@ export class RaftLog {
   }
 
   private async readBlock(number: number): Promise<{ block: LogBlock; bytes: Buffer }> {
-    const cipher = (await this.keys.openBlock(number))?.blockCipher();
+    // Without its key the block is unreadable, like one with damaged bytes.
+    const key = await this.keys.openBlock(number).catch((error: unknown) => {
+      if (!(error instanceof StoreFormatError)) throw error;
+    });
+    const cipher = key?.blockCipher();
     const block = this.blockOf(number, cipher);
     // A group that was closed a moment ago may still be removing what its last snapshot covers.
     const buffer = Buffer.allocUnsafeSlow(await block.file.size().catch(notThere));

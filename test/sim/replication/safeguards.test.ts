@@ -54,7 +54,14 @@ for (const sabotage of sabotages) {
 }
 
 test('the table of damages turns red when a lost block is not noticed', async (t) => {
-  const cell = { kind: 'block', damage: 'missing', others: 'stale', end: 'kill', seed: 1 } as const;
+  const cell = {
+    kind: 'block',
+    damage: 'missing',
+    others: 'stale',
+    end: 'kill',
+    seed: 1,
+    blockAt: 0,
+  } as const;
   await playCell(cell);
   const patches = new Patches();
   t.after(() => patches.undo());
@@ -75,5 +82,5 @@ test('the table of damages turns red when an older Raft log is not noticed', asy
   const patches = new Patches();
   t.after(() => patches.undo());
   patches.around(PromiseLedger, 'note', () => {});
-  await assert.rejects(playCell(cell), /is given twice/);
+  await assert.rejects(playCell(cell), /lacks messages/);
 });

@@ -34,7 +34,7 @@ interface PeerTableParts {
   readonly js: JetStream;
   /** Of the cluster. */
   readonly name: string;
-  readonly meta: Pick<MetaGroup, 'group'>;
+  readonly meta: Pick<MetaGroup, 'group' | 'hasCaughtUp'>;
   readonly remembered: RememberedPeers;
   readonly host: Pick<JetStreamClusterHost, 'otherClusters'>;
 }
@@ -97,10 +97,9 @@ export class PeerTable {
 
   /** The members, or what is known of them, may have changed. */
   remember(): void {
-    const { core } = this.cluster.meta.group;
-    // Without a leader the list of members may be that of an empty log.
-    if (core.leader !== '')
-      this.cluster.remembered.keep(this.members.flatMap((id) => this.lastKnown(id) ?? []));
+    const { meta, remembered } = this.cluster;
+    // Before that, the list of members may be that of an empty or damaged log.
+    if (meta.hasCaughtUp) remembered.keep(this.members.flatMap((id) => this.lastKnown(id) ?? []));
   }
 
   /** Known to name no feature of tnatsd. */

@@ -64,6 +64,9 @@ export function processVoteRequest(state: RaftState, request: VoteRequest, reply
     state.awaitLeader();
   } else if (state.hurries && !state.isObserver) hurryAfterRefusal(state, request, isNewTerm);
   else if (isNewTerm) offerLongerLog(state);
+  // A first election needs every vote, so two candidates in one term have both lost.
+  else if (state.role === 'candidate' && log.lastIndex === 0 && self < request.candidate)
+    waitFor(state, raftTimes.split);
   const empty = state.isInDoubt || (log.lastIndex === 0 && !(isFree && state.isNew));
   state.sendOnceStored(reply, {
     kind: 'voteResponse',

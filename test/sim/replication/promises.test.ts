@@ -148,19 +148,15 @@ const sabotages: readonly Sabotage[] = [
     checker: 'declared',
     when: 'a server updates what differs',
     spoil: (patches) =>
-      patches.around(
-        DeclaredAssets,
-        'onFound',
-        (assets, onFound, { account, stream, consumer, config }) => {
-          if (consumer === undefined)
-            void assets['requests'].ask(
-              assets['js'].account(account)!,
-              `STREAM.UPDATE.${stream}`,
-              config,
-            );
-          return onFound();
-        },
-      ),
+      patches.around(DeclaredAssets, 'onSettled', (assets, onSettled, one) => {
+        if (one.consumer === undefined)
+          void assets['requests'].ask(
+            assets['js'].account(one.account)!,
+            `STREAM.UPDATE.${one.stream}`,
+            one.config,
+          );
+        return onSettled();
+      }),
     play: script({ workloads: ['declared'] }, restarts),
   },
 ];

@@ -2,7 +2,7 @@
 import type { Assignment, MetaOp } from './assignment.ts';
 import type { Assignments } from './assignments.ts';
 
-/** `replayed`: the own log had it at the start. `missed`: a catch-up brought it. */
+/** `replayed`: the own log had it at the start. `missed`: a catch-up brought it, or it was held up on its way. */
 export type OpAge = 'replayed' | 'missed' | 'news';
 
 export interface OpOrigin {

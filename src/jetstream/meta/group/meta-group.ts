@@ -20,6 +20,7 @@ import type { StateMachine } from '../../replication/driver/state-machine.ts';
 import { type MetaPosition, noPosition } from '../../replication/replica.ts';
 import type { ClusterPart } from '../cluster-part.ts';
 import type { Questions } from '../questions.ts';
+import { createdNsOf } from './asset-id.ts';
 import { type Assignment, accountOf, type MetaOp } from './assignment.ts';
 import type { AssignmentFollower, OpAge, OpOrigin } from './assignment-follower.ts';
 import { Assignments } from './assignments.ts';
@@ -211,7 +212,19 @@ export class MetaGroup implements StateMachine {
       invariant(before !== undefined, 'a removal takes effect only on what was assigned');
       tombstones.onRemoved(before, consumers, applied);
     }
-    this.cluster.assets.onApplied(op, before, origin);
+    const isLate = origin.age === 'news' && before === undefined && this.arrivesLate(assignment);
+    this.cluster.assets.onApplied(op, before, isLate ? { ...origin, age: 'missed' } : origin);
+  }
+
+  /**
+   * A connection that was stalled delivers its backlog as if it were current. The group of such an assignment may have
+   * had a leader by now, so it is not new. The age counts only after a silence, because clocks differ.
+   */
+  private arrivesLate(assignment: Assignment): boolean {
+    const { clock } = this.cluster.js.host;
+    const currentForMs = clock.monotonicMs() - this.group.currentSinceMs;
+    if (this.leads || currentForMs > raftTimes.electionMin) return false;
+    return clock.nowMs() - Number(createdNsOf(assignment) / 1_000_000n) > raftTimes.live;
   }
 
   /** The log is about to lose the ops from which tombstones were made. */

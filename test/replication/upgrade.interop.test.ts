@@ -1,7 +1,9 @@
 /** A cluster of an earlier release, which is built from the history, is upgraded server by server, beside nats-server too. */
 import assert from 'node:assert/strict';
+import { readdirSync } from 'node:fs';
+import { basename } from 'node:path';
 import { test } from 'node:test';
-import { buildRelease, hasHistory, release } from '../earlier-release.ts';
+import { buildRelease, hasHistory, lastRelease, release } from '../earlier-release.ts';
 import { ProcessJsCluster, type ProcessJsNode } from './harness/process-js-cluster.ts';
 import { create, lead, sameEverywhere, update } from './stream-works.ts';
 
@@ -67,6 +69,45 @@ test(`a cluster of ${release} is upgraded server by server, whoever leads meanwh
     for (const leader of cluster.nodes) stored = await workUnder(cluster, leader, stored);
   }
   await assertEqual(cluster, stored);
+});
+
+test(`the stores of ${lastRelease} get the files that witness damage, and can go back`, {
+  skip: !hasHistory,
+}, async (t) => {
+  const cluster = await ProcessJsCluster.prepare(t, ['tnatsd', 'tnatsd', 'tnatsd']);
+  const asRelease = buildRelease(t, lastRelease);
+  const witnessesOf = ({ storeDir }: ProcessJsNode): string[] => {
+    const names = readdirSync(storeDir, { recursive: true }).map((path) => basename(`${path}`));
+    return ['journal.tnatsd', 'members.tnatsd', 'promises.tnatsd'].filter((name) =>
+      names.includes(name),
+    );
+  };
+  const restartAll = async (end: 'kill' | 'stop', under: string[]): Promise<void> => {
+    await Promise.all(cluster.nodes.map((node) => node[end]()));
+    for (const node of cluster.nodes) node.under = under;
+    await cluster.startAll();
+    await untilHealthy(cluster);
+  };
+  const first = cluster.nodes[0]!;
+  for (const node of cluster.nodes) node.under = asRelease;
+  await prepare(cluster);
+  let stored = await workUnder(cluster, first, 0);
+  assert.deepEqual(witnessesOf(first), []);
+
+  await restartAll('kill', []);
+  stored = await workUnder(cluster, first, stored);
+  assert.deepEqual(witnessesOf(first), ['journal.tnatsd', 'members.tnatsd', 'promises.tnatsd']);
+
+  // The older version does not update these files, and that must not look like damage afterwards.
+  await restartAll('stop', asRelease);
+  stored = await workUnder(cluster, first, stored);
+  await restartAll('kill', []);
+  await assertEqual(cluster, await workUnder(cluster, first, stored));
+  const log = cluster.nodes.flatMap((node) => node.log);
+  assert.deepEqual(
+    log.filter((line) => /damage|in doubt|quarantine/i.test(line)),
+    [],
+  );
 });
 
 test('nats-server passes over the entries of tnatsd, and takes its snapshots', async (t) => {

@@ -1,6 +1,6 @@
 /** Whether a stream has room for one more consumer: limits of their number, and the rules of work queues. */
 
-import { subjectsCollide } from '../../subject/match.ts';
+import { FilterTree } from '../../subject/filter-tree.ts';
 import { apiError } from '../errors/error-table.ts';
 import { filtersOfConfig } from './check-consumer-config.ts';
 import type { ConsumerConfig } from './consumer-config.ts';
@@ -59,11 +59,12 @@ function checkWorkQueue(config: ConsumerConfig, others: readonly Neighbour[]): v
 /** No other consumer of the stream gets any of its messages. Without filters there is nothing to compare. */
 export function isFilterUnique(config: ConsumerConfig, others: readonly Neighbour[]): boolean {
   const name = config.durable_name || config.name;
-  return filtersOfConfig(config).every((filter) =>
-    others.every((other) => {
-      if (other.name === name || other.config.direct || other.config.sourcing) return true;
-      const theirs = filtersOfConfig(other.config);
-      return theirs.length > 0 && !theirs.some((their) => subjectsCollide(filter, their));
-    }),
-  );
+  const filters = filtersOfConfig(config);
+  if (filters.length === 0) return true;
+  const tree = new FilterTree(filters);
+  return others.every((other) => {
+    if (other.name === name || other.config.direct || other.config.sourcing) return true;
+    const theirs = filtersOfConfig(other.config);
+    return theirs.length > 0 && !theirs.some((their) => tree.collides(their));
+  });
 }

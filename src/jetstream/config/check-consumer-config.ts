@@ -5,11 +5,11 @@
 
 import { formatDuration, millisecond } from '../../base/duration.ts';
 import { goQuote } from '../../base/go-quote.ts';
+import { FilterTree } from '../../subject/filter-tree.ts';
 import { isSubsetMatch } from '../../subject/match.ts';
 import { isReservedDestination } from '../../subject/reserved-destination.ts';
 import { isLiteral } from '../../subject/tokens.ts';
 import { isValidSubject } from '../../subject/validate.ts';
-import { widestFilters } from '../../subject/widest-filters.ts';
 import type { ApiError } from '../errors/api-error.ts';
 import { apiError } from '../errors/error-table.ts';
 import {
@@ -174,14 +174,10 @@ function checkFilters(config: ConsumerConfig): void {
   if (filter_subject && !isValidSubject(filter_subject)) throw invalidConfig('invalid subject');
   if (filter_subjects.includes('')) throw apiError('JSConsumerEmptyFilter');
   const filters = filtersOfConfig(config);
-  // The loop, which finds the first error, compares each with each.
-  if (filters.every(isValidSubject) && widestFilters(filters).length === filters.length) return;
-  for (const [outer, filter] of filters.entries()) {
+  const tree = new FilterTree(filters);
+  for (const [index, filter] of filters.entries()) {
     if (!isValidSubject(filter)) throw invalidConfig('invalid subject');
-    const overlaps = filters.some(
-      (other, inner) => inner !== outer && isSubsetMatch(filter, other),
-    );
-    if (overlaps) throw apiError('JSConsumerOverlappingSubjectFilters');
+    if (tree.isCovered(index)) throw apiError('JSConsumerOverlappingSubjectFilters');
   }
 }
 

@@ -2,9 +2,11 @@
  * What a stream's configuration must be: nats-server's rules with its defaults, in its order, with its errors.
  * The rules about other streams are in check-stream-links.ts.
  */
+
 import { formatDuration, minute, second } from '../../base/duration.ts';
 import { goQuote } from '../../base/go-quote.ts';
 import type { Random } from '../../platform/clock.ts';
+import { FilterTree } from '../../subject/filter-tree.ts';
 import { isSubsetMatch, subjectsCollide } from '../../subject/match.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import { SubjectTransform, TransformError, validateMapping } from '../../subject/transform.ts';
@@ -209,18 +211,15 @@ function checkSubjects(config: StreamConfig): void {
   }
   if (config.mirror) throw apiError('JSMirrorWithSubjects');
   const subjects = config.subjects ?? [];
-  const seen = new Set<string>();
+  const tree = new FilterTree(subjects);
   subjects.forEach((subject, i) => {
     if (!isValidSubject(wireSubject(subject))) throw invalidConfig('invalid subject');
-    if (seen.has(subject)) throw invalidConfig('duplicate subjects detected');
     checkEverything(config, subject);
     if (!config.no_ack) checkApiOverlap(subject);
-    for (const other of subjects.slice(i + 1)) {
-      if (subjectsCollide(other, subject)) {
-        throw invalidConfig(`subject ${goQuote(subject)} overlaps with ${goQuote(other)}`);
-      }
-    }
-    seen.add(subject);
+    if (!tree.collides(subject, i)) return;
+    const other = subjects.slice(i + 1).find((later) => subjectsCollide(later, subject));
+    if (other !== undefined)
+      throw invalidConfig(`subject ${goQuote(subject)} overlaps with ${goQuote(other)}`);
   });
 }
 

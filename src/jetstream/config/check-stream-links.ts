@@ -2,7 +2,8 @@
 
 import { goQuote } from '../../base/go-quote.ts';
 import { nameHash } from '../../base/name-hash.ts';
-import { isSubsetMatch, subjectsCollide } from '../../subject/match.ts';
+import { FilterTree } from '../../subject/filter-tree.ts';
+import { subjectsCollide } from '../../subject/match.ts';
 import { isLiteral, wireSubject } from '../../subject/tokens.ts';
 import { isValidPublishSubject, isValidSubject } from '../../subject/validate.ts';
 import { type ApiErrorName, apiError } from '../errors/error-table.ts';
@@ -61,15 +62,13 @@ function checkMirror(
   if ((config.subject_delete_marker_ttl ?? 0n) > 0n) {
     throw invalidConfig('subject delete markers forbidden on mirrors');
   }
-  transforms.forEach((transform, outer) => {
+  const tree = new FilterTree(transforms.map(({ src }) => src));
+  transforms.forEach((transform, index) => {
     checkMapping(transform, context.random, {
       source: 'JSMirrorInvalidSubjectFilter',
       destination: 'JSMirrorInvalidTransformDestination',
     });
-    const overlaps = transforms.some(
-      ({ src }, inner) => inner !== outer && subjectsCollide(transform.src, src),
-    );
-    if (overlaps) throw apiError('JSMirrorOverlappingSubjectFilters');
+    if (tree.collides(transform.src, index)) throw apiError('JSMirrorOverlappingSubjectFilters');
   });
   if (mirror.external) {
     notePrefixes(mirror.external, followed);
@@ -156,9 +155,8 @@ function checkSource(
       destination: 'JSSourceInvalidTransformDestination',
     });
   }
-  const overlap = transforms.some(({ src }, outer) =>
-    transforms.some((other, inner) => inner !== outer && isSubsetMatch(src, other.src)),
-  );
+  const tree = new FilterTree(transforms.map(({ src }) => src));
+  const overlap = transforms.some((_, index) => tree.isCovered(index));
   if (overlap) throw apiError('JSSourceOverlappingSubjectFilters');
   checkSourceConsumer(source, 'JSSourceDurableConsumerCfgInvalid');
   if (source.consumer === undefined) return;

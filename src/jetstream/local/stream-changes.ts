@@ -4,7 +4,7 @@
  */
 
 import { goJson } from '../../base/go-json.ts';
-import { subjectsCollide } from '../../subject/match.ts';
+import { FilterTree } from '../../subject/filter-tree.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import { SubjectTransform, TransformError } from '../../subject/transform.ts';
 import { isValidSubject } from '../../subject/validate.ts';
@@ -93,13 +93,11 @@ function checkOverlap(
   { subjects }: StreamConfig,
   self: StreamConfig | undefined,
 ): void {
+  const tree = new FilterTree(subjects ?? []);
   for (const other of account.configs()) {
     if (other.name === self?.name) continue;
-    for (const taken of other.subjects ?? []) {
-      if ((subjects ?? []).some((subject) => subjectsCollide(subject, taken))) {
-        throw apiError('JSStreamSubjectOverlap');
-      }
-    }
+    if (other.subjects?.some((taken) => tree.collides(taken)))
+      throw apiError('JSStreamSubjectOverlap');
   }
 }
 

@@ -171,3 +171,46 @@ async function mostInOneTurn({ time, until }: Rig, work: () => Promise<unknown>)
     time.turn = turn;
   }
 }
+
+for (const kind of ['file', 'memory'] as const) {
+  test(`${kind}: a burst of rollups costs the same for each message, however long it is`, async () => {
+    const costUs = async (count: number): Promise<number> => {
+      const { store, until } = await openRig(kind);
+      const began = process.cpuUsage();
+      const purges = Array.from({ length: count }, (_, i) => {
+        store.stage(msg(`key.${i % 10}`, 'value'));
+        return store.purge({ filter: `key.${i % 10}`, below: 0, keep: 1 });
+      });
+      const { user } = process.cpuUsage(began);
+      await until(Promise.all(purges));
+      assert.deepEqual([store.state().msgs, store.state().firstSequence], [10, count - 9]);
+      return Math.max(smallMinUs, user / count);
+    };
+    const [small, large] = [await costUs(500), await costUs(16_000)];
+    assert.ok(large < 3 * small, `${large} µs instead of ${small}`);
+  });
+}
+
+test('counts by filter from the middle read whole blocks once, and again after a removal', async () => {
+  const platform = simPlatform(3, { buffer: Buffer.alloc(64) } as never);
+  const until = <T>(promise: Promise<T>): Promise<T> => platform.time.runUntil(promise);
+  const bench = benchOn(platform, { cache: new BlockCache(1 << 20) });
+  const store = await until(openBench(bench));
+  const payload = 'v'.repeat(4000);
+  for (let i = 0; i < 12_000; i++) {
+    store.stage(msg(`f.${i % 20}.x`, payload));
+    if (i % 1000 === 999) await until(store.settled());
+  }
+  const count = async (filter: string) => {
+    const before = bench.committer.reads;
+    let total = -1;
+    await until(store.numPending(4201, [filter], false, (counted) => (total = counted.total)));
+    return { total, reads: bench.committer.reads - before };
+  };
+  const [first, second] = [await count('f.0.>'), await count('f.1.*')];
+  assert.deepEqual([first.total, second.total], [390, 390]);
+  assert.ok(second.reads < first.reads / 4, `${second.reads} reads after ${first.reads}`);
+  assert.ok(store.stageRemove(22, 'delete'));
+  await until(store.settled());
+  assert.equal((await count('f.1.*')).total, 390);
+});

@@ -114,19 +114,21 @@ export class SubjectPurge {
 
   /** Messages that are staged only. */
   private staged(): Candidate[] {
-    const { set } = this;
-    const { queue } = this.staging;
+    const { set, staging } = this;
+    const { literal } = set;
+    if (literal !== undefined) {
+      const sequences = staging.index.sequencesOf(literal, (one) => staging.isGoing(one));
+      return sequences.map((sequence) => ({ sequence, subject: literal, size: 0 }));
+    }
+    const { queue } = staging;
     const found: Candidate[] = [];
     for (let n = queue.head; n < queue.tail; n++) {
       const at = n & queue.mask;
       if (queue.kinds[at] !== stagedKinds.message) continue;
       const subject = queue.subjects[at]!;
       const start = queue.ats[at]! + subjectOffset;
-      const matches =
-        set.literal === undefined
-          ? set.matches(queue.segments[at]!.buffer, start, start + subject.length)
-          : subject === set.literal;
-      if (matches) found.push({ sequence: queue.sequences[at]!, subject, size: 0 });
+      if (set.matches(queue.segments[at]!.buffer, start, start + subject.length))
+        found.push({ sequence: queue.sequences[at]!, subject, size: 0 });
     }
     return found;
   }

@@ -13,6 +13,7 @@ import {
 } from '../stream-store.ts';
 import type { SubjectQuestions } from '../subject-questions.ts';
 import type { Block } from './block.ts';
+import { countOfBlock, SubjectCounter } from './block-subjects.ts';
 import type { Loader } from './loader.ts';
 import type { Reader } from './reader.ts';
 import { subjectOffset } from './record.ts';
@@ -209,25 +210,44 @@ export class Queries {
   private async countBetween(first: number, last: number, set: FilterSet): Promise<number> {
     const { core } = this;
     let count = 0;
-    let at = first;
-    while (at <= last && !core.closed) {
+    for (let at = first; at <= last && !core.closed; ) {
       const block = core.blocks[core.blockFrom(at)];
-      const sequence = block === undefined ? 0 : block.nextLive(at);
       if (block === undefined) break;
-      if (sequence === 0 || sequence > last) {
-        at = block.lastSequence + 1;
+      const through = Math.min(last, block.lastSequence);
+      count += await this.countInBlock(block, at, through, set);
+      at = through + 1;
+    }
+    return count;
+  }
+
+  private async countInBlock(
+    block: Block,
+    first: number,
+    last: number,
+    set: FilterSet,
+  ): Promise<number> {
+    const { core } = this;
+    const isWhole = first <= block.firstSequence && last === block.lastSequence;
+    const known = isWhole ? countOfBlock(block, set) : undefined;
+    if (known !== undefined) {
+      await this.breathe();
+      return known;
+    }
+    const counter = isWhole && block !== core.blocks.at(-1) ? SubjectCounter.of(block) : undefined;
+    let count = 0;
+    for (let at = block.nextLive(first); at > 0 && at <= last; at = block.nextLive(at)) {
+      if (core.closed || block.removed) return count;
+      const segment = core.resident(block, at);
+      if (segment === undefined) {
+        await this.loader.load(block, at);
         continue;
       }
-      let segment = core.resident(block, sequence);
-      if (segment === undefined) {
-        await this.loader.load(block, sequence);
-        segment = core.resident(block, sequence);
-        if (segment === undefined) continue;
-      }
-      count += countIn(block, segment, sequence, last, set);
-      at = Math.max(sequence + 1, segment.lastSequence + 1);
+      count += countIn(block, segment, at, last, set);
+      counter?.add(segment, at);
+      at = Math.max(at, segment.lastSequence) + 1;
       if (segment.count > 256) await this.breathe();
     }
+    counter?.finish();
     return count;
   }
 

@@ -32,6 +32,7 @@ import {
   zeroTimeLo,
 } from './record.ts';
 import type { Segment } from './segment.ts';
+import { StagedIndex } from './staged-index.ts';
 import { reasonCode, StagedQueue, stagedKinds } from './staged-queue.ts';
 import type { StoreCore } from './store-core.ts';
 import type { Tail } from './tail.ts';
@@ -52,6 +53,7 @@ export interface StoreTotals {
 
 export class Staging {
   readonly queue = new StagedQueue();
+  readonly index = new StagedIndex(this.queue);
   lastGiven: number;
   lastRecord: number;
   lastHi: number;
@@ -229,16 +231,12 @@ export class Staging {
   /** Finds a message that is stored, or staged only. */
   private locate(sequence: number): ReadResult {
     if (sequence <= this.core.lastSequence) return this.reader.locate(sequence);
-    const { head, mask, segments, sequences, ats, kinds, tail } = this.queue;
-    for (let n = head; n < tail; n++) {
-      const at = n & mask;
-      if (kinds[at] !== stagedKinds.message || sequences[at] !== sequence) continue;
-      this.reader.segment = segments[at];
-      this.reader.at = ats[at]!;
-      this.reader.sequence = sequence;
-      return 'ok';
-    }
-    return 'none';
+    const at = this.index.slotOf(sequence);
+    if (at < 0) return 'none';
+    this.reader.segment = this.queue.segments[at];
+    this.reader.at = this.queue.ats[at]!;
+    this.reader.sequence = sequence;
+    return 'ok';
   }
 
   /** Stages the removal of what the reader has found. */
@@ -492,6 +490,7 @@ export class Staging {
 
   /** Something was applied: it is not staged any more. */
   applied(): void {
+    this.index.clear();
     this.lasts = undefined;
   }
 
@@ -500,6 +499,7 @@ export class Staging {
     const { core, queue } = this;
     const failing = queue.actions.filter((action) => action !== undefined);
     queue.clear();
+    this.index.clear();
     this.removing.clear();
     this.lasts = undefined;
     this.notes = [];

@@ -20,8 +20,8 @@ export interface StagedPurge {
 export interface PurgeHost {
   /** Of the staged ones as well. */
   isGoing(sequence: number): boolean;
-  /** Staged messages that match, ascending. */
-  staged(set: FilterSet): number[];
+  /** Staged messages that match and are not about to go, ascending. */
+  staying(set: FilterSet): readonly number[];
   stageRemove(sequence: number, reason: RemovalReason): boolean;
   /** All that was staged is applied. */
   committed(): Promise<void>;
@@ -71,7 +71,7 @@ export class MemoryPurge {
   }
 
   private firstKept(set: FilterSet, entries: readonly number[], keep: number): number {
-    const all = messagesOf(this.state, entries).concat(this.host.staged(set));
+    const all = messagesOf(this.state, entries).concat(this.host.staying(set));
     const there = all.filter((sequence) => !this.host.isGoing(sequence));
     return there.length <= keep ? 0 : (there[there.length - keep] as number);
   }

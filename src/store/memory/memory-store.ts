@@ -213,8 +213,8 @@ export class MemoryStreamStore implements StreamStore, CommitParticipant, Expiry
     return this.tail.isGoing(sequence);
   }
 
-  staged(set: FilterSet): number[] {
-    return this.tail.staged(set);
+  staying(set: FilterSet): readonly number[] {
+    return this.tail.staying(set);
   }
 
   purge(request: PurgeRequest): Promise<number> {

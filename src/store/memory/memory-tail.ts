@@ -21,6 +21,18 @@ export interface StagedDetail {
   readonly purge?: StagedPurge;
 }
 
+/** Made when somebody asks, so that a burst of rollups does not search the tail once per message. */
+interface TailIndex {
+  /** How many mutations and purges are indexed. */
+  length: number;
+  purges: number;
+  readonly bySubject: Map<string, number[]>;
+  /** By subject: the last sequence that staged purges of that one subject take. */
+  readonly goneThrough: Map<string, number>;
+  /** The purges with wildcards. */
+  readonly wide: StagedPurge[];
+}
+
 export class MemoryTail {
   readonly kinds: number[] = [];
   readonly sequences: number[] = [];
@@ -41,6 +53,7 @@ export class MemoryTail {
   private lasts: Map<string, number> | undefined;
   private counts: Map<string, number> | undefined;
   private mapped = 0;
+  private index: TailIndex | undefined;
   private readonly scratch = new StoredMsg();
 
   constructor(state: MemoryState) {
@@ -80,6 +93,7 @@ export class MemoryTail {
     this.lasts = undefined;
     this.counts = undefined;
     this.mapped = 0;
+    this.index = undefined;
   }
 
   private forget(i: number): void {
@@ -107,6 +121,7 @@ export class MemoryTail {
     this.lasts = undefined;
     this.counts = undefined;
     this.mapped = 0;
+    this.index = undefined;
   }
 
   // ---- checks ----
@@ -164,10 +179,8 @@ export class MemoryTail {
       if (this.length > 0) this.map();
       return this.lasts?.get(subject) ?? applied;
     }
-    for (let i = this.length - 1; i >= 0; i--) {
-      if (this.kinds[i] !== stagedKinds.message || this.texts[i] !== subject) continue;
-      if (!this.isGoing(this.sequences[i] as number)) return this.sequences[i] as number;
-    }
+    const staged = this.stayingOf(subject).at(-1);
+    if (staged !== undefined) return staged;
     while (applied > 0 && this.isGoing(applied)) {
       log.find(applied);
       applied = log.before;
@@ -177,14 +190,47 @@ export class MemoryTail {
 
   /** The last staged message that matches and is not about to go; 0: none. */
   lastStaged(set: FilterSet): number {
-    return this.staged(set).findLast((sequence) => !this.isGoing(sequence)) ?? 0;
+    return this.staying(set).at(-1) ?? 0;
   }
 
-  /** Staged messages that match, ascending. */
-  staged(set: FilterSet): number[] {
+  /** Staged messages that match and are not about to go, ascending. */
+  staying(set: FilterSet): readonly number[] {
+    if (set.literal !== undefined) return this.stayingOf(set.literal);
     return this.sequences.filter(
-      (sequence, i) => this.kinds[i] === stagedKinds.message && this.isMatch(sequence, set),
+      (sequence, i) =>
+        this.kinds[i] === stagedKinds.message &&
+        this.isMatch(sequence, set) &&
+        !this.isGoing(sequence),
     );
+  }
+
+  private stayingOf(subject: string): readonly number[] {
+    const { bySubject } = this.indexed();
+    const staying = bySubject
+      .get(subject)
+      ?.filter((sequence) => this.state.log.find(sequence) && !this.isGoing(sequence));
+    if (staying !== undefined) bySubject.set(subject, staying);
+    return staying ?? [];
+  }
+
+  private indexed(): TailIndex {
+    this.index ??= { length: 0, purges: 0, bySubject: new Map(), goneThrough: new Map(), wide: [] };
+    const { index } = this;
+    const { bySubject, goneThrough } = index;
+    for (; index.length < this.length; index.length++) {
+      if (this.kinds[index.length] !== stagedKinds.message) continue;
+      const [subject, sequence] = [this.texts[index.length]!, this.sequences[index.length]!];
+      if (bySubject.has(subject)) bySubject.get(subject)!.push(sequence);
+      else bySubject.set(subject, [sequence]);
+    }
+    for (; index.purges < this.purges.length; index.purges++) {
+      const purge = this.purges[index.purges]!;
+      const { literal } = purge.set;
+      const through = Math.min(purge.through, purge.end - 1);
+      if (literal === undefined) index.wide.push(purge);
+      else goneThrough.set(literal, Math.max(through, goneThrough.get(literal) ?? 0));
+    }
+    return index;
   }
 
   private isMatch(sequence: number, set: FilterSet): boolean {
@@ -198,9 +244,11 @@ export class MemoryTail {
   isGoing(sequence: number): boolean {
     if (this.removing.has(sequence)) return true;
     if (this.purges.length === 0 || !this.state.log.find(sequence)) return false;
+    const { goneThrough, wide } = this.indexed();
+    if (sequence <= (goneThrough.get(this.state.log.subject) ?? 0)) return true;
     this.state.log.load(this.scratch);
     const { buffer, subjectStart, subjectEnd } = this.scratch;
-    return this.purges.some(
+    return wide.some(
       ({ set, through, end }) =>
         sequence <= through && sequence < end && set.matches(buffer, subjectStart, subjectEnd),
     );

@@ -71,6 +71,8 @@ export class Accounts {
   exportsJetStream = false;
   /** Finds accounts that are not here yet (operator mode); wired by the composition root. */
   fetch: ((name: string) => Promise<Account | undefined>) | undefined;
+  /** Whether `fetch` may have failed only because too many accounts were asked for. */
+  isFetchCrowded: () => boolean = () => false;
 
   private readonly observers: AccountObserver[] = [];
 

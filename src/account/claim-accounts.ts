@@ -17,8 +17,11 @@ import { olderJwtText } from './resolver-store.ts';
 
 /** A JWT is not asked for again within this time. */
 const refetchMs = 1000;
-/** Fetches under way at once; who comes later is refused. */
+/** Fetches under way at once; who comes later has to try again. */
 const fetchesMax = 1024;
+/** With so many under way, a fetch that fails may have failed because of the others. */
+const crowdMin = 32;
+const crowdedForMs = 5000;
 
 export interface ClaimAccountsParts {
   readonly accounts: Accounts;
@@ -42,15 +45,23 @@ export class ClaimAccounts {
   private readonly pending = new Map<string, Promise<Account | undefined>>();
   private readonly expiry = new Map<Account, Timer>();
   private readonly activations = new Map<Account, Timer>();
+  private crowdedUntilMs = 0;
 
   constructor(parts: ClaimAccountsParts) {
     this.parts = parts;
+  }
+
+  /** Many accounts were fetched at once lately, so one that was not found may exist all the same. */
+  get isCrowded(): boolean {
+    return this.pending.size >= crowdMin || this.parts.clock.monotonicMs() < this.crowdedUntilMs;
   }
 
   /** The account, asked of the resolver; undefined when it is not there or not valid. */
   fetch(name: string): Promise<Account | undefined> {
     const known = this.pending.get(name);
     if (known !== undefined) return known;
+    if (this.pending.size >= crowdMin)
+      this.crowdedUntilMs = this.parts.clock.monotonicMs() + crowdedForMs;
     if (this.pending.size >= fetchesMax) {
       this.parts.logger.warn(`Account fetch failed: ${fetchesMax} are under way`);
       return Promise.resolve(undefined);

@@ -132,7 +132,7 @@ export interface TlsDescription {
   readonly certificates: readonly string[];
 }
 
-/** `busy`: too many are waiting for a password comparison; like a refusal to the client. */
+/** `busy`: the credentials were not checked, because too many logins are waiting. The client may try again. */
 export type AuthFailure = 'authorization' | 'proxyRequired' | 'proxyNotTrusted' | 'busy';
 
 /** Fields of CONNECT that the connection counts as having sent from now on. */

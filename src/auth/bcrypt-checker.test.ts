@@ -3,7 +3,8 @@ import { test } from 'node:test';
 import { hashSync } from 'bcryptjs';
 import { nodeWorkers } from '../platform/node/node-worker.ts';
 import type { WorkerHandler, Workers } from '../platform/worker.ts';
-import { BcryptChecker, questionsMax, waitersMax } from './bcrypt-checker.ts';
+import { BcryptChecker, waitersMax } from './bcrypt-checker.ts';
+import { waitingLoginsMax } from './login-queue.ts';
 import { equalSecrets, hasPlaintextPasswords, isBcrypt, normalizeBcrypt } from './password.ts';
 
 const random = { below: () => 0, bytes: (n: number) => Buffer.alloc(n, 7) };
@@ -89,7 +90,7 @@ test('who is gone is skipped', async () => {
   gone = true;
   answer(false);
   answer(true);
-  assert.deepEqual(await Promise.all([first, second, third]), [false, false, true]);
+  assert.deepEqual(await Promise.all([first, second, third]), [false, undefined, true]);
   assert.deepEqual(
     state.asked.map((q) => q.password),
     ['1', '3'],
@@ -99,34 +100,56 @@ test('who is gone is skipped', async () => {
 test('the line is bounded', () => {
   const { workers } = fakeWorkers();
   const checker = new BcryptChecker(workers, random);
-  for (let i = 0; i < questionsMax; i++) {
+  // The first is being compared.
+  for (let i = 0; i <= waitingLoginsMax; i++) {
     assert.ok(checker.compare('h', `p${i}`) instanceof Promise);
   }
   assert.equal(checker.compare('h', 'one more'), undefined);
-  for (let i = questionsMax; i < waitersMax; i++) {
+  for (let i = waitingLoginsMax + 1; i < waitersMax; i++) {
     assert.ok(checker.compare('h', 'p0') instanceof Promise);
   }
   assert.equal(checker.compare('h', 'p0'), undefined);
 });
 
-test('a worker that dies refuses its question and is started again', async () => {
+test('one address that fills the line delays another by one comparison', () => {
+  const { state, workers, answer } = fakeWorkers();
+  const checker = new BcryptChecker(workers, random);
+  for (let i = 0; i < waitingLoginsMax + 9; i++) void checker.compare('h', `p${i}`, undefined, 'a');
+  assert.ok(checker.compare('h', 'other', undefined, 'b') instanceof Promise);
+  answer(false);
+  answer(false);
+  assert.deepEqual(
+    state.asked.map((q) => q.password),
+    ['p0', 'p1', 'other'],
+  );
+});
+
+test('clients that have left make room in a full line', () => {
+  const checker = new BcryptChecker(fakeWorkers().workers, random);
+  let gone = false;
+  for (let i = 0; i <= waitingLoginsMax; i++) void checker.compare('h', `p${i}`, () => gone);
+  gone = true;
+  assert.ok(checker.compare('h', 'one more') instanceof Promise);
+});
+
+test('a worker that dies leaves its question unanswered and is started again', async () => {
   const { state, workers, answer } = fakeWorkers();
   const checker = new BcryptChecker(workers, random);
   const first = checker.compare('h', '1');
   state.handler?.onExit(new Error('out of memory'));
-  assert.equal(await first, false);
+  assert.equal(await first, undefined);
   const second = checker.compare('h', '2');
   answer(true);
   assert.equal(await second, true);
   assert.equal(state.started, 2);
 });
 
-test('close refuses who waits and ends the worker', async () => {
+test('close leaves the questions unanswered and ends the worker', async () => {
   const { state, workers } = fakeWorkers();
   const checker = new BcryptChecker(workers, random);
   const waiting = [checker.compare('h', '1'), checker.compare('h', '2')];
   checker.close();
-  assert.deepEqual(await Promise.all(waiting), [false, false]);
+  assert.deepEqual(await Promise.all(waiting), [undefined, undefined]);
   assert.equal(state.terminated, 1);
   assert.equal(checker.compare('h', '3'), undefined);
 });

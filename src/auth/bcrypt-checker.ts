@@ -2,11 +2,10 @@
  * Compares passwords with bcrypt hashes in a worker thread: one comparison takes from milliseconds
  * to seconds by design and must not hold up the event loop.
  *
- * One thread, one comparison at a time, the others wait in line. The line is bounded, because anyone
- * can knock; who gave up waiting is skipped. Clients that ask the same question share one answer, and
- * good answers are remembered for a while: a thousand clients of one user that reconnect after a
- * restart cost one comparison, not minutes. Remembered is a digest under a key that only this process
- * has, never a password.
+ * One thread does one comparison at a time, and the others wait in a bounded queue (login-queue.ts). Clients that ask the
+ * same question share one answer, and good answers are remembered for a while: a thousand clients of one user that
+ * reconnect after a restart cost one comparison, and a client that timed out during its comparison gets in at its next try.
+ * What is remembered is a digest under a key that only this process has, never a password.
  *
  * The thread starts with the first comparison.
  */
@@ -15,31 +14,36 @@ import source from 'worker:./bcrypt-worker.ts';
 import { createHmac } from 'node:crypto';
 import type { Random } from '../platform/clock.ts';
 import type { WorkerLink, Workers } from '../platform/worker.ts';
+import { LoginQueue, type WaitingLogin } from './login-queue.ts';
 import { normalizeBcrypt } from './password.ts';
 
 /** Compares a password with a bcrypt hash. A fake may answer at once. */
 export interface PasswordChecker {
   /**
-   * `isGone` tells that nobody waits for the answer any more. Undefined instead of an answer: too
-   * many are waiting.
+   * `isGone` tells that nobody waits for the answer any more, and `address` is where the login comes from. Undefined instead
+   * of an answer: the password was not compared, mostly because too many are waiting.
    */
-  compare(hash: string, password: string, isGone?: () => boolean): Answer | Promise<Answer>;
+  compare(
+    hash: string,
+    password: string,
+    isGone?: () => boolean,
+    address?: string,
+  ): Answer | Promise<Answer>;
   close(): void;
 }
 
 export type Answer = boolean | undefined;
 
-/** Different questions that may wait, and connections that may wait for one of them. */
-export const questionsMax = 256;
-export const waitersMax = 4096;
-const rememberedMax = 1024;
+/** Connections that may wait for an answer, those that share a question included. */
+export const waitersMax = 16_384;
+const rememberedMax = 65_536;
 
 interface Waiter {
   readonly isGone: () => boolean;
   readonly answer: (answer: Answer) => void;
 }
 
-interface Question {
+interface Question extends WaitingLogin {
   readonly key: string;
   readonly hash: string;
   readonly password: string;
@@ -50,6 +54,7 @@ export class BcryptChecker implements PasswordChecker {
   private readonly workers: Workers;
   private readonly digestKey: Buffer;
   private readonly questions = new Map<string, Question>();
+  private readonly queue = new LoginQueue<Question>();
   private readonly remembered = new Set<string>();
   private worker: WorkerLink | undefined;
   private current: Question | undefined;
@@ -63,11 +68,17 @@ export class BcryptChecker implements PasswordChecker {
     this.current = undefined;
   }
 
-  compare(hash: string, password: string, isGone = () => false): Answer | Promise<Answer> {
+  compare(
+    hash: string,
+    password: string,
+    isGone = () => false,
+    address = '',
+  ): Answer | Promise<Answer> {
     const key = this.keyOf(hash, password);
     if (this.remembered.has(key)) return true;
-    const question = this.questionFor(key, hash, password);
-    if (!question || this.waiting >= waitersMax) return undefined;
+    if (this.closed || this.waiting >= waitersMax) return undefined;
+    const question = this.questions.get(key) ?? this.enqueue(key, hash, password, address);
+    if (question === undefined) return undefined;
     this.waiting++;
     return new Promise((answer) => {
       question.waiters.push({ isGone, answer });
@@ -75,13 +86,14 @@ export class BcryptChecker implements PasswordChecker {
     });
   }
 
-  /** Whoever still waits is refused. */
+  /** Whoever still waits gets no answer. */
   close(): void {
     this.closed = true;
     this.worker?.terminate();
     this.worker = undefined;
+    this.current?.drop();
     this.current = undefined;
-    for (const question of this.questions.values()) this.finish(question, false);
+    this.queue.dropAll();
   }
 
   private keyOf(hash: string, password: string): string {
@@ -89,27 +101,31 @@ export class BcryptChecker implements PasswordChecker {
     return digest.update(hash).update('\0').update(password, 'utf8').digest('base64');
   }
 
-  private questionFor(key: string, hash: string, password: string): Question | undefined {
-    let question = this.questions.get(key);
-    if (!question && !this.closed && this.questions.size < questionsMax) {
-      question = { key, hash: normalizeBcrypt(hash), password, waiters: [] };
-      this.questions.set(key, question);
-    }
+  private enqueue(
+    key: string,
+    hash: string,
+    password: string,
+    address: string,
+  ): Question | undefined {
+    const question: Question = {
+      key,
+      hash: normalizeBcrypt(hash),
+      password,
+      waiters: [],
+      isGone: () => question.waiters.every((waiter) => waiter.isGone()),
+      drop: () => this.finish(question, undefined),
+    };
+    if (!this.queue.add(address, question)) return undefined;
+    this.questions.set(key, question);
     return question;
   }
 
   private askNext(): void {
     if (this.current) return;
-    for (const question of this.questions.values()) {
-      if (question.waiters.every((waiter) => waiter.isGone())) {
-        this.finish(question, false);
-        continue;
-      }
-      this.current = question;
-      this.worker ??= this.startWorker();
-      this.worker.post({ hash: question.hash, password: question.password });
-      return;
-    }
+    this.current = this.queue.next();
+    if (this.current === undefined) return;
+    this.worker ??= this.startWorker();
+    this.worker.post({ hash: this.current.hash, password: this.current.password });
   }
 
   private startWorker(): WorkerLink {
@@ -117,12 +133,12 @@ export class BcryptChecker implements PasswordChecker {
       onMessage: (message) => this.onAnswer(message === true),
       onExit: () => {
         this.worker = undefined;
-        this.onAnswer(false);
+        this.onAnswer(undefined);
       },
     });
   }
 
-  private onAnswer(matches: boolean): void {
+  private onAnswer(matches: Answer): void {
     const question = this.current;
     if (!question) return;
     this.current = undefined;
@@ -131,7 +147,7 @@ export class BcryptChecker implements PasswordChecker {
     this.askNext();
   }
 
-  private finish(question: Question, matches: boolean): void {
+  private finish(question: Question, matches: Answer): void {
     this.questions.delete(question.key);
     this.waiting -= question.waiters.length;
     for (const waiter of question.waiters) waiter.answer(matches);

@@ -109,7 +109,8 @@ export class ConfiguredUsers {
     if (unproven || (adopt.pass !== undefined && isBcrypt(known.password))) {
       return refuse('authorization', name, adopt);
     }
-    return andThen(this.compare(known.password, pass, isGone), (failure) =>
+    const compared = compareSecret(this.passwords, known.password, pass, request.host, isGone);
+    return andThen(compared, (failure) =>
       failure === undefined ? admit(known.user, name, adopt) : refuse(failure, name, adopt),
     );
   }
@@ -145,18 +146,10 @@ export class ConfiguredUsers {
     if (token === '' && !named) return refuse();
     const name = named ? username : undefined;
     const [configured, sent] = named ? [password, request.pass] : [token, request.token];
-    return andThen(this.compare(configured, sent, isGone), (failure) =>
+    const compared = compareSecret(this.passwords, configured, sent, request.host, isGone);
+    return andThen(compared, (failure) =>
       failure === undefined ? admit(plainUser(name ?? ''), name) : refuse(failure, name),
     );
-  }
-
-  /** Undefined when the secret is right. */
-  private compare(
-    configured: string,
-    sent: string,
-    isGone: (() => boolean) | undefined,
-  ): Pending<AuthFailure | undefined> {
-    return compareSecret(this.passwords, configured, sent, isGone);
   }
 }
 
@@ -165,12 +158,13 @@ export function compareSecret(
   passwords: PasswordChecker,
   configured: string,
   sent: string,
+  address: string,
   isGone: (() => boolean) | undefined,
 ): Pending<AuthFailure | undefined> {
   const failure = (right: boolean | undefined): AuthFailure | undefined =>
     right === true ? undefined : right === undefined ? 'busy' : 'authorization';
   if (!isBcrypt(configured)) return failure(equalSecrets(configured, sent));
-  return andThen(passwords.compare(configured, sent, isGone), failure);
+  return andThen(passwords.compare(configured, sent, isGone, address), failure);
 }
 
 function guestUser(name: string): AuthOptions['users'][number] {

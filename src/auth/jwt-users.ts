@@ -33,7 +33,10 @@ import { signedNonce } from './signatures.ts';
 
 export interface JwtUsersParts {
   readonly trusted: TrustedKeys;
-  readonly accounts: { lookup(name: string): Pending<UserAccount | undefined> };
+  readonly accounts: {
+    lookup(name: string): Pending<UserAccount | undefined>;
+    isFetchCrowded?(): boolean;
+  };
   readonly defaultSentinel: string;
   /** Accounts that users may belong to; undefined is all. */
   readonly pinnedAccounts: readonly string[] | undefined;
@@ -115,7 +118,8 @@ export class JwtUsers implements JwtJudge {
   ): Judgement {
     const { claims: owner } = account ?? {};
     if (account === undefined || owner === undefined) {
-      throw new Refused('Account JWT lookup error');
+      const reason = this.parts.accounts.isFetchCrowded?.() ? 'busy' : 'authorization';
+      throw new Refused('Account JWT lookup error', { reason });
     }
     const { trusted } = this.parts;
     if (!trusted.has(owner.iss, Math.floor(this.parts.nowMs() / 1000)))

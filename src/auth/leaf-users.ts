@@ -83,7 +83,7 @@ export class LeafUsers {
       return { ok: false, reason: 'proxyRequired' };
     }
     if (username !== request.user) return refused;
-    const compared = compareSecret(this.passwords, password, request.pass, isGone);
+    const compared = compareSecret(this.passwords, password, request.pass, request.host, isGone);
     return andThen(compared, (reason) =>
       reason === undefined ? this.admit(username, account ?? '') : { ok: false, reason },
     );

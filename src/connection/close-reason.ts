@@ -36,6 +36,7 @@ export const closeReasons = {
   minimumVersionRequired: 'Minimum Version Required',
   clusterNamesIdentical: 'Cluster Names Identical',
   internalError: 'Internal Error',
+  tooManyLogins: 'Too Many Logins',
 } as const;
 
 export type CloseReason = (typeof closeReasons)[keyof typeof closeReasons];

@@ -28,12 +28,22 @@ export function refuseMember(connection: Connection): void {
   connection.fail(text, closeReasons.maxAccountConnectionsExceeded);
 }
 
-/** The credentials are wrong. The other end is told the same whatever it is. */
+function refuseForNow(connection: Connection): void {
+  const { text } = protocolErrors.tooManyLogins;
+  if (connection.host.mayLog(text)) connection.logError(text);
+  connection.fail(text, closeReasons.tooManyLogins);
+}
+
+/** Whatever is wrong with the credentials, the other end is told the same. */
 export function refuseLogin(
   connection: Connection,
   reason: AuthFailure = 'authorization',
   { why = refusalTexts[reason] ?? '', loud = false }: { why?: string; loud?: boolean } = {},
 ): void {
+  if (reason === 'busy') {
+    refuseForNow(connection);
+    return;
+  }
   if (why !== '' && loud) connection.logError(why);
   else if (why !== '') connection.logDebug(why);
   const user = loggedUser(connection);

@@ -32,6 +32,7 @@ const reasonOfClose: Partial<Record<CloseReason, number>> = {
   [closeReasons.maxAccountConnectionsExceeded]: reasons.quotaExceeded,
   [closeReasons.maxSubscriptionsExceeded]: reasons.quotaExceeded,
   [closeReasons.maxPayloadExceeded]: reasons.packetTooLarge,
+  [closeReasons.tooManyLogins]: reasons.busy,
   [closeReasons.serverShutdown]: reasons.shuttingDown,
   [closeReasons.duplicateClientId]: reasons.takenOver,
   [closeReasons.kicked]: reasons.administrativeAction,

@@ -21,6 +21,8 @@ export const protocolErrors = {
   invalidPublishSubject: { text: 'Invalid Publish Subject', fatal: false },
   badClientProtocol: { text: 'invalid client protocol', fatal: true },
   noRespondersNeedHeaders: { text: 'no responders requires headers support', fatal: true },
+  /** Not nats-server's. Clients stop reconnecting after errors of authentication, so this has none of their words. */
+  tooManyLogins: { text: 'Too many logins at once. Please try again later.', fatal: true },
   connectionThrottling: {
     text: 'Connection throttling is active. Please try again later.',
     fatal: true,

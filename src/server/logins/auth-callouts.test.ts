@@ -2,9 +2,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type AuthRequest, noCredentials } from '../../auth/auth-user.ts';
 import type { CalloutQuestion } from '../../auth/delegation.ts';
+import { waitingLoginsMax } from '../../auth/login-queue.ts';
 import { nodePlatform } from '../../platform/node/node.ts';
 import { createIdentity } from '../identity.ts';
-import { AuthCallouts, type AuthCalloutsHost, openMax } from './auth-callouts.ts';
+import { AuthCallouts, type AuthCalloutsHost } from './auth-callouts.ts';
+import { windowMin } from './callout-window.ts';
 
 test('only so many questions are open', async () => {
   const { clock, timers, random } = nodePlatform();
@@ -28,7 +30,6 @@ test('only so many questions are open', async () => {
   } as unknown as AuthCalloutsHost;
   const callouts = new AuthCallouts(host, () => undefined);
   const request = { ...noCredentials, connectionType: 'STANDARD' } as unknown as AuthRequest;
-  let gone = 0;
   const question: CalloutQuestion = {
     terms: {
       operatorMode: false,
@@ -41,18 +42,14 @@ test('only so many questions are open', async () => {
     request,
     trustedProxy: false,
     sentinel: undefined,
-    isGone: () => gone > 0 && gone-- > 0,
+    isGone: () => false,
   };
-  const open = Array.from({ length: openMax }, () => callouts.ask(question));
+  const open = Array.from({ length: windowMin + waitingLoginsMax }, () => callouts.ask(question));
   assert.deepEqual(await callouts.ask(question), { ok: false, reason: 'busy' });
-  assert.equal(lookups, openMax);
-  // Those who have left make room.
-  gone = 1;
-  const late = callouts.ask(question);
-  assert.equal(lookups, openMax + 1);
+  assert.equal(lookups, windowMin);
   release(undefined);
-  assert.equal((await late).ok, false);
   for (const one of await Promise.all(open)) assert.equal(one.ok, false);
+  assert.equal(lookups, open.length);
   // There is room again.
   assert.deepEqual(await callouts.ask(question), { ok: false, reason: 'authorization' });
 });

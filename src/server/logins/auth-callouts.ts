@@ -3,7 +3,8 @@
  * this server goes out on `$SYS.REQ.USER.AUTH` in that account, encrypted when the service has a curve
  * key, and the first answer on a subject of its own decides. No answer within the time for
  * authentication, or one that is not right in every respect, refuses the client; the log says why,
- * without anything that the client sent.
+ * without anything that the client sent. If the answer was missing while many others were asked for,
+ * the service is taken to be overloaded, and the client is told to try again.
  */
 
 import type { Account } from '../../account/account.ts';
@@ -42,6 +43,7 @@ import type { Clock, Random, Timers } from '../../platform/clock.ts';
 import type { Logger } from '../../platform/logger.ts';
 import type { ServerInfo } from '../../wire/info.ts';
 import type { ServerIdentity } from '../identity.ts';
+import { CalloutWindow } from './callout-window.ts';
 
 export interface AuthCalloutsHost {
   readonly options: Options;
@@ -56,39 +58,30 @@ export interface AuthCalloutsHost {
   copyInfo(): ServerInfo;
 }
 
-/** Questions that may be open at once; who comes later is refused. */
-export const openMax = 2048;
-
-interface OpenQuestion {
-  readonly question: CalloutQuestion;
-  /** Ends the wait for an answer. */
-  giveUp(): void;
-}
-
 const refused: AuthResult = { ok: false, reason: 'authorization' };
+const busy: AuthResult = { ok: false, reason: 'busy' };
 
 export class AuthCallouts implements CalloutService {
   private readonly host: AuthCalloutsHost;
   private readonly trustedKeys: () => TrustedKeys | undefined;
   private readonly inboxPrefix: string;
   private readonly xkey: XKey;
-  private readonly open = new Set<OpenQuestion>();
+  private readonly window: CalloutWindow;
 
   /** `trustedKeys` in operator mode. */
   constructor(host: AuthCalloutsHost, trustedKeys: () => TrustedKeys | undefined) {
     this.host = host;
     this.trustedKeys = trustedKeys;
     this.inboxPrefix = `$SYS._INBOX.${letters(host.random)}.`;
+    this.window = new CalloutWindow(host.clock);
     this.xkey = new XKey(host.identity.xkeySeed);
   }
 
   async ask(question: CalloutQuestion): Promise<AuthResult> {
-    if (this.open.size >= openMax) this.dropAbandoned();
-    if (this.open.size >= openMax) return { ok: false, reason: 'busy' };
-    const open: OpenQuestion = { question, giveUp() {} };
-    this.open.add(open);
+    const { window } = this;
+    if (!(await window.enter(question.request.host, question.isGone))) return busy;
     try {
-      return await this.askNow(open);
+      return await this.askNow(question);
     } catch (error) {
       const known = [CalloutRefused, JwtError, InvalidPermission];
       if (!known.some((kind) => error instanceof kind)) throw error;
@@ -96,21 +89,11 @@ export class AuthCallouts implements CalloutService {
       this.host.logger.warn((error as Error).message);
       return refused;
     } finally {
-      this.open.delete(open);
+      window.leave();
     }
   }
 
-  /** Peers that connect and leave must not keep others out. */
-  private dropAbandoned(): void {
-    for (const open of this.open) {
-      if (!open.question.isGone()) continue;
-      this.open.delete(open);
-      open.giveUp();
-    }
-  }
-
-  private async askNow(open: OpenQuestion): Promise<AuthResult> {
-    const { question } = open;
+  private async askNow(question: CalloutQuestion): Promise<AuthResult> {
     const { terms } = question;
     const account = await this.host.accounts.lookup(terms.account);
     if (account === undefined) {
@@ -120,12 +103,15 @@ export class AuthCallouts implements CalloutService {
     }
     if (question.isGone()) return refused;
     const pair = KeyPair.fromSeedBytes('user', this.host.random.bytes(32));
-    const response = await this.exchange(account, open, pair.publicKey);
+    const { window } = this;
+    const askedMs = this.host.clock.monotonicMs();
+    const response = await this.exchange(account, question, pair.publicKey);
+    window.onResult(askedMs, this.host.options.authTimeoutSeconds * 1000);
     if (response === undefined) {
       this.host.logger.debug(
         `Authorization callout response not received in time on account "${account.name}"`,
       );
-      return refused;
+      return window.wasCrowdedSince(askedMs) ? busy : refused;
     }
     const user = answeredUser(response, this.expected(question, account, pair.publicKey));
     return this.admit(question, user);
@@ -134,11 +120,11 @@ export class AuthCallouts implements CalloutService {
   /** Undefined: no answer in time. */
   private exchange(
     account: Account,
-    open: OpenQuestion,
+    question: CalloutQuestion,
     userNkey: string,
   ): Promise<Buffer | undefined> {
     const { timers, options, deliverer } = this.host;
-    const { payload, header } = this.encode(open.question, userNkey);
+    const { payload, header } = this.encode(question, userNkey);
     const client = new InternalClient(deliverer, account);
     return new Promise((resolve) => {
       const done = (response: Buffer | undefined): void => {
@@ -146,7 +132,6 @@ export class AuthCallouts implements CalloutService {
         client.close();
         resolve(response);
       };
-      open.giveUp = () => done(undefined);
       const timer = timers.after(options.authTimeoutSeconds * 1000, () => done(undefined));
       const reply = `${this.inboxPrefix}${letters(this.host.random)}`;
       client.subscribe(reply, (_subject, _reply, _header, response) => done(response));

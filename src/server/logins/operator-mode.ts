@@ -80,6 +80,7 @@ export class OperatorMode implements KnownAccounts {
       settled: (account) => parts.accountChanged(account),
     });
     accounts.fetch = (name) => this.claims.fetch(name);
+    accounts.isFetchCrowded = () => this.claims.isCrowded;
   }
 
   /** Opens the resolver and finds the system account. Rejects with the text the program dies with. */

@@ -1,0 +1,41 @@
+/** Overload is not answered like a wrong password, because official clients stop reconnecting after that. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { test } from 'node:test';
+import { encodeOperator, encodeUser } from '@nats-io/jwt';
+import { createAccount, createOperator, createUser } from '@nats-io/nkeys';
+import { withCore } from '../fault/raw-client.ts';
+import { outcome } from './callout-service.ts';
+
+const tryAgain = 'Too many logins at once. Please try again later.';
+
+async function outcomesOf(port: number, logins: object[]): Promise<string[]> {
+  return [...new Set(await Promise.all(logins.map((login) => outcome(port, login))))];
+}
+
+test('a silent authorization service refuses one client, and tells a crowd to try again', async () => {
+  const callout = `issuer: ${createAccount().getPublicKey()}, auth_users: [auth]`;
+  const config = `authorization { timeout: 3, users: [{ user: auth, password: a }], auth_callout { ${callout} } }`;
+  await withCore(config, async ({ port }) => {
+    assert.equal(await outcome(port, { user: 'one' }), 'Authorization Violation');
+    const crowd = Array.from({ length: 60 }, (_, i) => ({ user: `u${i}` }));
+    assert.deepEqual(await outcomesOf(port, crowd), [tryAgain]);
+  });
+});
+
+test('a silent resolver refuses one client, and tells a crowd to try again', async (t) => {
+  // It answers only the probe at the start.
+  const resolver = createServer(({ url }, response) => url === '/' && response.end());
+  await once(resolver.listen(0, '127.0.0.1'), 'listening');
+  t.after(() => void resolver.close().closeAllConnections());
+  const url = `http://127.0.0.1:${(resolver.address() as AddressInfo).port}/`;
+  const operator = await encodeOperator('O', createOperator());
+  const login = async () => ({ jwt: await encodeUser('u', createUser(), createAccount()) });
+  const crowd = await Promise.all(Array.from({ length: 40 }, login));
+  await withCore(`operator: ${operator}\nresolver: URL("${url}")`, async ({ port }) => {
+    assert.equal(await outcome(port, await login()), 'Authorization Violation');
+    assert.deepEqual(await outcomesOf(port, crowd), [tryAgain]);
+  });
+});

@@ -198,6 +198,12 @@ groups:
         annotations:
           summary: "Clients of {{ $labels.server_name }} do not read as fast as it sends"
           description: Make the client faster, share its work in a queue group, or let it pull from a stream.
+      - alert: NatsServerStalls
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="server_stalls"})
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.server_name }} served no client for a second or longer"
+          description: Its log names the work that took so long. Split that work into smaller parts.
   - name: tnatsd-scrapes
     rules:
       # A single server has nobody who could report it. The alert ends an hour after the last good scrape.

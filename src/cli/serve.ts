@@ -6,7 +6,9 @@ import type { LogSink } from '../platform/log/log-sink.ts';
 import { openLog } from '../platform/log/open-log.ts';
 import { type Logger, silentLogger } from '../platform/logger.ts';
 import { nodePlatform } from '../platform/node/node.ts';
+import { afterIfAlive } from '../platform/node/node-timers.ts';
 import type { Platform } from '../platform/platform.ts';
+import { StallWatch } from '../platform/stall-watch.ts';
 import { print } from './print.ts';
 import { handleSignals, type SignalTarget } from './signals.ts';
 
@@ -154,8 +156,17 @@ export async function serve(parts: ServeParts): Promise<void> {
     logger.fatal(errorText(error));
     exitNow(1);
   }
+  watchForStalls(platform, logger);
   await server.stopped;
   exitNow(0);
+}
+
+function watchForStalls({ clock, processStats }: Platform, logger: Logger): void {
+  const cpuMs = (): number => {
+    const { user, system } = processStats.cpuSeconds();
+    return (user + system) * 1000;
+  };
+  new StallWatch({ clock, timers: { after: afterIfAlive }, logger, cpuMs }).start();
 }
 
 function withLog(server: ProgramServer, log: LogSink | undefined): SignalTarget {

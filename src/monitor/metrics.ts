@@ -182,4 +182,11 @@ function addProcess(text: MetricsText, context: MonitorContext, labels: Labels):
     'Start of the process since 1970, in seconds.',
     process.startMs / 1000,
   );
+  const stalls = process.stalls?.();
+  if (stalls === undefined) return;
+  const counter = (name: string, help: string, value: number): void => {
+    text.add(`tnatsd_process_${name}`, 'counter', help, value, labels);
+  };
+  counter('stalls_total', 'How often no client was served for 50 ms or longer.', stalls.count);
+  counter('stall_seconds_total', 'How long those stalls took, in seconds.', stalls.totalMs / 1000);
 }

@@ -2,6 +2,7 @@
 import { availableParallelism } from 'node:os';
 import { activity } from './activity.ts';
 import { goMemoryLimit } from './go-environment.ts';
+import { type Stalls, stallsOfProcess } from './stall-watch.ts';
 
 export interface ProcessStats {
   readonly cores: number;
@@ -20,6 +21,8 @@ export interface ProcessStats {
   cpuSeconds(): { user: number; system: number };
   /** How often it has asked a disk to make something durable. */
   diskSyncs(): number;
+  /** Turns of the event loop that took too long; undefined: they are not watched for. */
+  stalls?(): Stalls | undefined;
   /** Kinds of what keeps the loop alive, one entry each (sockets, timers…). */
   activeResources(): readonly string[];
 }
@@ -76,6 +79,10 @@ export class NodeProcessStats implements ProcessStats {
 
   diskSyncs(): number {
     return activity.syncs;
+  }
+
+  stalls(): Stalls | undefined {
+    return stallsOfProcess();
   }
 
   activeResources(): readonly string[] {

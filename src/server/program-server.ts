@@ -2,6 +2,7 @@
  * A server with everything the options ask for around it: checks, banner, pid and ports file,
  * monitoring, reload. The program and the embed API both run one of these.
  */
+
 import type { Duplex } from 'node:stream';
 import { mapsCertificateTo } from '../auth/auth-options.ts';
 import { hasPlaintextPasswords } from '../auth/password.ts';
@@ -27,6 +28,7 @@ import type { Platform } from '../platform/platform.ts';
 import { createPipe } from '../platform/sockets/pipe.ts';
 import { PipeSocket } from '../platform/sockets/pipe-socket.ts';
 import { PipeWebSocket, type WebSocketLike } from '../platform/sockets/pipe-web-socket.ts';
+import { noteWork } from '../platform/stall-watch.ts';
 import type { HttpsServerSettings } from '../transport/tls/tls-context.ts';
 import { logBanner, logFeatureFlags } from './banner.ts';
 import { ServerEventsHost } from './events-host.ts';
@@ -312,8 +314,11 @@ export class ProgramServer {
 
   private async reloadNow(): Promise<void> {
     const { logger, platform, pid } = this.parts;
+    const work = (): string => 'reloading the configuration';
+    noteWork(work);
     const options = this.parts.reread();
     const ocsp = await this.ocsp.prepare(options);
+    noteWork(work);
     await reloadLate(this.server, options, {
       configureLog: (next) => this.parts.configureLog(next),
       writePidFile: (next) => {

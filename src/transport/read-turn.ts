@@ -8,6 +8,10 @@ import { activity } from '../platform/activity.ts';
 
 /** Read in one turn before sockets rest. */
 const turnBytesMax = 512 << 10;
+/** The same for the time that it takes: a kilobyte of rollups costs as much as a megabyte of plain messages. */
+const turnMsMax = 10;
+/** Smaller reads are not timed, because they are frequent and seldom long. */
+export const timedBytesMin = 4 << 10;
 
 interface Reader {
   rest(): void;
@@ -15,13 +19,15 @@ interface Reader {
 }
 
 let bytes = 0;
+let ms = 0;
 let resting: Reader[] = [];
 
 /** Somebody has read so much. Turns that read little add up: then one rest is in vain, for every 512 KiB. */
-export function noteRead(count: number, reader: Reader): void {
+export function noteRead(count: number, tookMs: number, reader: Reader): void {
   activity.reads++;
   bytes += count;
-  if (bytes > turnBytesMax) restUntilNextTurn(reader);
+  ms += tookMs;
+  if (bytes > turnBytesMax || ms > turnMsMax) restUntilNextTurn(reader);
 }
 
 function restUntilNextTurn(reader: Reader): void {
@@ -34,5 +40,6 @@ function wakeAll(): void {
   const readers = resting;
   resting = [];
   bytes = 0;
+  ms = 0;
   for (const reader of readers) reader.wake();
 }

@@ -6,13 +6,14 @@
 import { writeSync } from 'node:fs';
 import * as net from 'node:net';
 import type { Listener, Stream, StreamHandler } from '../platform/network.ts';
+import { noteWork } from '../platform/stall-watch.ts';
 import { guardStream, passFault } from '../platform/stream-fault.ts';
 import { type BoundPort, bindPort } from './addresses/bound-port.ts';
 import { listenAddress } from './addresses/listen-address.ts';
 import { DescriptorWatch } from './descriptor-watch.ts';
 import { endSocket } from './linger.ts';
 import { readArea } from './read-area.ts';
-import { noteRead } from './read-turn.ts';
+import { noteRead, timedBytesMin } from './read-turn.ts';
 
 const idle: StreamHandler = { onBytes() {}, onDrain() {}, onClose() {} };
 const nothing = Buffer.alloc(0);
@@ -130,12 +131,18 @@ export class SocketStream implements Stream {
 
   /** So much is in the read area. */
   onRead(count: number): void {
+    const beganMs = count < timedBytesMin ? 0 : this.beginLargeRead();
     try {
       this.handler.onBytes(count);
     } catch (error) {
       passFault(this, error);
     }
-    noteRead(count, this);
+    noteRead(count, beganMs === 0 ? 0 : performance.now() - beganMs, this);
+  }
+
+  private beginLargeRead(): number {
+    noteWork(() => `handling data from ${this.remoteAddress}, port ${this.remotePort}`);
+    return performance.now();
   }
 
   /** Copies a data event into the read area, piece by piece. */

@@ -10,6 +10,8 @@
 
 import { Buffer } from 'node:buffer';
 import { goJson, utf8FromLatin1 } from '../../base/go-json.ts';
+import { goQuote } from '../../base/go-quote.ts';
+import { noteWork } from '../../platform/stall-watch.ts';
 import { matchesSubject } from '../../subject/match.ts';
 import { isValidLiteralSubject } from '../../subject/validate.ts';
 import { Advisories, advisoryTypes } from '../context/advisories.ts';
@@ -35,6 +37,11 @@ interface Task {
   readonly request: ApiRequest;
   /** Undefined: it has no JetStream. */
   readonly account: JsAccount | undefined;
+}
+
+function describe({ subject, account }: ApiRequest): string {
+  const quoted = goQuote(Buffer.from(subject.slice(0, 200), 'latin1'));
+  return `handling the request ${quoted} of the account ${goQuote(account.name)}`;
 }
 
 export class ApiDispatch {
@@ -180,6 +187,7 @@ export class ApiDispatch {
 
   /** `refusal`: it is only answered. */
   private async run(task: Task, refusal?: ApiError): Promise<void> {
+    noteWork(() => describe(task.request));
     try {
       await this.respond(task, refusal);
     } catch (error) {

@@ -35,6 +35,7 @@ export const findingKinds = {
   replica_behind: { severity: 'warning', title: 'replica behind' },
   mirror_lags: { severity: 'warning', title: 'copy lags' },
   slow_consumers: { severity: 'warning', title: 'slow consumers' },
+  server_stalls: { severity: 'warning', title: 'stalls' },
 } as const satisfies Record<string, { severity: Severity; title: string }>;
 
 export type FindingKind = keyof typeof findingKinds;

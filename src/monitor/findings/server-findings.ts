@@ -62,6 +62,12 @@ export function* serverFindings(
     yield finding('gateway_missing', { server }, cause, remedy);
   }
   yield* slowConsumers(server, facts, stalledAfterMs);
+  const { stall } = facts;
+  if (stall !== undefined && facts.nowMs - stall.atMs < stalledAfterMs) {
+    const cause = `The server ${server} served no client for ${digits(stall.ms)} ms while ${stall.work}.`;
+    const remedy = 'If that happens again, split that work into smaller parts, and report it.';
+    yield finding('server_stalls', { server }, cause, remedy);
+  }
 }
 
 /** A stream or consumer that was made a moment ago fails /healthz until it has a leader. */

@@ -134,4 +134,5 @@ export const decodeServer = record<ServerFacts>({
   limits: list(record<LimitFacts>({ name: text, account: text, used: amount, max: amount })),
   ends: list(record<EndFacts>({ kind: text, name: text, issuedMs: amount, endMs: amount })),
   slowClients: list(record<SlowClient>({ name: text, account: text, atMs: amount })),
+  stall: optional(record({ atMs: amount, ms: amount, work: text })),
 });

@@ -160,6 +160,8 @@ export interface ServerFacts {
   ends: EndFacts[];
   /** The latest first. */
   slowClients: SlowClient[];
+  /** The last time that it served no client for a second or longer. */
+  stall: { atMs: number; ms: number; work: string } | undefined;
 }
 
 export interface Report {

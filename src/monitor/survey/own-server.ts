@@ -51,6 +51,7 @@ export async function serverFacts(context: MonitorContext): Promise<ServerFacts>
     limits: limitsOf(context),
     ends: endsOf(context),
     slowClients: slowClientsOf(context).slice(0, listedMax),
+    stall: context.process.stalls?.()?.lastReported,
   };
 }
 

@@ -259,7 +259,9 @@ export type Definition = Record<string, unknown>;
 export interface DeclaredStream {
   name: string;
   config: Definition;
-  consumers: { name: string; config: Definition }[];
+  consumers: { name: string; config: Definition; implied?: string[] }[];
+  /** Fields of `config` that were left out, and hold the value for a new one. */
+  implied?: string[];
   /** It and its consumers are updated where they have a lower one. */
   revision?: number;
 }

@@ -59,6 +59,33 @@ test('a higher revision updates streams, consumers and buckets, and keeps what i
   assert.deepEqual(await declaredCounts(server), { present: 3, differs: 0, missing: 0 });
 });
 
+test('an update keeps a history and an ack policy that are left out, and applies a pause', async (t) => {
+  const { server, reload, jsm } = await started(
+    t,
+    `streams: [{ name: S, consumers: [{ name: C, ack_policy: all }] }]
+     buckets: [{ bucket: B, history: 10 }]`,
+  );
+  await reload(
+    `streams: [{ name: S, revision: 1, consumers: [{ name: C, pause_until: "2100-01-01T00:00:00Z" }] }]
+     buckets: [{ bucket: B, revision: 1, ttl: 1h }]`,
+  );
+  const bucket = (await jsm.streams.info('KV_B')).config;
+  assert.deepEqual([bucket.max_msgs_per_subject, bucket.max_age], [10, 3600e9]);
+  const { config, paused } = await jsm.consumers.info('S', 'C');
+  assert.deepEqual([config.ack_policy, paused], ['all', true]);
+  assert.deepEqual(await declaredCounts(server), { present: 3, differs: 0, missing: 0 });
+});
+
+test('a name and sources that are added to a pasted info count, and its own reports do not', async (t) => {
+  const reported = 'sources: [{ name: A, lag: 0, active: -1 }]';
+  const { jsm } = await started(
+    t,
+    `streams: [{ config { name: A }, ${reported} }, { config { name: A }, name: B, sources: [{ name: A }] }]`,
+  );
+  const [a, b] = [await jsm.streams.info('A'), await jsm.streams.info('B')];
+  assert.deepEqual([a.config.sources, b.config.sources?.[0]?.name], [undefined, 'A']);
+});
+
 test('an equal or lower revision changes nothing, and the warning says why', async (t) => {
   const declare = (revision: number, most: number): string =>
     `streams: [{ name: S, revision: ${revision}, max_msgs: ${most} }]`;

@@ -23,7 +23,7 @@ export class ApiRequests {
     this.withinMs = withinMs;
   }
 
-  /** For an info, or what is answered with one. `subject`: below `$JS.API.`. */
+  /** For an info, what is answered with one, or a pause. `subject`: below `$JS.API.`. */
   ask(account: AccountContext, subject: string, body?: object): Promise<ApiOutcome> {
     if (this.isClosed) return Promise.resolve(unanswered);
     const { client, host, ids } = account;
@@ -57,6 +57,7 @@ export class ApiRequests {
 function decodeOutcome(payload: Buffer): ApiOutcome | undefined {
   const { type, error, config } = parseObject(payload.toString('utf8')) ?? {};
   if (!textOf(type).startsWith('io.nats.jetstream.api.')) return undefined;
+  if (error === undefined && textOf(type).endsWith('_pause_response')) return { config: {} };
   if (error === undefined) return config === undefined ? undefined : { config: objectOf(config) };
   const { description, err_code } = objectOf(error);
   const errCode = countOf(err_code);

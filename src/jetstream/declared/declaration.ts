@@ -8,6 +8,8 @@ export interface Declaration {
   /** Undefined: it declares the stream. */
   readonly consumer: string | undefined;
   readonly config: Definition;
+  /** Fields of `config` that were left out, and count only when it is created. */
+  readonly implied?: readonly string[] | undefined;
   /** A consumer has that of its stream. 0: it has none, and updates nothing. */
   readonly revision: number;
 }
@@ -15,17 +17,24 @@ export interface Declaration {
 export function declarationsOf({ jetstream, accounts }: Options): Declaration[] {
   const owners = [{ name: globalAccountName, declared: jetstream.declared }, ...accounts];
   return owners.flatMap(({ name: account, declared = [] }) =>
-    declared.flatMap(({ name: stream, config, consumers, revision = 0 }) => [
-      { account, stream, consumer: undefined, config, revision },
-      ...consumers.map(({ name, config }) => ({
+    declared.flatMap(({ name: stream, config, implied, consumers, revision = 0 }) => [
+      { account, stream, consumer: undefined, config, implied, revision },
+      ...consumers.map(({ name, config, implied }) => ({
         account,
         stream,
         consumer: name,
         config,
+        implied,
         revision,
       })),
     ]),
   );
+}
+
+/** Only what the author wrote: for what exists already. */
+export function asStated(one: Declaration): Declaration {
+  const stated = Object.entries(one.config).filter(([key]) => one.implied?.includes(key) !== true);
+  return { ...one, config: Object.fromEntries(stated) };
 }
 
 /** In the order in which they are created: a mirror is checked against its origin, a consumer against all streams. */

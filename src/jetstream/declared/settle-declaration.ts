@@ -2,7 +2,7 @@
 import type { Json } from '../../base/foreign-json.ts';
 import { apiError } from '../errors/error-table.ts';
 import type { ApiOutcome } from './api-requests.ts';
-import type { Declaration } from './declaration.ts';
+import { asStated, type Declaration } from './declaration.ts';
 import { differencesOf } from './differences.ts';
 import { revisionOf, updatedConfig, withRevision } from './revision.ts';
 
@@ -39,7 +39,8 @@ export async function settleDeclaration(
   );
   if (info.error === undefined) {
     const isNewer = one.revision > revisionOf(info.config);
-    return isNewer ? update(one, ask, info.config) : settled('found', one, info.config);
+    const stated = asStated(one);
+    return isNewer ? update(stated, ask, info.config) : settled('found', stated, info.config);
   }
   // One that is offline is there, and reported by others.
   if (offline.includes(info.errCode))
@@ -53,7 +54,13 @@ export async function settleDeclaration(
 async function update(one: Declaration, ask: Ask, found: Json): Promise<Settlement> {
   const updated = await write(one, ask, 'update', updatedConfig(one, found));
   if (updated.error !== undefined) return { kind: 'outdated', error: updated.error };
-  return settled('updated', one, updated.config, differencesOf(one.config, found));
+  const before = differencesOf(one.config, found);
+  if (!before.includes('pause_until')) return settled('updated', one, updated.config, before);
+  // An update leaves a pause as it is.
+  const { pause_until } = one.config;
+  const paused = await ask(`CONSUMER.PAUSE.${one.stream}.${one.consumer}`, { pause_until });
+  const config = paused.error === undefined ? { ...updated.config, pause_until } : updated.config;
+  return settled('updated', one, config, before);
 }
 
 function write(

@@ -59,6 +59,7 @@ function declareStream({ consumers = [], ...config }: Definition, node: ConfNode
   const declared = (consumers as Definition[]).map((consumer) => ({
     name: nameOf(consumer.durable_name, node, `consumer of stream ${name}`),
     config: { ack_policy: 'explicit', ...consumer },
+    implied: consumer.ack_policy === undefined ? ['ack_policy'] : [],
   }));
   const twice = declared.find(
     (one, at) => declared.findIndex((other) => other.name === one.name) < at,
@@ -85,7 +86,7 @@ function declareBucket(definition: Definition, node: ConfNode): DeclaredStream {
   if (kept < 1n || kept > historyMax) {
     throw new ConfigError(node, `history of bucket ${name} takes 1 to ${historyMax}, not ${kept}`);
   }
-  return bucketStream(`KV_${name}`, [`$KV.${name}.>`], {
+  const stream = bucketStream(`KV_${name}`, [`$KV.${name}.>`], {
     ...shared,
     deny_delete: true,
     max_age: ttl,
@@ -94,6 +95,7 @@ function declareBucket(definition: Definition, node: ConfNode): DeclaredStream {
     allow_msg_ttl: limit_marker_ttl ? true : undefined,
     subject_delete_marker_ttl: limit_marker_ttl,
   });
+  return { ...stream, implied: definition.history === undefined ? ['max_msgs_per_subject'] : [] };
 }
 
 function declareObjectStore(

@@ -43,8 +43,19 @@ export function withoutReports(node: ConfNode, rows: Rows): ConfNode {
   if (own.length < metadata.length)
     entries.set('metadata', withEntries(entries.get('metadata')!, own));
   dropStates(entries);
-  const added = config === undefined ? [] : [...outer].filter(([key]) => !reportKeys.has(key));
+  const added = config === undefined ? [] : [...outer].filter((one) => isAdded(one, config));
+  if (added.some(([key]) => key === 'name')) entries.delete('durable_name');
   return withEntries(node, [...withUnits(entries, rows), ...added]);
+}
+
+/** Some keys of an info are also fields of a declaration. Their value tells who wrote them. */
+function isAdded([key, { value }]: [string, ConfNode], config: ConfMap): boolean {
+  if (key === 'name') return value !== config.entries.get('name')?.value;
+  const first = isConfArray(value) ? value.items[0]?.value : value;
+  if (first === undefined) return !reportKeys.has(key);
+  if (key === 'mirror' || key === 'sources') return isConfMap(first) && !first.entries.has('lag');
+  if (key === 'priority_groups') return isConfArray(value) && !isConfMap(first);
+  return !reportKeys.has(key);
 }
 
 function dropStates(entries: Entries): void {

@@ -3,6 +3,7 @@ import { type TestContext, test } from 'node:test';
 import { headerEntries, withHeader } from '../../src/deliver/message-header.ts';
 import { copiesInFlightMax } from '../../src/jetstream/consumer/dead-letters/copy-sender.ts';
 import { repliesMax } from '../../src/jetstream/consumer/dead-letters/dead-letters.ts';
+import { roundsMax } from '../../src/jetstream/consumer/dead-letters/letter-copy.ts';
 import type { LetterCopy } from '../../src/jetstream/context/letter-targets.ts';
 import { StreamIngest } from '../../src/jetstream/stream/ingest.ts';
 import { leafListener, rawLeafAt } from '../security/internal-subjects/sim-hub.ts';
@@ -512,6 +513,39 @@ for (const way of ['republishes into the source', 'is a source of the source']) 
     assert.deepEqual(reasonsOf(await lettersOf(jobs)), ['1 term', '3 term']);
   });
 }
+
+test('a letter that is sent back with the headers of a direct get gets a letter again, up to a limit', async () => {
+  const jobs = await Jobs.start(1);
+  await prepare(jobs);
+  const headers = { 'Dead-Letter-Stream': 'JOBS', 'Nats-Stream': 'DLQ', 'Nats-Sequence': 1 };
+  await jobs.publish(['a'], { headers });
+  jobs.say((await jobs.fetch(1))[0], '+TERM');
+  assert.deepEqual(reasonsOf(await lettersOf(jobs)), ['1 term']);
+
+  const mirror = { name: 'DLQ', subject_transforms: [{ src: '_DLQ.>', dest: 'retry.>' }] };
+  await jobs.stream('RETRY', { subjects: [], mirror });
+  const config = { durable_name: 'r', ack_policy: 'explicit', ...withLetters() };
+  await jobs.client.api('CONSUMER.CREATE.RETRY.r', { stream_name: 'RETRY', config });
+  for (let round = 0; round < 2 * roundsMax; round++) {
+    for (const { reply } of await jobs.client.fetch('RETRY', 'r', 1, 3000))
+      jobs.client.publish(reply, '+TERM');
+  }
+  assert.equal((await jobs.client.api('STREAM.INFO.DLQ')).state.messages, 1 + roundsMax);
+});
+
+test('a +TERM after the message was given up does not remove it without a letter', (t) =>
+  onOneAndThree(
+    t,
+    async (jobs) => {
+      await prepare(jobs, { ...withLetters('term'), max_deliver: 1 });
+      await jobs.publish(['a']);
+      const [job] = await jobs.fetch();
+      assert.deepEqual(await jobs.fetch(1, 5000), []);
+      jobs.say(job, '+TERM');
+      assert.deepEqual([await lettersOf(jobs), await inSource(jobs)], [[], 1]);
+    },
+    { retention: 'workqueue' },
+  ));
 
 test('a late nak of an earlier delivery makes no letter, and does not free the key', (t) =>
   onOneAndThree(t, async (jobs) => {

@@ -93,9 +93,9 @@ export class DeadLetters implements DeadLetterGate, CopyListener {
   takesTerminated(sequence: number, text: string, reply: string): boolean {
     const { state, settings } = this.consumer;
     const letter = this.letters.get(sequence) ?? this.begin(sequence, 'term', detailOf(text));
-    // It is still being delivered. It comes once more, and must not end without a copy.
+    // It is still being delivered, or was given up at max_deliver. It must not end without a copy.
     if (letter === undefined)
-      return settings.deadLetters?.includes('term') === true && state.isUnsent(sequence);
+      return settings.deadLetters?.includes('term') === true && state.needs(sequence);
     if (reply !== '' && letter.replies.push(reply) > repliesMax) letter.replies.shift();
     return true;
   }

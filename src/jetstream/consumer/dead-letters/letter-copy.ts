@@ -21,6 +21,8 @@ export interface LetterFacts {
 }
 
 const detailBytesMax = 1024;
+/** How often one message, sent back with its headers, becomes a letter about the same stream. */
+export const roundsMax = 10;
 /** Those that would steer the target, or pass for the added ones. */
 const renamed = /^(nats-|dead-letter-)/i;
 
@@ -52,7 +54,7 @@ export function copyOf(
     `Dead-Letter-Deliveries: ${facts.deliveries}`,
     `Dead-Letter-Reason: ${facts.reason}`,
     ...(facts.detail === '' ? [] : [`Dead-Letter-Detail: ${wireSubject(facts.detail)}`]),
-    ...(isOmitted ? [`Dead-Letter-Omitted: ${msg.headerSize + msg.payloadSize}`] : linesOf(msg)),
+    ...(isOmitted ? omittedLinesOf(msg) : linesOf(msg)),
   ];
   return {
     subject: deadLetterPrefix(stream, consumer) + subject,
@@ -61,18 +63,31 @@ export function copyOf(
   };
 }
 
+/** It keeps the lines by which `isLetterItself` counts rounds. */
+function omittedLinesOf(msg: StoredMsg): string[] {
+  const rounds = linesOf(msg).filter((line) => line.startsWith('Original-Dead-Letter-Stream: '));
+  return [`Dead-Letter-Omitted: ${msg.headerSize + msg.payloadSize}`, ...rounds];
+}
+
 /**
- * Whether a copy of this message of `stream` could begin a loop. That is so for a stored letter, and for a letter about this
- * very stream that the server has brought back, by republishing or as a source. A letter that a client sends back is not one.
+ * Whether a copy of this message of `stream` could continue a loop. That is so for a stored letter, and for a letter about
+ * this very stream that its target has brought back by republishing or as a source. A letter that a client sends back is not
+ * one. Longer ways back, as through a mirror, cannot be told from a client's, so they end after a number of rounds.
  */
 export function isLetterItself(msg: StoredMsg, stream: string): boolean {
   if (msg.subject().startsWith(deadLetterRoot)) return true;
   const lines = msg.header()?.latin1Slice().split('\r\n') ?? [];
   const origin = `Dead-Letter-Stream: ${wireSubject(stream)}`;
-  return (
-    lines.some((line) => line === origin || line === `Original-${origin}`) &&
-    lines.some((line) => /^Nats-Stream(-Source)?: /.test(line))
-  );
+  const rounds = lines.filter((line) => line === origin || line === `Original-${origin}`).length;
+  return rounds >= roundsMax || (rounds > 0 && isFromTarget(lines));
+}
+
+function isFromTarget(lines: readonly string[]): boolean {
+  const has = (start: string): boolean => lines.some((line) => line.startsWith(start));
+  // The responses of direct gets have the same headers as a republished message, but for these two.
+  const isRepublished = has('Nats-Last-Sequence: ') && !has('Nats-Num-Pending: ');
+  const source = lines.find((line) => line.startsWith('Nats-Stream-Source: '));
+  return isRepublished || source?.includes(` ${deadLetterRoot}`) === true;
 }
 
 /** The subject of the copy that has this header. Undefined: it is none. */

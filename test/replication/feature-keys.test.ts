@@ -136,6 +136,8 @@ test('no mirror answers for a stream with strong reads, and a bad key of a strea
       'read_consistency',
     );
     assert.equal((await ask('CREATE', 'LATER', mirror)).config.mirror_direct, false);
+    const external = { ...mirror, mirror: { name: 'S', external: { api: '$JS.hub.API' } } };
+    assert.equal((await ask('CREATE', 'EXTERNAL', external)).config.mirror_direct, false);
   }));
 
 test('a stream, with its consumers, is placed and moved only onto servers that have their features', async (t) => {

@@ -132,7 +132,7 @@ export function checkStrongReads(
   }
   if (!hasStrongReads(next)) return;
   for (const { name, mirror, mirror_direct } of streams) {
-    if (!mirror_direct || mirror?.name !== next.name || mirror.external !== undefined) continue;
+    if (!mirror_direct || mirror?.name !== next.name) continue;
     throw ofStream(
       `metadata ${readConsistencyKey.name} can not be "strong" while mirror ${name} answers direct gets for this stream: ` +
         'delete the mirror, or update it while this stream has no allow_direct',

@@ -72,6 +72,9 @@ function checkMirror(
   });
   if (mirror.external) {
     notePrefixes(mirror.external, followed);
+    // It would answer on the subjects of the stream of that name, wherever its origin is.
+    const namesake = context.stream(mirror.name);
+    if (namesake !== undefined && hasStrongReads(namesake)) config.mirror_direct = false;
     return;
   }
   if (!isAssetName(mirror.name)) throw apiError('JSMirrorInvalidStreamName');

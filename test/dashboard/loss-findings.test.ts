@@ -116,6 +116,42 @@ test('a key that has blocked for a minute is a finding at the first look, while 
   ]);
 });
 
+test('a key that blocks is found beside an older message that blocks nothing, and beside a longer line', async () => {
+  const { cluster, client, causes } = await alone();
+  const keysOf = { OLDER: 'zaa', LONGER: 'bbaaa' };
+  for (const [name, keys] of Object.entries(keysOf)) {
+    await addStream(client, name, { num_replicas: 1, subjects: [`${name}.*`] });
+    const metadata = { 'tnatsd.order': 'subject' };
+    await addConsumer(client, name, 'c', { ack_wait: 3600e9, metadata });
+    for (const key of keys) await client.store(`${name}.${key}`);
+    await client.fetch(name, 'c', 2);
+  }
+  for (let i = 0; i < 7; i++) {
+    await cluster.sleep(10_000);
+    for (const name of Object.keys(keysOf)) {
+      await client.store(`${name}.other`);
+      await client.ack((await client.fetch(name, 'c'))[0]!);
+    }
+  }
+  assert.deepEqual((await causes()).sort(), [
+    'The consumer A > LONGER > c holds 1 message behind the key of message 1, which is not acknowledged.',
+    'The consumer A > OLDER > c holds 1 message behind the key of message 2, which is not acknowledged.',
+  ]);
+});
+
+test('refused atomic batches are a finding, also on a stream that takes dead letters too', async () => {
+  const { cluster, client, causes } = await alone();
+  const full = { num_replicas: 1, max_msgs: 1, discard: 'new', allow_atomic: true };
+  await addStream(client, 'S', { ...full, subjects: ['S', '_DLQ.>'] });
+  await client.store('S');
+  const headers = { 'Nats-Batch-Id': 'b', 'Nats-Batch-Sequence': 1, 'Nats-Batch-Commit': 1 };
+  for (let i = 0; i < 2; i++) await client.ask('S', '', { headers });
+  await cluster.sleep(10_000);
+  assert.deepEqual(await causes(), [
+    'The stream A > S has refused the last 2 messages: maximum messages exceeded.',
+  ]);
+});
+
 test('tnatsd.stalled_after gives one consumer its own time, and a bad value is refused', async () => {
   const { cluster, client, causes } = await alone();
   const own = (value: string) => ({ metadata: { 'tnatsd.stalled_after': value } });

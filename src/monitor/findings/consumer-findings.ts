@@ -76,8 +76,9 @@ function heldUp(one: ConsumerCase): Diagnosis | undefined {
         ? one.nowMs - blocking.sinceMs >= one.stalledAfterMs
         : one.lasting.hasLasted(keyOf(one, `blocked by ${blocking.sequence}`), one.stalledAfterMs);
     const isOldest = blocking.sequence === oldest?.sequence;
-    // In a long backlog the longest line may be one whose turn has not come.
-    if (isOldest && (hasLasted || isFailing)) return keyBlocks(blocking);
+    // In a long backlog a line may be one whose turn has not come.
+    const isSent = isOldest || blocking.sinceMs > 0;
+    if ((isSent && hasLasted) || (isOldest && isFailing)) return keyBlocks(blocking);
   }
   return isFailing ? redelivers(one.facts) : undefined;
 }

@@ -51,7 +51,8 @@ export function* streamLosses(
   }
   const { refused } = row;
   // The consumers whose dead letters wait are findings.
-  if (refused === undefined || row.subjects.some((one) => one.startsWith('_DLQ.'))) return;
+  const isTarget = row.subjects.length > 0 && row.subjects.every((one) => one.startsWith('_DLQ.'));
+  if (refused === undefined || isTarget) return;
   if (!isRecent(refused.lastMs, row.reportedMs, stalledAfterMs)) return;
   // A full work queue refuses for moments.
   if (!lasting.hasSettledSince(row.reportedMs - refused.firstMs)) return;

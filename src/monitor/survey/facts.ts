@@ -99,8 +99,8 @@ export interface ConsumerFacts extends AssetFacts {
   /** The oldest unacknowledged message. nats-server does not tell it. */
   oldest: { sequence: number; deliveries: number } | undefined;
   /**
-   * With order per key: the message behind whose key most are held. `isFull`: no more can be held.
-   * `sinceMs`: since when it is the oldest unacknowledged one.
+   * With order per key: the oldest message behind whose key others are held. `isFull`: no more can be held.
+   * `sinceMs`: since when it awaits its acknowledgement; 0: it was not sent, or that is not known.
    */
   blocking: { sequence: number; held: number; isFull: boolean; sinceMs: number } | undefined;
   /** Its own, by its metadata; 0: that of the server that is asked. */

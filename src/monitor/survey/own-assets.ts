@@ -104,9 +104,10 @@ function addLeader(facts: ConsumerFacts, leader: ConsumerLeader, held: number): 
     if (facts.inboxes.push(reply) === inboxesMax) break;
   }
   if (order !== undefined && (held > 0 || order.isStalled)) {
-    const [line] = order.blockingKeys(1);
+    const sent = order.oldestBlocking();
+    const line = sent ?? order.blockingKeys(1)[0];
     const sequence = line?.first ?? facts.oldest?.sequence ?? 0;
-    const sinceMs = order.oldestSinceMs(sequence);
+    const sinceMs = sent?.sinceMs ?? 0;
     facts.blocking = { sequence, held: line?.behind ?? 0, isFull: order.isStalled, sinceMs };
   }
   if (deadLetters !== undefined && deadLetters.waitingCount > 0) {

@@ -96,6 +96,17 @@ export class KeyLines {
     removed.clear();
   }
 
+  /** Of those in which something waits and whose first message `counts`, the one that begins earliest. Looks at every line. */
+  earliest(counts: (first: number) => boolean): LineLength | undefined {
+    if (this.removed.size > 0) this.sweep();
+    let found: LineLength | undefined;
+    for (const { first, behind, at } of this.byKey.values()) {
+      if (behind === undefined || first > (found?.first ?? first) || !counts(first)) continue;
+      found = { first, behind: behind.length - at };
+    }
+    return found;
+  }
+
   /** Of those in which something waits, the longest first. Looks at every line. */
   longest(count: number): LineLength[] {
     if (this.removed.size > 0) this.sweep();

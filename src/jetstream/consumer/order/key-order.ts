@@ -243,9 +243,16 @@ export class KeyOrder implements OrderGate, PendingReader {
     this.oldest.sinceMs = host.clock.nowMs();
   }
 
-  /** Since when this message has been the oldest one that awaits its acknowledgement; 0: it is not. */
-  oldestSinceMs(sequence: number): number {
-    return sequence === this.oldest.sequence ? this.oldest.sinceMs : 0;
+  /** The oldest message that was sent and has others held behind it, and since when at least it has been waited for. */
+  oldestBlocking(): (LineLength & { readonly sinceMs: number }) | undefined {
+    const { oldest } = this;
+    const { state } = this.consumer;
+    const line = this.lines.earliest((first) => state.isSent(first));
+    if (line === undefined) return undefined;
+    if (line.first === oldest.sequence) return { ...line, sinceMs: oldest.sinceMs };
+    // A nak with a delay dates the stamp back, so the oldest message bounds it.
+    const sentMs = state.pending.stamp(state.pending.find(line.first));
+    return { ...line, sinceMs: Math.max(sentMs, oldest.sinceMs) };
   }
 
   /** The next message waits for its key, and cannot be held. */

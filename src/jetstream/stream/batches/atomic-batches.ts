@@ -57,7 +57,9 @@ export class AtomicBatches {
   process(c: Candidate): void {
     const id = c.scan.text(headers.batchId);
     const error = this.checkFirst(c, id) ?? this.take(c, id);
-    if (error !== undefined) this.ingest.responses.error(c.reply, error);
+    if (error === undefined) return;
+    this.ingest.refusals.note(error);
+    this.ingest.responses.error(c.reply, error);
   }
 
   private checkFirst(c: Candidate, id: string): ApiError | undefined {

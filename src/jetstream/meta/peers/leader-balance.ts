@@ -2,6 +2,8 @@
  * A server that was restarted leads nothing. When it has been back for a while, the others hand it its share, a few
  * groups a second. Each decides by itself, from the groups that it has in common with that server. At no other time is
  * a leader changed, so that what an operator has arranged stays.
+ *
+ * A server may decline to lead, as when its clock is wrong. So no group is offered twice, and the offers end if it keeps none.
  */
 
 import type { Timer } from '../../../platform/clock.ts';
@@ -22,6 +24,8 @@ export const balancing = {
   /** A round hands over this part of the surplus, and at least one group. */
   share: 0.1,
   groupsMax: 16,
+  /** If it leads none of so many offered groups, it gets no more. */
+  declinedMax: 3,
 } as const;
 
 export class LeaderBalance implements ClusterPart {
@@ -35,30 +39,35 @@ export class LeaderBalance implements ClusterPart {
   }
 
   onRestarted(peer: PeerId): void {
-    this.roundAfter(balancing.afterMs, peer, balancing.roundsMax);
+    this.roundAfter(balancing.afterMs, peer, balancing.roundsMax, new Set());
   }
 
   stop(): void {
     for (const timer of this.timers.values()) timer.clear();
   }
 
-  private roundAfter(ms: number, peer: PeerId, roundsLeft: number): void {
+  private roundAfter(ms: number, peer: PeerId, roundsLeft: number, offered: Set<RaftGroup>): void {
     const { timers, random } = this.cluster.js.host;
     this.timers.get(peer)?.clear();
     // Not in step with the others: each is to see what they have handed over.
     const timer = timers.after(ms + random.below(balancing.roundMs / 2), () => {
       this.timers.delete(peer);
-      if (roundsLeft === 0 || !this.table.isOnline(peer)) return;
+      if (roundsLeft === 0 || !this.table.isOnline(peer) || hasDeclined(peer, offered)) return;
       // Consumers last: by then it has the messages that they deliver.
       const goesOn =
-        this.transferLeadership(peer, 'stream') || this.transferLeadership(peer, 'consumer');
-      if (goesOn) this.roundAfter(balancing.roundMs, peer, roundsLeft - 1);
+        this.transferLeadership(peer, 'stream', offered) ||
+        this.transferLeadership(peer, 'consumer', offered);
+      if (goesOn) this.roundAfter(balancing.roundMs, peer, roundsLeft - 1, offered);
     });
     this.timers.set(peer, timer);
   }
 
   /** False: there is nothing more to hand over. */
-  private transferLeadership(peer: PeerId, kind: Assignment['kind']): boolean {
+  private transferLeadership(
+    peer: PeerId,
+    kind: Assignment['kind'],
+    offered: Set<RaftGroup>,
+  ): boolean {
     const shared = [...this.cluster.assets.all()].filter(({ assignment, replica }) => {
       const { peers, desired } = assignment.group;
       return (
@@ -75,14 +84,18 @@ export class LeaderBalance implements ClusterPart {
       own.length - Math.floor(fair + 1e-6),
       Math.floor((own.length - theirs) / 2),
     );
-    if (surplus <= 0) return false;
+    const candidates = own.filter((asset) => !offered.has(groupOf(asset)));
+    if (surplus <= 0 || candidates.length === 0) return false;
     const count = Math.min(Math.ceil(surplus * balancing.share), balancing.groupsMax);
     // The latest first: those are the ones that came to this server when the other one went.
-    const ready = own
+    const ready = candidates
       .filter((asset) => this.isReady(asset, peer))
       .map(groupOf)
       .sort((a, b) => (b.core.electedMs ?? 0) - (a.core.electedMs ?? 0));
-    for (const group of ready.slice(0, count)) void group.stepDown(peer);
+    for (const group of ready.slice(0, count)) {
+      offered.add(group);
+      void group.stepDown(peer);
+    }
     return true;
   }
 
@@ -90,6 +103,12 @@ export class LeaderBalance implements ClusterPart {
     const nowMs = this.cluster.js.host.clock.monotonicMs();
     return groupOf(asset).core.isCaughtUp(peer, nowMs) && !asset.stream.replica?.lagOf(peer);
   }
+}
+
+function hasDeclined(peer: PeerId, offered: ReadonlySet<RaftGroup>): boolean {
+  return (
+    offered.size >= balancing.declinedMax && ![...offered].some(({ core }) => core.leader === peer)
+  );
 }
 
 const groupOf = ({ replica }: LocalAsset): RaftGroup => replica!.group;

@@ -81,15 +81,17 @@ test('a server that was restarted gets its share of leaders, and a step-down is 
 });
 
 test('a server that comes back with a wrong clock is not offered leaders again and again', async () => {
-  const { cluster, client, led } = await started(6);
+  const { cluster, led } = await started(6);
   const n3 = cluster.node('n3');
   await n3.stop();
   n3.clockOffsetMs = 7_200_000;
   await n3.start();
   await cluster.sleep(60_000);
-  const elections = client.collect('$JS.EVENT.ADVISORY.*.LEADER_ELECTED.>');
+  const terms = () =>
+    [...clusterOf(n3.jetstream)!.groups.all.values()].map(({ core }) => core.term);
+  const before = terms();
   await cluster.sleep(60_000);
-  assert.deepEqual([elections.length, (await led('streams'))[2]], [0, 0]);
+  assert.deepEqual([terms(), (await led('streams'))[2]], [before, 0]);
 });
 
 test('health follows the meta group and each group of the server', async () => {

@@ -80,18 +80,34 @@ test('a server that was restarted gets its share of leaders, and a step-down is 
   assert.deepEqual(await led('streams'), [6, 0, 0]);
 });
 
-test('a server that comes back with a wrong clock is not offered leaders again and again', async () => {
+test('a server that comes back with a wrong clock gets leaders only when its clock is right', async () => {
   const { cluster, led } = await started(6);
   const n3 = cluster.node('n3');
   await n3.stop();
   n3.clockOffsetMs = 7_200_000;
   await n3.start();
-  await cluster.sleep(60_000);
+  await cluster.sleep(20_000);
   const terms = () =>
     [...clusterOf(n3.jetstream)!.groups.all.values()].map(({ core }) => core.term);
   const before = terms();
   await cluster.sleep(60_000);
   assert.deepEqual([terms(), (await led('streams'))[2]], [before, 0]);
+  n3.clockOffsetMs = 0;
+  await cluster.sleep(30_000);
+  assert.ok([2, 3].includes((await led('streams'))[2]!));
+});
+
+test('streams are created at once while a clock is wrong, and that server soon leads none of them', async () => {
+  const { cluster, client, led } = await started(0);
+  cluster.node('n3').clockOffsetMs = 7_200_000;
+  await cluster.sleep(15_000);
+  for (let at = 0; at < 9; at++) {
+    const beganMs = cluster.time.nowMs();
+    await client.api(`STREAM.CREATE.S${at}`, { name: `S${at}`, num_replicas: 3 });
+    assert.ok(cluster.time.nowMs() - beganMs < 1000);
+  }
+  await cluster.sleep(11_000);
+  assert.equal((await led('streams'))[2], 0);
 });
 
 test('health follows the meta group and each group of the server', async () => {

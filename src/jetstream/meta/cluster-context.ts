@@ -53,7 +53,7 @@ export interface ClusterContext {
   readonly changes: Condition;
   readonly checks: CheckExchange;
   /** See clock/clock-watch.ts. */
-  readonly clockWatch: { readonly allowsStreams: boolean };
+  readonly clockWatch: { readonly allowsStreams: boolean; isWrongOn(peer: PeerId): boolean };
   readonly isStopped: boolean;
   /** The part hears what happens from now on. */
   add<Part extends ClusterPart>(part: Part): Part;

@@ -41,6 +41,8 @@ export class ClockWatch implements ClusterPart {
   private readonly leadership: ClockLeadership;
   private state: ClockState = 'unchecked';
   private isConfirmed = false;
+  /** The other members whose clocks were wrong at the last check. */
+  private wrongPeers: readonly PeerId[] = [];
   /** This and the next three are of the monotonic clock. Undefined before `start`. */
   private startMs: number | undefined;
   private askedMs = Number.NEGATIVE_INFINITY;
@@ -62,6 +64,10 @@ export class ClockWatch implements ClusterPart {
 
   get isChecked(): boolean {
     return this.state !== 'unchecked';
+  }
+
+  isWrongOn(peer: PeerId): boolean {
+    return this.wrongPeers.includes(peer);
   }
 
   start(): void {
@@ -178,6 +184,7 @@ export class ClockWatch implements ClusterPart {
     const { timeMs } = agreement;
     this.useAgreed(timeMs);
     const right = readings.filter(({ wallMs, isWrong }) => !isWrong && isSameTime(wallMs, timeMs));
+    this.wrongPeers = readings.filter(({ isWrong }) => isWrong).map(({ peer }) => peer);
     this.leadership.leaveTo(this.state === 'wrong' ? right.map(({ peer }) => peer) : []);
   }
 

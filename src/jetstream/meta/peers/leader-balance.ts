@@ -3,7 +3,7 @@
  * groups a second. Each decides by itself, from the groups that it has in common with that server. At no other time is
  * a leader changed, so that what an operator has arranged stays.
  *
- * A server may decline to lead, as when its clock is wrong. So no group is offered twice, and the offers end if it keeps none.
+ * The offers wait while its clock is wrong. It may decline for other reasons, so no group is offered twice, and the offers end if it keeps none.
  */
 
 import type { Timer } from '../../../platform/clock.ts';
@@ -14,7 +14,7 @@ import type { ClusterPart, LocalAsset } from '../cluster-part.ts';
 import type { Assignment } from '../group/assignment.ts';
 import type { PeerTable } from '../place/peer-table.ts';
 
-type ClusterView = Pick<ClusterContext, 'js' | 'assets'>;
+type ClusterView = Pick<ClusterContext, 'js' | 'assets' | 'clockWatch'>;
 
 export const balancing = {
   /** One that crashes again and again gets nothing. */
@@ -55,6 +55,7 @@ export class LeaderBalance implements ClusterPart {
       if (roundsLeft === 0 || !this.table.isOnline(peer) || hasDeclined(peer, offered)) return;
       // Consumers last: by then it has the messages that they deliver.
       const goesOn =
+        this.cluster.clockWatch.isWrongOn(peer) ||
         this.transferLeadership(peer, 'stream', offered) ||
         this.transferLeadership(peer, 'consumer', offered);
       if (goesOn) this.roundAfter(balancing.roundMs, peer, roundsLeft - 1, offered);

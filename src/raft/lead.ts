@@ -115,11 +115,15 @@ export function processAppendEntryResponse(
   } else if (reply !== '') startCatchUp(state, response, reply, progress);
 }
 
-/** A caretaker hands over to the first member that has its whole log. Who has handed over to it had a reason, and comes last. */
+/**
+ * A caretaker hands over to the first member that has its whole log. Who has handed over to it had a reason, and comes last.
+ * A member that is catching up gets a moment too, because it may be the only one that can lead.
+ */
 function passOn(state: RaftState, { peer, index, term }: AppendEntryResponse): void {
   const isLevel = term === state.term && index >= state.log.lastIndex;
   const isEarly = state.nowMs - state.leadership!.electedMs < raftTimes.heartbeat;
-  if (peer === state.predecessor && isEarly) return;
+  const isOtherBehind = [...state.leadership!.catchUps.keys()].some((other) => other !== peer);
+  if (isEarly && (peer === state.predecessor || isOtherBehind)) return;
   if (isLevel && state.members.has(peer)) transferLeadership(state, peer);
 }
 

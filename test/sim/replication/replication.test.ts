@@ -20,6 +20,10 @@ test('a preferred leader that was cut off is not elected by a member that lost i
   assertSound(await simulateReplication(10_374));
 });
 
+test('a caretaker waits for the only member with a right clock to catch up', async () => {
+  assertSound(await simulateReplication(410_140));
+});
+
 test('seeds in which a slow catch-up, or a change while a replica lags, can go wrong', async () => {
   for (const seed of [105, 42]) assertSound(await simulateReplication(seed));
 });

@@ -24,6 +24,10 @@ test('a caretaker waits for the only member with a right clock to catch up', asy
   assertSound(await simulateReplication(410_140));
 });
 
+test('a server with a wrong clock leads when the one with the right clock is damaged', async () => {
+  assertSound(await simulateReplication(410_180));
+});
+
 test('seeds in which a slow catch-up, or a change while a replica lags, can go wrong', async () => {
   for (const seed of [105, 42]) assertSound(await simulateReplication(seed));
 });

@@ -8,7 +8,7 @@ import { type Logger, silentLogger } from '../platform/logger.ts';
 import { nodePlatform } from '../platform/node/node.ts';
 import { afterIfAlive } from '../platform/node/node-timers.ts';
 import type { Platform } from '../platform/platform.ts';
-import { StallWatch } from '../platform/stall-watch.ts';
+import { startStallWatch } from '../platform/stall-watch.ts';
 import { print } from './print.ts';
 import { handleSignals, type SignalTarget } from './signals.ts';
 
@@ -166,7 +166,7 @@ function watchForStalls({ clock, processStats }: Platform, logger: Logger): void
     const { user, system } = processStats.cpuSeconds();
     return (user + system) * 1000;
   };
-  new StallWatch({ clock, timers: { after: afterIfAlive }, logger, cpuMs }).start();
+  startStallWatch({ clock, timers: { after: afterIfAlive }, logger, cpuMs });
 }
 
 function withLog(server: ProgramServer, log: LogSink | undefined): SignalTarget {

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { noteWork, StallWatch } from './stall-watch.ts';
+import { noteWork, startStallWatch } from './stall-watch.ts';
 
 /** A loop whose one timer fires when the test ends a turn. */
 function watched() {
   const now = { ms: 0, cpuMs: 0 };
   const timer = { dueMs: 0, fire() {} };
   const log: string[] = [];
-  const watch = new StallWatch({
+  const watch = startStallWatch({
     clock: { nowMs: () => now.ms, nowNs: () => 0n, monotonicMs: () => now.ms },
     timers: {
       after(delayMs, fire) {
@@ -18,7 +18,6 @@ function watched() {
     logger: { warn: (line) => log.push(line) },
     cpuMs: () => now.cpuMs,
   });
-  watch.start();
   const work = (name: string, ms: number, cpuMs = ms) => {
     noteWork(() => name);
     now.ms += ms;

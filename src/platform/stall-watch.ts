@@ -43,6 +43,12 @@ interface StallWatchParts {
 
 let running: StallWatch | undefined;
 
+/** Starts the one detector of this process. */
+export function startStallWatch(parts: StallWatchParts): Stalls {
+  running = new StallWatch(parts);
+  return running;
+}
+
 export function noteWork(work: Work): void {
   running?.note(work);
 }
@@ -50,7 +56,7 @@ export function noteWork(work: Work): void {
 /** Undefined: nothing watches, as when the server is embedded and shares the loop with its application. */
 export const stallsOfProcess = (): Stalls | undefined => running;
 
-export class StallWatch implements Stalls {
+class StallWatch implements Stalls {
   count = 0;
   totalMs = 0;
   lastReported: Stall | undefined;
@@ -66,12 +72,7 @@ export class StallWatch implements Stalls {
 
   constructor(parts: StallWatchParts) {
     this.parts = parts;
-  }
-
-  /** There is one for the process. */
-  start(): void {
-    running = this;
-    this.arm(this.parts.clock.monotonicMs(), this.parts.cpuMs());
+    this.arm(parts.clock.monotonicMs(), parts.cpuMs());
   }
 
   note(work: Work): void {

@@ -29,7 +29,7 @@ test('a silent resolver refuses one client, and tells a crowd to try again', asy
   // It answers only the probe at the start.
   const resolver = createServer(({ url }, response) => url === '/' && response.end());
   await once(resolver.listen(0, '127.0.0.1'), 'listening');
-  t.after(() => void resolver.close().closeAllConnections());
+  t.after(() => resolver.close().closeAllConnections());
   const url = `http://127.0.0.1:${(resolver.address() as AddressInfo).port}/`;
   const operator = await encodeOperator('O', createOperator());
   const login = async () => ({ jwt: await encodeUser('u', createUser(), createAccount()) });

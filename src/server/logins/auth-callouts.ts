@@ -79,7 +79,7 @@ export class AuthCallouts implements CalloutService {
 
   async ask(question: CalloutQuestion): Promise<AuthResult> {
     const { window } = this;
-    if (!(await window.enter(question.request.host, question.isGone))) return busy;
+    if (!(await window.enter(question.request.host, () => question.isGone()))) return busy;
     try {
       return await this.askNow(question);
     } catch (error) {

@@ -16,6 +16,8 @@ import { readArea } from './read-area.ts';
 import { noteRead, timedBytesMin } from './read-turn.ts';
 
 const idle: StreamHandler = { onBytes() {}, onDrain() {}, onClose() {} };
+/** The system lowers it to its own limit. Beyond the backlog, connections of a fleet that reconnects are dropped. */
+const backlogMax = 65_535;
 const nothing = Buffer.alloc(0);
 /** Larger writes gain nothing by going past Node's stream, and often meet a full socket, which throws. */
 const directBytesMax = 16 << 10;
@@ -265,7 +267,7 @@ export async function listenTcp(
   onAccept: AcceptHandler,
 ): Promise<Listener> {
   const all = options.host === '' || options.host === '0.0.0.0';
-  const { backlog = 1024, onTrouble = () => {} } = options;
+  const { backlog = backlogMax, onTrouble = () => {} } = options;
   // Also for any free port, because that starts sooner: see platform/sockets/bound-handle.ts.
   const bound = options.bound ?? (options.port === 0 ? await bindPort(options.host, 0) : undefined);
   const known = all || bound !== undefined;

@@ -101,6 +101,8 @@ class Unsupported extends Error {}
 function readDefinition({ name, definition, error }: FoundStore): Definition {
   if (definition === undefined) throw new Error(error);
   const { value, unknown } = decoded(definition);
+  // It would decode as a consumer without filters and acknowledgements.
+  if (Object.keys(value).length === 0) throw new Error('meta.inf is empty');
   const { Created: created } = value as { Created?: string };
   const config = consumerConfigOf(value);
   if (!supportsRequiredLevel(config.metadata)) {

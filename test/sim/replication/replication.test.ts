@@ -28,6 +28,10 @@ test('a server with a wrong clock leads when the one with the right clock is dam
   assertSound(await simulateReplication(410_180));
 });
 
+test('a consumer whose definition was emptied does not start with the defaults', async () => {
+  assertSound(await simulateReplication(411_311));
+});
+
 test('seeds in which a slow catch-up, or a change while a replica lags, can go wrong', async () => {
   for (const seed of [105, 42]) assertSound(await simulateReplication(seed));
 });

@@ -158,7 +158,9 @@ test('an info may be included, or named as a file of declarations', () => {
   const { config, consumers } = streamOf(
     `${include('stream')}\nmax_age: 1d, consumers: [{ ${include('consumer')} }]`,
   );
-  assert.deepEqual([config.name, config.max_age, consumers[0]?.name], ['ORDERS', day, 'work']);
+  // `streamOf` adds the name S, which counts like any other added field.
+  assert.deepEqual([config.name, config.max_age, consumers[0]?.name], ['S', day, 'work']);
+  assert.equal(optionsOf(named).options.jetstream.declared[0]?.name, 'ORDERS');
 });
 
 test('what exports and terminals leave in a file is read, or named', () => {

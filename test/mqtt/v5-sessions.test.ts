@@ -84,6 +84,8 @@ scenarios('MQTT 5 sessions', { versions: [5], mqtt: 'ack_wait: "60s"' }, (it) =>
 
   it('a will waits for its delay or the end of the session, and a reconnect cancels it', async (w) => {
     const watcher = await w.subscriber('will', 1);
+    // In a cluster, the first device of an account on a server waits for its setup, which can take longer than the delay.
+    for (const clientId of ['second', 'third']) await w.connect({ clientId });
     await (await w.connect({ ...kept('back'), ...delayed(2, 'cancelled') })).drop();
     await w.connect(kept('back'));
     const began = performance.now();

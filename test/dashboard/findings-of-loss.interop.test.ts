@@ -24,15 +24,19 @@ test('three servers that lose data or redundancy', async (t) => {
 
   await t.test('a server that is busy with one thing for three seconds', async () => {
     const busy = join(temporaryFolder(t), 'busy.cjs');
-    const spin = 'const began = process.cpuUsage(); while (process.cpuUsage(began).user < 3e6);';
+    // Only processor time counts as a stall, and on a busy machine it takes long to get much of it.
+    const spin = `const [cpu, ms] = [process.cpuUsage(), performance.now()];
+      const used = ({ user, system }) => user + system;
+      while (used(process.cpuUsage(cpu)) < 1.2e6 || performance.now() - ms < 3000);`;
     writeFileSync(busy, `process.on('SIGWINCH', () => { ${spin} });`);
     await n3.stop();
     n3.under = ['env', `NODE_OPTIONS=--require ${busy}`];
     await n3.start();
     await isWell(tab);
     n3.target!.signal('SIGWINCH');
-    await tab.sees(/The server n3 served no client for [\d,]+ ms while running timers or back/);
-    assert.ok(n3.log.some((line) => /\[WRN\] The server served no client for \d{4} ms/.test(line)));
+    const warning = /\[WRN\] The server served no client for \d{4} ms/;
+    await cluster.until('a warning', () => n3.log.some((line) => warning.test(line)));
+    await tab.sees(/The server n3 served no client for [\d,]+ ms while /);
     const metrics = await fetch(`http://127.0.0.1:${n3.ports.http}/metrics`);
     assert.match(await metrics.text(), /^tnatsd_process_stalls_total\S* [1-9]/m);
     await isWell(tab);

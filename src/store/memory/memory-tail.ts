@@ -179,7 +179,8 @@ export class MemoryTail {
       if (this.length > 0) this.map();
       return this.lasts?.get(subject) ?? applied;
     }
-    const staged = this.stayingOf(subject).at(-1);
+    const ofSubject = this.indexed().bySubject.get(subject);
+    const staged = ofSubject?.findLast((sequence) => !this.isGoing(sequence));
     if (staged !== undefined) return staged;
     while (applied > 0 && this.isGoing(applied)) {
       log.find(applied);

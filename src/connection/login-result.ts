@@ -24,14 +24,13 @@ export function useUser(connection: Connection, user: AuthUser): void {
 /** The account has all the connections it may have. */
 export function refuseMember(connection: Connection): void {
   const { text } = protocolErrors.maxAccountConnections;
-  if (connection.host.mayLog(text)) connection.logError(text);
-  connection.fail(text, closeReasons.maxAccountConnectionsExceeded);
+  refuseOverLimit(connection, text, closeReasons.maxAccountConnectionsExceeded);
 }
 
-function refuseForNow(connection: Connection): void {
-  const { text } = protocolErrors.tooManyLogins;
+/** Many connections meet a limit at once, so not each of them is logged. */
+function refuseOverLimit(connection: Connection, text: string, reason: CloseReason): void {
   if (connection.host.mayLog(text)) connection.logError(text);
-  connection.fail(text, closeReasons.tooManyLogins);
+  connection.fail(text, reason);
 }
 
 /** Whatever is wrong with the credentials, the other end is told the same. */
@@ -41,7 +40,7 @@ export function refuseLogin(
   { why = refusalTexts[reason] ?? '', loud = false }: { why?: string; loud?: boolean } = {},
 ): void {
   if (reason === 'busy') {
-    refuseForNow(connection);
+    refuseOverLimit(connection, protocolErrors.tooManyLogins.text, closeReasons.tooManyLogins);
     return;
   }
   if (why !== '' && loud) connection.logError(why);

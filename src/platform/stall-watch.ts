@@ -10,7 +10,7 @@ import type { Clock, Timer, Timers } from './clock.ts';
 import type { Logger } from './logger.ts';
 
 /** From these lengths on, a stall is counted, logged, and remembered for the findings. */
-export const stallMs = { counted: 50, logged: 500, reported: 1000 } as const;
+const stallMs = { counted: 50, logged: 500, reported: 1000 } as const;
 /** An idle server wakes up less often. */
 const everyMs = { busy: 20, idle: 1000 } as const;
 const idleAfterMs = 200;

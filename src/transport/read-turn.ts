@@ -8,7 +8,7 @@ import { activity } from '../platform/activity.ts';
 
 /** Read in one turn before sockets rest. */
 const turnBytesMax = 512 << 10;
-/** The same for the time that it takes: a kilobyte of rollups costs as much as a megabyte of plain messages. */
+/** The same for the time that it takes: some messages, such as rollups, cost far more than their size suggests. */
 const turnMsMax = 10;
 /** Smaller reads are not timed, because they are frequent and seldom long. */
 export const timedBytesMin = 4 << 10;

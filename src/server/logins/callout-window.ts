@@ -6,7 +6,7 @@ import { LoginQueue, type WaitingLogin } from '../../auth/login-queue.ts';
 import type { Clock } from '../../platform/clock.ts';
 
 export const windowMin = 64;
-export const windowMax = 2048;
+const windowMax = 2048;
 
 interface Waiting extends WaitingLogin {
   admit(): void;

@@ -30,7 +30,7 @@ export class StagedIndex {
       .get(subject)
       ?.filter((sequence) => this.slotOf(sequence) >= 0 && !isGoing(sequence));
     if (staying !== undefined) this.bySubject.set(subject, staying);
-    return staying?.slice() ?? [];
+    return staying ?? [];
   }
 
   /** Frees the memory, after messages have left the queue. */

@@ -4,8 +4,9 @@
  */
 import { nanosWithin, secondsOf } from '../base/nanos.ts';
 
-/** Room for six numbers of up to 20 digits, their dots, and the slack of short copies. */
-const numbersMax = 6 * 21 + 8;
+export const paddingMax = 15;
+/** Room for six numbers of up to 20 digits, their dots, the padding, and the slack of short copies. */
+const numbersMax = 6 * 21 + paddingMax + 8;
 const dot = 0x2e;
 const zero = 0x30;
 
@@ -14,6 +15,8 @@ export class NumberedReply {
   readonly bytes: Buffer;
   readonly view: DataView;
   size = 0;
+  /** Zeros in front of the last number. They make the subject another one, and clients read the same numbers. */
+  padding = 0;
   private readonly prefixSize: number;
 
   /** `prefix` is a latin1 string that ends with a dot. */
@@ -34,6 +37,7 @@ export class NumberedReply {
     bytes[pos++] = dot;
     pos = writeTime(bytes, pos, time);
     bytes[pos++] = dot;
+    for (let left = this.padding; left > 0; left--) bytes[pos++] = zero;
     this.size = writeDecimal(bytes, pos, pending);
   }
 

@@ -10,7 +10,7 @@ import { leafListener, rawLeafAt } from '../security/internal-subjects/sim-hub.t
 import { Patches } from '../sim/replication/patches.ts';
 import type { Json } from './harness/js-client.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
-import { Jobs, onOneAndThree, sequencesOf } from './jobs.ts';
+import { interruptions, Jobs, onOneAndThree, sequencesOf } from './jobs.ts';
 
 const target = { subjects: ['_DLQ.>'] };
 const isFull = { ...target, max_msgs: 1, discard: 'new' };
@@ -432,27 +432,44 @@ test('a target republishes its letters to another stream for dead letters', asyn
   assert.equal((await jobs.client.api('STREAM.INFO.ALL')).state.messages, 1);
 });
 
-for (const change of ['restart', 'power cut', 'step-down', 'kill'] as const) {
-  test(`a +TERM that waits for its letter survives a ${change}`, async () => {
-    const isCluster = change === 'step-down' || change === 'kill';
-    const jobs = await Jobs.start(isCluster ? 3 : 1, { retention: 'workqueue' });
+for (const [how, replicas] of interruptions) {
+  test(`${how}, ${replicas} replicas: a +TERM that waits for its letter survives with its text`, async () => {
+    const jobs = await Jobs.start(replicas, { retention: 'workqueue' });
     await prepare(jobs, { ...withLetters('term'), max_deliver: 1 }, isFull);
     await jobs.publish(['a']);
     const [job] = await jobs.fetch();
     jobs.say(job, '+TERM no');
     jobs.say(job, '+WPI');
     await jobs.cluster.sleep(2000);
-    const { node } = await jobs.leader();
-    if (change === 'step-down') await jobs.client.api('CONSUMER.LEADER.STEPDOWN.JOBS.work');
-    else if (change === 'power cut') await jobs.powerCut();
-    else await (change === 'kill' ? node.kill() : node.stop());
-    if (change === 'restart') await node.start();
-    await jobs.cluster.sleep(15_000);
+    await jobs.interrupt(how);
     assert.equal(await inSource(jobs), 1);
     await jobs.client.api('STREAM.PURGE.DLQ');
     assert.deepEqual(await jobs.fetch(1, 35_000), []);
-    assert.deepEqual(reasonsOf(await lettersOf(jobs)), ['1 term']);
+    const letters = await lettersOf(jobs);
+    assert.deepEqual(reasonsOf(letters), ['1 term']);
+    assert.equal(letters[0]!.headers['Dead-Letter-Detail'], 'no');
     assert.equal(await inSource(jobs), 0);
+    assert.equal((await jobs.leader()).consumer.committed.termTexts.size, 0);
+  });
+
+  test(`${how}, ${replicas} replicas: after a reset only the new delivery can fail, and it gets a letter`, async () => {
+    const jobs = await Jobs.start(replicas);
+    await prepare(jobs, { ...withLetters(), max_deliver: 1, ack_wait: 600e9 });
+    await jobs.publish(['a']);
+    const [before] = await jobs.fetch();
+    jobs.say(before, '-NAK');
+    assert.equal((await lettersOf(jobs)).length, 1);
+    await jobs.client.api('CONSUMER.RESET.JOBS.work', { seq: 1 });
+    const [after] = await jobs.fetch();
+    assert.deepEqual({ ...after, reply: '' }, { ...before, reply: '' });
+    jobs.say(before, '-NAK');
+    assert.equal((await lettersOf(jobs, 2000)).length, 1);
+    await jobs.interrupt(how);
+    jobs.say(before, '-NAK');
+    assert.equal((await lettersOf(jobs)).length, 1);
+    jobs.say(after, '-NAK');
+    const ids = (await lettersOf(jobs)).map(({ headers }) => headers['Nats-Msg-Id']);
+    assert.deepEqual(ids, [ids[0], `${ids[0]}.1`]);
   });
 }
 
@@ -531,6 +548,23 @@ test('a letter that is sent back with the headers of a direct get gets a letter 
       jobs.client.publish(reply, '+TERM');
   }
   assert.equal((await jobs.client.api('STREAM.INFO.DLQ')).state.messages, 1 + roundsMax);
+});
+
+test('a work queue keeps a message that has come back too often for another letter', async () => {
+  const jobs = await Jobs.start(1, { retention: 'workqueue' });
+  await prepare(jobs);
+  const round = 'Original-Dead-Letter-Stream: JOBS';
+  const headers = {
+    'Dead-Letter-Stream': ['JOBS', ...Array(roundsMax - 1).fill(round)].join('\r\n'),
+  };
+  await jobs.publish(['a'], { headers });
+  jobs.say((await jobs.fetch())[0], '+TERM');
+  assert.deepEqual(await lettersOf(jobs, 5000), []);
+  assert.deepEqual([await inSource(jobs), await jobs.counts()], [1, [1, 0]]);
+  assert.equal(jobs.warnings(/has been a dead letter 10 times.*delete the message/).length, 1);
+  await jobs.client.api('STREAM.MSG.DELETE.JOBS', { seq: 1 });
+  await jobs.cluster.sleep(10_000);
+  assert.deepEqual(await jobs.counts(), [0, 0]);
 });
 
 test('a +TERM after the message was given up does not remove it without a letter', (t) =>

@@ -23,6 +23,16 @@ export function jobOf(message: Received): Job {
 
 export const sequencesOf = (jobs: readonly Job[]): number[] => jobs.map(({ sequence }) => sequence);
 
+type Interruption = 'restart' | 'power cut' | 'step-down' | 'kill';
+export const interruptions: readonly [how: Interruption, replicas: number][] = [
+  ['restart', 1],
+  ['restart', 3],
+  ['power cut', 1],
+  ['power cut', 3],
+  ['step-down', 3],
+  ['kill', 3],
+];
+
 export class Jobs {
   readonly cluster: SimJsCluster;
   readonly replicas: number;
@@ -116,6 +126,19 @@ export class Jobs {
     if (this.replicas === 1) return;
     await cluster.leaderOf('JOBS');
     await cluster.leaderOf('JOBS', 'work');
+  }
+
+  /** Takes the consumer from its leader, and resolves when it has one again. */
+  async interrupt(how: Interruption): Promise<void> {
+    const { node } = await this.leader();
+    if (how === 'step-down') await this.client.api('CONSUMER.LEADER.STEPDOWN.JOBS.work');
+    else if (how === 'power cut') await this.powerCut();
+    else if (how === 'kill') await node.kill();
+    else {
+      for (const one of this.cluster.nodes) await one.stop();
+      await this.cluster.startAll();
+    }
+    await this.cluster.sleep(15_000);
   }
 
   warnings(pattern: RegExp): string[] {

@@ -20,8 +20,8 @@ export interface CommitLog {
   ackAll(sequence: number, delivery: number, reply: string): void;
   /** A message that needs no acknowledgement went out, and its stream waits to remove it. */
   ackByDelivery(sequence: number): void;
-  /** The consumer is to begin at `first`, which `begin` brings about. Resolves when that is committed. */
-  reset(first: number, begin: () => void): Promise<void>;
+  /** The consumer is to begin at `first` with this count of resets, which `begin` brings about. Resolves when that is committed. */
+  reset(first: number, resets: number, begin: () => void): Promise<void>;
   /** Of order per key: the newest consumer sequence went to this message, and `commitFinished` is going to name it. */
   onNumbered(sequence: number, deliveries: number, timeMs: number): void;
   /** These are no longer pending. `done` runs, perhaps at once, when nothing that is sent from then on can outlive that in a crash. */

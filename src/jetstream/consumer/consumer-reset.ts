@@ -28,13 +28,16 @@ export async function resetConsumer(
       ? await positionFrom(consumer, first)
       : { sequence: first, skipList: null, resume: 0 };
     if (leaderLog() !== log) throw new LeadershipLost();
+    const { order, deadLetters } = consumer.settings;
+    const isCounted = order !== undefined || deadLetters !== undefined;
+    const resets = consumer.state.resets + (isCounted ? 1 : 0);
     const begin = (): void => {
-      consumer.state.start(first);
+      consumer.state.start(first, resets);
       consumer.skipList.startAt(position);
       consumer.marks.onReset();
       consumer.marks.requestedStart = start;
     };
-    await log.reset(first, begin);
+    await log.reset(first, resets, begin);
     await followUp(consumer).catch((error) => consumer.complain(error));
     return start;
   } finally {

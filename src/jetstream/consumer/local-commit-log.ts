@@ -126,11 +126,11 @@ export class LocalCommitLog implements CommitLog {
   }
 
   /** What is written is where the consumer will begin; it does so in the moment when that is durable. */
-  async reset(first: number, begin: () => void): Promise<void> {
+  async reset(first: number, resets: number, begin: () => void): Promise<void> {
     const { store } = this.consumer;
     if (store === undefined) return begin();
     this.afterReset = new DeliveryState(this.state.policy);
-    this.afterReset.start(first);
+    this.afterReset.start(first, resets);
     await store.flush((error) => {
       this.afterReset = undefined;
       if (error === undefined) begin();

@@ -176,3 +176,17 @@ test('o.dat: empty is untouched; one byte, cut, another version, bit 63 are refu
   const bit63 = [22, 2, 0, ...Array(9).fill(0x80), 1, 0, 0, 0, 0];
   assert.throws(() => decodeConsumerState(Buffer.from(bit63)), StoreFormatError);
 });
+
+test('o.dat: resets and the texts of +TERMs follow the bytes that nats-server reads', () => {
+  const plain = { ...untouchedConsumer(8), redelivered: new Map([[3, 2]]) };
+  const termTexts = new Map([
+    [9, 'kein Käse'],
+    [10, 'x'.repeat(1024)],
+  ]);
+  const state = { ...plain, resets: 300, termTexts };
+  for (const givenUp of ['within', 'behind'] as const) {
+    const [short, long] = [plain, state].map((one) => encodeConsumerState(one, 0, givenUp));
+    assert.deepEqual(long!.subarray(0, short!.length), short);
+    assert.deepEqual(decodeConsumerState(long!), state);
+  }
+});

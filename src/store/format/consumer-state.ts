@@ -22,6 +22,9 @@ export interface ConsumerState {
   pending: Map<number, PendingDelivery>;
   /** By stream sequence: how often after the first time. */
   redelivered: Map<number, number>;
+  /** This field and the next are written after the end, where nats-server and older versions do not look. See `DeliveryState`. */
+  resets?: number;
+  termTexts?: Map<number, string>;
 }
 
 /** A state for encoding at once. It need not be a copy, and may show each entry in the same object. */
@@ -34,6 +37,8 @@ export interface ConsumerStateView extends Omit<ConsumerState, 'pending'> {
 
 const magic = 22;
 const givenUpMagic = 0x47;
+const resetsMagic = 0x52;
+const termTextMagic = 0x54;
 const version = 2;
 
 /** The state of a consumer that delivered nothing, in a stream before `firstSequence`. */
@@ -79,7 +84,22 @@ export function encodeConsumerState(
     to.u8(givenUpMagic);
     writeRedelivered(to, behind, floor);
   }
+  writeFeatures(to, state);
   return to.finish();
+}
+
+function writeFeatures(to: ByteWriter, { resets, termTexts }: ConsumerStateView): void {
+  if (resets !== undefined) {
+    to.u8(resetsMagic);
+    to.uvarint(resets);
+  }
+  for (const [sequence, text] of termTexts ?? []) {
+    const bytes = Buffer.from(text);
+    to.u8(termTextMagic);
+    to.uvarint(sequence);
+    to.uvarint(bytes.length);
+    to.bytes(bytes);
+  }
 }
 
 /** One walk: the count comes first, but is known last. */
@@ -127,8 +147,19 @@ export function decodeConsumerState(bytes: Buffer): ConsumerState {
   if (read === 1) makeAbsolute(state);
   decodePending(from, state, read);
   readRedelivered(from, state);
-  if (from.left > 0 && from.u8() === givenUpMagic) readRedelivered(from, state);
+  readAdditions(from, state);
   return state;
+}
+
+function readAdditions(from: ByteReader, state: ConsumerState): void {
+  while (from.left > 0) {
+    const kind = from.u8();
+    if (kind === givenUpMagic) readRedelivered(from, state);
+    else if (kind === resetsMagic) state.resets = from.uvarint();
+    else if (kind === termTextMagic)
+      (state.termTexts ??= new Map()).set(from.uvarint(), from.bytes(from.uvarint()).toString());
+    else return;
+  }
 }
 
 function readRedelivered(from: ByteReader, state: ConsumerState): void {

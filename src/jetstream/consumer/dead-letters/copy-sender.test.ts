@@ -24,7 +24,7 @@ async function askedForMissing(isReplica: boolean) {
     onEnded: (sequence, how) => events.push(`${sequence} ended: ${how}`),
     onFailed: (sequence, error) => events.push(`${sequence} failed: ${error}`),
   });
-  sender.add(2, { reason: 'term', deliveries: 1, detail: '' });
+  sender.add(2, { reason: 'term', deliveries: 1, detail: '', resets: 0 });
   await world.settle(10);
   return { world, events };
 }

@@ -10,7 +10,7 @@ import { deadLetterPrefix } from '../../config/feature-keys.ts';
 import type { LetterCopy } from '../../context/letter-targets.ts';
 import { isAheadOfReplica } from '../consumer-cluster.ts';
 import type { ConsumerContext } from '../consumer-context.ts';
-import { copyOf, isLetterItself, type LetterFacts } from './letter-copy.ts';
+import { copyOf, type LetterFacts, loopOf, roundsMax } from './letter-copy.ts';
 import { TargetLink } from './target-link.ts';
 import { decodeTargetResponse, duplicatedSequence } from './target-response.ts';
 
@@ -28,7 +28,7 @@ interface Copy {
   readonly facts: LetterFacts;
   /** The whole message is too large for the target, or for those who read it there. */
   isOmitted: boolean;
-  /** Nobody has written it yet. So a letter with its id is about an earlier failure, before the consumer was reset. */
+  /** Nobody has written it yet. So a letter with its id is about an earlier failure, of a deleted consumer with the same name. */
   isNew: boolean;
   /** False once the id is known to be that of such a letter. */
   hasId: boolean;
@@ -41,6 +41,7 @@ interface Copy {
 
 /** One copy is sent whatever its size. */
 export const copiesInFlightMax = { count: 64, bytes: 8 << 20 } as const;
+const tooManyRounds = `it has been a dead letter ${roundsMax} times, and gets no more so that a loop ends; delete the message`;
 const responseMs = 5000;
 const restMs = { first: 1000, most: 30_000 } as const;
 
@@ -130,9 +131,17 @@ export class CopySender {
     const read = this.consumer.stream.store.read(copy.sequence, this.msg);
     if (read === 'cold') this.warm(copy);
     else if (read !== 'ok') this.onUnread(copy);
-    else if (isLetterItself(this.msg, this.consumer.stream.name)) this.end(copy, 'letter');
-    else return this.send(copy);
+    else return this.sendUnlessLoop(copy);
     return read !== 'cold';
+  }
+
+  private sendUnlessLoop(copy: Copy): boolean {
+    const loop = loopOf(this.msg, this.consumer.stream.name);
+    if (loop === undefined) return this.send(copy);
+    // Whoever sent it back may have deleted its letters, so a stream that removes what is acknowledged must keep it.
+    if (loop === 'rounds' && this.consumer.retention.active) this.rest(copy, tooManyRounds);
+    else this.end(copy, 'letter');
+    return true;
   }
 
   private warm(copy: Copy): void {

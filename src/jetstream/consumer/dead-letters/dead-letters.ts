@@ -7,7 +7,7 @@
  * 3. It is acknowledged, and the usual advisory is sent.
  *
  * The next leader finds a pending message that has no attempt left or is marked as terminated, and begins at 1. The id of the
- * copy lets the target drop the second one. The text of a `+TERM` is not stored.
+ * copy lets the target drop the second one.
  */
 import type { DeadLetterReason } from '../../config/feature-keys.ts';
 import type { ConsumerContext } from '../consumer-context.ts';
@@ -104,18 +104,20 @@ export class DeadLetters implements DeadLetterGate, CopyListener {
     return (this.consumer.state.redeliveries.get(sequence) ?? 0) + 1;
   }
 
-  private begin(sequence: number, reason: DeadLetterReason, detail: string): Letter | undefined {
+  private begin(sequence: number, reason: DeadLetterReason, text: string): Letter | undefined {
     const { state, settings } = this.consumer;
     if (!state.isSent(sequence) || settings.deadLetters?.includes(reason) !== true)
       return undefined;
     const delivery = state.pending.delivery(state.pending.find(sequence));
     const deliveries = this.deliveriesOf(sequence);
-    const letter = { sequence, delivery, deliveries, reason, detail, replies: [] };
     state.queue.delete(sequence);
     if (reason === 'term' && !state.isTerminated(sequence)) {
-      state.markTerminated(sequence);
+      state.markTerminated(sequence, text);
       this.consumer.changed();
     }
+    const { resets } = state;
+    const detail = state.termTexts.get(sequence) ?? '';
+    const letter = { sequence, delivery, deliveries, reason, detail, resets, replies: [] };
     this.letters.set(sequence, letter);
     this.sender.add(sequence, letter, { isNew: delivery > this.inheritedThrough });
     return letter;

@@ -18,6 +18,8 @@ export interface LetterFacts {
   readonly deliveries: number;
   /** See `detailOf`. */
   readonly detail: string;
+  /** How often the consumer was reset before. */
+  readonly resets: number;
 }
 
 const detailBytesMax = 1024;
@@ -43,9 +45,10 @@ export function copyOf(
   const [stream, consumer] = [wireSubject(names.stream), wireSubject(names.consumer)];
   const { sequence, timeHi: hi, timeLo: lo } = msg;
   const subject = msg.subject();
+  const id = `${stream}.${consumer}.${sequence}.${decimalOf(hi, lo)}`;
   const lines = [
     'NATS/1.0',
-    ...(hasId ? [`Nats-Msg-Id: ${stream}.${consumer}.${sequence}.${decimalOf(hi, lo)}`] : []),
+    ...(hasId ? [`Nats-Msg-Id: ${facts.resets === 0 ? id : `${id}.${facts.resets}`}`] : []),
     `Dead-Letter-Stream: ${stream}`,
     `Dead-Letter-Consumer: ${consumer}`,
     `Dead-Letter-Subject: ${subject}`,
@@ -63,23 +66,26 @@ export function copyOf(
   };
 }
 
-/** It keeps the lines by which `isLetterItself` counts rounds. */
+/** It keeps the lines by which `loopOf` counts rounds. */
 function omittedLinesOf(msg: StoredMsg): string[] {
   const rounds = linesOf(msg).filter((line) => line.startsWith('Original-Dead-Letter-Stream: '));
   return [`Dead-Letter-Omitted: ${msg.headerSize + msg.payloadSize}`, ...rounds];
 }
 
 /**
- * Whether a copy of this message of `stream` could continue a loop. That is so for a stored letter, and for a letter about
- * this very stream that its target has brought back by republishing or as a source. A letter that a client sends back is not
- * one. Longer ways back, as through a mirror, cannot be told from a client's, so they end after a number of rounds.
+ * Whether a copy of this message of `stream` could continue a loop.
+ *
+ * - `letter`: it is a stored letter, or a letter about this very stream that its target has brought back by republishing or as
+ *   a source. A letter that a client sends back is not one.
+ * - `rounds`: it has come back too often. Longer ways back, as through a mirror, cannot be told from a client's.
  */
-export function isLetterItself(msg: StoredMsg, stream: string): boolean {
-  if (msg.subject().startsWith(deadLetterRoot)) return true;
+export function loopOf(msg: StoredMsg, stream: string): 'letter' | 'rounds' | undefined {
+  if (msg.subject().startsWith(deadLetterRoot)) return 'letter';
   const lines = msg.header()?.latin1Slice().split('\r\n') ?? [];
   const origin = `Dead-Letter-Stream: ${wireSubject(stream)}`;
   const rounds = lines.filter((line) => line === origin || line === `Original-${origin}`).length;
-  return rounds >= roundsMax || (rounds > 0 && isFromTarget(lines));
+  if (rounds > 0 && isFromTarget(lines)) return 'letter';
+  return rounds >= roundsMax ? 'rounds' : undefined;
 }
 
 function isFromTarget(lines: readonly string[]): boolean {

@@ -66,12 +66,9 @@ export class StreamLetterTarget implements StreamPart, LetterTarget {
     if (!this.isOpen || stream.store.read(sequence, msg) !== 'ok') return false;
     const { transform } = stream.ingest.rules;
     const subject = (transform && transformed(transform, letter.subject)) ?? letter.subject;
-    const header = msg.header();
-    // A leader that has inherited a `+TERM` does not know its text.
-    const plain = header && withoutHeader(header, 'Dead-Letter-Detail');
     return (
       msg.subject() === subject &&
-      (header?.equals(letter.header) === true || plain?.equals(letter.header) === true) &&
+      msg.header()?.equals(letter.header) === true &&
       msg.payload().equals(letter.payload)
     );
   }

@@ -14,7 +14,7 @@ import type { Connection } from '../../../connection/connection.ts';
 import type { Subscription } from '../../../subject/subscription.ts';
 import type { InboundMsg } from '../../../wire/inbound-msg.ts';
 import type { ConsumerContext } from '../consumer-context.ts';
-import { AckSubject } from './ack-subject.ts';
+import { AckSubject, paddingAfter } from './ack-subject.ts';
 import { ackVerbOf, ackVerbs, nakDelay } from './ack-verb.ts';
 import type { LeaderContext } from './leader-context.ts';
 import { newNames, oldNames } from './subject-names.ts';
@@ -188,7 +188,8 @@ export class AckInbox {
   private isOutdated(): boolean {
     const { state, settings } = this.consumer;
     if (settings.order === undefined && settings.deadLetters === undefined) return false;
-    const { sequence, delivery, deliveries } = this.subject;
+    const { sequence, delivery, deliveries, padding } = this.subject;
+    if (padding !== paddingAfter(state.resets)) return true;
     if (deliveries !== (state.redeliveries.get(sequence) ?? 0) + 1) return true;
     return deliveries === 1 && delivery !== state.pending.delivery(state.pending.find(sequence));
   }

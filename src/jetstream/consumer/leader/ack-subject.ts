@@ -4,15 +4,23 @@
  * eleven or more, with domain and hash of the account in front of the stream. Read in place: no strings, no
  * allocation.
  */
+import { paddingMax } from '../../../deliver/numbered-reply.ts';
 
 const dot = 0x2e;
 const zero = 0x30;
+
+/** The zeros in front of `<pending>`, by which the deliveries of a consumer differ from those before its last resets. */
+export function paddingAfter(resets: number): number {
+  return resets % (paddingMax + 1);
+}
 
 /** What an acknowledgement is about; one of these is reused. `sequence` 0: the subject is none. */
 export class AckSubject {
   deliveries = 0;
   sequence = 0;
   delivery = 0;
+  /** See `paddingAfter`. */
+  padding = 0;
   /** Where the tokens begin; the end of the last one behind them. */
   private readonly starts = new Int32Array(16);
 
@@ -33,7 +41,16 @@ export class AckSubject {
     this.deliveries = this.number(buffer, first);
     this.sequence = Math.max(0, this.number(buffer, first + 1));
     this.delivery = this.number(buffer, first + 2);
+    this.padding = this.leadingZeros(buffer, first + 4);
     return this.sequence > 0;
+  }
+
+  private leadingZeros(buffer: Uint8Array, token: number): number {
+    const start = this.starts[token]!;
+    const lastDigit = this.starts[token + 1]! - 2;
+    let at = start;
+    while (at < lastDigit && buffer[at] === zero) at++;
+    return at - start;
   }
 
   /** -1: not a number, or none that a sequence can be. */

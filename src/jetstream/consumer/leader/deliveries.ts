@@ -7,6 +7,7 @@
 
 import { NumberedReply } from '../../../deliver/numbered-reply.ts';
 import type { ConsumerContext } from '../consumer-context.ts';
+import { paddingAfter } from './ack-subject.ts';
 import type { LeaderContext } from './leader-context.ts';
 import type { MessageFinder } from './message-finder.ts';
 import type { PullTarget } from './pull-target.ts';
@@ -87,6 +88,7 @@ export class Deliveries {
     const { msg, again } = this.finder;
     const toCome = count.reported + state.pending.unsent;
     const left = Math.max(0, again ? toCome : toCome - 1);
+    this.reply.padding = paddingAfter(state.resets);
     this.reply.set(deliveries, msg.sequence, delivery, left, msg);
   }
 }

@@ -52,6 +52,8 @@ export class DeliveryState {
   readonly pending = new PendingRing();
   readonly redeliveries = new Map<number, number>();
   readonly queue = new RedeliveryQueue();
+  /** By sequence, the text of a `+TERM` that waits for its dead letter, if it has one. */
+  readonly termTexts = new Map<number, string>();
   /** The stream sequence from which the next new message is looked for. */
   nextSequence = 1;
   /** The last message delivered, in both numberings; before the first one, where the consumer started. */
@@ -65,6 +67,11 @@ export class DeliveryState {
    */
   resetFloor = 0;
   private resetDelivery = 0;
+  /**
+   * How often it was reset while it had order per key or dead letters. Consumer sequences begin again after a reset, so only
+   * this tells a delivery or a dead letter from an earlier one of the same message.
+   */
+  resets = 0;
   listener: StateListener | undefined = undefined;
 
   constructor(policy: AckPolicy) {
@@ -82,10 +89,12 @@ export class DeliveryState {
   }
 
   /** Begins, or begins anew, before `sequence`. */
-  start(sequence: number): void {
+  start(sequence: number, resets = this.resets): void {
+    this.resets = resets;
     this.pending.clear();
     this.redeliveries.clear();
     this.queue.clear();
+    this.termTexts.clear();
     this.nextSequence = sequence;
     this.deliveredStream = sequence - 1;
     this.floorStream = sequence - 1;
@@ -154,7 +163,8 @@ export class DeliveryState {
   }
 
   /** A message that was sent is terminated, and stays pending until its dead letter is stored. */
-  markTerminated(sequence: number): void {
+  markTerminated(sequence: number, text: string): void {
+    if (text !== '') this.termTexts.set(sequence, text);
     this.pending.setStamp(this.pending.find(sequence), terminatedStampMs);
   }
 
@@ -217,6 +227,7 @@ export class DeliveryState {
     const { pending } = this;
     const isNext = pending.delivery(slot) === this.resetDelivery + 1;
     this.listener?.onFinished(pending.sequence(slot));
+    if (this.termTexts.size > 0) this.termTexts.delete(pending.sequence(slot));
     pending.remove(slot);
     if (pending.count === 0) {
       this.resetDelivery = this.deliveredConsumer;

@@ -25,6 +25,8 @@ export function stateView(state: DeliveryState): ConsumerStateView {
     ackFloorStream: state.floorStream,
     pending,
     redelivered: new Map(state.redeliveries),
+    ...(state.resets > 0 ? { resets: state.resets } : {}),
+    ...(state.termTexts.size > 0 ? { termTexts: new Map(state.termTexts) } : {}),
   };
 }
 
@@ -37,7 +39,7 @@ export function copyOfView(view: ConsumerStateView): ConsumerState {
 }
 
 export function restoreState(state: DeliveryState, found: ConsumerState): void {
-  state.start(found.deliveredStream + 1);
+  state.start(found.deliveredStream + 1, found.resets ?? 0);
   state.deliveredConsumer = found.deliveredConsumer;
   state.floorConsumer = found.ackFloorConsumer;
   state.floorStream = found.ackFloorStream;
@@ -52,6 +54,8 @@ export function restoreState(state: DeliveryState, found: ConsumerState): void {
     state.floorStream = state.deliveredStream;
   }
   for (const [sequence, count] of found.redelivered) state.redeliveries.set(sequence, count);
+  for (const [sequence, text] of found.termTexts ?? [])
+    if (state.isTerminated(sequence)) state.termTexts.set(sequence, text);
   state.startAtFloor();
 }
 
@@ -118,6 +122,8 @@ function backTo(state: DeliveryState, last: number): void {
     pending.clear();
     state.redeliveries.clear();
   }
+  for (const sequence of state.termTexts.keys())
+    if (sequence > last || pending.count === 0) state.termTexts.delete(sequence);
   let highest = 0;
   let delivery = 0;
   for (let slot = pending.slots - 1; slot >= 0; slot--) {

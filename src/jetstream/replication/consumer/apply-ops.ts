@@ -21,6 +21,7 @@ export function applyDelivered(state: DeliveryState, op: ConsumerOp, maxDeliver:
   const slot = state.pending.find(sequence);
   if (slot < 0) return;
   state.pending.setStamp(slot, timeMs);
+  if (op.termText !== '') state.markTerminated(sequence, op.termText);
   // A delivery has a number of its own, so none is mistaken for the end when max_deliver was lowered since.
   if (maxDeliver > 0 && deliveries > maxDeliver && delivery === state.pending.delivery(slot)) {
     state.giveUp(sequence, deliveries - 1);

@@ -14,7 +14,7 @@ import {
 import type { Consumer } from '../../consumer/consumer.ts';
 import { restoreState, stateView } from '../../consumer/state/recovered-state.ts';
 import { applyAcked, applyDelivered, applySkip } from './apply-ops.ts';
-import { ConsumerOp, consumerOps } from './consumer-ops.ts';
+import { ConsumerOp, consumerOps, resetsOf } from './consumer-ops.ts';
 import type { LoggedSettings } from './logged-settings.ts';
 
 /** Pull requests that are remembered; then the oldest is forgotten. */
@@ -96,7 +96,7 @@ export class ConsumerMachine {
         applySkip(committed, op.sequence);
         break;
       case consumerOps.reset:
-        this.applyReset(op.sequence);
+        this.applyReset(op);
         break;
       case consumerOps.waits:
         if (waiting.size >= waitingMax) waiting.delete(waiting.values().next().value!);
@@ -131,9 +131,9 @@ export class ConsumerMachine {
     this.consumer.retention.onSettled(this.consumer);
   }
 
-  private applyReset(sequence: number): void {
+  private applyReset(op: ConsumerOp): void {
     const { consumer } = this;
-    consumer.committed.start(sequence);
+    consumer.committed.start(op.sequence, resetsOf(op));
     consumer.marks.onReset();
     this.agree();
     if (consumer.stream.config.retention === 'interest') consumer.retention.sweeps.ask('acked');

@@ -4,11 +4,11 @@
  *
  * | Op | Behind it |
  * | --- | --- |
- * | delivered | uvarints: consumer sequence, stream sequence, deliveries; varint: nanoseconds since 1970 |
+ * | delivered | uvarints: consumer sequence, stream sequence, deliveries; varint: nanoseconds since 1970; perhaps the text of a `+TERM`, which only tnatsd reads |
  * | acked | uvarints: consumer sequence, stream sequence; perhaps 1: it covers no earlier message. So does one without a consumer sequence |
  * | skip | 64 bits: the next stream sequence |
  * | waits, waitsNoMore | the reply subject of a pull request |
- * | reset | 64 bits: the next stream sequence; perhaps a reply subject, which only its proposer answers |
+ * | reset | 64 bits: the next stream sequence; perhaps a reply subject, which only its proposer answers. In its place tnatsd may write `_tnatsd.resets.<count>` |
  */
 import { writeUvarint } from '../../../codec/uvarint.ts';
 
@@ -65,6 +65,17 @@ export function encodePosition(op: 'skip' | 'reset', next: number): Buffer {
   return written(scratch.writeBigUInt64LE(BigInt(next), 1));
 }
 
+export function encodeReset(next: number, resets: number): Buffer {
+  const op = encodePosition('reset', next);
+  return resets === 0 ? op : Buffer.concat([op, Buffer.from(`_tnatsd.resets.${resets}`)]);
+}
+
+/** Undefined: the op has no count. */
+export function resetsOf({ reply }: ConsumerOp): number | undefined {
+  const digits = /^_tnatsd\.resets\.(\d{1,15})$/.exec(reply)?.[1];
+  return digits === undefined ? undefined : Number(digits);
+}
+
 export function encodeRequest(op: 'waits' | 'waitsNoMore', reply: string): Buffer {
   return Buffer.from(String.fromCharCode(consumerOps[op]) + reply, 'latin1');
 }
@@ -77,6 +88,7 @@ export class ConsumerOp {
   deliveries = 0;
   timeMs = 0;
   reply = '';
+  termText = '';
   private at = 0;
   private end = 0;
 
@@ -96,11 +108,13 @@ export class ConsumerOp {
         }
         this.deliveries = safe(this.uvarint(op));
         this.timeMs = (op[this.at]! & 1 ? -1 : 1) * (this.uvarint(op) / 2e6);
+        this.termText = this.at < end ? op.utf8Slice(this.at, end) : '';
         break;
       case consumerOps.skip:
       case consumerOps.reset:
         if (end - start < 9) throw this.cutOff();
         this.sequence = Math.max(1, safe(Number(op.readBigUInt64LE(start + 1))));
+        if (this.kind === consumerOps.reset) this.reply = op.latin1Slice(start + 9, end);
         break;
       case consumerOps.waits:
       case consumerOps.waitsNoMore:

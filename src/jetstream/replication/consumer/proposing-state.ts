@@ -5,7 +5,7 @@
  */
 import { DeliveryState } from '../../consumer/state/delivery-state.ts';
 import { encodedState, restoreState } from '../../consumer/state/recovered-state.ts';
-import { encodeDelivered, encodePosition } from './consumer-ops.ts';
+import { encodeDelivered, encodePosition, encodeReset } from './consumer-ops.ts';
 
 export interface Proposer {
   /** So much waits for a quorum that what is only nice to know is left out. */
@@ -25,9 +25,9 @@ export class ProposingState extends DeliveryState {
     this.proposer = proposer;
   }
 
-  override start(sequence: number): void {
-    super.start(sequence);
-    this.proposer?.propose(encodePosition('reset', sequence));
+  override start(sequence: number, resets = this.resets): void {
+    super.start(sequence, resets);
+    this.proposer?.propose(encodeReset(sequence, resets));
   }
 
   /** The time is that of the delivery. nats-server tells that of the message, and its next leader does not wait. */
@@ -72,9 +72,9 @@ export class ProposingState extends DeliveryState {
     return true;
   }
 
-  override markTerminated(sequence: number): void {
-    super.markTerminated(sequence);
-    this.proposePending(sequence, 1);
+  override markTerminated(sequence: number, text: string): void {
+    super.markTerminated(sequence, text);
+    this.proposePending(sequence, 1, text);
   }
 
   override giveUp(sequence: number, deliveries: number): void {
@@ -82,12 +82,12 @@ export class ProposingState extends DeliveryState {
     super.giveUp(sequence, deliveries);
   }
 
-  private proposePending(sequence: number, deliveries: number): void {
+  private proposePending(sequence: number, deliveries: number, termText = ''): void {
     const { pending } = this;
     const slot = pending.find(sequence);
     if (slot < 0) return;
     const op = encodeDelivered(pending.delivery(slot), sequence, deliveries, pending.stamp(slot));
-    this.proposer?.propose(op);
+    this.proposer?.propose(termText === '' ? op : Buffer.concat([op, Buffer.from(termText)]));
   }
 
   override passPurged(first: number): void {

@@ -185,7 +185,7 @@ export class RaftCommitLog implements CommitLog, Proposer {
     this.onDone(sequence, '');
   }
 
-  async reset(_first: number, begin: () => void): Promise<void> {
+  async reset(_first: number, _resets: number, begin: () => void): Promise<void> {
     begin();
     await this.settled();
   }

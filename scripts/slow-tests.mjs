@@ -6,6 +6,7 @@ export const slowTests = [
   'conformance/replay-rest.test.ts',
   'conformance/jetstream/replay-rest.test.ts',
   'mqtt/across-servers.test.ts',
+  'auth/overload.test.ts',
   'fuzz/forged/forged.test.ts',
   'replication/reconcile.test.ts',
   'replication/put-back.test.ts',

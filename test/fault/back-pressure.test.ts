@@ -200,14 +200,26 @@ test('write_deadline: who takes nothing is closed, also with the retry policy', 
 });
 
 test('write_timeout retry keeps who takes a little', async (t) => {
-  const config = 'write_deadline: "1s"\nwrite_timeout: retry';
+  const config = 'write_deadline: "1h"\nwrite_timeout: retry';
   await withCore(config, async ({ port, server, log }) => {
     const slow = await RawClient.open(port, `${hello}SUB big 1\r\nPING\r\n`);
     await slow.until('PONG');
     slow.stall();
-    // The kernel takes more from the server only when much of its buffer is free. So each gulp goes on until the
-    // server has seen some progress, and the gulps begin before the first deadline does.
-    const { outbound } = [...server.clients.values()][0]!;
+    // If the test fails, the server must not wait an hour for this reader.
+    const giveUp = setTimeout(() => slow.end(), 60_000);
+    t.after(() => clearTimeout(giveUp));
+    // The reader runs in this process, so a pause of the process would look like a reader that takes nothing.
+    // That is why the test, not the clock, says when the deadline has passed.
+    const connection = [...server.clients.values()][0]!;
+    const { outbound } = connection;
+    const after = t.mock.method(connection, 'after');
+    const passDeadline = () => {
+      const call = after.mock.calls.findLast(({ arguments: [ms] }) => ms === 3_600_000)!;
+      call.result!.clear();
+      call.arguments[1]();
+    };
+    // The kernel takes more from the server only when much of its buffer is free, so each gulp goes on until the
+    // server has seen some progress.
     let taken = 0;
     slow.socket.removeAllListeners('data').on('data', () => {
       if (outbound.takenBytes > taken) slow.stall();
@@ -215,20 +227,25 @@ test('write_timeout retry keeps who takes a little', async (t) => {
     const publisher = await RawClient.open(port, hello);
     const message = `PUB big 1000000\r\n${'x'.repeat(1_000_000)}\r\n`;
     let sent = 0;
-    const gulps = setInterval(() => {
+    // The socket's batch is not finished; its handle knows that some of it has left.
+    for (let gulps = 0; !log.some((line) => line.includes('Slow Consumer')); gulps++) {
+      assert.ok(gulps < 20, 'it was late');
+      // However much the kernel's buffers hold, the backlog stays far larger than a gulp.
+      for (; sent < outbound.takenBytes + 40_000_000; sent += message.length)
+        publisher.send(message);
+      await publisher.flush();
       taken = outbound.takenBytes;
       slow.socket.resume();
-      // However much the kernel's buffers hold, the backlog stays far larger than a deadline's gulps.
-      for (; sent < taken + 40_000_000; sent += message.length) publisher.send(message);
-    }, 250);
-    t.after(() => clearInterval(gulps));
-    // The socket's batch is not finished; its handle knows that some of it has left.
-    await eventually('it was late', () => log.some((line) => line.includes('Slow Consumer')));
-    assert.equal(server.clients.size, 2);
-    clearInterval(gulps);
+      await eventually('it took a little', () => outbound.takenBytes > taken);
+      passDeadline();
+      assert.equal(server.clients.size, 2);
+    }
     slow.socket.removeAllListeners('data');
     slow.stall();
-    await eventually('it is closed when it takes nothing', () => server.clients.size === 1);
+    await eventually('it is closed when it takes nothing', () => {
+      passDeadline();
+      return server.clients.size === 1;
+    });
     for (const one of [slow, publisher]) one.end();
   });
 });

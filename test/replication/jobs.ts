@@ -1,10 +1,12 @@
 /** A stream JOBS with a consumer `work`, on one simulated server or three, as its clients and its operator see it. */
+
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import type { Consumer } from '../../src/jetstream/consumer/consumer.ts';
 import type { JsClient, Json, Received, RequestOptions } from './harness/js-client.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
 import type { SimJsNode } from './harness/sim-js-node.ts';
+import { backUp, restore } from './meta-steps.ts';
 
 export interface Job extends Received {
   readonly deliveries: number;
@@ -23,7 +25,7 @@ export function jobOf(message: Received): Job {
 
 export const sequencesOf = (jobs: readonly Job[]): number[] => jobs.map(({ sequence }) => sequence);
 
-type Interruption = 'restart' | 'power cut' | 'step-down' | 'kill';
+type Interruption = 'restart' | 'power cut' | 'step-down' | 'kill' | 'backup and restore';
 export const interruptions: readonly [how: Interruption, replicas: number][] = [
   ['restart', 1],
   ['restart', 3],
@@ -31,6 +33,8 @@ export const interruptions: readonly [how: Interruption, replicas: number][] = [
   ['power cut', 3],
   ['step-down', 3],
   ['kill', 3],
+  ['backup and restore', 1],
+  ['backup and restore', 3],
 ];
 
 export class Jobs {
@@ -134,7 +138,11 @@ export class Jobs {
     if (how === 'step-down') await this.client.api('CONSUMER.LEADER.STEPDOWN.JOBS.work');
     else if (how === 'power cut') await this.powerCut();
     else if (how === 'kill') await node.kill();
-    else {
+    else if (how === 'backup and restore') {
+      const backup = await backUp(this.cluster, this.client, 'JOBS');
+      await this.client.api('STREAM.DELETE.JOBS');
+      await restore(this.cluster, this.client, backup);
+    } else {
       for (const one of this.cluster.nodes) await one.stop();
       await this.cluster.startAll();
     }

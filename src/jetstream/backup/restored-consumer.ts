@@ -1,5 +1,5 @@
 /** A consumer as a backup has it: `{"config","state"}`, the state in JSON as nats-server writes it. */
-import { countOf, isObject, type Json, objectOf } from '../../base/foreign-json.ts';
+import { countOf, isObject, type Json, objectOf, textOf } from '../../base/foreign-json.ts';
 import { decodeLeniently, type GoStructValue } from '../../base/go-struct-decode.ts';
 import type { ConsumerState } from '../../store/format/consumer-state.ts';
 import { consumerConfigShape } from '../config/config-shapes.ts';
@@ -30,7 +30,8 @@ export function restoredConsumer(
 
 /** Throws for what is no state. */
 export function consumerStateOf(json: unknown): ConsumerState {
-  const { delivered, ack_floor, pending, redelivered } = membersOf(json);
+  const { delivered, ack_floor, pending, redelivered, tnatsd_resets, tnatsd_term_texts } =
+    membersOf(json);
   return {
     deliveredConsumer: sequenceOf(membersOf(delivered).consumer_seq),
     deliveredStream: sequenceOf(membersOf(delivered).stream_seq),
@@ -41,6 +42,8 @@ export function consumerStateOf(json: unknown): ConsumerState {
       return { consumerSequence: sequenceOf(Sequence), timeMs: nanosOf(Timestamp) / 1e6 };
     }),
     redelivered: bySequence(redelivered, sequenceOf),
+    ...(tnatsd_resets ? { resets: sequenceOf(tnatsd_resets) } : {}),
+    ...(tnatsd_term_texts ? { termTexts: bySequence(tnatsd_term_texts, textOf) } : {}),
   };
 }
 

@@ -130,6 +130,9 @@ export function consumerEntry(consumer: BackedUpConsumer, lastSequence: number):
       ack_floor: { consumer_seq: state.ackFloorConsumer, stream_seq: within(state.ackFloorStream) },
       pending: pendingOf(state, lastSequence),
       redelivered: redeliveredOf(state, lastSequence),
+      // nats-server ignores these two.
+      tnatsd_resets: state.resets,
+      tnatsd_term_texts: state.termTexts && Object.fromEntries(state.termTexts),
     },
   };
 }

@@ -35,13 +35,15 @@ export interface Timers {
 export interface Scheduler {
   /** Runs `callback` once, in the check phase of this turn. */
   endOfTurn(callback: () => void): void;
-  /** Runs `callback` soon, after I/O had its chance: for long work cut into pieces. */
+  /** Runs `callback` soon, after I/O had its chance: long work uses it through `work-turns.ts`. */
   yieldThen(callback: () => void): void;
   /**
    * Runs `callback` at the end of the first turn at which `isReady` says so, or `maxMs` later. Does not sleep
    * meanwhile: for waits that are shorter than waking up. Where it is missing `endOfTurn` takes its place.
    */
   gather?(isReady: () => boolean, maxMs: number, callback: () => void): void;
+  /** A fine clock for the time budget of long work. */
+  fineMs?(): number;
   /** How often something arrived from the network so far. */
   reads?(): number;
   /** This turn did work and more may come at once: do not sleep right away. */

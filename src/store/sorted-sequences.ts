@@ -1,5 +1,5 @@
 /** Collects sequences in any order and sorts them in pieces: a million at once would take the loop a tenth of a second. */
-import type { WorkTurns } from '../platform/work-turns.ts';
+import type { Turns } from '../platform/work-turns.ts';
 import { TooManySubjectsError } from './stream-store.ts';
 
 export class SequenceList {
@@ -26,7 +26,7 @@ export class SequenceList {
     this.values[this.length++] = sequence;
   }
 
-  async sorted(turns: WorkTurns): Promise<Float64Array> {
+  async sorted(turns: Turns): Promise<Float64Array> {
     const { share } = turns;
     let from = this.values.subarray(0, this.length);
     for (let at = 0; at < from.length; at += share) {
@@ -48,7 +48,7 @@ async function mergeRuns(
   from: Float64Array,
   to: Float64Array,
   run: number,
-  turns: WorkTurns,
+  turns: Turns,
 ): Promise<void> {
   let left = 0;
   let right = 0;

@@ -2,7 +2,7 @@
  * Questions about many subjects, the same for streams on disk and in memory. Small ones are answered at once, large
  * ones in pieces, each in its own turn of the event loop (platform/work-turns.ts), while messages come and go.
  */
-import type { WorkTurns } from '../platform/work-turns.ts';
+import type { Turns } from '../platform/work-turns.ts';
 import type { FilterSet } from './filter-set.ts';
 import type { SubjectIndex } from './format/subject-index.ts';
 import { SubjectSum } from './format/subject-sum.ts';
@@ -12,9 +12,9 @@ const costInOrder = 4;
 
 export class SubjectQuestions {
   private readonly index: SubjectIndex;
-  readonly turns: WorkTurns;
+  readonly turns: Turns;
 
-  constructor(index: SubjectIndex, turns: WorkTurns) {
+  constructor(index: SubjectIndex, turns: Turns) {
     this.index = index;
     this.turns = turns;
   }

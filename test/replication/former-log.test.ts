@@ -447,7 +447,7 @@ for (const wasRunning of [false, true]) {
       // As if a meta leader had sent a snapshot without it.
       const meta = metaOf(node);
       meta['recovery'] = 'confirmed';
-      meta.restoreSnapshot(Buffer.alloc(0), meta.group.applied);
+      void meta.restoreSnapshot(Buffer.alloc(0), meta.group.applied);
     } else {
       // The journal is replayed, or it would bring the meta group back.
       await node.start();

@@ -1,4 +1,5 @@
 /** The bytes of the meta layer. meta-entries.json has entries that nats-server 2.15.2 wrote. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decodeS2Stream } from '../../src/codec/s2-stream.ts';
@@ -10,6 +11,7 @@ import {
   encodeMetaSnapshot,
 } from '../../src/jetstream/meta/group/meta-codec.ts';
 import { decodeUsageReport, encodeUsageReport } from '../../src/jetstream/meta/usage-report.ts';
+import { atOnce } from '../../src/platform/work-turns.ts';
 import recorded from './meta-entries.json' with { type: 'json' };
 
 const entries = recorded.map((text) => Buffer.from(text, 'base64'));
@@ -25,7 +27,7 @@ test('entries of nats-server are written again byte for byte', () => {
 
 test('a snapshot keeps the assignments, and nothing of their requests', () => {
   const state = new Assignments(entries.map((entry) => decodeMetaOp(entry).assignment));
-  const again = decodeMetaSnapshot(encodeMetaSnapshot(state));
+  const again = atOnce(decodeMetaSnapshot(atOnce(encodeMetaSnapshot(state))));
   const lasting = (of: Assignments) =>
     [...of.all()].map(({ config, created, group }) => ({ config, created, group }));
   assert.deepEqual(lasting(again), lasting(state));

@@ -6,6 +6,7 @@
 import { Buffer } from 'node:buffer';
 import { goJson } from '../../base/go-json.ts';
 import { setNanosFromBigInt } from '../../base/nanos.ts';
+import { turnsOfAccount } from '../../platform/work-turns.ts';
 import type { ConsumerState } from '../../store/format/consumer-state.ts';
 import { archiveNames, SnapshotWriter } from '../../store/format/snapshot-archive.ts';
 import { StoredMsg } from '../../store/stored-msg.ts';
@@ -79,9 +80,7 @@ async function sendEntries(
     sequence = msg.sequence + 1;
     const bytes = writer.take();
     if (bytes.length > 0) await sender.send(bytes);
-    if (count % pieceMsgs === 0) {
-      await new Promise<void>((resolve) => account.host.scheduler.yieldThen(resolve));
-    }
+    if (count % pieceMsgs === 0) await turnsOfAccount(account).next();
     if (stream.closed) throw new Error('stream closed');
   }
   writer.end();

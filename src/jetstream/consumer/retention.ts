@@ -5,6 +5,7 @@
  */
 
 import { setNanosFromBigInt } from '../../base/nanos.ts';
+import { turnsOfAccount } from '../../platform/work-turns.ts';
 import { StoredMsg } from '../../store/stored-msg.ts';
 import type { StreamContext } from '../stream/stream-context.ts';
 import type { ConsumerCluster } from './consumer-cluster.ts';
@@ -121,8 +122,7 @@ export class Retention {
   }
 
   private yield(): Promise<void> {
-    const { scheduler } = this.stream.host;
-    return new Promise((resolve) => scheduler.yieldThen(resolve));
+    return turnsOfAccount(this.stream.account).next();
   }
 
   /**

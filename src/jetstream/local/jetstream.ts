@@ -220,6 +220,7 @@ export class JetStream implements JetStreamContext {
       clock,
       timers,
       scheduler,
+      owner: account.name,
       random,
       committer: this.committer,
       cache: this.cache,

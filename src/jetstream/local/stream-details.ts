@@ -6,7 +6,7 @@
 
 import { fewPerOwner } from '../../base/few-at-a-time.ts';
 import { JsonText } from '../../base/go-json.ts';
-import { workTurns } from '../../platform/work-turns.ts';
+import { turnsOfAccount } from '../../platform/work-turns.ts';
 import type { Stream } from './stream.ts';
 import type { StreamStateInfo } from './stream-info.ts';
 import { SubjectsJson } from './subjects-json.ts';
@@ -49,7 +49,7 @@ export async function addDeleted(stream: Stream, state: StreamStateInfo): Promis
 }
 
 async function deletedJson(stream: Stream): Promise<JsonText | undefined> {
-  const turns = workTurns(stream.host.scheduler);
+  const turns = turnsOfAccount(stream.account);
   const pieces: string[] = [];
   let next = 1;
   for (let count = 0; count < deletedMax; ) {

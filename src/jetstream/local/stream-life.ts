@@ -162,7 +162,11 @@ export function openStore(stream: Stream, clear?: () => Promise<void>): Promise<
   const { host } = account.js;
   if (config.storage === 'memory') {
     const { clock, scheduler } = host;
-    return openMemoryStore({ committer, clock, scheduler }, storeConfigOf(config), stream);
+    return openMemoryStore(
+      { committer, clock, scheduler, owner: account.name },
+      storeConfigOf(config),
+      stream,
+    );
   }
   const parts = {
     ...account.storeParts(config.name),

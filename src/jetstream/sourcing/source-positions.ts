@@ -8,6 +8,7 @@
  */
 
 import { headerValue } from '../../deliver/message-header.ts';
+import { turnsOfAccount } from '../../platform/work-turns.ts';
 import type { CommitBatch, CommitParticipant, Committer } from '../../store/committer.ts';
 import { decodeSourcesDb, encodeSourcesDb } from '../../store/format/sources-db.ts';
 import { StoredMsg } from '../../store/stored-msg.ts';
@@ -189,7 +190,7 @@ export class SourcePositions implements CommitParticipant {
     for (let sequence = from; !this.stream.closed; sequence = msg.sequence + 1) {
       if (--left === 0) {
         left = stretch;
-        await new Promise<void>((resolve) => account.host.scheduler.yieldThen(resolve));
+        await turnsOfAccount(account).next();
       }
       let result = store.readNext(sequence, everything, msg);
       while (result === 'cold') {

@@ -5,6 +5,7 @@
  */
 
 import { millisOf, setNanosFromBigInt } from '../../base/nanos.ts';
+import { turnsOfAccount } from '../../platform/work-turns.ts';
 import {
   decodeMsgIds,
   encodeMsgIds,
@@ -85,12 +86,11 @@ async function findLastId(ingest: IngestView, sequence: number): Promise<void> {
 async function readIds(ingest: IngestView, first: number, last: number): Promise<void> {
   const { stream, dedupe } = ingest;
   const { store } = stream;
-  const { scheduler } = stream.host;
   const msg = new StoredMsg();
   let next = first;
   for (let left = sliceMax; next <= last && !stream.closed; left--) {
     if (left === 0) {
-      await new Promise<void>((resolve) => scheduler.yieldThen(resolve));
+      await turnsOfAccount(stream.account).next();
       left = sliceMax;
     }
     const result = store.readNext(next, everything, msg);

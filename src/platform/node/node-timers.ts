@@ -99,6 +99,7 @@ export const nodeScheduler: Scheduler = {
     };
     setImmediate(look);
   },
+  fineMs: () => performance.now(),
   reads: () => activity.reads,
   stayAwake() {
     wakefulness.stayAwake();

@@ -2,8 +2,9 @@
  * Decodes a compressed block in steps (format/block-compression.ts does it at once), and keeps the readable part of a
  * damaged one.
  */
+
 import { S2StreamDecoder } from '../../codec/s2-stream.ts';
-import type { Scheduler } from '../../platform/clock.ts';
+import type { Turns } from '../../platform/work-turns.ts';
 
 /** Plain bytes of a block are never more. */
 const plainBytesMax = 256 << 20;
@@ -13,7 +14,7 @@ const stepBytes = 64 << 10;
 /** The plain bytes; `complete`: all of them. */
 export async function decodeBlockFile(
   file: Buffer,
-  scheduler: Scheduler,
+  turns: Turns,
 ): Promise<{ plain: Buffer; complete: boolean }> {
   const { length, at } = lengthOf(file);
   const end = file.length - trailerBytes;
@@ -23,7 +24,7 @@ export async function decodeBlockFile(
   try {
     for (let from = at; from < end; from += stepBytes) {
       decoder.push(file.subarray(from, Math.min(end, from + stepBytes)));
-      await new Promise<void>((resolve) => scheduler.yieldThen(resolve));
+      await turns.next();
     }
     decoder.finish();
   } catch {

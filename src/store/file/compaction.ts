@@ -107,7 +107,7 @@ export class Compaction {
       const segment = block.segments[i] ?? (await this.loader.segmentAt(block, i));
       if (segment === undefined || block.removed) return undefined;
       this.copySegment(block, segment, made);
-      await this.breathe();
+      await this.core.turns.next();
     }
     return made;
   }
@@ -161,10 +161,6 @@ export class Compaction {
     return older !== undefined && older.number < block.number;
   }
 
-  private breathe(): Promise<void> {
-    return new Promise((resolve) => this.core.parts.scheduler.yieldThen(resolve));
-  }
-
   // ---- the file ----
 
   private async encode(
@@ -181,7 +177,7 @@ export class Compaction {
     if (block.cipher !== undefined) {
       for (let at = 0; at < file.length; at += encryptStep) {
         block.cipher.apply(file.subarray(at, Math.min(file.length, at + encryptStep)), at);
-        await this.breathe();
+        await this.core.turns.next();
       }
     }
     return { file, compressed };
@@ -192,7 +188,7 @@ export class Compaction {
     for (;;) {
       const step = steps.next();
       if (step.done === true) return step.value;
-      await this.breathe();
+      await this.core.turns.next();
     }
   }
 

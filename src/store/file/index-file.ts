@@ -259,7 +259,7 @@ class IndexReader {
     for (;;) {
       const step = steps.next();
       if (step.done === true) return step.value;
-      await new Promise<void>((resolve) => this.core.parts.scheduler.yieldThen(resolve));
+      await this.core.turns.next();
     }
   }
 

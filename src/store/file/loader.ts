@@ -66,10 +66,6 @@ export class Loader {
     return block.segments[index];
   }
 
-  private breathe(): Promise<void> {
-    return new Promise((resolve) => this.core.parts.scheduler.yieldThen(resolve));
-  }
-
   /** One read per block at a time; who finds one under way waits for it and looks again. */
   private alone(block: Block, work: () => Promise<void>): Promise<void> {
     const known = this.loading.get(block);
@@ -156,7 +152,7 @@ export class Loader {
       // A record may begin near the end of the window.
       const step = at + length === block.size ? length : Math.max(1, length - segmentBytes);
       at += step;
-      await this.breathe();
+      await this.core.turns.next();
     }
     return block.size - start;
   }
@@ -166,7 +162,7 @@ export class Loader {
     const { generation } = block;
     const length = block.fileSize >= 0 ? block.fileSize : block.size;
     const file = await this.readRecords(block, 0, length);
-    const { plain, complete } = await decodeBlockFile(file, this.core.parts.scheduler);
+    const { plain, complete } = await decodeBlockFile(file, this.core.turns);
     if (block.generation !== generation) return;
     block.fileSize = length;
     block.size = plain.length;

@@ -4,7 +4,7 @@
  * subject, no message is read, because its tombstone needs nothing from it. Otherwise each is read, and as soon as
  * that takes more reads than the whole stream, the stream is read in order instead.
  */
-import { type WorkTurns, workTurns } from '../../platform/work-turns.ts';
+import type { Turns } from '../../platform/work-turns.ts';
 import type { FilterSet } from '../filter-set.ts';
 import type { SubjectFilter } from '../format/subject-filter.ts';
 import { subjectOffset } from './record.ts';
@@ -30,7 +30,7 @@ export class SubjectPurge {
   private readonly set: FilterSet;
   /** Messages below go. */
   private readonly end: number;
-  private readonly turns: WorkTurns;
+  private readonly turns: Turns;
   private inPiece = 0;
 
   constructor(core: StoreCore, staging: Staging, set: FilterSet, end: number) {
@@ -38,7 +38,7 @@ export class SubjectPurge {
     this.staging = staging;
     this.set = set;
     this.end = end;
-    this.turns = workTurns(core.parts.scheduler);
+    this.turns = core.turns;
   }
 
   /**

@@ -2,7 +2,6 @@
  * Hot: reads applied messages from segments in memory. Nothing here waits: what is not in memory is `cold`, and
  * `coldBlock` / `coldSequence` say what to load. Budget: no allocation for `read` and `readNext` of all subjects.
  */
-import { workTurns } from '../../platform/work-turns.ts';
 import { isLiteral } from '../../subject/tokens.ts';
 import { type FilterSet, FilterSets } from '../filter-set.ts';
 import { LastMatches, type LastMatchesHost } from '../last-matches.ts';
@@ -33,7 +32,7 @@ export class Reader implements LastMatchesHost {
   constructor(core: StoreCore) {
     this.core = core;
     const { index } = core.subjects;
-    this.questions = new SubjectQuestions(index, workTurns(core.parts.scheduler));
+    this.questions = new SubjectQuestions(index, core.turns);
     this.lasts = new LastMatches(index, this.questions, this);
   }
 

@@ -173,12 +173,8 @@ export class Rebuild {
       const segment = block.segments[i] ?? (await this.loader.segmentAt(block, i));
       if (segment !== undefined) visit(segment);
       // Nothing above waits when all is in memory.
-      if (i % 8 === 7) await this.breathe();
+      if (i % 8 === 7) await this.core.turns.next();
     }
-  }
-
-  private breathe(): Promise<void> {
-    return new Promise((resolve) => this.core.parts.scheduler.yieldThen(resolve));
   }
 
   // ---- records ----

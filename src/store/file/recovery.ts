@@ -123,6 +123,6 @@ async function eachSegment(
   for (let i = 0; i < block.starts.length; i++) {
     const segment = block.segments[i] ?? (await loader.segmentAt(block, i));
     if (segment !== undefined) visit(segment);
-    if (i % 8 === 7) await new Promise<void>((resolve) => core.parts.scheduler.yieldThen(resolve));
+    if (i % 8 === 7) await core.turns.next();
   }
 }

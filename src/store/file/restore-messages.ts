@@ -2,9 +2,11 @@
  * Puts messages back into the blocks of a closed store, which has lost them by damage. Only the blocks that get some are
  * written, each all or nothing. The index goes first, so that the store is found anew from its blocks.
  */
+
 import { checkRecord, HighwayKey } from '../../codec/highway-hash.ts';
 import { readIfThere, removeIfThere } from '../../platform/files/read-if-there.ts';
 import { replaceFile } from '../../platform/files/replace-file.ts';
+import { workTurns } from '../../platform/work-turns.ts';
 import { isCompressedBlock } from '../format/block-compression.ts';
 import { blockFileName, blockKeyFileName, storeNames } from '../format/meta-files.ts';
 import { decodeBlockFile } from './block-file.ts';
@@ -66,7 +68,8 @@ async function rewriteBlock(
   number: number,
   messages: readonly RestoredMsg[],
 ): Promise<void> {
-  const { disk, committer, scheduler } = parts;
+  const { disk, committer } = parts;
+  const turns = workTurns(parts.scheduler).of(parts.owner ?? '');
   const folder = `${parts.directory}/${storeNames.messages}`;
   const path = `${folder}/${blockFileName(number)}`;
   for (const name of [blockFileName(number), blockKeyFileName(number)]) {
@@ -76,7 +79,7 @@ async function rewriteBlock(
   const found = await keys.openBlock(number);
   const file = (await readIfThere(disk, path)) ?? Buffer.alloc(0);
   found?.blockCipher().apply(file, 0);
-  const plain = isCompressedBlock(file) ? (await decodeBlockFile(file, scheduler)).plain : file;
+  const plain = isCompressedBlock(file) ? (await decodeBlockFile(file, turns)).plain : file;
   const merged = merge(plain, messages, HighwayKey.from(`${parts.name}-${number}`));
   const made = found === undefined && file.length === 0 ? keys.newBlock(number) : undefined;
   if (made)

@@ -5,6 +5,7 @@
  * Blocks ascend by number and by sequence. One before the last may be without messages when it holds tombstones that older
  * blocks need, or for a moment.
  */
+import { type Turns, workTurns } from '../../platform/work-turns.ts';
 import type { StoreConfig, StoreListener } from '../stream-store.ts';
 import { Block } from './block.ts';
 import { BlockCache } from './block-cache.ts';
@@ -27,6 +28,7 @@ export interface PriorState {
 
 export class StoreCore {
   readonly parts: FileStoreParts;
+  readonly turns: Turns;
   readonly cache: BlockCache;
   readonly subjects: SubjectTable;
   readonly timed = new TimedMessages();
@@ -58,6 +60,7 @@ export class StoreCore {
 
   constructor(parts: FileStoreParts, config: StoreConfig, listener: StoreListener) {
     this.parts = parts;
+    this.turns = workTurns(parts.scheduler).of(parts.owner ?? '');
     this.subjects = new SubjectTable(parts.random.below(2 ** 32), this);
     this.cache = parts.cache ?? new BlockCache();
     this.config = config;

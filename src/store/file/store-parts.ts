@@ -20,6 +20,8 @@ export interface FileStoreParts {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly scheduler: Scheduler;
+  /** Whose turns its long work takes: the name of the account. */
+  readonly owner?: string;
   readonly random: Random;
   /** Shared by all streams of the server; a store of its own has a cache of its own. */
   readonly cache?: BlockCache | undefined;

@@ -3,7 +3,7 @@
  * at once. A new limit may remove millions of messages, which is done in pieces; until then the stream is above its
  * limit.
  */
-import type { WorkTurns } from '../../platform/work-turns.ts';
+import type { Turns } from '../../platform/work-turns.ts';
 import type { StoreConfig } from '../stream-store.ts';
 import type { MemoryState } from './memory-state.ts';
 
@@ -14,7 +14,7 @@ const everything = { matches: () => true };
 export class MemoryLimits {
   private config: StoreConfig;
   private readonly state: MemoryState;
-  private readonly turns: WorkTurns;
+  private readonly turns: Turns;
   /** Removes the message that the log's cursor is on. */
   private readonly removeFound: (sequence: number) => void;
   private isChanging = false;
@@ -26,7 +26,7 @@ export class MemoryLimits {
   constructor(
     config: StoreConfig,
     state: MemoryState,
-    turns: WorkTurns,
+    turns: Turns,
     removeFound: (sequence: number) => void,
   ) {
     this.config = config;

@@ -5,8 +5,9 @@
  * A search through the stream looks at a limited number of messages. `search` continues in pieces and remembers its
  * progress with the filter. Questions about many subjects are in subject-questions.ts.
  */
-import type { Clock, Scheduler } from '../../platform/clock.ts';
-import { workTurns } from '../../platform/work-turns.ts';
+
+import type { Clock } from '../../platform/clock.ts';
+import type { Turns } from '../../platform/work-turns.ts';
 import { type FilterSet, FilterSets } from '../filter-set.ts';
 import { LastMatches, type LastMatchesHost } from '../last-matches.ts';
 import { SequenceList } from '../sorted-sequences.ts';
@@ -29,10 +30,10 @@ export class MemoryReads implements LastMatchesHost {
   /** Where the last search without a result stopped. */
   private searched = 0;
 
-  constructor(state: MemoryState, scheduler: Scheduler, clock: Clock) {
+  constructor(state: MemoryState, turns: Turns, clock: Clock) {
     this.state = state;
     const { index } = state;
-    this.questions = new SubjectQuestions(index, workTurns(scheduler));
+    this.questions = new SubjectQuestions(index, turns);
     this.lasts = new LastMatches(index, this.questions, this);
     this.pages = new SubjectPages(index, this.questions, () => clock.monotonicMs());
   }

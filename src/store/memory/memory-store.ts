@@ -11,7 +11,9 @@
  * Two differences, kept on purpose: a purge that goes past the end of a filtered stream keeps its sequences, and the
  * last message of `>` is the last one that is there, also when the last sequence was deleted.
  */
+
 import type { Clock, Random, Scheduler } from '../../platform/clock.ts';
+import { workTurns } from '../../platform/work-turns.ts';
 import type { CommitParticipant, Committer } from '../committer.ts';
 import { isDeleteMarker } from '../delete-marker.ts';
 import type { FilterSet } from '../filter-set.ts';
@@ -44,6 +46,8 @@ export interface MemoryStoreParts {
   readonly committer: Committer;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
+  /** Whose turns its long work takes: the name of the account. */
+  readonly owner?: string;
   /** Seeds the hash of subjects; without it the clock does. */
   readonly random?: Random;
 }
@@ -89,7 +93,11 @@ export class MemoryStreamStore implements StreamStore, CommitParticipant, Expiry
     const seed = parts.random?.below(0x1_0000_0000) ?? Number(parts.clock.nowNs() & 0xffff_ffffn);
     this.stored = new MemoryState(seed);
     this.tail = new MemoryTail(this.stored);
-    this.reads = new MemoryReads(this.stored, parts.scheduler, parts.clock);
+    this.reads = new MemoryReads(
+      this.stored,
+      workTurns(parts.scheduler).of(parts.owner ?? ''),
+      parts.clock,
+    );
     this.purger = new MemoryPurge(this.stored, this.reads, this);
     const { turns } = this.reads.questions;
     this.limits = new MemoryLimits(config, this.stored, turns, (sequence) =>

@@ -1,4 +1,5 @@
 /** Keys are not stored: a leader that begins reads the message of each pending entry. */
+import { turnsOfAccount } from '../../../platform/work-turns.ts';
 import { StoredMsg } from '../../../store/stored-msg.ts';
 import { isAheadOfReplica } from '../consumer-cluster.ts';
 import type { ConsumerContext } from '../consumer-context.ts';
@@ -18,7 +19,7 @@ export const readAgainMs = 100;
 
 /** In the order of their sequences. Waits for the disk and for a replica that is behind; what is gone is no longer pending. */
 export async function readPending(consumer: ConsumerView, reader: PendingReader): Promise<void> {
-  const { scheduler, timers } = consumer.host;
+  const { timers } = consumer.host;
   const pause = (): Promise<void> => new Promise((resolve) => timers.after(readAgainMs, resolve));
   const sequences = livePending(consumer.state);
   const msg = new StoredMsg();
@@ -31,7 +32,7 @@ export async function readPending(consumer: ConsumerView, reader: PendingReader)
     else {
       if (read === 'ok') reader.onPending(msg);
       else if (state.remove(sequence) > 0) consumer.changed();
-      if (++at % pieceMsgs === 0) await new Promise<void>((go) => scheduler.yieldThen(go));
+      if (++at % pieceMsgs === 0) await turnsOfAccount(stream.account).next();
     }
   }
 }

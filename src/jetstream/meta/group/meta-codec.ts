@@ -1,9 +1,11 @@
 /** Entries and snapshots of the meta group, in the bytes of nats-server. Decoding throws for anything else. */
+
 import { Buffer } from 'node:buffer';
 import { goJson, JsonText } from '../../../base/go-json.ts';
 import { decodeLeniently, field } from '../../../base/go-struct-decode.ts';
 import { decodeS2Block, encodeS2Block } from '../../../codec/s2-block.ts';
 import { decodeS2Stream, encodeS2Stream } from '../../../codec/s2-stream.ts';
+import type { Pieces } from '../../../platform/work-turns.ts';
 import { type Assignment, accountOf, type MetaOp } from './assignment.ts';
 import {
   assignmentJson,
@@ -53,16 +55,26 @@ export function decodeMetaOp(entry: Buffer): MetaOp {
   }
 }
 
-export function encodeMetaSnapshot(assignments: Assignments): Buffer {
-  const streams: JsonText[] = [];
+/** Assignments that one piece of work encodes or decodes. */
+const pieceAssignments = 64;
+
+/** The assignments must not change until it is done. */
+export function* encodeMetaSnapshot(assignments: Assignments): Pieces<Buffer> {
+  const parts: Buffer[] = [];
+  let count = 0;
   for (const one of assignments.all()) {
     if (one.kind !== 'stream') continue;
-    const consumers = [...assignments.consumers(accountOf(one), one.stream)].map(lastingJson);
-    streams.push(new JsonText(goJson({ ...lastingJson(one), Consumers: consumers })));
+    const consumers: JsonText[] = [];
+    for (const consumer of assignments.consumers(accountOf(one), one.stream)) {
+      consumers.push(new JsonText(goJson(lastingJson(consumer))));
+      if (++count % pieceAssignments === 0) yield;
+    }
+    const json = goJson({ ...lastingJson(one), Consumers: consumers });
+    parts.push(Buffer.from(`${parts.length === 0 ? '[' : ','}${json}`, 'utf8'));
+    if (++count % pieceAssignments === 0) yield;
   }
-  return streams.length === 0
-    ? Buffer.alloc(0)
-    : encodeS2Block(Buffer.from(goJson(streams), 'utf8'));
+  if (parts.length === 0) return Buffer.alloc(0);
+  return encodeS2Block(Buffer.concat([...parts, Buffer.from(']')]));
 }
 
 /** Without what belongs to the request that made it. */
@@ -79,22 +91,27 @@ function lastingJson(assignment: Assignment): object {
 
 const snapshotShape = {
   name: 'snapshot',
-  fields: [field('streams', { list: { struct: streamAssignmentShape } })],
+  fields: [field('streams', { list: { custom: (raw: string): unknown => raw } })],
 };
 
-export function decodeMetaSnapshot(snapshot: Buffer): Assignments {
-  if (snapshot.length === 0) return new Assignments();
+export function* decodeMetaSnapshot(snapshot: Buffer): Pieces<Assignments> {
+  const assignments = new Assignments();
+  if (snapshot.length === 0) return assignments;
   const list = decodeS2Block(snapshot, metaJsonBytesMax);
   const json = Buffer.concat([Buffer.from('{"streams":'), list, Buffer.from('}')]);
-  const { streams = [] }: { streams?: StreamJson[] } = decodeLeniently(json, snapshotShape);
-  return new Assignments(
-    streams.flatMap((one) => {
-      const assignment = streamAssignmentOf(one);
-      const { client, stream } = assignment;
-      const consumers = (one.Consumers ?? []).map((each) =>
-        consumerAssignmentOf({ client, ...each, stream }),
-      );
-      return [assignment, ...consumers];
-    }),
-  );
+  const { streams = [] }: { streams?: string[] } = decodeLeniently(json, snapshotShape);
+  let count = 0;
+  for (const raw of streams) {
+    const one: StreamJson = decodeLeniently(Buffer.from(raw, 'latin1'), streamAssignmentShape);
+    const assignment = streamAssignmentOf(one);
+    const { client, stream } = assignment;
+    assignments.apply({ op: 'assign', assignment });
+    for (const each of one.Consumers ?? []) {
+      const consumer = consumerAssignmentOf({ client, ...each, stream });
+      assignments.apply({ op: 'assign', assignment: consumer });
+      if (++count % pieceAssignments === 0) yield;
+    }
+    if (++count % pieceAssignments === 0) yield;
+  }
+  return assignments;
 }

@@ -8,6 +8,13 @@
 
 import { invariant } from '../../../base/invariant.ts';
 import type { InternalClient } from '../../../deliver/internal-client.ts';
+import {
+  atOnce,
+  inTurns,
+  replication,
+  type Turns,
+  workTurns,
+} from '../../../platform/work-turns.ts';
 import type { AppendEntry } from '../../../raft/append-entry.ts';
 import { entryTypes } from '../../../raft/entry-list.ts';
 import { raftTimes } from '../../../raft/rules.ts';
@@ -169,7 +176,7 @@ export class MetaGroup implements StateMachine {
     const origin = this.originOf(index, age);
     for (const { type, data } of entries) {
       if (type === entryTypes.normal) this.applyOp(decodeMetaOp(data), origin);
-      else if (type === entryTypes.snapshot) this.restoreSnapshot(data, index);
+      else if (type === entryTypes.snapshot) this.replace(atOnce(decodeMetaSnapshot(data)), index);
       else if (type === entryTypes.addPeer || type === entryTypes.removePeer) {
         const change = type === entryTypes.addPeer ? 'add' : 'remove';
         this.cluster.notify((part) =>
@@ -232,10 +239,14 @@ export class MetaGroup implements StateMachine {
     return this.group.isClosed ? Promise.resolve() : this.keeper.save();
   }
 
-  encodeState(): Buffer | undefined {
+  encodeState(): Buffer | undefined | Promise<Buffer> {
     if (this.isLogLong() === false && !this.cluster.isStopped) return undefined;
     this.snapshotBytes = this.group.queue.appliedBytes;
-    return encodeMetaSnapshot(this.applied);
+    return inTurns(this.turns, encodeMetaSnapshot(this.applied));
+  }
+
+  private get turns(): Turns {
+    return workTurns(this.cluster.js.host.scheduler).of(replication);
   }
 
   /** By `meta_compact` and `meta_compact_size`; undefined when neither is set. */
@@ -247,9 +258,17 @@ export class MetaGroup implements StateMachine {
     return metaCompactSize > 0 && queue.appliedBytes - this.snapshotBytes > metaCompactSize;
   }
 
-  restoreSnapshot(state: Buffer, index: number): void {
+  restoreSnapshot(state: Buffer, index: number): void | Promise<void> {
+    const decoded = inTurns(this.turns, decodeMetaSnapshot(state));
+    if (decoded instanceof Assignments) return this.replace(decoded, index);
+    return decoded.then((assignments) => {
+      if (!this.group.isClosed) this.replace(assignments, index);
+    });
+  }
+
+  private replace(assignments: Assignments, index: number): void {
     const { applied: before, keeper } = this;
-    this.applied = decodeMetaSnapshot(state);
+    this.applied = assignments;
     this.reach(index);
     for (const one of this.applied.all())
       keeper.tombstones.onAssigned(before.current(one), one, this.applied);

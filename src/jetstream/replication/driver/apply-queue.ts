@@ -2,8 +2,10 @@
  * Has the state machine of a group apply what is committed, one index after the other, and takes its snapshots in
  * between. As long as the machine does not wait, that happens in the turn that committed.
  */
+
 import { invariant } from '../../../base/invariant.ts';
 import type { Scheduler } from '../../../platform/clock.ts';
+import { replication, workTurns } from '../../../platform/work-turns.ts';
 import { type AppendEntry, decodeAppendEntry } from '../../../raft/append-entry.ts';
 import { annexOf } from '../../../raft/peer-state.ts';
 import type { Snapshot } from '../../../raft/snapshot-file.ts';
@@ -156,7 +158,7 @@ export class ApplyQueue {
 
   private nextTurn(): Promise<void> {
     this.turnOps = 0;
-    return new Promise((resolve) => this.host.scheduler.yieldThen(resolve));
+    return workTurns(this.host.scheduler).nextOf(replication);
   }
 
   private applyNext(): Promise<void> | undefined {

@@ -5,8 +5,10 @@
  * That includes the entries at its end that are not known to be committed. Some of them may have been acknowledged, and
  * the others do no harm, because there is no other log any more that could contradict them.
  */
+
 import { errorText } from '../../../base/error-text.ts';
 import type { Scheduler } from '../../../platform/clock.ts';
+import { replication, workTurns } from '../../../platform/work-turns.ts';
 import { decodeAppendEntry } from '../../../raft/append-entry.ts';
 import { annexOf } from '../../../raft/peer-state.ts';
 import type { GroupFiles } from '../../../store/raft/group-files.ts';
@@ -54,7 +56,7 @@ export class FormerLog {
       if (entries.length === 0) throw new Error(`entry ${next} cannot be read`);
       for (const bytes of entries) await machine.apply(decodeAppendEntry(bytes));
       next += entries.length;
-      await new Promise<void>((resolve) => scheduler.yieldThen(resolve));
+      await workTurns(scheduler).nextOf(replication);
     }
   }
 

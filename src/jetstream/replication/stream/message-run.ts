@@ -1,7 +1,9 @@
 /** One answer to `$JSC.SYNC`: a range of messages as the store has them now, with gaps for what is gone. */
+
 import { countOf } from '../../../base/foreign-json.ts';
 import type { InternalClient } from '../../../deliver/internal-client.ts';
 import type { Clock, Scheduler, Timers } from '../../../platform/clock.ts';
+import { replication, workTurns } from '../../../platform/work-turns.ts';
 import { StoredMsg } from '../../../store/stored-msg.ts';
 import { everything, type StreamStore } from '../../../store/stream-store.ts';
 import { PackWriter, unpack } from './op-pack.ts';
@@ -80,7 +82,7 @@ export class MessageRun {
     const isCold = this.read();
     if (this.piece.bytes > 0) this.send(this.piece.take());
     if (isCold) await store.warmNext(this.next, everything);
-    else await new Promise<void>((resolve) => time.scheduler.yieldThen(resolve));
+    else await workTurns(time.scheduler).nextOf(replication);
   }
 
   /** Fills the next piece. True: it ends before a message that has to be loaded. */

@@ -11,6 +11,7 @@
 
 import { invariant } from '../../../base/invariant.ts';
 import { millisOf } from '../../../base/nanos.ts';
+import { replication, workTurns } from '../../../platform/work-turns.ts';
 import type { AppendEntry } from '../../../raft/append-entry.ts';
 import { type Entry, EntryList, entryHeadBytes, entryTypes } from '../../../raft/entry-list.ts';
 import { parseMessageTtl } from '../../../store/message-ttl.ts';
@@ -395,7 +396,7 @@ export class StreamApplier {
         if (!local.stageRemove(at, 'purge')) at = endOfGap(local, at);
         if (++steps % sliceMax > 0) continue;
         await local.settled();
-        await new Promise<void>((resolve) => scheduler.yieldThen(resolve));
+        await workTurns(scheduler).nextOf(replication);
       }
     }
     await local.settled();

@@ -2,8 +2,10 @@
  * Direct gets of many messages: a batch from a sequence or time on, or the last message of each of many
  * subjects. They read piece by piece and yield, so that a large one delays nobody; the end is `204 EOB`.
  */
+
 import { Buffer } from 'node:buffer';
 import { setNanosFromBigInt } from '../../../base/nanos.ts';
+import { turnsOfAccount } from '../../../platform/work-turns.ts';
 import { StoredMsg } from '../../../store/stored-msg.ts';
 import { everything, type ReadResult, TooManySubjectsError } from '../../../store/stream-store.ts';
 import { type DirectGet, directStatus } from './direct-get.ts';
@@ -156,11 +158,8 @@ export class DirectBatch {
     const { account } = this.direct.stream;
     if (++this.inPiece < pieceMsgs && !account.delivery.hasBackPressure) return;
     this.inPiece = 0;
-    const { scheduler, timers } = account.host;
-    await new Promise<void>((resolve) => {
-      if (account.delivery.hasBackPressure) timers.after(backPressureWaitMs, resolve);
-      else scheduler.yieldThen(resolve);
-    });
+    if (!account.delivery.hasBackPressure) return turnsOfAccount(account).next();
+    await new Promise<void>((resolve) => account.host.timers.after(backPressureWaitMs, resolve));
   }
 }
 

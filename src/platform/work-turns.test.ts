@@ -55,7 +55,8 @@ async function turnsOfJobs(owners: string[], pieceMs: number): Promise<string[]>
 test('a turn runs pieces until its time is used up', async () => {
   const lengths = async (pieceMs: number) =>
     (await turnsOfJobs(Array(100).fill('a'), pieceMs)).map((turn) => turn.length);
-  assert.deepEqual(await lengths(1), Array(75).fill(4));
+  // The first turn was asked for when only one piece waited.
+  assert.deepEqual(await lengths(1), [1, ...Array(74).fill(4), 3]);
   assert.deepEqual(await lengths(50), Array(300).fill(1));
   const cheap = await lengths(0);
   assert.equal(Math.max(...cheap), 64);

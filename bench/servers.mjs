@@ -142,7 +142,7 @@ const startTries = 3;
  * Starts one server.
  * @param arm what to run: { label, command: [program, ...arguments] }
  * @param setup what the row wants: { flags: string[], config: text, websocket: boolean, mqtt: boolean, startMs }
- * @returns { pid, port, stop() }; `stop` resolves when the process is gone
+ * @returns { pid, port, configFile, logFile, stop() }; `stop` resolves when the process is gone
  */
 export async function startServer(arm, setup = {}) {
   for (let tries = 1; ; tries++) {
@@ -166,10 +166,10 @@ async function startOnce(arm, setup) {
     (setup.config ?? '') +
     (setup.websocket ? websocket : '') +
     (mqtt ? `mqtt { listen: "${mqtt}" }\n` : '');
-  if (config) {
-    const file = join(scratch(), `server-${port}.conf`);
-    writeFileSync(file, config);
-    flags.push('-c', file);
+  const configFile = config ? join(scratch(), `server-${port}.conf`) : undefined;
+  if (configFile) {
+    writeFileSync(configFile, config);
+    flags.push('-c', configFile);
   }
   const [program, ...first] = arm.command;
   const fd = openSync(log, 'w');
@@ -181,6 +181,8 @@ async function startOnce(arm, setup) {
     port,
     mqtt,
     url: setup.websocket ? `ws://127.0.0.1:${websocketPort}` : `nats://127.0.0.1:${port}`,
+    configFile,
+    logFile: log,
     log: () => logTail(log),
     stop: (patienceMs) => stopChild(child, patienceMs),
   };

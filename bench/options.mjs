@@ -19,7 +19,12 @@ export const help = `npm run bench -- [rows or groups…] [options]
   --json FILE      where the numbers go (bench/results/<time>.json)
   --assert         exit with 2 when a goal is missed
   --profile        where the tested server's time goes, row by row (only it is run)
-  --list           the rows`;
+  --list           the rows
+
+npm run bench -- large [options]: large requests and large data
+
+  --scale N        multiplies the sizes; it may be a fraction (1)
+  --only TEXT      only the rows whose name contains this text`;
 
 const options = {
   pairs: { type: 'string' },
@@ -36,6 +41,8 @@ const options = {
   json: { type: 'string' },
   assert: { type: 'boolean', default: false },
   profile: { type: 'boolean', default: false },
+  scale: { type: 'string' },
+  only: { type: 'string' },
   list: { type: 'boolean', default: false },
   help: { type: 'boolean', short: 'h', default: false },
 };
@@ -61,5 +68,6 @@ export function parseCommandLine(args) {
     names,
     pairs: Math.ceil(positive(values.pairs, values.quick ? 1 : 7, 'pairs')),
     seconds: positive(values.seconds, 1, 'seconds'),
+    scale: positive(values.scale, values.quick ? 0.0004 : 1, 'scale'),
   };
 }

@@ -18,7 +18,7 @@ import {
   referenceVersion,
   SetupError,
 } from '../bench/toolchain.mjs';
-import { ensureBuilt, root } from './setup.mjs';
+import { ensureBuilt, ensureInstalled, root } from './setup.mjs';
 
 /** How to run a server program: by Node when it is a script. */
 function command(path, options, extraFlags = []) {
@@ -193,6 +193,24 @@ async function profile(options, chosen) {
   return 0;
 }
 
+/** Runs the rows of bench/large/, and resolves with the exit code. */
+async function large(options) {
+  if (process.platform !== 'linux') throw new SetupError('the large rows need Linux');
+  const reference = options.reference ?? ensureReference(root);
+  // The rows use the official JavaScript client, which may not be installed before this.
+  ensureInstalled();
+  if (options.server.length === 0) await ensureBuilt();
+  const { compareLarge } = await import('../bench/large/run.mjs');
+  return compareLarge({
+    tested: testedArms(options)[0],
+    reference: { id: 'reference', label: 'nats-server', command: [reference] },
+    scale: options.scale,
+    only: options.only,
+    quick: options.quick,
+    storeParent: checkStoreParent(options.store ?? join(root, '.cache')),
+  });
+}
+
 async function main() {
   const options = parseCommandLine(process.argv.slice(2));
   if (options.help) return console.log(help);
@@ -204,8 +222,15 @@ async function main() {
     return;
   }
   if (options.names.join() === 'store') return printStoreCosts(options);
+  if (options.names.join() === 'large') {
+    process.exitCode = await large(options);
+    return;
+  }
   const chosen = selectRows(options.names, options.quick);
   process.exitCode = await (options.profile ? profile(options, chosen) : compare(options, chosen));
+  const isWholeSmokeRun = options.quick && options.names.length === 0 && !options.profile;
+  if (isWholeSmokeRun && process.platform === 'linux' && (await large(options)) !== 0)
+    process.exitCode = 1;
 }
 
 main().catch((error) => {

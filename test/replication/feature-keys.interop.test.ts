@@ -115,6 +115,28 @@ describe('beside nats-server', { concurrency: 3 }, () => {
     assert.ok((await createConsumer(client, {})).config);
   });
 
+  test('a nats-server member that has been down since before the others started still counts as one', async (t) => {
+    const cluster = await ProcessJsCluster.start(t, ['tnatsd', 'tnatsd', 'nats-server']);
+    const [first, second, theirs] = cluster.nodes as [ProcessJsNode, ProcessJsNode, ProcessJsNode];
+    let client = cluster.client(first);
+    await elect(cluster, theirs, 'META.LEADER.STEPDOWN', () => cluster.metaLeader());
+    assert.ok(
+      (await createStream(client, 'JOBS', { subjects: ['jobs.*'], num_replicas: 3 })).config,
+    );
+    assert.ok((await createConsumer(client, { 'tnatsd.order': 'subject' })).config);
+    for (const key of ['a', 'a', 'b']) await client.store(`jobs.${key}`, key, slowly);
+    for (const node of [theirs, second, first]) await node.stop();
+    await Promise.all([first.start(), second.start()]);
+    await cluster.leaderOf('JOBS');
+    const leader = await cluster.leaderOf('JOBS', 'work');
+    client = cluster.client(leader);
+    assert.equal((await fetch(client, 1))[0]?.sequence, 1);
+    assert.deepEqual(await fetch(client, 1, 1000), []);
+    await cluster.until('the warning', () =>
+      leader.log.some((line) => /until sequence 1 .* not known to support tnatsd.order/.test(line)),
+    );
+  });
+
   test('in a mixed group nothing is held, the leader warns, and a tnatsd meta leader refuses the keys', async (t) => {
     const cluster = await ProcessJsCluster.start(t, ['tnatsd', 'nats-server', 'nats-server']);
     const [ours, theirs] = cluster.nodes as [ProcessJsNode, ProcessJsNode];

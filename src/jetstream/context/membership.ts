@@ -32,6 +32,6 @@ export interface GroupMembership {
   readonly error: string | undefined;
   /** It has other data than the majority of its group, or no majority has the same. */
   readonly differs: boolean;
-  /** Of a leader: a member is not known to have the feature. `evenSilent`: also one that was not heard in this term. */
+  /** Of a leader: a member is not known to have the feature. `evenSilent`: also one that was never heard. */
   hasMemberWithout(feature: Feature, evenSilent: boolean): boolean;
 }

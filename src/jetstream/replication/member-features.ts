@@ -8,6 +8,8 @@ import type { StreamConfig } from '../config/stream-config.ts';
 import type { JetStreamHost } from '../context/jetstream-host.ts';
 import type { ReplicaParts } from './replica.ts';
 
+type KnownPeers = Pick<ReplicaParts, 'hasFeature' | 'isKnown'>;
+
 interface ConfiguredAsset {
   readonly host: JetStreamHost;
   readonly config: StreamConfig | ConsumerConfig;
@@ -18,13 +20,13 @@ const knownAfterMs = 15_000;
 
 export class MemberFeatures {
   private readonly core: () => RaftCore;
-  private readonly hasFeature: ReplicaParts['hasFeature'];
+  private readonly peers: KnownPeers;
   private timer: Timer | undefined;
   private hasWarned = false;
 
-  constructor(core: () => RaftCore, hasFeature: ReplicaParts['hasFeature']) {
+  constructor(core: () => RaftCore, peers: KnownPeers) {
     this.core = core;
-    this.hasFeature = hasFeature;
+    this.peers = peers;
   }
 
   /** See `GroupMembership.hasMemberWithout`. */
@@ -32,7 +34,8 @@ export class MemberFeatures {
     const core = this.core();
     return core.members.peers.some(
       (peer) =>
-        !this.hasFeature(peer, feature) && (evenSilent || core.progressOf(peer) !== undefined),
+        !this.peers.hasFeature(peer, feature) &&
+        (evenSilent || this.peers.isKnown(peer) || core.progressOf(peer) !== undefined),
     );
   }
 

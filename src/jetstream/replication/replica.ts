@@ -34,6 +34,8 @@ export interface ReplicaParts {
   readonly system: InternalClient;
   /** Whether that server is known to be a tnatsd that can do this. */
   readonly hasFeature: (peer: PeerId, feature: Feature) => boolean;
+  /** Whether that server has said what it can do, now or before this one was restarted. */
+  readonly isKnown: (peer: PeerId) => boolean;
   /** One of its servers is known to be no tnatsd. */
   readonly isMixed: () => boolean;
   /** It has begun to serve clients, or has ended. */

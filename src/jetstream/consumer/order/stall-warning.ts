@@ -1,11 +1,14 @@
 /** A consumer that reads no further because too many messages are held says so: soon, and then once a minute. */
 import type { Timer } from '../../../platform/clock.ts';
-import { lookAheadKey } from '../../config/feature-keys.ts';
+import { featurePrefix, lookAheadKey } from '../../config/feature-keys.ts';
 import { ackPendingLimit } from '../../context/account-tiers.ts';
 import type { ConsumerContext } from '../consumer-context.ts';
 import type { LineLength } from './key-lines.ts';
 
-type ConsumerView = Pick<ConsumerContext, 'host' | 'label' | 'state' | 'stream' | 'config'>;
+type ConsumerView = Pick<
+  ConsumerContext,
+  'host' | 'label' | 'state' | 'stream' | 'config' | 'settings'
+>;
 
 /** Not of a stall that the next acknowledgement ends. */
 const firstAfterMs = 1000;
@@ -31,11 +34,20 @@ export class StallWarning {
   }
 
   private readonly warn = (): void => {
-    const { host, label, state, stream, config } = this.consumer;
+    const { host, label, state, stream, config, settings } = this.consumer;
     const line = this.blocking();
     this.timer = line && host.timers.after(againAfterMs, this.warn);
     if (line === undefined) return;
     const limit = ackPendingLimit(stream, config);
+    // Below both limits, it is a member of the group that keeps messages from being held.
+    if (state.pending.unsent < Math.min(limit, settings.order?.lookAhead ?? 0)) {
+      host.logger.warn(
+        `JetStream consumer ${label} reads no further until sequence ${line.first} is acknowledged or terminated. It cannot hold ` +
+          `messages back, because a member of its group is not known to support ${featurePrefix}order. Start or upgrade that ` +
+          'server, or move the stream off it',
+      );
+      return;
+    }
     const raised =
       state.pending.unsent < limit
         ? lookAheadKey.name

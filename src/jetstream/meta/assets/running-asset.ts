@@ -126,6 +126,7 @@ export class RunningAsset implements LocalAsset {
       system,
       rules,
       hasFeature: (peer, feature) => peers.table.hasFeature(peer, feature),
+      isKnown: (peer) => peers.table.nameOf(peer) !== '',
       isMixed: () => this.assignment.group.peers.some((peer) => peers.table.isForeign(peer)),
       onLeader: (leads) => this.onLeader(leads),
       onChange: () => this.onChange(),

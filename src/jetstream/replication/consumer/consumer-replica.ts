@@ -74,7 +74,7 @@ export class ConsumerReplica implements Replica, StateMachine {
     this.parts = parts;
     this.settings = new LoggedSettings(consumer, parts.assigned);
     this.machine = new ConsumerMachine(consumer, this.settings);
-    this.features = new MemberFeatures(() => this.group.core, parts.hasFeature);
+    this.features = new MemberFeatures(() => this.group.core, parts);
   }
 
   /** Rejects with the error of the disk, or when the consumer has ended meanwhile. */

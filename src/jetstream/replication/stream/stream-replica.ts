@@ -97,7 +97,7 @@ export class StreamReplica implements Replica, StateMachine {
     this.store = new ReplicatedStore(stream);
     this.applier = new StreamApplier(this);
     this.repair = new StoreRepair(this);
-    this.features = new MemberFeatures(() => this.group.core, parts.hasFeature);
+    this.features = new MemberFeatures(() => this.group.core, parts);
     this.part = {
       onConfig: () => this.onConfig(),
       onRemoved: (sequence, _subject, _size, reason) => this.onRemoved(sequence, reason),

@@ -38,8 +38,7 @@ function judge(name: string, differences: Difference[]): string {
 }
 
 /** The outcome depends on how much time passes between steps. */
-const isTimed = ({ steps, isClustered }: RecordedScenario): boolean =>
-  isClustered === true ||
+const isTimed = ({ steps }: RecordedScenario): boolean =>
   steps.some((step) => step.do === 'wait' || ('ms' in step && step.ms !== undefined));
 
 /**

@@ -123,7 +123,10 @@ class ServerPool {
       if (!this.fresh) this.kept.set(arm, server);
     }
     try {
-      return await work(server);
+      const result = await work(server);
+      const [stall] = this.context.quick ? [] : server.stalls();
+      if (stall !== undefined) throw new Error(`${arm.label} stalled: ${stall}`);
+      return result;
     } catch (error) {
       error.message += `\n${arm.label}'s log ends:\n${server.log()}`;
       this.kept.delete(arm);

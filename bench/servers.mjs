@@ -20,6 +20,9 @@ import { SetupError } from './toolchain.mjs';
 const running = new Set();
 let scratchFolder;
 
+/** What src/platform/stall-watch.ts logs about a turn of 500 ms or more. */
+const stallLine = /The server served no client for \d+ ms.*/g;
+
 /** A folder of this run's own for logs, certificates and stores; removed at the end. */
 export function scratch() {
   scratchFolder ??= mkdtempSync(join(tmpdir(), 'tnatsd-bench-'));
@@ -142,7 +145,7 @@ const startTries = 3;
  * Starts one server.
  * @param arm what to run: { label, command: [program, ...arguments] }
  * @param setup what the row wants: { flags: string[], config: text, websocket: boolean, mqtt: boolean, startMs }
- * @returns { pid, port, configFile, logFile, stop() }; `stop` resolves when the process is gone
+ * @returns { pid, port, configFile, logFile, stalls(), stop() }; `stop` resolves when the process is gone
  */
 export async function startServer(arm, setup = {}) {
   for (let tries = 1; ; tries++) {
@@ -183,6 +186,7 @@ async function startOnce(arm, setup) {
     url: setup.websocket ? `ws://127.0.0.1:${websocketPort}` : `nats://127.0.0.1:${port}`,
     configFile,
     logFile: log,
+    stalls: () => readFileSync(log, 'utf8').match(stallLine) ?? [],
     log: () => logTail(log),
     stop: (patienceMs) => stopChild(child, patienceMs),
   };
@@ -218,9 +222,10 @@ export async function startCluster(arm, { nodes, others = arm, more = () => '' }
     throw error;
   }
   const log = () => servers.map((server) => server.log()).join('\n');
+  const stalls = () => servers.flatMap((server) => server.stalls());
   const [first, ...rest] = servers;
   const peers = rest.map(({ pid }) => pid);
-  return { ...first, peers, far: [...rest, first].map(({ url }) => url), log, stop };
+  return { ...first, peers, far: [...rest, first].map(({ url }) => url), log, stalls, stop };
 }
 
 /** What a log says last, warnings and errors first of all; a few lines. */

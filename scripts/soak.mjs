@@ -100,6 +100,8 @@ async function soakLoad(options) {
     watchSamples(child.stdout, samples, results);
     const code = await finish(child, options.minutes);
     if (code !== 0) return `FAILED: the generator ended with ${code}\n${server.log()}`;
+    const [stall] = server.stalls();
+    if (stall !== undefined) return `FAILED: ${stall}`;
     const [result] = results;
     const growth = memoryGrowth(samples.map(({ second, rss }) => [second, rss]));
     const text =

@@ -1,12 +1,9 @@
 // One row on one server: it owns the processes and the store, and measures the row's steps.
-import { readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { freshStore, startServer } from '../servers.mjs';
 import { Bystander } from './bystander.mjs';
 import { Client } from './client.mjs';
 import { cpuMsOf, peakMibOf, resetPeak, rest } from './usage.mjs';
-
-/** What src/platform/stall-watch.ts logs about a turn of 500 ms or more. */
-const stallLine = /The server served no client for \d+ ms.*/g;
 
 export class Trial {
   /** { name, cpuMs, clockMs, peakMib, waitMs } for each step that was right. */
@@ -132,7 +129,7 @@ export class Trial {
 
   #collectStalls() {
     for (const [server, notes] of this.#running) {
-      const lines = readFileSync(server.logFile, 'utf8').match(stallLine) ?? [];
+      const lines = server.stalls();
       for (const line of lines.slice(notes.stallsSeen)) this.stalls.push(`${this.place}: ${line}`);
       notes.stallsSeen = lines.length;
     }

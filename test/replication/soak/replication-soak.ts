@@ -157,7 +157,7 @@ const checkedLines = new Map<string, number>();
 /** What servers repair by themselves is a finding too, unless the soak has just damaged their files. */
 function checkLogs({ nodes }: ProcessJsCluster, load: SoakLoad, doubles?: DoubleFaults): void {
   const alarm =
-    / differs (from|between) |lacks messages that|assertion failed|cannot follow its leader|stops to apply/;
+    / differs (from|between) |lacks messages that|assertion failed|cannot follow its leader|stops to apply|served no client for/;
   const repair = / differs from the majority |lacks messages that/;
   for (const node of nodes) {
     const { name, log } = node;

@@ -58,3 +58,35 @@ test('the id of a sequence', () => {
     ['', 'a', '', 'b'],
   );
 });
+
+test('many pages of ids, some long and some repeated, agree with a map', () => {
+  const window = new DedupeWindow(10_000);
+  const idOf = (n: number) => (n % 97 === 0 ? `${'\xff'.repeat(300)}${n}` : `id-${n % 15_000}`);
+  let known = new Map<string, number>();
+  const check = (now: number) => {
+    for (const [id, sequence] of known)
+      assert.equal(window.find(id, now), sequence + 10_000 > now ? sequence : 0);
+  };
+  for (let n = 1; n <= 40_000; n++) {
+    window.add(idOf(n), n, n);
+    known.set(idOf(n), n);
+    if (n % 5000 === 0) check(n);
+  }
+  assert.equal(window.size, 10_000);
+  window.dropAfter(33_000);
+  assert.equal(window.find(idOf(33_001), 40_000), 0);
+  known = new Map([...known].filter(([, sequence]) => sequence <= 33_000));
+  for (let n = 33_001; n <= 39_000; n++) {
+    window.add(`other-${n}`, n, 40_000);
+    assert.equal(window.idOf(n), `other-${n}`);
+  }
+  check(40_000);
+  const entries = [...window.entries()];
+  assert.deepEqual(
+    [entries.length, entries[0], entries.at(-1)?.id],
+    [9000, { id: idOf(30_001), sequence: 30_001, timeMs: 30_001 }, 'other-39000'],
+  );
+  window.expire(60_000);
+  window.add('again', 1, 60_000);
+  assert.deepEqual([window.size, window.find('again', 60_000)], [1, 1]);
+});

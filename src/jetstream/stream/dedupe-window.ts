@@ -1,25 +1,42 @@
 /**
- * The message ids of the last while, for finding duplicates: a map from id to a slot in a ring of sequences
- * and times. Entries leave in the order of their times when they are older than the window. Nothing is
- * bounded but by the window, as in nats-server: who publishes ids pays for them; a map that grew too large
- * for the engine gets a sibling.
+ * Hot: the message ids of the last while, for finding duplicates. Ids are numbered as they come and kept in pages, and a hash table
+ * finds the newest number of an id. They leave in the order of their times when they are older than the window. As in nats-server,
+ * only the window bounds them: who publishes ids pays for them. Nothing large is ever copied, so growing causes no pause.
  */
+import { randomInt } from 'node:crypto';
+import type { MsgIdEntry } from '../../store/format/msg-ids-db.ts';
+import { mixHash, RowTable } from '../../store/format/row-table.ts';
+import { IdPage, idsPerPage } from './id-page.ts';
 
-/** V8 maps end at 2^24 entries. */
-const mapMax = 8_000_000;
 /** Expired entries that one new entry removes. */
 const expiredPerAdd = 4;
+/** The table holds the lower bits of an id's number. */
+const rowMask = 2 ** 30 - 1;
+const atMask = idsPerPage - 1;
+/** So that nobody can choose ids that collide. No result depends on it, so it need not follow the seed of a simulation. */
+const seed = randomInt(2 ** 31);
+
+/** An id is latin1. */
+function hashOf(id: string): number {
+  let hash = seed;
+  for (let i = 0; i < id.length; i++) {
+    hash = Math.imul(hash ^ id.charCodeAt(i), 0x9e37_79b1);
+    hash ^= hash >>> 15;
+  }
+  return mixHash(hash);
+}
 
 export class DedupeWindow {
   /** Milliseconds; 0: nothing is remembered. */
   windowMs: number;
-  private readonly maps: Map<string, number>[] = [new Map()];
+  /** The numbers of the first id, and of the next one. */
   private head = 0;
   private tail = 0;
-  private mask = 15;
-  private ids: string[] = new Array<string>(16).fill('');
-  private sequences = new Float64Array(16);
-  private times = new Float64Array(16);
+  /** The first page is that of `head`. */
+  private pages: IdPage[] = [];
+  private readonly table = new RowTable((row) =>
+    this.pageOf(this.numberOf(row)).hash(row & atMask),
+  );
 
   constructor(windowMs: number) {
     this.windowMs = windowMs;
@@ -32,23 +49,23 @@ export class DedupeWindow {
 
   /** The sequence of the message with this id; 0: none within the window. */
   find(id: string, nowMs: number): number {
-    const n = this.slotOf(id);
-    if (n === undefined) return 0;
-    const at = n & this.mask;
-    return this.times[at]! + this.windowMs > nowMs ? this.sequences[at]! : 0;
+    const n = this.search(id, hashOf(id));
+    if (n < 0) return 0;
+    const page = this.pageOf(n);
+    return page.timeMs(n & atMask) + this.windowMs > nowMs ? page.sequence(n & atMask) : 0;
   }
 
   /** Times ascend; sequences as well. */
   add(id: string, sequence: number, timeMs: number): void {
     if (this.windowMs <= 0) return;
     this.expire(timeMs, expiredPerAdd);
-    if (this.tail - this.head > this.mask) this.grow();
+    const hash = hashOf(id);
+    const older = this.search(id, hash);
+    if (older >= 0) this.unlist(older);
     const n = this.tail++;
-    const at = n & this.mask;
-    this.ids[at] = id;
-    this.sequences[at] = sequence;
-    this.times[at] = timeMs;
-    this.set(id, n);
+    if (this.pageIndex(n) === this.pages.length) this.pages.push(new IdPage(this.pages.at(-1)));
+    this.pageOf(n).put(n & atMask, id, sequence, timeMs, hash);
+    this.table.add(n & rowMask, hash);
   }
 
   /** The same for an id that may be known already: a log is applied again after a start. */
@@ -57,87 +74,88 @@ export class DedupeWindow {
   }
 
   /** Forgets what is past the window, at most `max` entries; returns `nextExpiryMs`. */
-  expire(nowMs: number, max = Number.POSITIVE_INFINITY): number {
-    for (let i = 0; i < max && this.nextExpiryMs <= nowMs; i++) this.forget(this.head++);
+  expire(nowMs: number, max: number = Number.POSITIVE_INFINITY): number {
+    for (let i = 0; i < max && this.nextExpiryMs <= nowMs; i++) {
+      this.unlist(this.head);
+      if (++this.head === this.tail) this.clear();
+      else if ((this.head & atMask) === 0) this.pages.shift();
+    }
     return this.nextExpiryMs;
   }
 
   /** When the first entry leaves the window, in milliseconds since 1970; Infinity: there is none. */
   get nextExpiryMs(): number {
     if (this.head === this.tail) return Number.POSITIVE_INFINITY;
-    return this.times[this.head & this.mask]! + this.windowMs;
+    return this.pages[0]!.timeMs(this.head & atMask) + this.windowMs;
   }
 
   /** What was stored above `sequence` never was. */
   dropAfter(sequence: number): void {
-    while (this.tail > this.head && this.sequences[(this.tail - 1) & this.mask]! > sequence) {
-      this.forget(--this.tail);
+    while (this.tail > this.head && this.sequenceOf(this.tail - 1) > sequence) {
+      this.unlist(--this.tail);
     }
   }
 
   /** The id of the message with this sequence, '' when it is not known. */
   idOf(sequence: number): string {
     for (let n = this.tail - 1; n >= this.head; n--) {
-      const found = this.sequences[n & this.mask]!;
-      if (found === sequence) return this.ids[n & this.mask]!;
+      const found = this.sequenceOf(n);
+      if (found === sequence) return this.pageOf(n).id(n & atMask);
       if (found < sequence) break;
     }
     return '';
   }
 
-  /** All that is remembered, in order of their times. */
-  forEach(visit: (id: string, sequence: number, timeMs: number) => void): void {
-    for (let n = this.head; n < this.tail; n++) {
-      const at = n & this.mask;
-      visit(this.ids[at]!, this.sequences[at]!, this.times[at]!);
+  /** All that is remembered, in the order of their times. What expires or comes meanwhile may be left out. */
+  *entries(): Generator<MsgIdEntry, void> {
+    for (let n = this.head; n < this.tail; n = Math.max(n + 1, this.head)) {
+      const page = this.pageOf(n);
+      const at = n & atMask;
+      yield { id: page.id(at), sequence: page.sequence(at), timeMs: page.timeMs(at) };
     }
   }
 
   clear(): void {
-    this.maps.splice(0, this.maps.length, new Map());
+    this.table.clear();
+    this.pages = [];
+    // A page is filled from its beginning.
+    this.tail = Math.ceil(this.tail / idsPerPage) * idsPerPage;
     this.head = this.tail;
   }
 
-  private slotOf(id: string): number | undefined {
-    const { maps } = this;
-    for (let i = maps.length - 1; i >= 0; i--) {
-      const n = maps[i]!.get(id);
-      if (n !== undefined) return n;
+  /** The number of an id; -1: it is not there. */
+  private search(id: string, hash: number): number {
+    const table = this.table.tableOf(hash);
+    const mask = table.length - 1;
+    for (let slot = hash & mask; table[slot] !== 0; slot = (slot + 1) & mask) {
+      const n = this.numberOf(table[slot]! - 1);
+      const page = this.pageOf(n);
+      if (page.hash(n & atMask) === hash && page.id(n & atMask) === id) return n;
     }
-    return undefined;
+    return -1;
   }
 
-  private set(id: string, n: number): void {
-    const last = this.maps.at(-1)!;
-    if (last.size < mapMax) {
-      last.set(id, n);
-      return;
-    }
-    this.maps.push(new Map([[id, n]]));
+  private unlist(n: number): void {
+    const page = this.pageOf(n);
+    const hash = page.hash(n & atMask);
+    if (hash < 0) return;
+    this.table.remove(n & rowMask, hash);
+    page.clearHash(n & atMask);
   }
 
-  private forget(n: number): void {
-    const at = n & this.mask;
-    const id = this.ids[at]!;
-    this.ids[at] = '';
-    for (const map of this.maps) if (map.get(id) === n) map.delete(id);
-    if (this.maps.length > 1 && this.maps[0]!.size === 0) this.maps.shift();
+  private numberOf(row: number): number {
+    return this.head + ((row - this.head) & rowMask);
   }
 
-  private grow(): void {
-    const size = (this.mask + 1) * 2;
-    const ids = new Array<string>(size).fill('');
-    const sequences = new Float64Array(size);
-    const times = new Float64Array(size);
-    for (let n = this.head; n < this.tail; n++) {
-      const [from, to] = [n & this.mask, n & (size - 1)];
-      ids[to] = this.ids[from]!;
-      sequences[to] = this.sequences[from]!;
-      times[to] = this.times[from]!;
-    }
-    this.ids = ids;
-    this.sequences = sequences;
-    this.times = times;
-    this.mask = size - 1;
+  private pageIndex(n: number): number {
+    return ((n - this.head + (this.head & atMask)) / idsPerPage) | 0;
+  }
+
+  private pageOf(n: number): IdPage {
+    return this.pages[this.pageIndex(n)]!;
+  }
+
+  private sequenceOf(n: number): number {
+    return this.pageOf(n).sequence(n & atMask);
   }
 }

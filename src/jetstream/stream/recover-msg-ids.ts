@@ -5,13 +5,8 @@
  */
 
 import { millisOf, setNanosFromBigInt } from '../../base/nanos.ts';
-import { turnsOfAccount } from '../../platform/work-turns.ts';
-import {
-  decodeMsgIds,
-  encodeMsgIds,
-  type MsgIdEntry,
-  msgIdsName,
-} from '../../store/format/msg-ids-db.ts';
+import { inTurns, turnsOfAccount } from '../../platform/work-turns.ts';
+import { decodeMsgIds, encodeMsgIds, msgIdsName } from '../../store/format/msg-ids-db.ts';
 import { StoredMsg } from '../../store/stored-msg.ts';
 import { everything } from '../../store/stream-store.ts';
 import { HeaderScan, headers } from './header-scan.ts';
@@ -45,13 +40,14 @@ async function readSaved({ stream, dedupe }: IngestView, last: number): Promise<
   const { account, config, name } = stream;
   if (config.storage !== 'file') return 0;
   const file = await account.readSideFile(name, msgIdsName);
-  const saved = file && decodeMsgIds(file);
-  if (saved === undefined || saved.stamp > last + 1) return 0;
+  if (file === undefined) return 0;
   const endedMs = account.host.clock.nowMs() - dedupe.windowMs;
-  for (const { id, sequence, timeMs } of saved.entries) {
+  const pieces = decodeMsgIds(file, last + 1, (id, sequence, timeMs) => {
     if (timeMs > endedMs) dedupe.add(id, sequence, timeMs);
-  }
-  return saved.stamp;
+  });
+  const stamp = await inTurns(turnsOfAccount(account), pieces);
+  if (stamp === 0) dedupe.clear();
+  return stamp;
 }
 
 /** For the next start. Ids are the clients' data: where the store is encrypted they are not written in plain text. */
@@ -62,14 +58,11 @@ export async function saveMsgIds({ stream, dedupe }: IngestView): Promise<void> 
   const { msgs, lastSequence } = store.state();
   // A start looks for ids only where there are messages.
   if (msgs === 0) return;
-  const stamp = lastSequence + 1;
-  const entries: MsgIdEntry[] = [];
-  dedupe.forEach((id, sequence, timeMs) => {
-    // What is staged still will be read.
-    if (sequence < stamp) entries.push({ id, sequence, timeMs });
-  });
+  // What is still staged will be read.
+  const pieces = encodeMsgIds(lastSequence + 1, dedupe.entries());
+  const file = await inTurns(turnsOfAccount(account), pieces);
   // It only saves reading.
-  await account.writeSideFile(name, msgIdsName, encodeMsgIds(stamp, entries)).catch(() => {});
+  await account.writeSideFile(name, msgIdsName, file).catch(() => {});
 }
 
 async function findLastId(ingest: IngestView, sequence: number): Promise<void> {

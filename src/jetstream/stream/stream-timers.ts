@@ -7,6 +7,7 @@
 import { formatDuration } from '../../base/duration.ts';
 import { setNanosFromBigInt } from '../../base/nanos.ts';
 import { certainMs, type Timer } from '../../platform/clock.ts';
+import { turnsOfAccount } from '../../platform/work-turns.ts';
 import { StoredMsg } from '../../store/stored-msg.ts';
 import type { DueSchedule } from '../../store/stream-store.ts';
 import type { IngestContext } from './ingest-context.ts';
@@ -27,6 +28,7 @@ const scheduleGapMs = 20;
 /** A schedule that is due already, or soon, waits so long, as in nats-server. */
 const scheduleDelayMs = 250;
 const msgIdsGapMs = 1000;
+const msgIdsPerPiece = 4096;
 const timerMaxMs = 3_600_000;
 const schedulesPerRun = 256;
 
@@ -98,7 +100,7 @@ export class StreamTimers implements StreamPart {
       scheduleDelayMs,
       () => void this.runSchedules(),
     );
-    this.msgIds = new Alarm(stream, msgIdsGapMs, 1, () => this.forgetMsgIds());
+    this.msgIds = new Alarm(stream, msgIdsGapMs, 1, () => void this.forgetMsgIds());
   }
 
   start(): void {
@@ -155,8 +157,14 @@ export class StreamTimers implements StreamPart {
     return ns;
   }
 
-  private forgetMsgIds(): void {
-    this.msgIds.set(this.ingest.dedupe.expire(certainMs(this.stream.host.clock)));
+  private async forgetMsgIds(): Promise<void> {
+    const { stream, ingest } = this;
+    while (!stream.closed) {
+      const nowMs = certainMs(stream.host.clock);
+      const dueMs = ingest.dedupe.expire(nowMs, msgIdsPerPiece);
+      if (dueMs > nowMs) return this.msgIds.set(dueMs);
+      await turnsOfAccount(stream.account).next();
+    }
   }
 
   private expire(): void {

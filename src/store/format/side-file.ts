@@ -18,6 +18,11 @@ export function beginSideFile(entries: number, stamp: number, chunkBytes = 4096)
   return to;
 }
 
+export function readSideFileHead(from: ByteReader): { count: number; stamp: number } {
+  if (from.u8() !== magic) from.fail('unknown version');
+  return { count: from.u64(), stamp: from.u64() };
+}
+
 /** Calls `entry` for each entry. Returns the stamp; undefined when the file is cut or unknown. */
 export function readSideFile(
   bytes: Buffer,
@@ -26,9 +31,7 @@ export function readSideFile(
 ): number | undefined {
   const from = new ByteReader(bytes, what);
   try {
-    if (from.u8() !== magic) return undefined;
-    const count = from.u64();
-    const stamp = from.u64();
+    const { count, stamp } = readSideFileHead(from);
     for (let n = 0; n < count; n++) entry(from);
     return stamp;
   } catch (error) {

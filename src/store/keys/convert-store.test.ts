@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { atOnce } from '../../platform/work-turns.ts';
 import { findStreams } from '../consumer/find-stores.ts';
 import { encodeMsgIds } from '../format/msg-ids-db.ts';
 import {
@@ -240,7 +241,7 @@ test('leftovers with plain text go, whether or not there is something to convert
     [`${enc}/meta.inf.tmp`]: 'secret',
     [`${enc}/msgs/1.new`]: 'secret',
     [`${enc}/msgs/1.fss`]: 'secret',
-    [`${enc}/msgids.db`]: encodeMsgIds(2, [{ id: 'secret', sequence: 1, timeMs: 1 }]),
+    [`${enc}/msgids.db`]: atOnce(encodeMsgIds(2, [{ id: 'secret', sequence: 1, timeMs: 1 }])),
     '$G/streams/.GONE/msgs/1.blk': 'secret',
     'SYS/_js_/.S-R3F-gone/msgs/1.blk': 'secret',
   };

@@ -3,6 +3,7 @@
 import { dirname } from 'node:path';
 import type { Disk } from '../../platform/disk.ts';
 import { removeIfThere, removeTree } from '../../platform/files/read-if-there.ts';
+import { atOnce } from '../../platform/work-turns.ts';
 import { encodeMsgIds, msgIdsName } from '../format/msg-ids-db.ts';
 
 /** Unfinished replacements and compactions, and the indexes of blocks that nats-server had before 2.10. */
@@ -30,5 +31,5 @@ export async function removeDeleted(disk: Disk, directory: string): Promise<void
 /** Without the file they are read from the messages. One without ids spares a start that reading. */
 async function hasIds(disk: Disk, directory: string): Promise<boolean> {
   const size = (await disk.stat(`${directory}/${msgIdsName}`))?.size ?? 0;
-  return size > encodeMsgIds(0, []).length;
+  return size > atOnce(encodeMsgIds(0, [])).length;
 }

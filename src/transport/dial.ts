@@ -8,8 +8,7 @@ import { lookUp } from '../platform/sockets/look-up.ts';
 import type { SecureState } from './node-network.ts';
 import type { BlockOcsp } from './ocsp/ocsp.ts';
 import type { ProxyTarget } from './proxy/http-tunnel.ts';
-import { readArea } from './read-area.ts';
-import { LateStream, PlainStream, type SocketStream } from './tcp.ts';
+import { LateStream, PlainStream, readInto, type SocketStream } from './tcp.ts';
 
 export interface DialOptions {
   readonly host: string;
@@ -39,13 +38,7 @@ export async function dial(options: DialOptions): Promise<DialledSocket> {
 export async function dialTcp(options: DialOptions): Promise<DialledSocket> {
   const { host, port, timeoutMs, mayUpgrade } = options;
   let stream: SocketStream | undefined;
-  const onread = {
-    buffer: readArea.target,
-    callback(count: number): boolean {
-      stream?.onRead(count);
-      return true;
-    },
-  };
+  const onread = readInto(() => stream);
   const open = (address: string): net.Socket => {
     const where = { host: address, port, noDelay: true };
     const socket = net.connect(mayUpgrade ? where : { ...where, onread });

@@ -43,7 +43,7 @@ test('a socket that has megabytes to read leaves the loop to others after a part
   assert.ok(most > 100 << 10);
 });
 
-test('data that is slow to handle gets one read in each turn', async (t) => {
-  const most = await mostInOneTurn(t, 1 << 20, 12);
-  assert.ok(most < 100 << 10, `${most} bytes in one turn`);
+test('data that is slow to handle gets one small read in each turn', async (t) => {
+  const most = await mostInOneTurn(t, 200 << 10, 12);
+  assert.ok(most <= 8 << 10, `${most} bytes in one turn`);
 });

@@ -4,8 +4,8 @@
  * S2: identifier, then chunks. What is read above is the protocol as if there were no frames; lines and messages
  * run across them.
  *
- * Reading. Chunks are decoded one at a time and handed up through the read area, so that nothing is held but an
- * unfinished chunk. A chunk that claims more than `chunkBytesMax` ends the link. When the reader above pauses, or
+ * Reading. Chunks are decoded one at a time and handed up through the read area, so that nothing is held but
+ * one chunk. A chunk that claims more than `chunkBytesMax` ends the link. When the reader above pauses, or
  * much was decoded in one turn, the rest waits.
  *
  * Writing. Limits and deadlines count plain bytes, so what is pending is told in these.
@@ -19,7 +19,7 @@ import { guardStream, shareFaults } from '../platform/stream-fault.ts';
 
 const idle: StreamHandler = { onBytes() {}, onDrain() {}, onClose() {} };
 /** Decoded bytes after which others get their turn. */
-const decodedPerTurn = 4 * 1024 * 1024;
+const decodedPerTurn = 128 * 1024;
 /** The most that a chunk may hold, decoded or not, as in the Go implementation. */
 const chunkBytesMax = 4 * 1024 * 1024;
 
@@ -45,6 +45,8 @@ export class S2Link implements Stream, StreamHandler {
   private closed = false;
   private endBelow: { error: Error | undefined } | undefined;
   private decodedInTurn = 0;
+  /** What is decoded, and not yet handed up. */
+  private rest: Buffer | undefined = undefined;
   /** What is written so far, and the writes that may not have left: `marks[0]` is the end of what has. */
   private written: Mark;
   private marks: Mark[];
@@ -106,13 +108,12 @@ export class S2Link implements Stream, StreamHandler {
     try {
       while (!this.closed) {
         const enough = this.paused || this.decodedInTurn >= decodedPerTurn;
-        if (enough && this.decoder.isHolding) {
+        if (enough && (this.rest !== undefined || this.decoder.isHolding)) {
           this.wait();
           return;
         }
-        const part = this.decoder.next();
+        const part = this.rest ?? this.decoder.next();
         if (part === undefined) break;
-        this.decodedInTurn += part.length;
         this.deliver(part);
       }
     } catch (error) {
@@ -126,10 +127,10 @@ export class S2Link implements Stream, StreamHandler {
 
   private deliver(part: Buffer): void {
     const { buffer, headroom, capacity } = this.area;
-    for (let at = 0; at < part.length && !this.closed; at += capacity) {
-      const count = part.copy(buffer, headroom, at, Math.min(part.length, at + capacity));
-      this.handler.onBytes(count);
-    }
+    const count = part.copy(buffer, headroom, 0, Math.min(part.length, capacity));
+    this.rest = count < part.length ? part.subarray(count) : undefined;
+    this.decodedInTurn += count;
+    if (count > 0) this.handler.onBytes(count);
   }
 
   private wait(): void {

@@ -13,7 +13,7 @@ import { listenAddress } from './addresses/listen-address.ts';
 import { DescriptorWatch } from './descriptor-watch.ts';
 import { endSocket } from './linger.ts';
 import { readArea } from './read-area.ts';
-import { noteRead, timedBytesMin } from './read-turn.ts';
+import { noteRead, ReadSize, timedBytesMin } from './read-turn.ts';
 
 const idle: StreamHandler = { onBytes() {}, onDrain() {}, onClose() {} };
 /** The system lowers it to its own limit. Beyond the backlog, connections of a fleet that reconnects are dropped. */
@@ -131,15 +131,17 @@ export class SocketStream implements Stream {
     this.socket.destroy();
   }
 
-  /** So much is in the read area. */
-  onRead(count: number): void {
+  /** So much is in the read area. Returns how long it took, in milliseconds, or 0 for a small read. */
+  onRead(count: number): number {
     const beganMs = count < timedBytesMin ? 0 : this.beginLargeRead();
     try {
       this.handler.onBytes(count);
     } catch (error) {
       passFault(this, error);
     }
-    noteRead(count, beganMs === 0 ? 0 : performance.now() - beganMs, this);
+    const tookMs = beganMs === 0 ? 0 : performance.now() - beganMs;
+    noteRead(count, tookMs, this);
+    return tookMs;
   }
 
   private beginLargeRead(): number {
@@ -222,6 +224,18 @@ interface RawHandle {
   useUserBuffer?: unknown;
 }
 
+/** The option `onread` of a socket that reads into the read area. Its stream is made after the socket. */
+export function readInto(stream: () => SocketStream | undefined): net.OnReadOpts {
+  const size = new ReadSize();
+  return {
+    buffer: () => size.target,
+    callback(count: number): boolean {
+      size.note(count, stream()?.onRead(count) ?? 0);
+      return true;
+    },
+  };
+}
+
 /** Takes over an accepted, paused socket so that it reads into the read area. */
 function readDirectly(accepted: net.Socket): SocketStream | undefined {
   const handle = (accepted as unknown as { _handle?: RawHandle | null })._handle;
@@ -229,13 +243,7 @@ function readDirectly(accepted: net.Socket): SocketStream | undefined {
   let stream: SocketStream | undefined;
   const options = {
     handle,
-    onread: {
-      buffer: readArea.target,
-      callback(count: number): boolean {
-        stream?.onRead(count);
-        return true;
-      },
-    },
+    onread: readInto(() => stream),
     allowHalfOpen: false,
     pauseOnCreate: true,
     readable: true,

@@ -167,7 +167,8 @@ export class StreamTimers implements StreamPart {
     }
   }
 
-  private expire(): void {
+  /** `isAfterLoad`: if nothing expires now, the timer takes over, so that a block which cannot be read is not tried without pause. */
+  private expire(isAfterLoad = false): void {
     const { store, closed, replica, leads, account } = this.stream;
     if (closed) return;
     // In a cluster a stream that has not joined its group yet may have an old configuration.
@@ -180,8 +181,17 @@ export class StreamTimers implements StreamPart {
     const before = store.stagedCount;
     const more = store.expire(this.time.hi, this.time.lo);
     // Without anything staged there is no commit to go on after.
-    this.expiring = more && store.stagedCount > before;
-    if (!this.expiring) this.arm();
+    const hasStaged = store.stagedCount > before;
+    this.expiring = more && hasStaged;
+    if (this.expiring) return;
+    if (hasStaged || !isAfterLoad) void this.expireWhenLoaded();
+    this.arm();
+  }
+
+  private async expireWhenLoaded(): Promise<void> {
+    const hasLoaded = await this.stream.store.loadedForExpiry?.();
+    const isTimeKnown = this.stream.host.clock.doubtMs !== Number.POSITIVE_INFINITY;
+    if (hasLoaded === true && isTimeKnown && !this.expiring) this.expire(true);
   }
 
   /** A subject whose last message went by itself gets a message that says so. */

@@ -159,6 +159,10 @@ export class ReplicatedStore extends GuardedReads implements StreamStore {
     return false;
   }
 
+  async loadedForExpiry(): Promise<boolean> {
+    return this.proposals === undefined && (await this.local.loadedForExpiry?.()) === true;
+  }
+
   nextExpiryMs(): number {
     return this.expires ? this.local.nextExpiryMs() : never;
   }

@@ -12,11 +12,13 @@
 
 import type { Account } from '../../account/account.ts';
 import { type Connection, connectionKinds } from '../../connection/connection.ts';
+import { inTurns, type Pieces, workTurns } from '../../platform/work-turns.ts';
 import { roles, type Subscription } from '../../subject/subscription.ts';
 import { isTellable } from '../announced-interest.ts';
 import type { LeafPermissions } from './leaf-permissions.ts';
 
 export const loopPrefix = '$LDS.';
+const subsPerPiece = 1024;
 
 /** The connection that is told. */
 export interface InterestedLeaf {
@@ -31,6 +33,8 @@ export class LeafInterest {
   private readonly leaf: InterestedLeaf;
   /** Members by `subject` or `subject queue`. */
   private readonly counts = new Map<string, number>();
+  private hasToldAll = false;
+  private isStopped = false;
   private mapped: ReadonlySet<string> = new Set();
   /** Lines of a whole batch, sent at once. */
   private gathered: string[] | undefined;
@@ -54,21 +58,38 @@ export class LeafInterest {
    */
   start(fixed: readonly string[], beyond: Iterable<Subscription> = []): void {
     const { account } = this;
-    // Counts first: a queue group is told once, with all its members.
-    for (const sub of [...account.sublist.all(), ...beyond]) {
-      if (!this.concerns(sub)) continue;
-      const key = keyOf(sub);
-      this.counts.set(key, (this.counts.get(key) ?? 0) + sub.weight);
-    }
-    for (const subject of [...fixed, ...this.mappedSubjects()]) {
-      this.counts.set(subject, (this.counts.get(subject) ?? 0) + 1);
-    }
+    const { connection } = this.leaf;
+    const subs = account.sublist.all();
+    for (const sub of beyond) subs.push(sub);
+    const weights = subs.map((sub) => sub.weight);
     this.mapped = new Set(this.mappedSubjects());
-    this.batch(() => {
-      for (const [key, count] of this.counts) this.tell(key, count);
-    });
     account.sublist.watch(this.onSub);
     account.mappingWatchers.add(this.onMappings);
+    const turns = workTurns(connection.host.flushQueue.scheduler).of(account.name);
+    const telling = inTurns(turns, this.tellAll(subs, weights, [...fixed, ...this.mapped]));
+    if (telling === undefined) return;
+    // Until we read the other end's interest, no request goes there whose reply could not come back.
+    connection.hold();
+    void connection.watch(telling.finally(() => connection.release()));
+  }
+
+  /** Changes that come meanwhile are told at once. They may take a count below 0 until its subscription is reached. */
+  private *tellAll(subs: Subscription[], weights: number[], subjects: string[]): Pieces<undefined> {
+    for (let from = 0; !this.isStopped; from += subsPerPiece) {
+      const end = Math.min(subs.length, from + subsPerPiece);
+      // A queue group is told once in a piece, with all its members.
+      const counts = new Map<string, number>();
+      const add = (key: string, weight: number) => counts.set(key, (counts.get(key) ?? 0) + weight);
+      for (let i = from; i < end; i++)
+        if (this.concerns(subs[i]!)) add(keyOf(subs[i]!), weights[i]!);
+      if (end === subs.length) for (const subject of subjects) add(subject, 1);
+      this.batch(() => {
+        for (const [key, count] of counts) this.change(key, count);
+      });
+      if (end === subs.length) break;
+      yield;
+    }
+    this.hasToldAll = true;
   }
 
   noteBeyond(sub: Subscription, change: number): void {
@@ -79,6 +100,7 @@ export class LeafInterest {
     this.account.sublist.unwatch(this.onSub);
     this.account.mappingWatchers.delete(this.onMappings);
     this.counts.clear();
+    this.isStopped = true;
   }
 
   private concerns(sub: Subscription): boolean {
@@ -118,11 +140,11 @@ export class LeafInterest {
 
   private change(key: string, change: number): void {
     const before = this.counts.get(key) ?? 0;
-    if (before === 0 && change < 0) return;
-    const count = before + change;
-    if (count > 0) this.counts.set(key, count);
-    else this.counts.delete(key);
-    if (key.includes(' ') || before === 0 || count <= 0) this.tell(key, count);
+    const count = this.hasToldAll ? Math.max(0, before + change) : before + change;
+    if (count === 0) this.counts.delete(key);
+    else this.counts.set(key, count);
+    const isNews = count > 0 ? before <= 0 || key.includes(' ') : before > 0;
+    if (isNews) this.tell(key, count);
   }
 
   private tell(key: string, count: number): void {

@@ -15,6 +15,7 @@ export const slowTests = [
   'dashboard/loss-findings.test.ts',
   'ocsp/other-servers.test.ts',
   'cluster/leaf-limits.test.ts',
+  'replication/long-work.test.ts',
   'mqtt/memory.test.ts',
   'auth-matrix/matrix.test.ts',
   'fault/http-timeouts.test.ts',

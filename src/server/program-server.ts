@@ -29,6 +29,7 @@ import { createPipe } from '../platform/sockets/pipe.ts';
 import { PipeSocket } from '../platform/sockets/pipe-socket.ts';
 import { PipeWebSocket, type WebSocketLike } from '../platform/sockets/pipe-web-socket.ts';
 import { noteWork } from '../platform/stall-watch.ts';
+import { workTurns } from '../platform/work-turns.ts';
 import type { HttpsServerSettings } from '../transport/tls/tls-context.ts';
 import { logBanner, logFeatureFlags } from './banner.ts';
 import { ServerEventsHost } from './events-host.ts';
@@ -317,6 +318,7 @@ export class ProgramServer {
     const work = (): string => 'reloading the configuration';
     noteWork(work);
     const options = this.parts.reread();
+    await workTurns(platform.scheduler).next();
     const ocsp = await this.ocsp.prepare(options);
     noteWork(work);
     await reloadLate(this.server, options, {

@@ -22,6 +22,8 @@ export class DeliveryTurns {
   private ready: TurnTaker[] = [];
   private scheduled = false;
   private running = false;
+  /** The time of this turn is used up. */
+  private isResting = false;
 
   constructor(host: JetStreamHost) {
     this.host = host;
@@ -38,12 +40,13 @@ export class DeliveryTurns {
 
   private readonly onTurn = (): void => {
     this.scheduled = false;
+    this.isResting = false;
     this.run();
   };
 
   /** Runs those that stand in the queue now: only where publishing is allowed. */
   run(): void {
-    if (this.running || this.ready.length === 0) return;
+    if (this.running || this.isResting || this.ready.length === 0) return;
     this.running = true;
     const { clock, scheduler } = this.host;
     const until = clock.monotonicMs() + holdMs;
@@ -52,7 +55,8 @@ export class DeliveryTurns {
     } finally {
       this.running = false;
     }
-    if (this.ready.length === 0 || this.scheduled) return;
+    this.isResting = this.ready.length > 0;
+    if (!this.isResting || this.scheduled) return;
     this.scheduled = true;
     scheduler.yieldThen(this.onTurn);
   }

@@ -43,8 +43,29 @@ const consumerDefaults: Json = {
 };
 const duplicatesDefaultNs = 120e9;
 
-export function consumerDeclaration({ name: _name, ...config }: Json, warn: Warn): Json {
-  return fieldsOf(config, asChildren(consumerFields), consumerDefaults, warn);
+/** `stream` is the configuration of its stream. */
+export function consumerDeclaration(
+  { name: _name, ...config }: Json,
+  stream: Json,
+  warn: Warn,
+): Json {
+  const defaults = { ...consumerDefaults, ...dependentDefaults(config, stream) };
+  return fieldsOf(config, asChildren(consumerFields), defaults, warn);
+}
+
+/** The defaults of a consumer that depend on its other fields (jetstream/config/consumer-defaults.ts). */
+function dependentDefaults({ ack_policy, backoff, priority_policy }: Json, stream: Json): Json {
+  const defaults: Json = {};
+  const isLimited = Number(objectOf(stream.consumer_limits).max_ack_pending ?? 0) !== 0;
+  if (ack_policy === 'explicit' || ack_policy === 'all') defaults.ack_wait = 30e9;
+  if (listOf(backoff).length > 0) defaults.ack_wait = listOf(backoff)[0];
+  if (ack_policy !== 'none' && !isLimited) defaults.max_ack_pending = 1000;
+  if (priority_policy === 'pinned_client') defaults.priority_timeout = 120e9;
+  if (ack_policy === 'flow_control') {
+    defaults.flow_control = true;
+    defaults.idle_heartbeat = 1e9;
+  }
+  return defaults;
 }
 
 export function streamDeclaration(
@@ -86,7 +107,12 @@ function keyValueFields(fields: Json): Json | undefined {
   const hasHistory = typeof history === 'number' && history >= 1 && history <= 64;
   if (deny_delete !== true || !hasHistory) return undefined;
   if ((allow_msg_ttl === true) !== (markerTtl !== undefined)) return undefined;
-  return { history, max_value_size: max_msg_size, limit_marker_ttl: markerTtl, ...shared };
+  return {
+    history: history === 1 ? undefined : history,
+    max_value_size: max_msg_size,
+    limit_marker_ttl: markerTtl,
+    ...shared,
+  };
 }
 
 function isEmpty(value: unknown): boolean {

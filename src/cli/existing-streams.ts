@@ -57,7 +57,7 @@ export class ExistingStreams {
     const lists: Record<string, Json[]> = { streams: [], buckets: [], object_stores: [] };
     for (const [name, { config, consumers }] of byName(streams)) {
       const warn: Warn = (line) => this.warn(`stream '${account} > ${name}': ${line}`);
-      const declared = byName(consumers).map(([, one]) => consumerDeclaration(one, warn));
+      const declared = byName(consumers).map(([, one]) => consumerDeclaration(one, config, warn));
       const { list, declaration } = streamDeclaration(config, declared, warn);
       lists[list]?.push(declaration);
     }

@@ -110,6 +110,31 @@ test('existing streams are printed as declarations that create the same, in both
   );
 });
 
+test('defaults of consumers and buckets are left out, and the same values stay where they are no default', async (t) => {
+  const pinned = { priority_groups: ['g'], priority_policy: 'pinned_client' };
+  const consumers = [
+    { durable_name: 'backoff', backoff: ['1s', '2s'] },
+    { durable_name: 'flow', ack_policy: 'flow_control', deliver_subject: 'd' },
+    { durable_name: 'none', ack_policy: 'none', ack_wait: '30s' },
+    { durable_name: 'pinned', ...pinned },
+    { durable_name: 'plain' },
+  ];
+  const limited = {
+    name: 'LIMITED',
+    subjects: ['l'],
+    consumer_limits: { max_ack_pending: 2000 },
+    consumers: [{ durable_name: 'c', max_ack_pending: 1000 }],
+  };
+  const lists = {
+    streams: [limited, { name: 'S', subjects: ['s'], consumers }],
+    buckets: [{ bucket: 'B' }],
+  };
+  const config = `jetstream ${JSON.stringify(lists)}`;
+  const server = await startTestServer({ config, host: '127.0.0.1', port: -1, http: -1 });
+  t.after(() => server.close());
+  assert.deepEqual(JSON.parse((await run('--json', server.server.monitoringUrl!)).out), lists);
+});
+
 test('the servers of a cluster add up, and a warning says when some were not asked', async (t) => {
   const streams = ['A', 'B', 'C', 'D'].map((name) => ({ name, revision: 2 }));
   const cluster = await startTestCluster({ http: -1, jetstream: { streams } });

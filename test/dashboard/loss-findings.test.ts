@@ -97,6 +97,21 @@ test('a full stream is a finding at the first look; wrong expectations and a tak
   assert.deepEqual(await causes(), []);
 });
 
+test('a stream that keeps refusing because a subject is full is a finding until it stores a message', async () => {
+  const { cluster, client, causes } = await alone();
+  const limit = { max_msgs_per_subject: 1, discard: 'new', discard_new_per_subject: true };
+  await addStream(client, 'S', { num_replicas: 1, subjects: ['S.*'], ...limit });
+  for (let i = 0; i < 12; i++) {
+    await client.ask('S.a');
+    await cluster.sleep(1000);
+  }
+  assert.deepEqual(await causes(), [
+    'The stream A > S has refused the last 11 messages: maximum messages per subject exceeded.',
+  ]);
+  await client.store('S.b');
+  assert.deepEqual(await causes(), []);
+});
+
 test('a key that has blocked for a minute is a finding at the first look, while other keys get through', async () => {
   const { cluster, client, causes } = await alone();
   await addStream(client, 'S', { num_replicas: 1, subjects: ['S.*'] });

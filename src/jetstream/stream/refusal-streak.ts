@@ -17,8 +17,6 @@ const { sealed, insufficient, accountLimit, closed } = publishErrors;
 const codes: readonly number[] = [sealed, insufficient, accountLimit, closed].map(
   ({ errCode }) => errCode,
 );
-/** These say nothing about the next message. */
-const ofOneMessage: readonly string[] = [refusalTexts.maxMsgsPerSubject, refusalTexts.tooLarge];
 
 export class RefusalStreak {
   private readonly stream: StreamView;
@@ -42,7 +40,8 @@ export class RefusalStreak {
   }
 
   note({ errCode, message }: ApiError): void {
-    if (!codes.includes(errCode) || ofOneMessage.includes(message)) return;
+    // A message that is too large says nothing about the next one.
+    if (!codes.includes(errCode) || message === refusalTexts.tooLarge) return;
     const { host, config, store } = this.stream;
     const nowMs = host.clock.nowMs();
     if (this.current === undefined) {

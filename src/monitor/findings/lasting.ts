@@ -31,9 +31,14 @@ export class Lasting {
 
   /** The same of something whose age is known. */
   hasSettledSince(ageMs: number): boolean {
-    if (ageMs >= Math.min(settleMsMax, this.stalledAfterMs)) return true;
+    if (ageMs >= this.settleMs) return true;
     this.suspect(this.nowMs - ageMs);
     return false;
+  }
+
+  /** How long something must be so to have settled. */
+  get settleMs(): number {
+    return Math.min(settleMsMax, this.stalledAfterMs);
   }
 
   /** A look within seconds will know more. */

@@ -1,4 +1,5 @@
 /** Messages that are lost, refused or given up, and data that has fewer good copies than it should. */
+import { refusalTexts } from '../../jetstream/stream/publish-errors.ts';
 import type { ConsumerRow, StreamRow } from '../survey/rows.ts';
 import { type Finding, finding, type Place } from './finding.ts';
 import type { Lasting } from './lasting.ts';
@@ -54,6 +55,9 @@ export function* streamLosses(
   const isTarget = row.subjects.length > 0 && row.subjects.every((one) => one.startsWith('_DLQ.'));
   if (refused === undefined || isTarget) return;
   if (!isRecent(refused.lastMs, row.reportedMs, stalledAfterMs)) return;
+  // A full subject may be a lock that is taken, and other subjects have room. So the refusals themselves must go on.
+  const isOfSubject = refused.error === refusalTexts.maxMsgsPerSubject;
+  if (isOfSubject && refused.lastMs - refused.firstMs < lasting.settleMs) return;
   // A full work queue refuses for moments.
   if (!lasting.hasSettledSince(row.reportedMs - refused.firstMs)) return;
   yield finding(

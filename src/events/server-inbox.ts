@@ -6,6 +6,8 @@ import { scopes } from '../subject/subscription.ts';
 /** Questions that wait for answers. */
 export const questionsMax = 1_024;
 
+export const inboxPrefixOf = (serverHash: string): string => `$SYS._INBOX.${serverHash}.`;
+
 export class ServerInbox {
   private readonly random: Random;
   private readonly prefix: string;
@@ -13,7 +15,7 @@ export class ServerInbox {
 
   constructor(serverHash: string, random: Random) {
     this.random = random;
-    this.prefix = `$SYS._INBOX.${serverHash}.`;
+    this.prefix = inboxPrefixOf(serverHash);
   }
 
   get full(): boolean {

@@ -1,9 +1,10 @@
 /** How monitoring asks other servers in the system account, and answers there what nats-server has no request for. */
+import { nameHash } from '../base/name-hash.ts';
 import type { InternalClient } from '../deliver/internal-client.ts';
 import type { Subscription } from '../subject/subscription.ts';
 import { isValidLiteralSubject } from '../subject/validate.ts';
 import type { EventPublisher } from './event-publisher.ts';
-import type { ServerInbox } from './server-inbox.ts';
+import { inboxPrefixOf, type ServerInbox } from './server-inbox.ts';
 
 /** A JSZ request with this header asks tnatsd for its report. Who does not know it answers with /jsz. */
 export const reportHeaderName = 'Tnatsd-Report';
@@ -43,6 +44,11 @@ export class SystemLine {
     const reply = this.inbox.begin(onResponse);
     this.client.publish(subject, Buffer.from(payload), header ? { reply, header } : { reply });
     return () => this.inbox.end(reply);
+  }
+
+  /** False: no connection leads to the server of this name. Permissions that deny only requests leave its inbox known. */
+  leadsTo(server: string): boolean {
+    return this.publisher.hasInterest(`${inboxPrefixOf(nameHash(server))}any`);
   }
 
   serve(subject: string, onRequest: OnRequest): void {

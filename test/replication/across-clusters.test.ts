@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
+import { findingsOf } from '../dashboard/sim-findings.ts';
 import { SimJsCluster, type SimJsClusterOptions } from './harness/sim-js-cluster.ts';
 import type { SimJsNode } from './harness/sim-js-node.ts';
 import { asHub, asLeaf, placeStream } from './hub-stories.ts';
@@ -165,4 +166,54 @@ test('a mirror has everything after its origin has moved under load', async () =
       10_000,
     );
   }
+});
+
+async function kindsOn(cluster: SimJsCluster): Promise<string[]> {
+  const { findings } = await findingsOf(cluster, cluster.node('n1'));
+  return findings.map(({ kind, server }) => `${kind} ${server}`);
+}
+
+/** n4 extends the domain of n1 to n3. */
+async function withLeafNode(systemRemote = ''): Promise<SimJsCluster> {
+  const cluster = slowCluster({});
+  const hubs = cluster.nodes.map(({ address }) => `${address}:7422`);
+  for (const [index, node] of cluster.nodes.entries()) asHub(node, hubs[index]!);
+  await cluster.form();
+  const leaf = cluster.add();
+  asLeaf(leaf, { hubs, hint: 'will_extend' });
+  leaf.config = leaf.config.replace('account: SYS }', `account: SYS, ${systemRemote} }`);
+  await leaf.start();
+  return cluster;
+}
+
+for (const [where, place, start] of [
+  ['behind a leaf connection', 'n4', () => withLeafNode()],
+  ['behind a gateway', 'WEST', () => started(superCluster({}))],
+] as const) {
+  for (const afterMs of [1200, 6000]) {
+    test(`a killed server ${where} is offline at the first look, after ${afterMs} ms`, async () => {
+      const cluster = await start();
+      const client = cluster.client(cluster.node('n1'));
+      await placeStream(cluster, client, 'S', { placement: { cluster: place } });
+      const holder = await cluster.leaderOf('S');
+      await cluster.sleep(15_000);
+      assert.deepEqual(await kindsOn(cluster), []);
+      await holder.kill();
+      await cluster.sleep(afterMs);
+      assert.deepEqual(await kindsOn(cluster), [
+        `server_offline ${holder.name}`,
+        `stream_offline ${holder.name}`,
+      ]);
+      await holder.start();
+      await cluster.sleep(15_000);
+      assert.deepEqual(await kindsOn(cluster), []);
+    });
+  }
+}
+
+test('a leaf node that denies the requests of monitoring is not offline', async () => {
+  const denied = '["$SYS.REQ.SERVER.*.IDZ", "$SYS.REQ.SERVER.*.JSZ"]';
+  const cluster = await withLeafNode(`deny_imports: ${denied}`);
+  await cluster.sleep(15_000);
+  assert.deepEqual(await kindsOn(cluster), ['report_missing n4']);
 });

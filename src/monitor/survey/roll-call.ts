@@ -3,7 +3,8 @@
  * JetStream meta group; without JetStream also those that had a route a while ago.
  *
  * A server that has crashed loses its routes at once. One that hangs, or is cut off, keeps them for minutes: so while somebody
- * looks each is asked for its name once a second, and is lost when it neither answers nor sends anything else.
+ * looks each is asked for its name once a second, and is lost when it neither answers nor sends anything else. One that
+ * has crashed behind a leaf connection cannot even be asked, because its subscriptions have gone with it.
  */
 import { nameHash } from '../../base/name-hash.ts';
 import { clusterOf } from '../../jetstream/meta/cluster-of.ts';
@@ -63,6 +64,15 @@ export class RollCall {
     await Promise.all(stale.flatMap(({ id }) => this.calls.get(id) ?? []));
   }
 
+  /** Of a member whose report has not come: it may have been lost since its last response. */
+  async lossOf({ name }: Member): Promise<string | undefined> {
+    const find = (): Member | undefined => this.members().find((one) => one.name === name);
+    const member = find();
+    if (member === undefined || member.loss !== undefined) return member?.loss;
+    await this.calling(member);
+    return find()?.loss;
+  }
+
   private *routed(): Generator<Member> {
     const nowMs = this.context.clock.monotonicMs();
     for (const { connection } of this.context.routes?.() ?? []) {
@@ -113,12 +123,18 @@ export class RollCall {
     const { name, id } = member;
     if (id === '') return member;
     const ageMs = this.ageMsOf(id);
-    if (ageMs >= callEveryMs && !this.calls.has(id)) this.calls.set(id, this.call(id));
+    if (ageMs >= callEveryMs) void this.calling(member);
     const isSilent = ageMs < validMs && this.responses.get(id)?.isSilent === true;
     return isSilent ? { name, id, loss: 'it does not answer' } : member;
   }
 
-  private async call(id: string): Promise<void> {
+  private calling(member: Member): Promise<void> {
+    const call = this.calls.get(member.id) ?? this.call(member);
+    this.calls.set(member.id, call);
+    return call;
+  }
+
+  private async call({ name, id }: Member): Promise<void> {
     const { context } = this;
     // What was under way when it fell silent has arrived by then.
     let halfway: number | undefined;
@@ -126,9 +142,23 @@ export class RollCall {
     const question = { subject: requestSubject(id, 'IDZ'), payload: '' };
     const outcome = await askServer(context, question, silentMs, () => true);
     timer.clear();
-    const isSilent = outcome === 'late' && this.msgsFrom(id) === halfway;
+    const isSilent =
+      outcome === 'unasked'
+        ? await this.staysCutOff(name)
+        : outcome === 'late' && this.msgsFrom(id) === halfway;
     this.responses.set(id, { isSilent, atMs: context.clock.monotonicMs() });
     this.calls.delete(id);
+  }
+
+  /** A leaf node that connects again, or to another server, is away only for a moment. */
+  private async staysCutOff(name: string): Promise<boolean> {
+    const { context } = this;
+    const isCutOff = (): boolean =>
+      context.systemLine?.()?.leadsTo(name) === false &&
+      ![...this.routed()].some((one) => one.name === name);
+    if (!isCutOff()) return false;
+    await new Promise<void>((resolve) => context.timers.after(silentMs, resolve));
+    return isCutOff();
   }
 
   private msgsFrom(id: string): number {

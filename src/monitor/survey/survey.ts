@@ -56,6 +56,11 @@ export class Survey {
     Object.assign(this.servers.get(server)!, { state: 'missing', reason });
   }
 
+  /** It was lost while the survey was made. */
+  addLost(server: string, loss: string): void {
+    this.servers.set(server, serverRow(server, loss));
+  }
+
   async addReport(server: string, { server: facts, streams, consumers }: Report): Promise<void> {
     const { version, startMs, connections } = facts;
     const source = { server, reportedMs: facts.nowMs };

@@ -109,8 +109,10 @@ export class Surveyor {
       survey.addMissing(name, `only ${askedServersMax} servers are asked`);
     await mapConcurrently(there.slice(0, askedServersMax), askedAtOnce, async (member) => {
       const report = await fetchReport(this.context, member);
-      if (typeof report === 'string') survey.addMissing(member.name, report);
-      else await survey.addReport(member.name, report);
+      if (typeof report !== 'string') return survey.addReport(member.name, report);
+      const loss = await this.roll.lossOf(member);
+      if (loss === undefined) survey.addMissing(member.name, report);
+      else survey.addLost(member.name, loss);
     });
   }
 }

@@ -225,3 +225,50 @@ test('a damaged replica is a finding until it is repaired', async () => {
   await cluster.sleep(30_000);
   assert.deepEqual(await causesOn(cluster, n1), []);
 });
+
+for (const damage of ['bit flip', 'truncated', 'missing'] as const) {
+  test(`the loss of a stream with one replica stays a finding across restarts, until it is accepted: ${damage}`, async () => {
+    const { cluster, client, causes } = await alone();
+    const node = cluster.node('n1');
+    await addStream(client, 'S', { num_replicas: 1 });
+    for (let i = 0; i < 5; i++) await client.store('S', 'x'.repeat(100));
+    await node.stop();
+    damageFile(node, filesOfKind(node, 'block')[0]!, damage, copyStore(node));
+    const lost = 'The stream A > S on n1 has lost messages to damaged files.';
+    for (const end of ['stop', 'kill', 'stop'] as const) {
+      await node.start();
+      await cluster.client().tryApi('STREAM.MSG.GET.S', { seq: 3 });
+      assert.deepEqual(await causesOn(cluster, node, 'stream_damaged'), [lost]);
+      await node[end]();
+    }
+    const [mark] = node.disk.filesBelow('/data').filter((path) => path.endsWith('/lost.tnatsd'));
+    await cluster.time.drive(node.disk.unlink(mark!));
+    await node.start();
+    assert.deepEqual(await causes(), []);
+  });
+}
+
+test('a stream that has lost messages alone can get replicas, and a new one of its name is no finding', async () => {
+  const cluster = await SimJsCluster.start();
+  for (const name of ['S', 'T']) {
+    await addStream(cluster.client(), name, { num_replicas: 1 });
+    for (let i = 0; i < 5; i++) await cluster.client().store(name, 'x'.repeat(100));
+    const node = await cluster.leaderOf(name);
+    await node.stop();
+    const block = filesOfKind(node, 'block').find((path) => path.includes(`/${name}/`))!;
+    damageFile(node, block, 'truncated', copyStore(node));
+    await node.start();
+    await node.stop();
+    await node.start();
+    await cluster.sleep(15_000);
+  }
+  const [n1, client] = [cluster.node('n1'), cluster.client()];
+  assert.equal((await causesOn(cluster, n1, 'stream_damaged')).length, 2);
+  const { config } = await client.api('STREAM.INFO.S');
+  await client.api('STREAM.UPDATE.S', { ...config, num_replicas: 3 });
+  await client.api('STREAM.DELETE.T');
+  await addStream(client, 'T', { num_replicas: 1 });
+  await cluster.sleep(15_000);
+  await client.store('S');
+  assert.deepEqual(await causesOn(cluster, n1), []);
+});

@@ -20,7 +20,7 @@ import { prepareCleanup } from '../sourcing/consumer-cleanup.ts';
 import { Mirror } from '../sourcing/mirror.ts';
 import { SourceTransforms } from '../sourcing/source-transforms.ts';
 import { Sources } from '../sourcing/sources.ts';
-import { markDamaged } from '../stream/damage-mark.ts';
+import { isMarkedLost } from '../stream/damage-mark.ts';
 import { DirectGet } from '../stream/direct/direct-get.ts';
 import { StreamIngest } from '../stream/ingest.ts';
 import { IngestRules } from '../stream/ingest-rules.ts';
@@ -116,6 +116,7 @@ export async function openStream(
     account.host.logger.warn(
       `Stream '${account.name} > ${config.name}': persist_mode async has no effect; to acknowledge before the sync, set sync_interval`,
     );
+  stream.hasLostMessages = clear === undefined && (await isMarkedLost(stream));
   stream.store = await openStore(stream, clear);
   try {
     stream.countUsage();
@@ -171,7 +172,7 @@ export function openStore(stream: Stream, clear?: () => Promise<void>): Promise<
   const parts = {
     ...account.storeParts(config.name),
     committer,
-    beforeMending: () => markDamaged(stream),
+    beforeMending: () => stream.beforeMending(),
     keepsExpired: account.js.isClustered || account.host.options.onlyFolds === true,
   };
   return openFileStore(parts, storeConfigOf(config), stream, clear);

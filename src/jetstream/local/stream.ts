@@ -28,7 +28,7 @@ import type { StreamConsumers } from '../consumer/stream-consumers.ts';
 import type { JetStreamHost } from '../context/jetstream-host.ts';
 import type { Mirror } from '../sourcing/mirror.ts';
 import type { Sources } from '../sourcing/sources.ts';
-import { isOfMessages, markDamaged } from '../stream/damage-mark.ts';
+import { isAlone, isOfMessages, markDamaged, markLost } from '../stream/damage-mark.ts';
 import type { DirectGet } from '../stream/direct/direct-get.ts';
 import { StrongReads } from '../stream/direct/strong-reads.ts';
 import type { StreamIngest } from '../stream/ingest.ts';
@@ -65,6 +65,8 @@ export class Stream implements StreamContext, StoreListener {
   private countedBytes = 0;
   /** Damage that was found, for health and monitoring; bounded. */
   readonly damage: DamageReport[] = [];
+  /** It has lost messages while it had no peer to repair it, also before this start. */
+  hasLostMessages = false;
 
   /** `isReplica`: it may have to apply a Raft log. */
   constructor(
@@ -194,8 +196,20 @@ export class Stream implements StreamContext, StoreListener {
 
   onDamage(report: DamageReport): void {
     this.onSuspect(report.file);
+    if (isOfMessages(report)) void this.markLossAlone();
     if (this.damage.length < damageMax) this.damage.push(report);
     this.account.onDamage(this, report);
+  }
+
+  /** The store is about to forget what it cannot read, so the next start would not find the damage. */
+  async beforeMending(): Promise<void> {
+    await (isAlone(this) ? this.markLossAlone() : markDamaged(this));
+  }
+
+  private async markLossAlone(): Promise<void> {
+    if (!isAlone(this) || this.hasLostMessages || this.closed) return;
+    this.hasLostMessages = true;
+    await markLost(this);
   }
 
   onLimitsStalled(file: string, error: Error): void {

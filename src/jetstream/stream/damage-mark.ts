@@ -1,6 +1,7 @@
 /**
  * A store mends itself by forgetting what it cannot read. A replica must not take that for its state: a file beside
  * the stream's definition says that it is to be repaired from its peers, however often the server starts before that.
+ * A stream without peers gets another file, which only keeps the finding.
  */
 
 import { storeNames } from '../../store/format/meta-files.ts';
@@ -9,6 +10,14 @@ import type { StreamContext } from './stream-context.ts';
 export const damageMarkName = 'damaged.tnatsd';
 /** The same of a replica that can be read, and has other messages than its peers. */
 export const outvotedMarkName = 'outvoted.tnatsd';
+/** Of a stream with one replica. `damageMarkName` would keep it from leading once it gets empty peers. */
+export const lostMarkName = 'lost.tnatsd';
+
+type MarkedStream = Pick<StreamContext, 'account' | 'config' | 'replica'>;
+
+export function isAlone({ config, replica }: MarkedStream): boolean {
+  return config.num_replicas <= 1 && replica === undefined;
+}
 
 /** Consumers report their damage to the stream, too. */
 export function isOfMessages({ file }: { readonly file: string }): boolean {
@@ -16,16 +25,31 @@ export function isOfMessages({ file }: { readonly file: string }): boolean {
 }
 
 /** Resolves when the mark is durable, or the disk has refused it. */
-export async function markDamaged(
-  { account, config, replica }: Pick<StreamContext, 'account' | 'config' | 'replica'>,
-  name = damageMarkName,
+export async function markDamaged(stream: MarkedStream, name = damageMarkName): Promise<void> {
+  if (!isAlone(stream)) await writeMark(stream, name, 'to be repaired\n');
+}
+
+/** Resolves as `markDamaged` does. */
+export function markLost(stream: MarkedStream): Promise<void> {
+  return writeMark(stream, lostMarkName, 'messages were lost to damaged files\n');
+}
+
+export async function isMarkedLost({ account, config }: MarkedStream): Promise<boolean> {
+  if (config.storage !== 'file') return false;
+  const { disk, directory } = account.storeParts(config.name);
+  return (await disk.stat(`${directory}/${lostMarkName}`)) !== undefined;
+}
+
+async function writeMark(
+  { account, config }: MarkedStream,
+  name: string,
+  text: string,
 ): Promise<void> {
   if (config.storage !== 'file') return;
-  if (config.num_replicas <= 1 && replica === undefined) return;
   const { committer, path } = account.storeParts(config.name);
   await new Promise<void>((done) =>
     committer.enlist({
-      collect: (batch) => batch.replace(`${path}/${name}`, Buffer.from('to be repaired\n')),
+      collect: (batch) => batch.replace(`${path}/${name}`, Buffer.from(text)),
       onCommitted: done,
       onFailed: () => done(),
     }),

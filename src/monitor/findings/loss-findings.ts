@@ -1,4 +1,5 @@
 /** Messages that are lost, refused or given up, and data that has fewer good copies than it should. */
+import { lostMarkName } from '../../jetstream/stream/damage-mark.ts';
 import { refusalTexts } from '../../jetstream/stream/publish-errors.ts';
 import type { ConsumerRow, StreamRow } from '../survey/rows.ts';
 import { type Finding, finding, type Place } from './finding.ts';
@@ -20,7 +21,7 @@ export function streamDamaged(place: Place, isReplica: boolean): Finding {
     `The ${isReplica ? 'replica of the ' : ''}${assetText(place)} on ${place.server} has lost messages to damaged files.`,
     isReplica
       ? 'It is repaired as soon as another replica leads, so start the servers that are down; then check that disk.'
-      : 'Read the log of that server for what is lost, check its disk, and restore a backup.',
+      : `Read the log of that server for what is lost, check its disk, and restore a backup. To accept the loss, stop the server and remove ${lostMarkName} from the folder of the stream.`,
   );
 }
 

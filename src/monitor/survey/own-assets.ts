@@ -33,7 +33,8 @@ export function streamFacts(stream: Stream): StreamFacts {
   facts.lastSequence = state.lastSequence;
   facts.lastMs = state.msgs > 0 ? millisOf(state.lastTimeHi, state.lastTimeLo) : 0;
   facts.upstreams = upstreamsOf(stream);
-  facts.isDamaged = replica?.isDamaged ?? stream.damage.some(isOfMessages);
+  facts.isDamaged =
+    replica?.isDamaged ?? (stream.hasLostMessages || stream.damage.some(isOfMessages));
   const refused = stream.ingest.refusals.current;
   facts.refused = refused && { ...refused };
   return facts;

@@ -17,6 +17,7 @@ import { openStore } from '../../local/stream-life.ts';
 import {
   damageMarkName,
   isOfMessages,
+  lostMarkName,
   markDamaged,
   outvotedMarkName,
 } from '../../stream/damage-mark.ts';
@@ -142,6 +143,7 @@ export class StoreRepair {
       patched === undefined ? await this.refill(through) : `${patched} messages were fetched`;
     store.local.listener = stream;
     stream.damage.splice(0, Infinity, ...stream.damage.filter((one) => !isOfMessages(one)));
+    stream.hasLostMessages = false;
     this.isOutvoted = false;
     this.release();
     host.onRepair();
@@ -219,7 +221,7 @@ export class StoreRepair {
 
   private async removeMarks(): Promise<void> {
     const { disk, directory, path, committer } = this.files;
-    const names = [damageMarkName, outvotedMarkName];
+    const names = [damageMarkName, outvotedMarkName, lostMarkName];
     // A mark may still be on its way.
     await this.host.stream.account.js.committer.settled();
     await committer.remove(

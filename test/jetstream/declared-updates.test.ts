@@ -111,3 +111,15 @@ test('an update that the API refuses is reported, and stops no other', async (t)
   assert.deepEqual((await jsm.streams.info('U')).config.subjects, ['b']);
   assert.deepEqual(await declaredCounts(server), { present: 2, differs: 1, missing: 0 });
 });
+
+test('the info of a sealed stream is a declaration, and the stream stays sealed', async (t) => {
+  const { server, reload, jsm } = await started(t, 'streams: [{ name: S }]');
+  await jsm.streams.update('S', { sealed: true } as object);
+  const info = await jsm.streams.info('S');
+  await reload(`streams: [${JSON.stringify(info)}, { name: T }]`);
+  assert.deepEqual(await declaredCounts(server), { present: 2, differs: 0, missing: 0 });
+  assert.match(server.log.join('\n'), /WRN.*"sealed" \(.*server.conf:1:\d+\) is ignored/);
+  await reload(`streams: [${JSON.stringify({ ...info, revision: 1, description: 'old' })}]`);
+  const { config } = await jsm.streams.info('S');
+  assert.deepEqual([config.sealed, config.description], [true, 'old']);
+});

@@ -110,7 +110,7 @@ export function readAsset(
   node: ConfNode,
   fields: readonly Field[],
 ): Definition {
-  return readDefinition(context, withoutReports(node, asChildren(fields)), fields);
+  return readDefinition(context, withoutReports(context, node, asChildren(fields)), fields);
 }
 
 export function assets(key: string, fields: readonly Field[], doc: string): Field {

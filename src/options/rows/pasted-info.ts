@@ -1,7 +1,8 @@
 /** Makes a declaration of what `nats stream info --json` or `nats consumer info --json` prints, or of its `config`. */
 import { type ConfMap, type ConfNode, isConfArray, isConfMap } from '../../conf/node.ts';
+import { placeOf } from '../../conf/replacement.ts';
 import { plainNumberOf } from '../read/free-readers.ts';
-import { ConfigError } from '../read/parse-context.ts';
+import type { ParseContext } from '../read/parse-context.ts';
 import { asMap } from '../read/readers.ts';
 import { type OptionRow, rowOf } from './option-row.ts';
 
@@ -32,7 +33,7 @@ function withEntries(node: ConfNode, entries: Iterable<[string, ConfNode]>): Con
 }
 
 /** A copy; what was written by hand stays as it is. `rows` are those of a stream or of a consumer. */
-export function withoutReports(node: ConfNode, rows: Rows): ConfNode {
+export function withoutReports(context: ParseContext, node: ConfNode, rows: Rows): ConfNode {
   const outer = asMap(node).entries;
   const config = mapAt(outer, 'config');
   const entries = new Map(config?.entries ?? outer);
@@ -42,7 +43,7 @@ export function withoutReports(node: ConfNode, rows: Rows): ConfNode {
   if (!isPasted) return node;
   if (own.length < metadata.length)
     entries.set('metadata', withEntries(entries.get('metadata')!, own));
-  dropStates(entries);
+  dropStates(context, entries);
   const added = config === undefined ? [] : [...outer].filter((one) => isAdded(one, config));
   if (added.some(([key]) => key === 'name')) entries.delete('durable_name');
   return withEntries(node, [...withUnits(entries, rows), ...added]);
@@ -58,15 +59,14 @@ function isAdded([key, { value }]: [string, ConfNode], config: ConfMap): boolean
   return !reportKeys.has(key);
 }
 
-function dropStates(entries: Entries): void {
+function dropStates(context: ParseContext, entries: Entries): void {
   const sealed = entries.get('sealed');
   if (sealed?.value === true) {
-    throw new ConfigError(
-      sealed,
-      'a stream cannot be created sealed: remove "sealed", and seal it through the API',
+    context.slips.push(
+      `"sealed" (${placeOf(sealed)}) is ignored, because a stream cannot be created sealed: remove it, and seal the stream through the API`,
     );
   }
-  if (sealed?.value === false) entries.delete('sealed');
+  if (typeof sealed?.value === 'boolean') entries.delete('sealed');
   if (entries.get('pause_until')?.value === zeroTime) entries.delete('pause_until');
 }
 

@@ -29,7 +29,7 @@ function valueText(value: unknown, indent: string, isJson: boolean): string {
   return `[\n${items.map((item) => inner + item).join(between)}\n${indent}]`;
 }
 
-/** A key ends at its first quote, even behind a backslash. */
+/** Outside of declarations a key ends at its first quote, even behind a backslash. */
 function quotedKey(key: string): string {
   return `"${quoted(key).slice(1, -1).replaceAll('\\"', '\\u0022')}"`;
 }

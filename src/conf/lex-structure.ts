@@ -152,6 +152,7 @@ function quotedKey(quote: number, onEnd: (lx: Lexer) => null, after: State): Sta
   const state: State = (lx) => {
     const rune = lx.peek();
     if (rune === END) return onEnd(lx);
+    if (quote === DOUBLE && lx.hasJsonKeys && lx.pos === lx.start && skipJsonKey(lx)) return state;
     if (rune !== quote) {
       lx.next();
       return state;
@@ -161,6 +162,16 @@ function quotedKey(quote: number, onEnd: (lx: Lexer) => null, after: State): Sta
     return lx.skipTo(after);
   };
   return state;
+}
+
+const jsonKey = /[^"\\\n]*(?:\\.[^"\\\n]*)+(?="\s*:)/y;
+
+/** Moves to the closing quote of a key with escapes. They stay in it, for its reader. */
+function skipJsonKey(lx: Lexer): boolean {
+  jsonKey.lastIndex = lx.pos;
+  if (!jsonKey.test(lx.input)) return false;
+  lx.pos = jsonKey.lastIndex;
+  return true;
 }
 
 function lexKey(lx: Lexer): State | null {

@@ -48,6 +48,8 @@ export class Lexer {
   lineStart = 0;
   /** Where a bare or double-quoted string continues after an escape. */
   stringState: State | null = null;
+  /** `\"` does not end a key of JSON. To nats-server it does, so this is only for what it refuses anyway. */
+  hasJsonKeys = false;
   private width = 0;
   private itemLineStart = 0;
   private state: State | null;

@@ -42,6 +42,8 @@ export interface ConfSource {
   env(name: string): string | undefined;
   /** Is the value of such a key never to be shown? */
   isSecret?(key: string): boolean;
+  /** All of the text declares streams, so its keys may have the escapes of JSON. */
+  isDeclarations?: boolean;
 }
 
 export interface ParsedConfig {
@@ -114,6 +116,8 @@ const ENVIRONMENT_KEY = 'pk';
 const BCRYPT = /^2(?:a\$|[bxy]\$\d\d\$)/;
 /** So many slips of a kind are remembered for warnings. */
 const SLIPS_MAX = 100;
+/** Lists that nats-server does not have. */
+const DECLARED_LISTS = /^(streams|buckets|object_stores)$/i;
 const REDACTED = '[REDACTED]';
 
 class Parser {
@@ -123,9 +127,12 @@ class Parser {
   private readonly root: ConfMap = { kind: 'map', entries: new Map() };
   private readonly open: (ConfMap | ConfArray)[] = [this.root];
   private readonly keys: Item[] = [];
+  /** The outermost open list of declarations. */
+  private declared: ConfArray | undefined;
 
   constructor(bytes: string, file: string, context: Context) {
     this.lexer = new Lexer(bytes, lexTop);
+    this.lexer.hasJsonKeys = context.source.isDeclarations === true;
     this.file = file;
     this.context = context;
   }
@@ -246,6 +253,11 @@ class Parser {
 
   private openContainer(container: ConfMap | ConfArray, item: Item): void {
     this.open.push(container);
+    const isDeclared = isConfArray(container) && DECLARED_LISTS.test(this.keys.at(-1)?.val ?? '');
+    if (isDeclared && !this.lexer.hasJsonKeys) {
+      this.declared = container;
+      this.lexer.hasJsonKeys = true;
+    }
     if (this.open.length <= MAX_DEPTH) return;
     throw this.error('CONF_LIMIT', `more than ${MAX_DEPTH} nested levels`, item);
   }
@@ -253,6 +265,7 @@ class Parser {
   private closeContainer(item: Item): void {
     const container = this.open.length > 1 ? this.open.pop() : undefined;
     if (container === undefined) throw this.error('CONF_SYNTAX', 'nothing to close', item);
+    if (container === this.declared) this.lexer.hasJsonKeys = false;
     this.close(container, item);
     this.set(item, container);
   }
@@ -382,9 +395,10 @@ class Parser {
   }
 
   private includeFile(path: string, item: Item, about: string): void {
+    const source = { ...this.context.source, isDeclarations: this.lexer.hasJsonKeys };
     let root: ConfMap;
     try {
-      root = parseBytes(this.readIncluded(path, item), path, this.context);
+      root = parseBytes(this.readIncluded(path, item), path, { ...this.context, source });
     } catch (error) {
       if (!(error instanceof ConfError)) throw error;
       throw new ConfError(error.code, about + error.message, error, error.hint);

@@ -4,6 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { parseConfig } from '../../src/conf/parse.ts';
 import { defaultOptions } from '../../src/options/default-options.ts';
 import { processConfigFile } from '../../src/options/process-config.ts';
 import { memoryIo } from '../../src/options/test-support/memory-io.ts';
@@ -101,6 +102,26 @@ test('what is wrong with a file of declarations is said with its place', () => {
   const [replaced, off] = optionWarnings(read('declarations: a.conf', twice));
   assert.match(replaced ?? '', /drops streams\[A\]/);
   assert.match(off ?? '', /Declared streams are not created, because JetStream is off/);
+});
+
+test('a key in a declaration may have an escaped quote, and other keys keep their meaning', () => {
+  const metadata = { 'q"': 'v', 'a"b': 'w', '": "': 'x', 'end\\': 'y' };
+  for (const indent of [0, 2]) {
+    const json = JSON.stringify({ config: { name: 'S', metadata } }, null, indent);
+    const files = { 'etc/s.json': json, 'etc/a.conf': 'streams: [{ include "s.json" }]' };
+    for (const main of [
+      'declarations: s.json',
+      'declarations: a.conf',
+      'jetstream { include "a.conf" }',
+      `jetstream { streams: [${json}] }`,
+    ]) {
+      const [stream] = read(main, files).jetstream.declared;
+      assert.deepEqual(stream?.config.metadata, new Map(Object.entries(metadata)), main);
+    }
+  }
+  const source = { file: 'n.conf', readFile: () => '', env: () => undefined };
+  const { root } = parseConfig('streams: []\n"a\\"b":"v"', source);
+  assert.deepEqual([...root.entries.keys()], ['streams', 'a\\']);
 });
 
 test('a reload reads the files of declarations again', async (t) => {

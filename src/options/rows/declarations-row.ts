@@ -71,6 +71,7 @@ function parseFile(context: ParseContext, item: ConfNode, name: string): ConfMap
     const parsed = parseConfigFile(path, {
       readFile: (file) => io.readFile(file),
       env: (variable) => io.env(variable),
+      isDeclarations: true,
     });
     context.noteParsed(parsed);
     if (parsed.root.entries.size === 0)

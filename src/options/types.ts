@@ -259,11 +259,13 @@ export type Definition = Record<string, unknown>;
 export interface DeclaredStream {
   name: string;
   config: Definition;
-  consumers: { name: string; config: Definition; implied?: string[] }[];
+  consumers: { name: string; config: Definition; implied?: string[]; error?: string }[];
   /** Fields of `config` that were left out, and hold the value for a new one. */
   implied?: string[];
   /** It and its consumers are updated where they have a lower one. */
   revision?: number;
+  /** The rule that it breaks. It is then neither created nor updated. */
+  error?: string;
 }
 
 export interface JetStreamOptions {

@@ -1,5 +1,6 @@
 /** A declaration that is refused stops neither the server nor the other declarations. */
 import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -7,6 +8,7 @@ import { AckPolicy, type JetStreamManager, jetstreamManager } from '@nats-io/jet
 import { connect } from '@nats-io/transport-node';
 import { startTestServer, type TestServer } from '../../src/testing.ts';
 import { temporaryFolder } from '../conformance/spawned-server.ts';
+import { patienceMs } from '../patience.ts';
 import { declaredCounts } from './declared-counts.ts';
 
 async function managerOf(t: TestContext, { url }: TestServer): Promise<JetStreamManager> {
@@ -56,4 +58,35 @@ test('a wrong declaration at a reload is counted as missing, and the others are 
   assert.deepEqual(await (await managerOf(t, server)).streams.names().next(), ['A', 'B']);
   assert.deepEqual(failuresOf(server), ["stream '$G > BAD'", "consumer '$G > BAD > C'"]);
   assert.deepEqual(await declaredCounts(server), { present: 2, differs: 0, missing: 2 });
+});
+
+test('wrong declarations of every kind stop no other, and tnatsd -t fails for them', async (t) => {
+  const cwd = temporaryFolder(t);
+  const configFile = join(cwd, 'server.conf');
+  writeFileSync(configFile, 'jetstream: enabled');
+  const server = await startTestServer({ configFile, http: -1 });
+  t.after(() => server.close());
+  writeFileSync(
+    configFile,
+    `jetstream {
+       buckets: [{ bucket: LONG, history: 100 }, { bucket: "a.b" }, { history: 2 }, { bucket: B }]
+       object_stores: [{ bucket: "a=b" }, { bucket: O }]
+       streams: [
+         { subjects: [x] }, { name: R, revision: 0 }
+         { name: S, consumers: [{ max_deliver: 1 }, { name: C }, { name: C }] }
+         { name: S, consumers: [{ name: D }] }
+       ]
+     }`,
+  );
+  await server.server.reload();
+  const jsm = await managerOf(t, server);
+  assert.deepEqual(await jsm.streams.names().next(), ['KV_B', 'OBJ_O', 'S']);
+  assert.equal((await jsm.streams.info('S')).state.consumer_count, 1);
+  assert.equal(failuresOf(server).length, 10);
+  assert.deepEqual(await declaredCounts(server), { present: 4, differs: 0, missing: 10 });
+  const args = [join(__PROJECT_ROOT__, 'bin/tnatsd.cjs'), '-t', '-c', 'server.conf'];
+  const timeout = 3 * patienceMs;
+  const { status, stderr } = spawnSync(process.execPath, args, { cwd, encoding: 'utf8', timeout });
+  assert.match(stderr, /history of bucket LONG takes 1 to 64, not 100 \(server.conf:2:\d+\)/);
+  assert.equal(status, 1);
 });

@@ -93,7 +93,8 @@ test('an equal or lower revision changes nothing, and the warning says why', asy
   assert.match(await reload(declare(2, 21)), /in max_msgs, .*: declare revision: 3 to update it/);
   assert.match(await reload(declare(1, 10)), /it has revision 2, which is newer/);
   assert.equal((await jsm.streams.info('S')).config.max_msgs, 20);
-  await assert.rejects(reload(declare(0, 1)), /revision of stream S takes 1 to/);
+  assert.match(await reload(declare(0, 1)), /ERR.*revision of stream S takes 1 to/);
+  assert.equal((await jsm.streams.info('S')).config.max_msgs, 20);
 });
 
 test('an update that the API refuses is reported, and stops no other', async (t) => {

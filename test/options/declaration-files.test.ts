@@ -90,12 +90,13 @@ test('files of declarations add up, and leave the options as they are', () => {
 test('what is wrong with a file of declarations is said with its place', () => {
   const main = 'jetstream { streams: [{ name: S }] }\naccounts { SHOP {} }\ndeclarations: a.conf';
   const cases: [string, RegExp][] = [
-    ['streams: [{ name: S }]', /a.conf:1:\d+: stream S is declared twice/],
     ['jetstream { key: k }', /a.conf:1:0: unknown field "jetstream": a file of declarations has/],
     ['accounts { SHOPS {} }', /a.conf:1:\d+: .* no account "SHOPS".*did you mean "SHOP"/],
     ['streams: [{', /main.conf:3:1: error reading declarations: .*not closed \(etc\/a.conf:1:/],
   ];
   for (const [text, said] of cases) assert.throws(() => read(main, { 'etc/a.conf': text }), said);
+  const [, second] = read(main, { 'etc/a.conf': 'streams: [{ name: S }]' }).jetstream.declared;
+  assert.match(second?.error ?? '', /stream S is declared twice.*a.conf:1:\d+/);
   assert.throws(() => read(main), /main.conf:3:1: .*etc\/a.conf: no such file/);
   assert.match(optionWarnings(read(main, { 'etc/a.conf': '' })).join(), /a.conf is empty/);
   const twice = { 'etc/a.conf': 'streams: [{ name: A }]\nstreams: [{ name: B }]' };

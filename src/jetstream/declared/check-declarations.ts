@@ -17,7 +17,7 @@ import { ApiError } from '../errors/api-error.ts';
 import { apiError } from '../errors/error-table.ts';
 import { checkConsumerRequest } from '../local/add-consumer.ts';
 import type { JsAccount } from '../local/js-account.ts';
-import { type Declaration, inStages } from './declaration.ts';
+import { type Declaration, inStages, wrongStream } from './declaration.ts';
 
 interface Checked {
   readonly config: StreamConfig;
@@ -33,8 +33,8 @@ export function checkDeclarations(
   const checked = new Map<JsAccount, Map<string, Checked>>();
   for (const one of inStages(all).flat()) {
     const account = accountOf(one.account);
-    if (account === undefined) {
-      errors.set(one, withoutJetStream(one.account));
+    if (account === undefined || one.error !== undefined) {
+      errors.set(one, one.error ?? withoutJetStream(one.account));
       continue;
     }
     // The API's error would not say this, and such a name could not stand in the subject of a request.
@@ -47,7 +47,7 @@ export function checkDeclarations(
     try {
       if (one.consumer === undefined) checkStream(account, one, streams);
       else if (streams.has(one.stream)) checkConsumer(account, one, streams);
-      else errors.set(one, 'the declaration of its stream is wrong');
+      else errors.set(one, wrongStream);
     } catch (error) {
       if (!(error instanceof ApiError || error instanceof GoDecodeError)) throw error;
       errors.set(one, error.message);

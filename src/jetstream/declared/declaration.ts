@@ -12,20 +12,25 @@ export interface Declaration {
   readonly implied?: readonly string[] | undefined;
   /** A consumer has that of its stream. 0: it has none, and updates nothing. */
   readonly revision: number;
+  /** What was found wrong with it when it was read. */
+  readonly error?: string | undefined;
 }
+
+export const wrongStream = 'the declaration of its stream is wrong';
 
 export function declarationsOf({ jetstream, accounts }: Options): Declaration[] {
   const owners = [{ name: globalAccountName, declared: jetstream.declared }, ...accounts];
   return owners.flatMap(({ name: account, declared = [] }) =>
-    declared.flatMap(({ name: stream, config, implied, consumers, revision = 0 }) => [
-      { account, stream, consumer: undefined, config, implied, revision },
-      ...consumers.map(({ name, config, implied }) => ({
+    declared.flatMap(({ name: stream, config, implied, consumers, revision = 0, error }) => [
+      { account, stream, consumer: undefined, config, implied, revision, error },
+      ...consumers.map(({ name, config, implied, error: own }) => ({
         account,
         stream,
         consumer: name,
         config,
         implied,
         revision,
+        error: error === undefined ? own : wrongStream,
       })),
     ]),
   );

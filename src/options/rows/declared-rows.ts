@@ -1,10 +1,12 @@
 /**
- * `streams`, `buckets` and `object_stores` of a block `jetstream`. Here only the form is checked; the rules are those of the API
+ * `streams`, `buckets` and `object_stores` of a block `jetstream`. Only a wrong form is an error of the configuration. A
+ * declaration that breaks a rule carries its error, and is refused alone, like one that breaks a rule of the API
  * (jetstream/declared/). A bucket becomes the stream that the official clients make for it (ADR-8, ADR-20).
  */
 import { goQuote } from '../../base/go-quote.ts';
 import type { ConfNode } from '../../conf/node.ts';
-import { ConfigError, type ParseContext } from '../read/parse-context.ts';
+import { placeOf } from '../../conf/replacement.ts';
+import type { ParseContext } from '../read/parse-context.ts';
 import { asArray } from '../read/readers.ts';
 import type { DeclaredStream, Definition } from '../types.ts';
 import { count, duration, type Field, readAsset, size, text } from './definition-fields.ts';
@@ -40,35 +42,47 @@ export const bucketFields: Field[] = [
   republish,
 ];
 
-function nameOf(name: unknown, node: ConfNode, what: string): string {
-  if (typeof name === 'string' && name !== '') return name;
-  throw new ConfigError(node, `a declared ${what} needs a name: add one, such as name: "orders"`);
+const nameOf = (name: unknown): string => (typeof name === 'string' ? name : '');
+const unnamed = (what: string): string =>
+  `a declared ${what} needs a name: add one, such as name: "orders"`;
+
+/** With the first of its errors, if it has any. The options of a program have no places. */
+function refusing<One extends { error?: string }>(
+  one: One,
+  node: ConfNode,
+  ...errors: (string | false)[]
+): One {
+  const error = errors.find((text) => text !== false);
+  if (error === undefined || one.error !== undefined) return one;
+  return { ...one, error: node.file === '' ? error : `${error} (${placeOf(node)})` };
 }
 
-function bucketNameOf(bucket: unknown, node: ConfNode): string {
-  const name = nameOf(bucket, node, 'bucket');
-  if (/^[\w-]+$/.test(name)) return name;
-  throw new ConfigError(
-    node,
-    `the name of a bucket takes letters, digits, _ and -, not ${goQuote(name)}`,
+function bucketNameError(name: string): string | false {
+  if (name === '') return unnamed('bucket');
+  return (
+    !/^[\w-]+$/.test(name) &&
+    `the name of a bucket takes letters, digits, _ and -, not ${goQuote(name)}`
   );
 }
 
 function declareStream({ consumers = [], ...config }: Definition, node: ConfNode): DeclaredStream {
-  const name = nameOf(config.name, node, 'stream');
-  const declared = (consumers as Definition[]).map((consumer) => ({
-    name: nameOf(consumer.durable_name, node, `consumer of stream ${name}`),
-    config: { ack_policy: 'explicit', ...consumer },
-    implied: consumer.ack_policy === undefined ? ['ack_policy'] : [],
-  }));
-  const twice = declared.find(
-    (one, at) => declared.findIndex((other) => other.name === one.name) < at,
+  const name = nameOf(config.name);
+  const names = (consumers as Definition[]).map((consumer) => nameOf(consumer.durable_name));
+  const declared = (consumers as Definition[]).map((consumer, at) =>
+    refusing<DeclaredStream['consumers'][number]>(
+      {
+        name: names[at]!,
+        config: { ack_policy: 'explicit', ...consumer },
+        implied: consumer.ack_policy === undefined ? ['ack_policy'] : [],
+      },
+      node,
+      names[at] === '' && unnamed(`consumer of stream ${name}`),
+      names.indexOf(names[at]!) < at &&
+        `consumer ${names[at]} of stream ${name} is declared twice: remove one`,
+    ),
   );
-  if (twice === undefined) return { name, config, consumers: declared };
-  throw new ConfigError(
-    node,
-    `consumer ${twice.name} of stream ${name} is declared twice: remove one`,
-  );
+  const stream: DeclaredStream = { name, config, consumers: declared };
+  return refusing(stream, node, name === '' && unnamed('stream'));
 }
 
 function bucketStream(name: string, subjects: string[], fields: Definition): DeclaredStream {
@@ -81,11 +95,8 @@ function bucketStream(name: string, subjects: string[], fields: Definition): Dec
 
 function declareBucket(definition: Definition, node: ConfNode): DeclaredStream {
   const { bucket, ttl, history = 1n, max_value_size, limit_marker_ttl, ...shared } = definition;
-  const name = bucketNameOf(bucket, node);
+  const name = nameOf(bucket);
   const kept = history as bigint;
-  if (kept < 1n || kept > historyMax) {
-    throw new ConfigError(node, `history of bucket ${name} takes 1 to ${historyMax}, not ${kept}`);
-  }
   const stream = bucketStream(`KV_${name}`, [`$KV.${name}.>`], {
     ...shared,
     deny_delete: true,
@@ -95,18 +106,26 @@ function declareBucket(definition: Definition, node: ConfNode): DeclaredStream {
     allow_msg_ttl: limit_marker_ttl ? true : undefined,
     subject_delete_marker_ttl: limit_marker_ttl,
   });
-  return { ...stream, implied: definition.history === undefined ? ['max_msgs_per_subject'] : [] };
+  stream.implied = definition.history === undefined ? ['max_msgs_per_subject'] : [];
+  return refusing(
+    stream,
+    node,
+    bucketNameError(name),
+    (kept < 1n || kept > historyMax) &&
+      `history of bucket ${name} takes 1 to ${historyMax}, not ${kept}`,
+  );
 }
 
 function declareObjectStore(
   { bucket, ttl, ...shared }: Definition,
   node: ConfNode,
 ): DeclaredStream {
-  const name = bucketNameOf(bucket, node);
-  return bucketStream(`OBJ_${name}`, [`$O.${name}.C.>`, `$O.${name}.M.>`], {
+  const name = nameOf(bucket);
+  const stream = bucketStream(`OBJ_${name}`, [`$O.${name}.C.>`, `$O.${name}.M.>`], {
     ...shared,
     max_age: ttl,
   });
+  return refusing(stream, node, bucketNameError(name));
 }
 
 function declareRevised(
@@ -118,7 +137,8 @@ function declareRevised(
   if (given === undefined) return declared;
   const number = Number(given);
   if (number >= 1 && Number.isSafeInteger(number)) return { ...declared, revision: number };
-  throw new ConfigError(
+  return refusing(
+    declared,
     node,
     `revision of stream ${declared.name} takes 1 to ${Number.MAX_SAFE_INTEGER}, not ${given as bigint}: begin with 1, and raise it with each change`,
   );
@@ -135,7 +155,8 @@ function add(
 ): void {
   const at = list.findIndex(({ name }) => name === one.name);
   if (at >= 0 && readings.get(list[at]!) === context) {
-    throw new ConfigError(node, `stream ${one.name} is declared twice: remove one`);
+    list.push(refusing(one, node, `stream ${one.name} is declared twice: remove one`));
+    return;
   }
   readings.set(one, context);
   list[at < 0 ? list.length : at] = one;

@@ -124,3 +124,21 @@ test('the info of a sealed stream is a declaration, and the stream stays sealed'
   const { config } = await jsm.streams.info('S');
   assert.deepEqual([config.sealed, config.description], [true, 'old']);
 });
+
+test('an ack_wait that a backoff overrides is not logged as updated, and the warning says why', async (t) => {
+  const declare = (revision: number, fields: string): string =>
+    `streams: [{ name: S, revision: ${revision}, consumers: [{ name: C, ${fields} }] }]`;
+  const { server, reload, jsm } = await started(t, declare(1, 'backoff: [1s, 2s]'));
+  const why = /WRN.*in ack_wait, .*: ack_wait is always the first value of backoff/;
+  const log = await reload(declare(2, 'ack_wait: 10s'));
+  assert.doesNotMatch(log, /updated/);
+  assert.match(log, /stored revision 2 in the declared consumer .* changed none of its fields/);
+  assert.match(log, why);
+  assert.match(await reload(declare(2, 'ack_wait: 10s')), why);
+  assert.deepEqual(await declaredCounts(server), { present: 1, differs: 1, missing: 0 });
+  assert.match(
+    await reload(declare(3, 'ack_wait: 10s, backoff: []')),
+    /updated the declared consumer .* to revision 3: ack_wait, backoff/,
+  );
+  assert.equal((await jsm.consumers.info('S', 'C')).config.ack_wait, 10e9);
+});

@@ -157,20 +157,27 @@ export class DeclaredAssets implements DeclaredStatus {
     if (this.js.isClustered && one.revision > 0 && (kind === 'updated' || !isConfirming))
       this.unconfirmed.set(one, clock.monotonicMs() + confirmAfterMs);
     if (kind === 'created') logger.notice(`JetStream created the declared ${labelOf(one)}`);
-    if (kind === 'updated') {
-      const what = changes.length === 0 ? '' : `: ${changes.join(', ')}`;
-      logger.notice(
-        `JetStream updated the declared ${labelOf(one)} to revision ${one.revision}${what}`,
-      );
-    }
+    if (kind === 'updated') logger.notice(updateNotice(one, changes));
     if (differences.length > 0 && !wasDifferent) logger.warn(differenceWarning(one, result));
   }
 }
 
-function differenceWarning(one: Declaration, { differences, revision }: Settled): string {
-  const advice =
-    revision > one.revision
-      ? `it has revision ${revision}, which is newer than this server's file`
-      : `declare revision: ${revision + 1} to update it, or change the declaration`;
-  return `JetStream ${labelOf(one)} does not match its declaration in ${differences.join(', ')}, and stays as it is: ${advice}`;
+function updateNotice(one: Declaration, changes: readonly string[]): string {
+  return changes.length === 0
+    ? `JetStream stored revision ${one.revision} in the declared ${labelOf(one)}, and changed none of its fields`
+    : `JetStream updated the declared ${labelOf(one)} to revision ${one.revision}: ${changes.join(', ')}`;
+}
+
+function differenceWarning(one: Declaration, result: Settled): string {
+  return `JetStream ${labelOf(one)} does not match its declaration in ${result.differences.join(', ')}, and stays as it is: ${adviceOf(one, result)}`;
+}
+
+function adviceOf(one: Declaration, { kind, revision, causes }: Settled): string {
+  if (revision > one.revision)
+    return `it has revision ${revision}, which is newer than this server's file`;
+  if (causes.length > 0)
+    return `${causes.join('; ')}. A further change needs revision: ${revision + 1}`;
+  return kind === 'found'
+    ? `declare revision: ${revision + 1} to update it, or change the declaration`
+    : 'the API has accepted the declared values and set others, so change the declaration';
 }

@@ -1,5 +1,5 @@
 /** One try to make a stream or consumer what its declaration says, through the API. */
-import type { Json } from '../../base/foreign-json.ts';
+import { type Json, listOf } from '../../base/foreign-json.ts';
 import { apiError } from '../errors/error-table.ts';
 import type { ApiOutcome } from './api-requests.ts';
 import { asStated, type Declaration } from './declaration.ts';
@@ -21,6 +21,8 @@ export type Settlement =
       /** The fields that an update has changed. */
       readonly changes: readonly string[];
       readonly revision: number;
+      /** Why the API does not take a declared value, as far as that is known. */
+      readonly causes: readonly string[];
     };
 
 const codesOf = (...names: Parameters<typeof apiError>[0][]): number[] =>
@@ -44,7 +46,7 @@ export async function settleDeclaration(
   }
   // One that is offline is there, and reported by others.
   if (offline.includes(info.errCode))
-    return { kind: 'found', differences: [], changes: [], revision: 0 };
+    return { kind: 'found', differences: [], changes: [], revision: 0, causes: [] };
   if (!mayCreate || !notFound.includes(info.errCode)) return { kind: 'missing', error: info.error };
   const created = await write(one, ask, 'create', withRevision(one));
   if (created.error !== undefined) return { kind: 'missing', error: created.error };
@@ -59,8 +61,9 @@ async function update(one: Declaration, ask: Ask, found: Json): Promise<Settleme
   // An update leaves a pause as it is.
   const { pause_until } = one.config;
   const paused = await ask(`CONSUMER.PAUSE.${one.stream}.${one.consumer}`, { pause_until });
-  const config = paused.error === undefined ? { ...updated.config, pause_until } : updated.config;
-  return settled('updated', one, config, before);
+  if (paused.error === undefined)
+    return settled('updated', one, { ...updated.config, pause_until }, before);
+  return settled('updated', one, updated.config, before, [`its pause has failed: ${paused.error}`]);
 }
 
 function write(
@@ -78,8 +81,23 @@ function settled(
   one: Declaration,
   config: Json,
   before: readonly string[] = [],
+  failures: readonly string[] = [],
 ): Settlement {
   const differences = differencesOf(one.config, config);
   const changes = before.filter((field) => !differences.includes(field));
-  return { kind, differences, changes, revision: revisionOf(config) };
+  const causes = [...failures, ...overridesOf(one, config, differences)];
+  return { kind, differences, changes, revision: revisionOf(config), causes };
+}
+
+/** The API accepts these values, and puts others in their place. */
+function* overridesOf(
+  { config: declared }: Declaration,
+  config: Json,
+  differences: readonly string[],
+): Generator<string> {
+  const backoff = listOf(declared.backoff ?? config.backoff);
+  if (differences.includes('ack_wait') && backoff.length > 0)
+    yield 'ack_wait is always the first value of backoff, so change that, or declare backoff: []';
+  if (config.sealed === true && differences.length > 0)
+    yield 'it is sealed, which fixes max_age, discard, deny_delete, deny_purge and allow_rollup_hdrs';
 }

@@ -29,6 +29,7 @@ const codesOf = (...names: Parameters<typeof apiError>[0][]): number[] =>
   names.map((name) => apiError(name, '').errCode);
 const notFound = codesOf('JSStreamNotFound', 'JSConsumerNotFound');
 const offline = codesOf('JSStreamOfflineReason', 'JSConsumerOfflineReason');
+const fixedBySeal = ['max_age', 'discard', 'deny_delete', 'deny_purge', 'allow_rollup_hdrs'];
 
 export async function settleDeclaration(
   one: Declaration,
@@ -98,6 +99,7 @@ function* overridesOf(
   const backoff = listOf(declared.backoff ?? config.backoff);
   if (differences.includes('ack_wait') && backoff.length > 0)
     yield 'ack_wait is always the first value of backoff, so change that, or declare backoff: []';
-  if (config.sealed === true && differences.length > 0)
-    yield 'it is sealed, which fixes max_age, discard, deny_delete, deny_purge and allow_rollup_hdrs';
+  const fixed = differences.filter((field) => fixedBySeal.includes(field));
+  if (config.sealed === true && fixed.length > 0)
+    yield `it is sealed, so ${fixed.join(', ')} cannot change`;
 }

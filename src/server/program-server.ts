@@ -316,9 +316,11 @@ export class ProgramServer {
   private async reloadNow(): Promise<void> {
     const { logger, platform, pid } = this.parts;
     const work = (): string => 'reloading the configuration';
+    const turns = workTurns(platform.scheduler);
+    await turns.next();
     noteWork(work);
     const options = this.parts.reread();
-    await workTurns(platform.scheduler).next();
+    await turns.next();
     const ocsp = await this.ocsp.prepare(options);
     noteWork(work);
     await reloadLate(this.server, options, {

@@ -228,8 +228,8 @@ export class Sublist {
   }
 
   /** The same a few thousand at a time. What comes or goes between two pieces may be missing. */
-  pieces(): Generator<readonly Subscription[], void> {
-    return piecesBelow(this.root, nodesPerPiece);
+  pieces(nodesMax: number = nodesPerPiece): Generator<readonly Subscription[], void> {
+    return piecesBelow(this.root, nodesMax);
   }
 
   stats(): SublistStats {

@@ -71,7 +71,7 @@ test('a leaf node is told of many subscriptions in pieces, also of those that ch
   }
   const left = numbers(10_000).filter((n) => !String(n).endsWith('00'));
   assert.deepEqual(told, new Set([...left, 'new'].map((name) => `device.${name}`)));
-  assert.ok(calls.all > 10_000 && calls.most < 2200, JSON.stringify(calls));
+  assert.ok(calls.all > left.length && calls.most < 2200, JSON.stringify(calls));
 });
 
 test('message ids are saved, loaded and forgotten in pieces', async (t) => {

@@ -18,7 +18,7 @@ import { isTellable } from '../announced-interest.ts';
 import type { LeafPermissions } from './leaf-permissions.ts';
 
 export const loopPrefix = '$LDS.';
-const subsPerPiece = 1024;
+const nodesPerPiece = 512;
 
 /** The connection that is told. */
 export interface InterestedLeaf {
@@ -33,13 +33,17 @@ export class LeafInterest {
   private readonly leaf: InterestedLeaf;
   /** Members by `subject` or `subject queue`. */
   private readonly counts = new Map<string, number>();
-  private hasToldAll = false;
+  /** While the start goes through the sublist: the subscriptions that `counts` has taken into account. */
+  private counted: Set<Subscription> | undefined;
   private isStopped = false;
   private mapped: ReadonlySet<string> = new Set();
   /** Lines of a whole batch, sent at once. */
   private gathered: string[] | undefined;
   private readonly onSub = (sub: Subscription, change: number): void => {
-    if (this.concerns(sub)) this.change(keyOf(sub), change);
+    if (this.counted?.has(sub) === false) {
+      // The start may miss a new one. One that has lost members is counted when the start reaches it.
+      if (change > 0) this.count([sub]);
+    } else if (this.concerns(sub)) this.change(keyOf(sub), change);
   };
   private readonly onMappings = (): void => this.followMappings();
 
@@ -59,37 +63,42 @@ export class LeafInterest {
   start(fixed: readonly string[], beyond: Iterable<Subscription> = []): void {
     const { account } = this;
     const { connection } = this.leaf;
-    const subs = account.sublist.all();
-    for (const sub of beyond) subs.push(sub);
-    const weights = subs.map((sub) => sub.weight);
     this.mapped = new Set(this.mappedSubjects());
     account.sublist.watch(this.onSub);
     account.mappingWatchers.add(this.onMappings);
     const turns = workTurns(connection.host.flushQueue.scheduler).of(account.name);
-    const telling = inTurns(turns, this.tellAll(subs, weights, [...fixed, ...this.mapped]));
+    const telling = inTurns(turns, this.tellAll([...beyond], [...fixed, ...this.mapped]));
     if (telling === undefined) return;
     // Until we read the other end's interest, no request goes there whose reply could not come back.
     connection.hold();
     void connection.watch(telling.finally(() => connection.release()));
   }
 
-  /** Changes that come meanwhile are told at once. They may take a count below 0 until its subscription is reached. */
-  private *tellAll(subs: Subscription[], weights: number[], subjects: string[]): Pieces<undefined> {
-    for (let from = 0; !this.isStopped; from += subsPerPiece) {
-      const end = Math.min(subs.length, from + subsPerPiece);
-      // A queue group is told once in a piece, with all its members.
-      const counts = new Map<string, number>();
-      const add = (key: string, weight: number) => counts.set(key, (counts.get(key) ?? 0) + weight);
-      for (let i = from; i < end; i++)
-        if (this.concerns(subs[i]!)) add(keyOf(subs[i]!), weights[i]!);
-      if (end === subs.length) for (const subject of subjects) add(subject, 1);
-      this.batch(() => {
-        for (const [key, count] of counts) this.change(key, count);
-      });
-      if (end === subs.length) break;
+  private *tellAll(beyond: Subscription[], subjects: string[]): Pieces<undefined> {
+    const pieces = this.account.sublist.pieces(nodesPerPiece);
+    this.counted = new Set();
+    this.count([...(pieces.next().value ?? []), ...beyond], subjects);
+    for (const piece of pieces) {
+      this.count(piece);
       yield;
+      if (this.isStopped) break;
     }
-    this.hasToldAll = true;
+    this.counted = undefined;
+  }
+
+  /** Of the start. A queue group is told once, with all its members among these. */
+  private count(subs: readonly Subscription[], subjects: readonly string[] = []): void {
+    const counted = this.counted!;
+    const counts = new Map<string, number>();
+    const add = (key: string, weight: number) => counts.set(key, (counts.get(key) ?? 0) + weight);
+    for (const sub of subs) {
+      if (!counted.has(sub) && this.concerns(sub)) add(keyOf(sub), sub.weight);
+      counted.add(sub);
+    }
+    for (const subject of subjects) add(subject, 1);
+    this.batch(() => {
+      for (const [key, count] of counts) this.change(key, count);
+    });
   }
 
   noteBeyond(sub: Subscription, change: number): void {
@@ -140,11 +149,11 @@ export class LeafInterest {
 
   private change(key: string, change: number): void {
     const before = this.counts.get(key) ?? 0;
-    const count = this.hasToldAll ? Math.max(0, before + change) : before + change;
-    if (count === 0) this.counts.delete(key);
-    else this.counts.set(key, count);
-    const isNews = count > 0 ? before <= 0 || key.includes(' ') : before > 0;
-    if (isNews) this.tell(key, count);
+    if (before === 0 && change < 0) return;
+    const count = before + change;
+    if (count > 0) this.counts.set(key, count);
+    else this.counts.delete(key);
+    if (key.includes(' ') || before === 0 || count <= 0) this.tell(key, count);
   }
 
   private tell(key: string, count: number): void {

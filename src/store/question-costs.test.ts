@@ -191,26 +191,34 @@ for (const kind of ['file', 'memory'] as const) {
   });
 }
 
-test('counts by filter from the middle read whole blocks once, and again after a removal', async () => {
-  const platform = simPlatform(3, { buffer: Buffer.alloc(64) } as never);
-  const until = <T>(promise: Promise<T>): Promise<T> => platform.time.runUntil(promise);
-  const bench = benchOn(platform, { cache: new BlockCache(1 << 20) });
-  const store = await until(openBench(bench));
-  const payload = 'v'.repeat(4000);
-  for (let i = 0; i < 12_000; i++) {
-    store.stage(msg(`f.${i % 20}.x`, payload));
-    if (i % 1000 === 999) await until(store.settled());
-  }
-  const count = async (filter: string) => {
-    const before = bench.committer.reads;
-    let total = -1;
-    await until(store.numPending(4201, [filter], false, (counted) => (total = counted.total)));
-    return { total, reads: bench.committer.reads - before };
-  };
-  const [first, second] = [await count('f.0.>'), await count('f.1.*')];
-  assert.deepEqual([first.total, second.total], [390, 390]);
-  assert.ok(second.reads < first.reads / 4, `${second.reads} reads after ${first.reads}`);
-  assert.ok(store.stageRemove(22, 'delete'));
-  await until(store.settled());
-  assert.equal((await count('f.1.*')).total, 390);
-});
+for (const compression of ['none', 's2'] as const) {
+  test(`counts by filter from the middle read whole blocks once, and again after a removal: ${compression}`, async () => {
+    const platform = simPlatform(3, { buffer: Buffer.alloc(64) } as never);
+    const until = <T>(promise: Promise<T>): Promise<T> => platform.time.runUntil(promise);
+    const bench = benchOn(platform, {
+      cache: new BlockCache((compression === 's2' ? 10 : 1) << 20),
+    });
+    const store = await until(openBench(bench, { ...plainConfig, compression }));
+    const payload = 'v'.repeat(4000);
+    for (let i = 0; i < 12_000; i++) {
+      store.stage(msg(`f.${i % 20}.x`, payload));
+      if (i % 1000 === 999) await until(store.settled());
+    }
+    await platform.time.run(60_000);
+    const count = async (filter: string) => {
+      const before = bench.committer.reads;
+      let total = -1;
+      await until(store.numPending(4201, [filter], false, (counted) => (total = counted.total)));
+      return { total, reads: bench.committer.reads - before };
+    };
+    const [first, second] = [await count('f.0.>'), await count('f.1.*')];
+    assert.deepEqual([first.total, second.total], [390, 390]);
+    assert.ok(
+      second.reads < first.reads / (compression === 's2' ? 2 : 4),
+      `${second.reads} reads after ${first.reads}`,
+    );
+    assert.ok(store.stageRemove(22, 'delete'));
+    await until(store.settled());
+    assert.equal((await count('f.1.*')).total, 390);
+  });
+}

@@ -12,9 +12,9 @@ const shareMax = 1 / 200;
 /** Beside the text of a subject. */
 const bytesPerSubject = 8;
 
-/** Changes whenever the messages of the block do. */
-const versionOf = ({ generation, msgs, bytes, lastSequence, lastHi, lastLo }: Block): string =>
-  [generation, msgs, bytes, lastSequence, lastHi, lastLo].join();
+/** Changes whenever the messages of the block do. It stays when the file is rewritten or decompressed. */
+const versionOf = ({ msgs, bytes, lastSequence, lastHi, lastLo }: Block): string =>
+  [msgs, bytes, lastSequence, lastHi, lastLo].join();
 
 interface Packed {
   readonly version: string;

@@ -320,6 +320,8 @@ export class ProgramServer {
     await turns.next();
     noteWork(work);
     const options = this.parts.reread();
+    // Reading and applying are both long. What clients sent meanwhile is answered in a turn between them.
+    await turns.next();
     await turns.next();
     const ocsp = await this.ocsp.prepare(options);
     noteWork(work);

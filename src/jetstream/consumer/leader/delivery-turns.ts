@@ -69,8 +69,9 @@ export class DeliveryTurns {
       for (let i = 0; i < round.length; i++) {
         const taker = round[i]!;
         taker.queued = false;
-        if (taker.takeTurn(messagesPerTurn)) this.add(taker);
-        if (i % 8 === 7 && clock.monotonicMs() >= until) {
+        const hasMore = taker.takeTurn(messagesPerTurn);
+        if (hasMore) this.add(taker);
+        if ((hasMore || i % 8 === 7) && clock.monotonicMs() >= until) {
           this.ready = round.slice(i + 1).concat(this.ready);
           return;
         }

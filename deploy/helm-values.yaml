@@ -45,9 +45,11 @@ promExporter:
   enabled: false
 
 # The chart makes its PodMonitor only with the exporter. This one is made where the Prometheus operator is installed.
+# Prometheus connects to the address of the pod, which is in no certificate. So with config.monitor.tls.enabled, set
+# promExporter.monitorDomain to a name that is in yours, and enable tlsCA if its authority is a private one.
 extraResources:
   - $tplYamlSpread: |
-      {{- if .Capabilities.APIVersions.Has "monitoring.coreos.com/v1" }}
+      {{- if and $.Values.config.monitor.enabled (.Capabilities.APIVersions.Has "monitoring.coreos.com/v1") }}
       - apiVersion: monitoring.coreos.com/v1
         kind: PodMonitor
         metadata:
@@ -59,7 +61,21 @@ extraResources:
             matchLabels: {{- include "nats.selectorLabels" $ | nindent 8 }}
           podMetricsEndpoints:
             - port: monitor
-              scheme: {{ $.Values.config.monitor.tls.enabled | ternary "https" "http" }}
+              {{- if $.Values.config.monitor.tls.enabled }}
+              scheme: https
+              tlsConfig:
+                serverName: {{ $.Values.promExporter.monitorDomain | quote }}
+                {{- with $.Values.tlsCA }}
+                {{- if and .enabled (or .configMapName .secretName) }}
+                ca:
+                  {{ empty .configMapName | ternary "secret" "configMap" }}:
+                    name: {{ .configMapName | default .secretName | quote }}
+                    key: {{ .key | quote }}
+                {{- end }}
+                {{- end }}
+              {{- else }}
+              scheme: http
+              {{- end }}
       {{- else }}
       []
       {{- end }}

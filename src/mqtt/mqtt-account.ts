@@ -55,6 +55,8 @@ export class MqttAccount {
       connections: () => [...this.sessions.tenants.values()].map(({ connection }) => connection),
       retainedCount: () => this.retained.index.subjects.size,
       droppedCount: () => this.queueLimit.droppedCount,
+      expiredCount: () => this.sessions.expiredCount(),
+      sharedCount: () => this.sessions.sharedCount(),
     };
     this.brokerTopics = new BrokerTopics(js, facts, startMs);
   }

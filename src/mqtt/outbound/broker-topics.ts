@@ -25,6 +25,9 @@ export interface BrokerFacts {
   connections(): Connection[];
   retainedCount(): number;
   droppedCount(): number;
+  expiredCount(): number;
+  /** One for each shared filter of each connected client. */
+  sharedCount(): number;
 }
 
 const isForBroker = ({ part }: MqttSubscription): boolean =>
@@ -130,9 +133,11 @@ export class BrokerTopics {
       // Older names of the two above.
       'clients.active': this.connectedCount,
       'clients.inactive': total - this.connectedCount,
+      'clients.expired': facts.expiredCount(),
       'clients.total': total,
       'clients.maximum': this.connectedMax,
       'subscriptions.count': sum(({ subs }) => subs.size),
+      'shared_subscriptions.count': facts.sharedCount(),
       'retained/%20messages.count': facts.retainedCount(),
       'messages.stored': countOf(stored.messages) + facts.retainedCount(),
       'store.messages.count': countOf(stored.messages) + facts.retainedCount(),

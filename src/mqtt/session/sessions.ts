@@ -42,6 +42,8 @@ export class Sessions {
   readonly tenants = new Map<string, Tenant>();
   /** When they were taken over; the oldest first. */
   private readonly takeovers = new Map<string, number>();
+  /** Expired sessions whose client was back before the sweeper had removed them. */
+  private expiredAtOpenCount = 0;
 
   constructor(store: SessionStore) {
     this.store = store;
@@ -55,6 +57,19 @@ export class Sessions {
     if (tenant !== undefined || isAlone(this.store.js.host.options))
       return tenant?.hasInbox === true;
     return /^[0-9A-Za-z]{8}$/.test(hash) && (await this.store.peek(hash))?.hasInbox === true;
+  }
+
+  /** The lasting sessions that this server has removed because their time had run out. */
+  expiredCount(): number {
+    return this.sweeper.expiredCount + this.expiredAtOpenCount;
+  }
+
+  /** The shared filters of the connected clients. */
+  sharedCount(): number {
+    let count = 0;
+    for (const { record } of this.tenants.values())
+      for (const { group } of record.filters.values()) if (group !== '') count++;
+    return count;
   }
 
   isJailed(hash: string): boolean {
@@ -130,6 +145,7 @@ export class Sessions {
     const nowMs = certainMs(store.js.host.expiryClock);
     const resumes =
       found !== undefined && !cleanStart && found.expirySeconds > 0 && found.endMs > nowMs;
+    const hasExpired = found !== undefined && found.expirySeconds > 0 && found.endMs <= nowMs;
     if (found !== undefined && !resumes) await store.clear(found);
     else if (found?.will !== undefined && found.will.dueMs <= nowMs) await store.publishWill(found);
     const sequence = found?.sequence ?? 0;
@@ -155,6 +171,7 @@ export class Sessions {
       await store.js.remove(streams.sessions, sequence);
       record.sequence = 0;
     }
+    if (hasExpired) this.expiredAtOpenCount++;
     tenant.record = record;
     return resumes ? sequence : 0;
   }

@@ -19,6 +19,8 @@ const againMs = 5000;
 const sleepMaxMs = 86_400_000;
 
 export class Sweeper {
+  /** The lasting sessions that it has removed. */
+  expiredCount = 0;
   private readonly store: SessionStore;
   private readonly connected: (hash: string) => SessionRecord | undefined;
   /** By the hash of the session. */
@@ -138,10 +140,15 @@ export class Sweeper {
       // A session that ends makes room.
       await (record.endMs <= nowMs ? saving.catch(tolerateLimit) : saving);
       record.will = will;
-      if (record.endMs <= nowMs) return await store.discard(record);
+      if (record.endMs <= nowMs) return await this.expire(record);
       await store.publishWill(record);
     }
     this.watch(record);
+  }
+
+  private async expire(record: SessionRecord): Promise<void> {
+    await this.store.discard(record);
+    if (record.expirySeconds > 0) this.expiredCount++;
   }
 }
 

@@ -125,6 +125,55 @@ test('the topics below $SYS/broker come at once, and again when they change', as
   assert.deepEqual([valuesOf(guest, 'clients/connected'), all.heard()], [[], []]);
 });
 
+/** The last value of a topic below `$SYS/broker/`, after the next update. */
+async function brokerValue(server: LoneServer, watcher: TimedDevice, name: string) {
+  await server.run(11_000);
+  const last = watcher.heard().findLast(({ topic }) => topic === `$SYS/broker/${name}`);
+  return last && Number.parseInt(lineOf(last).split('=')[1]!, 10);
+}
+
+test('$SYS/broker/clients/expired counts sessions whose time has run out, and no others that end', async () => {
+  const server = await LoneServer.start(opened('mqtt'));
+  const watcher = (await TimedDevice.connect(server)).subscribe('$SYS/#');
+  const expired = () => brokerValue(server, watcher, 'clients/expired');
+  for (const hello of [{}, kept('short', 15), kept('long', 30), kept('back', 15), kept('anew', 15)])
+    (await TimedDevice.connect(server, hello)).send({ cmd: 'disconnect' });
+  assert.equal(await expired(), 0);
+  await TimedDevice.connect(server, kept('back', 15));
+  await TimedDevice.connect(server, { clientId: 'anew' });
+  assert.equal(await expired(), 1);
+  await server.run(10_000);
+  assert.equal(await expired(), 2);
+  await TimedDevice.connect(server, kept('short', 15));
+  assert.equal(await expired(), 2);
+});
+
+test('a session is counted as expired also if its device is back before it was removed', async () => {
+  const server = await LoneServer.start(opened('mqtt'));
+  const watcher = (await TimedDevice.connect(server)).subscribe('$SYS/#');
+  (await TimedDevice.connect(server, kept('late', 600))).send({ cmd: 'disconnect' });
+  await server.run(1000);
+  // The timer that would remove it does not follow the wall clock.
+  server.cluster.platform.time.jumpWallClock(700_000);
+  await TimedDevice.connect(server, kept('late', 600));
+  assert.equal(await brokerValue(server, watcher, 'clients/expired'), 1);
+});
+
+test('$SYS/broker/shared_subscriptions/count has one for each shared filter of a connected device', async () => {
+  const server = await LoneServer.start(opened('mqtt'));
+  const watcher = (await TimedDevice.connect(server)).subscribe('$SYS/#');
+  const shared = () => brokerValue(server, watcher, 'shared_subscriptions/count');
+  assert.equal(await shared(), 0);
+  const [one, two] = [await TimedDevice.connect(server), await TimedDevice.connect(server)];
+  one.subscribe('$share/g/jobs/#', 1).subscribe('$share/h/jobs').subscribe('jobs', 1);
+  two.subscribe('$share/g/jobs/#').subscribe('$share/g/jobs/#', 1);
+  assert.equal(await shared(), 3);
+  one.send({ cmd: 'unsubscribe', messageId: 9, unsubscriptions: ['$share/h/jobs'] });
+  assert.equal(await shared(), 2);
+  two.send({ cmd: 'disconnect' });
+  assert.equal(await shared(), 1);
+});
+
 test('while JetStream has no leader a device gets no CONNACK, so that it tries again', async () => {
   const cluster = `server_name: lone\n${opened('route', `routes: ["nats://${elsewhere}:6222"]`)}`;
   const server = await LoneServer.start(cluster, opened('mqtt'));

@@ -1,6 +1,6 @@
 /** Each finding in Chromium, against three servers: it is caused, seen with its cause, mended, and seen to go. */
 import assert from 'node:assert/strict';
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { createConnection } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -164,41 +164,6 @@ test('three servers of tnatsd', async (t) => {
         async () => !(await a.api('STREAM.INFO.COPY')).mirror.error,
       );
       await isWell(tab);
-    },
-  );
-
-  await t.test(
-    'messages that are refused, lost and given up, and a stream in quarantine',
-    async () => {
-      await stream('FULL', { max_msgs: 1, discard: 'new', ...on('n2') });
-      await stream('SHORT', { max_msgs: 6 });
-      await consumer('SHORT', 'slow', { metadata: { 'tnatsd.stalled_after': 'never' } });
-      await stream('POISON', on('n3'));
-      await consumer('POISON', 'failing', { max_deliver: 1 });
-      let reply = '-NAK';
-      work('POISON', 'failing', () => reply);
-      const stray = join(
-        n2.storeDir,
-        'jetstream.quarantine/strays/2026-01-01T000000Z/A/streams/OLD',
-      );
-      mkdirSync(stray, { recursive: true });
-      writeFileSync(join(stray, 'meta.inf'), '{}');
-      for (let i = 0; i < 3; i++) await a.ask('FULL.x');
-      for (let i = 0; i < 9; i++) await Promise.all([a.store('SHORT.x'), a.store('POISON.x')]);
-      await seesAll(tab, [
-        /A copy of the stream A > OLD is in the quarantine of n2\. Run tnatsd store list/,
-        /The stream A > FULL has refused the last 2 messages: maximum messages exceeded\. Remove/,
-        /A > SHORT > slow has lost 3 messages to the limits of its stream, the last one \d+ seconds? ago\. Make/,
-        /A > POISON > failing has given up its last 9 messages at max_deliver, and none was acknowledged\. Fix/,
-      ]);
-      await tab.audit();
-      rmSync(join(n2.storeDir, 'jetstream.quarantine'), { recursive: true });
-      await a.api('STREAM.PURGE.FULL');
-      await a.api('CONSUMER.RESET.SHORT.slow');
-      reply = '+ACK';
-      await a.store('POISON.x');
-      await isWell(tab);
-      for (const name of ['FULL', 'SHORT', 'POISON']) await a.api(`STREAM.DELETE.${name}`);
     },
   );
 

@@ -38,6 +38,8 @@ async function task(
 
 const browse = (tab: Tab, name: string) => tab.press(name, tab.page.locator(links));
 
+const showMqtt = (tab: Tab) => tab.page.getByLabel('MQTT consumers').check();
+
 async function addDevice(t: TestContext, server: number, clientId: string) {
   const login = {
     clientId,
@@ -122,6 +124,7 @@ test('consumers of MQTT have the client id, for those who may know it', async (t
   // Everybody sees the ids of connected devices under Connections. Those of stored sessions are the account's.
   for (const user of ['', 'other']) {
     if (user) await tab.logIn('data', user).then(() => tab.press('Consumers'));
+    await showMqtt(tab);
     await tab.sees('boiler device $MQTT_msgs');
     await tab.sees(/\w{8}_\w+ \$MQTT_msgs/);
     assert.doesNotMatch(await tab.text(), /valve/);
@@ -132,8 +135,9 @@ test('consumers of MQTT have the client id, for those who may know it', async (t
     await browse(tab, 'MQTT devices');
     await tab.sees(/boiler connected .* valve away .* Retained topics/);
   });
-  await task(t, tab, 'see the consumer of a device', 2, async () => {
+  await task(t, tab, 'see the consumer of a device', 3, async () => {
     await tab.press('Consumers');
+    await showMqtt(tab);
     for (const stream of ['msgs', 'out']) await tab.sees(`valve device $MQTT_${stream}`);
     assert.doesNotMatch(await tab.text(), /_\w{20}/);
     await inspect(tab, 'consumers-mqtt');

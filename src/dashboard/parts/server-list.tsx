@@ -3,7 +3,7 @@ import type { ComponentChildren } from 'preact';
 import type { Documents } from '../../monitor/dashboard/documents.ts';
 import { type Arguments, useRemembered } from '../state/route.ts';
 import { useDocument } from '../state/use-document.ts';
-import { Card, Problem } from './layout.tsx';
+import { Card, Note, Problem } from './layout.tsx';
 import { Pager, Search, Table, type TableProps } from './table.tsx';
 
 type ListName = Exclude<keyof Documents, 'status'>;
@@ -14,6 +14,8 @@ interface Props<Name extends ListName>
   args?: Arguments;
   sort: string;
   tools?: ComponentChildren;
+  /** Says what the page leaves out, if anything. */
+  hiddenOf?: (page: Documents[Name]) => string | undefined;
   children?: ComponentChildren;
 }
 
@@ -21,11 +23,14 @@ export function ServerList<Name extends ListName>({
   name,
   args,
   tools,
+  hiddenOf,
   children,
   ...table
 }: Props<Name>) {
   const [asked, ask] = useRemembered(name, { sort: table.sort, search: '', offset: 0 });
   const { value: page, error } = useDocument(name, { ...args, ...asked });
+  const hidden = page && hiddenOf?.(page);
+  const empty = hidden ?? (asked.search ? 'Nothing matches the search.' : table.empty);
   const searchBox = (
     <Search
       label={table.label}
@@ -47,10 +52,11 @@ export function ServerList<Name extends ListName>({
       <Table
         {...table}
         rows={page?.rows}
-        empty={asked.search ? 'Nothing matches the search.' : table.empty}
+        empty={empty}
         sort={asked.sort}
         onSort={(sort) => ask({ ...asked, sort, offset: 0 })}
       />
+      {hidden && page?.total !== 0 && <Note>{hidden}</Note>}
       <Pager page={page} onTurn={(offset) => ask({ ...asked, offset })} />
       {children}
     </Card>

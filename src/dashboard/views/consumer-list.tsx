@@ -1,4 +1,4 @@
-import type { Status } from '../../monitor/dashboard/documents.ts';
+import type { Consumers, Status } from '../../monitor/dashboard/documents.ts';
 import type { ConsumerRow } from '../../monitor/survey/rows.ts';
 import { isOfMqtt, useDeviceId } from '../client/consumer-device.tsx';
 import { retainedStream } from '../client/mqtt-records.ts';
@@ -6,7 +6,7 @@ import { compact, count, duration, time } from '../format.ts';
 import { Badge, Card, Link } from '../parts/layout.tsx';
 import { ServerList } from '../parts/server-list.tsx';
 import { type Column, minorColumn, Table, textColumn } from '../parts/table.tsx';
-import { type Arguments, linkTo } from '../state/route.ts';
+import { type Arguments, linkTo, useRemembered } from '../state/route.ts';
 import { useDocument } from '../state/use-document.ts';
 import { noneOf, replicaColumns, reportedColumn, troubleOf } from './asset-columns.tsx';
 
@@ -71,12 +71,28 @@ export function behindOf({ behindSinceMs, reportedMs }: ConsumerRow) {
   );
 }
 
+function hiddenOf({ hidden }: Consumers): string | undefined {
+  if (hidden === 0) return undefined;
+  return `${count(hidden)} ${hidden === 1 ? 'consumer of MQTT is' : 'consumers of MQTT are'} hidden.`;
+}
+
+/** The list of one stream, or of what is down with a server, is always complete. */
 export function ConsumerList({ status, args }: { status: Status; args: Arguments }) {
+  const [showsMqtt, showMqtt] = useRemembered('mqtt', false);
+  const mayHide = !args.stream && !args.down;
+  const choice = (
+    <label>
+      <input type="checkbox" checked={showsMqtt} onChange={() => showMqtt(!showsMqtt)} /> MQTT
+      consumers
+    </label>
+  );
   return (
     <ServerList
       name="consumers"
       label={args.down ? `Consumers that are down with ${args.down}` : 'Consumers'}
-      args={args}
+      args={{ ...args, hide_mqtt: mayHide && !showsMqtt }}
+      tools={mayHide && choice}
+      hiddenOf={hiddenOf}
       columns={columnsOf(status)}
       keyOf={pageOf}
       sort="-lag"
@@ -86,15 +102,15 @@ export function ConsumerList({ status, args }: { status: Status; args: Arguments
 }
 
 export function FurthestBehind({ status }: { status: Status }) {
-  const rows = useDocument('consumers', { sort: '-lag' }).value?.rows.slice(0, furthestMax);
+  const page = useDocument('consumers', { sort: '-lag', hide_mqtt: true }).value;
   return (
     <Card title="Consumers with the largest lag">
       <Table
         label="Largest lag"
         columns={columnsOf(status)}
-        rows={rows}
+        rows={page?.rows.slice(0, furthestMax)}
         keyOf={pageOf}
-        empty="There are none."
+        empty={(page && hiddenOf(page)) ?? 'There are none.'}
       />
     </Card>
   );

@@ -148,6 +148,11 @@ export interface LinkRow {
   outRate: Rate;
 }
 
+export interface Consumers extends ListPage<ConsumerRow> {
+  /** Those that match the search, and that `hide_mqtt` has left out. */
+  hidden: number;
+}
+
 export interface Links extends ListPage<LinkRow> {
   meta: Group | undefined;
 }
@@ -170,6 +175,6 @@ export interface Documents {
   servers: ListPage<ServerRow>;
   receivers: ListPage<ReceiverRow>;
   streams: ListPage<StreamRow>;
-  consumers: ListPage<ConsumerRow>;
+  consumers: Consumers;
   links: Links;
 }

@@ -14,6 +14,8 @@ export interface ListRules<Entry, Row> {
   /** What a search looks in. */
   textOf(entry: Entry): string;
   rowOf(entry: Entry): Row;
+  /** Called once for each entry that matches the search. True leaves it out. */
+  hides?(entry: Entry): boolean;
 }
 
 interface Keyed<Entry> {
@@ -35,7 +37,7 @@ export function listPage<Entry, Row>(
   const search = query.text('search').toLowerCase();
   const asked = Number(query.uint('offset'));
   const matches = (entry: Entry) =>
-    search === '' || rules.textOf(entry).toLowerCase().includes(search);
+    (search === '' || rules.textOf(entry).toLowerCase().includes(search)) && !rules.hides?.(entry);
   return (function* () {
     const found = yield* find(entries, matches, keyOf);
     // The list may have shrunk since somebody turned to this page.

@@ -1,9 +1,13 @@
-/** /ui/streams and /ui/consumers, from a survey. `account`, `stream` and `consumer` choose some; so does `down`, a lost server. */
+/**
+ * /ui/streams and /ui/consumers, from a survey. `account`, `stream` and `consumer` choose some; so does `down`, a lost server.
+ * `hide_mqtt` leaves out the consumers on the streams of MQTT that have no finding.
+ */
 import type { MonitorContext } from '../context.ts';
 import type { Query } from '../query.ts';
 import type { AssetRow, ConsumerRow, StreamRow } from '../survey/rows.ts';
 import { consumerKey, isDown, type Survey, streamKey } from '../survey/survey.ts';
-import { type ListRules, listPage } from './list-page.ts';
+import type { Consumers } from './documents.ts';
+import { type ListRules, listPage, type Steps } from './list-page.ts';
 import { deviceOf } from './receivers.ts';
 
 const placeText = ({ holders, presence, finding }: AssetRow): string =>
@@ -22,7 +26,10 @@ const streamRules: ListRules<StreamRow, StreamRow> = {
   rowOf: (row) => row,
 };
 
-const consumerRulesOf = (context: MonitorContext): ListRules<ConsumerRow, ConsumerRow> => ({
+const consumerRulesOf = (
+  context: MonitorContext,
+  hides: (row: ConsumerRow) => boolean,
+): ListRules<ConsumerRow, ConsumerRow> => ({
   keys: {
     name: ({ name }) => name,
     stream: ({ stream }) => stream,
@@ -35,6 +42,7 @@ const consumerRulesOf = (context: MonitorContext): ListRules<ConsumerRow, Consum
   textOf: (row) => [row.account, row.stream, row.name, placeText(row)].join('\n'),
   // Whoever knows an inbox can publish to it.
   rowOf: (row) => ({ ...row, inboxes: [], device: deviceOf(context, row) }),
+  hides,
 });
 
 export function buildStreams({ streams }: Survey, query: Query) {
@@ -44,16 +52,33 @@ export function buildStreams({ streams }: Survey, query: Query) {
   return listPage(named === undefined ? [] : [named], streamRules, query);
 }
 
-export function buildConsumers(context: MonitorContext, survey: Survey, query: Query) {
-  const consumerRules = consumerRulesOf(context);
+export function buildConsumers(
+  context: MonitorContext,
+  survey: Survey,
+  query: Query,
+): Steps<Consumers> {
+  const hidesMqtt = query.bool('hide_mqtt');
+  let hidden = 0;
+  const hides = ({ stream, finding }: ConsumerRow): boolean => {
+    const isHidden = hidesMqtt && stream.startsWith('$MQTT_') && finding === undefined;
+    if (isHidden) hidden++;
+    return isHidden;
+  };
+  const page = listPage(chosenConsumers(survey, query), consumerRulesOf(context, hides), query);
+  return (function* () {
+    return { ...(yield* page), hidden };
+  })();
+}
+
+function chosenConsumers(survey: Survey, query: Query): Iterable<ConsumerRow> {
   const [account, stream] = [query.text('account'), query.text('stream')];
   if (query.text('consumer') !== '') {
     const named = namedConsumer(survey, query);
-    return listPage(named === undefined ? [] : [named], consumerRules, query);
+    return named === undefined ? [] : [named];
   }
   const isWanted = (row: ConsumerRow): boolean =>
     stream === '' || (row.stream === stream && row.account === account);
-  return listPage(chosen(survey.consumers.values(), query, isWanted), consumerRules, query);
+  return chosen(survey.consumers.values(), query, isWanted);
 }
 
 export function namedConsumer({ consumers }: Survey, query: Query): ConsumerRow | undefined {

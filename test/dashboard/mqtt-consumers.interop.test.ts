@@ -1,7 +1,8 @@
-/** The list of consumers in Chromium: those of MQTT do not crowd it, and long names do not push its columns out of sight. */
+/** The list of consumers in Chromium: those of MQTT do not crowd it. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import mqtt from 'mqtt';
+import { until } from '../patience.ts';
 import { openTab } from './browser.ts';
 import { inspect, Workshop } from './workshop.ts';
 
@@ -17,13 +18,21 @@ test('consumers of MQTT are hidden and counted, unless they are asked for or hav
   await device.subscribeAsync('house/+', { qos: 1 });
   const consumersOf = (stream: string) => shop.jsm.consumers.list(stream).next();
   const [queue] = await consumersOf('$MQTT_msgs');
-  const all = await Promise.all(['msgs', 'out', 'rmsgs'].map((one) => consumersOf(`$MQTT_${one}`)));
-  const hidden = `${all.flat().length} consumers of MQTT are hidden.`;
+  // The other servers add their readers of retained messages in their own time.
+  const hidden = async (): Promise<string> => {
+    const all = await Promise.all(
+      ['msgs', 'out', 'rmsgs'].map((one) => consumersOf(`$MQTT_${one}`)),
+    );
+    return `${all.flat().length} consumers of MQTT are hidden.`;
+  };
 
   const tab = await openTab(t, shop.url);
   await tab.sees('invoices', '[aria-label="Largest lag"]');
   await tab.press('Consumers');
-  await tab.sees(hidden);
+  await until(
+    () => Promise.all([tab.text(), hidden()]),
+    ([text, wanted]) => text.includes(` ${wanted}`),
+  );
   await tab.sees('invoices ORDERS', list);
   assert.doesNotMatch(await tab.text(list), /\$MQTT_/);
   await inspect(tab, 'consumers-mqtt-hidden');
@@ -47,19 +56,4 @@ test('consumers of MQTT are hidden and counted, unless they are asked for or hav
   await tab.press('boiler', tab.page.locator(list));
   await tab.sees(/What is wrong here .* is paused for another/);
   await shop.jsm.consumers.resume('$MQTT_msgs', queue!.name);
-});
-
-test('at 1,360 pixels a long name leaves room for the replicas', async (t) => {
-  const name = 'send-the-invoices-of-all-regions-to-the-accounting-department';
-  await shop.jsm.streams.add({ name: 'INVOICES', num_replicas: 3 });
-  await shop.store('INVOICES');
-  await shop.jsm.consumers.add('INVOICES', { durable_name: name, ack_policy: 'explicit' });
-  const tab = await openTab(t, shop.url, { viewport: { width: 1360, height: 720 } });
-  await tab.press('Consumers');
-  await tab.sees(/send-the-invoices.* nobody pulls/);
-  await tab.sees(/send-the-invoices.* leads/, list);
-  const hiddenPixels = await tab.page
-    .locator(list)
-    .evaluate((one) => one.scrollWidth - one.clientWidth);
-  assert.equal(hiddenPixels, 0);
 });

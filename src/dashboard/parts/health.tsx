@@ -55,8 +55,8 @@ export function Health({ server, findings, always, listedMax, isOfAsset }: Props
         </span>
       )}
       <FindingList rows={listed} />
-      {listedMax > 0 && total > listed.length && (
-        <a href={linkTo('findings')}>
+      {listedMax > 0 && total > Math.min(listed.length, 1) && (
+        <a href={linkTo('findings')} class={total > listed.length ? '' : 'phone-only'}>
           {total === 1 ? '1 finding' : `All ${count(total)} findings`}
         </a>
       )}

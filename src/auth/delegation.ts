@@ -35,7 +35,7 @@ export interface CalloutTerms {
 }
 
 export interface JwtJudge {
-  judge(request: AuthRequest, trustedProxy: boolean): Pending<Judgement>;
+  judge(request: AuthRequest, trustedProxy: boolean, isGone?: () => boolean): Pending<Judgement>;
 }
 
 export interface CalloutQuestion {

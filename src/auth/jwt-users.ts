@@ -6,6 +6,7 @@
  *
  * A text that is refused says nothing of the JWT but its keys.
  */
+import { AccountFetches, type AccountSource, type FoundAccount } from './account-fetches.ts';
 import { hasPostQuantumHeader, noPostQuantum } from './algorithms.ts';
 import type { AuthFailure, AuthRequest } from './auth-user.ts';
 import {
@@ -33,10 +34,7 @@ import { signedNonce } from './signatures.ts';
 
 export interface JwtUsersParts {
   readonly trusted: TrustedKeys;
-  readonly accounts: {
-    lookup(name: string): Pending<UserAccount | undefined>;
-    isFetchCrowded?(): boolean;
-  };
+  readonly accounts: AccountSource;
   readonly defaultSentinel: string;
   /** Accounts that users may belong to; undefined is all. */
   readonly pinnedAccounts: readonly string[] | undefined;
@@ -58,12 +56,14 @@ class Refused extends Error {
 
 export class JwtUsers implements JwtJudge {
   private readonly parts: JwtUsersParts;
+  private readonly fetches: AccountFetches;
 
   constructor(parts: JwtUsersParts) {
     this.parts = parts;
+    this.fetches = new AccountFetches(parts.accounts);
   }
 
-  judge(request: AuthRequest, trustedProxy: boolean): Pending<Judgement> {
+  judge(request: AuthRequest, trustedProxy: boolean, isGone = () => false): Pending<Judgement> {
     const shown = decoded(request.jwt);
     const jwt = shown === undefined ? this.parts.defaultSentinel : request.jwt;
     const adopt = shown === undefined && jwt !== '' ? { jwt } : {};
@@ -75,7 +75,7 @@ export class JwtUsers implements JwtJudge {
       if (!this.parts.trusted.allowsAlgorithmOf(jwt))
         throw new Refused('User JWT uses a disallowed algorithm');
       this.checkAlone(claims, trustedProxy);
-      const account = this.parts.accounts.lookup(accountOf(claims));
+      const account = this.fetches.lookup(accountOf(claims), request.host, isGone);
       return andThen(account, (found) => {
         try {
           const judged = this.judgeMember(claims, found, request, trustedProxy);
@@ -112,15 +112,13 @@ export class JwtUsers implements JwtJudge {
 
   private judgeMember(
     shown: UserClaims,
-    account: UserAccount | undefined,
+    account: FoundAccount,
     request: AuthRequest,
     trustedProxy: boolean,
   ): Judgement {
+    if (account === 'busy') throw new Refused('Account JWT lookup error', { reason: 'busy' });
     const { claims: owner } = account ?? {};
-    if (account === undefined || owner === undefined) {
-      const reason = this.parts.accounts.isFetchCrowded?.() ? 'busy' : 'authorization';
-      throw new Refused('Account JWT lookup error', { reason });
-    }
+    if (account === undefined || owner === undefined) throw new Refused('Account JWT lookup error');
     const { trusted } = this.parts;
     if (!trusted.has(owner.iss, Math.floor(this.parts.nowMs() / 1000)))
       throw new Refused('Account JWT not signed by trusted operator');

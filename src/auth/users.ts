@@ -137,7 +137,7 @@ export class Authenticator {
     isGone: (() => boolean) | undefined,
   ): Pending<Judgement> {
     const { jwts } = this.surroundings;
-    if (jwts !== undefined) return jwts.judge(request, trusted);
+    if (jwts !== undefined) return jwts.judge(request, trusted, isGone);
     if (!this.requiredFor(request.connectionType)) return admit(plainUser(''));
     return this.users.judge(request, trusted, isGone);
   }

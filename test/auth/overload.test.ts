@@ -4,9 +4,9 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
-import { encodeOperator, encodeUser } from '@nats-io/jwt';
+import { encodeAccount, encodeOperator, encodeUser } from '@nats-io/jwt';
 import { createAccount, createOperator, createUser } from '@nats-io/nkeys';
-import { withCore } from '../fault/raw-client.ts';
+import { eventually, withCore } from '../fault/raw-client.ts';
 import { outcome } from './callout-service.ts';
 
 const tryAgain = 'Too many logins at once. Please try again later.';
@@ -37,5 +37,40 @@ test('a silent resolver refuses one client, and tells a crowd to try again', asy
   await withCore(`operator: ${operator}\nresolver: URL("${url}")`, async ({ port }) => {
     assert.equal(await outcome(port, await login()), 'Authorization Violation');
     assert.deepEqual(await outcomesOf(port, crowd), [tryAgain]);
+  });
+});
+
+test('a resolver is not asked for more accounts than it has connections, and a crowd gets in', async (t) => {
+  const signer = createOperator();
+  const accounts = Array.from({ length: 40 }, () => createAccount());
+  const jwts = new Map<string, string>();
+  for (const account of accounts) {
+    const claims = { limits: { conn: -1, subs: -1, payload: -1, data: -1 } };
+    jwts.set(`/${account.getPublicKey()}`, await encodeAccount('A', account, claims, { signer }));
+  }
+  const resolver = createServer(({ url = '' }, response) => response.end(jwts.get(url)));
+  await once(resolver.listen(0, '127.0.0.1'), 'listening');
+  t.after(() => resolver.close().closeAllConnections());
+  const url = `http://127.0.0.1:${(resolver.address() as AddressInfo).port}/`;
+  const crowd = await Promise.all(
+    accounts.map(async (account) => ({
+      jwt: await encodeUser('u', createUser(), account, { bearer_token: true }),
+    })),
+  );
+  const config = `operator: ${await encodeOperator('O', signer)}\nresolver: URL("${url}")`;
+  await withCore(config, async ({ port, server }) => {
+    const fetch = server.accounts.fetch!;
+    let hasArrived = false;
+    let open = 0;
+    let most = 0;
+    server.accounts.fetch = async (name) => {
+      most = Math.max(most, ++open);
+      await eventually('all have sent CONNECT', () => (hasArrived ||= connected() >= crowd.length));
+      return fetch(name).finally(() => open--);
+    };
+    const connected = () =>
+      [...server.clients.values()].filter((one) => one.connectReceived).length;
+    assert.deepEqual(await outcomesOf(port, crowd), ['ok']);
+    assert.equal(most, 16);
   });
 });

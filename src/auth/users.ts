@@ -91,6 +91,11 @@ export class Authenticator {
     return this.users.table.byNkey.size > 0 || this.operatorMode || this.proxies.any;
   }
 
+  /** May a login make or verify a signature? */
+  get usesSignatures(): boolean {
+    return this.nonceNeeded || this.terms !== undefined;
+  }
+
   /** May a connection of this type speak before CONNECT, as `no_auth_user`? It must still be asked. */
   admitsGuests(type: ConnectionType): boolean {
     const name = this.users.rules(type).noAuthUser || this.options.noAuthUser || this.users.guest;

@@ -7,6 +7,7 @@
  */
 import { globalAccountName } from '../account/account.ts';
 import type { AuthResult, AuthUser } from '../auth/auth-user.ts';
+import { loginTurns } from '../auth/login-turns.ts';
 import type { Authenticator } from '../auth/users.ts';
 import { goQuote } from '../base/go-quote.ts';
 import { isProgramFault } from '../base/program-fault.ts';
@@ -135,7 +136,7 @@ export class Login {
     // No operator: a JWT means nothing.
     if (!this.context.authenticator.operatorMode) connection.options.jwt = '';
     if (!first) this.client.dropSubscriptions();
-    const result = this.identify();
+    const result = this.identifyInTurn();
     if (result instanceof Promise) this.await(result, (found) => this.finishConnect(found, first));
     else this.finishConnect(result, first);
   }
@@ -146,9 +147,20 @@ export class Login {
     const finish = (result: AuthResult): void => {
       if (this.admit(result)) onAdmitted();
     };
-    const result = this.identify();
+    const result = this.identifyInTurn();
     if (result instanceof Promise) this.await(result, finish);
     else finish(result);
+  }
+
+  /** Signatures take time, so of many logins at once only a few are checked in each turn. */
+  private identifyInTurn(): AuthResult | Promise<AuthResult> {
+    if (!this.context.authenticator.usesSignatures) return this.identify();
+    const { connection } = this.client;
+    const turns = loginTurns(connection.host.flushQueue.scheduler);
+    if (turns.startsNow()) return this.identify();
+    return turns
+      .wait(connection.remoteHost, () => connection.closed)
+      .then((isAdmitted) => (isAdmitted ? this.identify() : { ok: false, reason: 'busy' }));
   }
 
   /** Asks who sent the last CONNECT. */

@@ -262,7 +262,7 @@ export function secureAccepted(
   });
 }
 
-function resetError(route: string, cause: Error): HandshakeError {
+export function resetError(route: string, cause: Error): HandshakeError {
   const text = `${route}: read: connection reset by peer`;
   return new HandshakeError(text, 'ECONNRESET', false, cause);
 }

@@ -15,6 +15,7 @@ import type { Trust } from '../trust/trust.ts';
 import { type CertificateIdentities, certificateIdentities } from './certificate-identities.ts';
 import { checkServerStatus } from './check-server.ts';
 import { HandshakeError, handshakeError } from './handshake-error.ts';
+import { awaitHandshakeTurn } from './handshake-turn.ts';
 import { chainMax, sentCertificates } from './peer-chain.ts';
 import { certificateAlerts, forgetAlert, turnAway } from './tls-alert.ts';
 import { buildTlsClient, buildTlsServer, describeTls, secureAccepted } from './tls-context.ts';
@@ -27,7 +28,8 @@ export function createSecureLayer(tls: TlsOptions, ocsp?: BlockOcsp): SecureLaye
     missing: settings.missing,
     async upgrade(socket: net.Socket, timeoutMs: number, first: boolean) {
       if (ocsp?.stapler !== undefined) await checkStaple(socket, ocsp.stapler, timeoutMs);
-      const secured = await secureAccepted(socket, settings, timeoutMs);
+      const leftMs = await awaitHandshakeTurn(socket, timeoutMs);
+      const secured = await secureAccepted(socket, settings, leftMs);
       try {
         if (ocsp?.verifier !== undefined) await checkPeer(secured, ocsp.verifier);
         const state = new SecuredState(secured, first, settings.trust);

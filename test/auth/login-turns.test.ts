@@ -1,0 +1,93 @@
+/** Many logins or handshakes that arrive in one turn are not all computed in that turn. The server runs on this event loop. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import { type TestContext, test } from 'node:test';
+import { createUser } from '@nats-io/nkeys';
+import { loginsPerTurn, loginTurns } from '../../src/auth/login-turns.ts';
+import { nodeScheduler } from '../../src/platform/node/node-timers.ts';
+import { awaitHandshakeTurn } from '../../src/transport/tls/handshake-turn.ts';
+import { eventually, RawClient, withCore } from '../fault/raw-client.ts';
+
+const crowdSize = 100;
+const fixtures = 'test/fixtures/tls';
+
+/** The most by which `count` grows in one turn, until it has reached the size of the crowd. */
+async function mostInOneTurn(count: () => number): Promise<number> {
+  let most = 0;
+  for (let before = 0; before < crowdSize; ) {
+    await new Promise((resolve) => setImmediate(resolve));
+    most = Math.max(most, count() - before);
+    before = count();
+  }
+  return most;
+}
+
+async function openCrowd(port: number): Promise<RawClient[]> {
+  const crowd = await Promise.all(Array.from({ length: crowdSize }, () => RawClient.open(port)));
+  await eventually('all are greeted', () => crowd.every(({ text }) => text.includes('INFO')));
+  return crowd;
+}
+
+test('of many signed logins only a few are checked in one turn', async () => {
+  const user = createUser();
+  const nkey = user.getPublicKey();
+  await withCore(`authorization { timeout: 60, users: [{ nkey: ${nkey} }] }`, async (core) => {
+    const crowd = await openCrowd(core.port);
+    for (const client of crowd) {
+      const nonce = /"nonce":"([^"]*)"/.exec(client.text)![1]!;
+      const sig = Buffer.from(user.sign(Buffer.from(nonce))).toString('base64url');
+      client.send(`CONNECT ${JSON.stringify({ verbose: true, nkey, sig })}\r\n`);
+    }
+    const most = await mostInOneTurn(() => crowd.filter((c) => /\+OK|-ERR/.test(c.text)).length);
+    assert.ok(crowd.every(({ text }) => text.includes('+OK')));
+    assert.ok(most <= 2 * loginsPerTurn, `${most} in one turn`);
+    for (const client of crowd) client.end();
+  });
+});
+
+test('of many TLS handshakes only a few are answered in one turn', async () => {
+  const files = `cert_file: "${fixtures}/server.pem", key_file: "${fixtures}/server-key.pem"`;
+  await withCore(`tls { ${files}, timeout: 60 }`, async ({ port, log }) => {
+    const crowd = await openCrowd(port);
+    // Each of these ends with a line in the log as soon as TLS has read it.
+    for (const client of crowd) client.send('this is not a TLS record\r\n');
+    const failures = () => log.filter((line) => line.includes('TLS handshake error')).length;
+    const most = await mostInOneTurn(failures);
+    assert.ok(most <= 2 * loginsPerTurn, `${most} in one turn`);
+  });
+});
+
+/** An accepted socket whose peer has sent a byte. */
+async function heardSocket(t: TestContext, leaves: boolean): Promise<Socket> {
+  const server = createServer({ pauseOnConnect: true });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const peer = connect((server.address() as AddressInfo).port, '127.0.0.1').on('error', () => {});
+  t.after(() => peer.destroy());
+  const [socket] = (await once(server, 'connection')) as [Socket];
+  server.close();
+  peer.write('\x16');
+  await once(socket, 'readable');
+  if (!leaves) return socket;
+  peer.end();
+  const { _readableState: state } = socket as unknown as { _readableState: { ended: boolean } };
+  await eventually('the end has arrived', () => state.ended);
+  return socket;
+}
+
+function useUpTurn(): void {
+  while (loginTurns(nodeScheduler).startsNow());
+}
+
+test('a waiting handshake is dropped when its peer has left', async (t) => {
+  const socket = await heardSocket(t, true);
+  useUpTurn();
+  await assert.rejects(awaitHandshakeTurn(socket, 60_000), { code: 'EBUSY' });
+});
+
+test('a handshake is dropped when it has waited for half of its time', async (t) => {
+  const socket = await heardSocket(t, false);
+  useUpTurn();
+  await assert.rejects(awaitHandshakeTurn(socket, 0), { code: 'EBUSY' });
+  assert.ok(socket.destroyed);
+});

@@ -3,7 +3,8 @@
  * after a reload. A hash is computed elsewhere: then parsing is suspended and what arrives stays in
  * the parser. The stream is paused only when that is more than a little, so that a peer that leaves
  * meanwhile is noticed and no time is spent on its password. Who said more than CONNECT and ended its
- * side, as a script does, has not left: it is closed behind what it said.
+ * side, as a script does, has not left: it is closed behind what it said. Official clients
+ * send a PING with CONNECT, so one that said no more than that and ends its side later has given up.
  */
 import { globalAccountName } from '../account/account.ts';
 import type { AuthResult, AuthUser } from '../auth/auth-user.ts';
@@ -25,6 +26,9 @@ import { protocolErrors } from '../wire/protocol-errors.ts';
 
 /** What may arrive while a password is compared before the stream is paused, in bytes. */
 const heldWhileAsking = 1024;
+const pingBytes = 'PING\r\n'.length;
+/** A script ends its side right behind its input. A client that gives up has waited longer than this. */
+const givingUpMs = 250;
 
 /** The client that logs in. */
 export interface LoginClient {
@@ -53,6 +57,7 @@ export class Login {
   private leaving = false;
   /** CONNECTs seen: an answer about an earlier one is worth nothing. */
   private connects = 0;
+  private suspendedMs = 0;
 
   constructor(client: LoginClient, context: LoginContext) {
     this.client = client;
@@ -174,6 +179,7 @@ export class Login {
 
   private await(pending: Promise<AuthResult>, finish: (result: AuthResult) => void): void {
     this.client.suspended = true;
+    this.suspendedMs = this.client.connection.host.clock.monotonicMs();
     const { authenticator } = this.context;
     const done = (result: AuthResult): void => {
       if (this.client.closed) return;
@@ -215,11 +221,18 @@ export class Login {
    * nobody computes its password.
    */
   leavesLater(): boolean {
-    if (!this.client.suspended || this.client.heldBytes === 0) return false;
+    if (!this.client.suspended || this.client.heldBytes === 0 || this.hasGivenUp()) return false;
     this.leaving = true;
     // It could not answer.
     this.client.connection.pings.stop();
     return true;
+  }
+
+  private hasGivenUp(): boolean {
+    const { connection, heldBytes } = this.client;
+    if (connection.dialect !== null || !this.client.awaitingAuth || heldBytes > pingBytes)
+      return false;
+    return connection.host.clock.monotonicMs() - this.suspendedMs > givingUpMs;
   }
 
   private finishConnect(result: AuthResult, first: boolean): void {

@@ -4,9 +4,10 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { encodeAccount, encodeOperator, encodeUser } from '@nats-io/jwt';
 import { createAccount, createOperator, createUser } from '@nats-io/nkeys';
-import { eventually, withCore } from '../fault/raw-client.ts';
+import { eventually, RawClient, withCore } from '../fault/raw-client.ts';
 import { outcome } from './callout-service.ts';
 
 const tryAgain = 'Too many logins at once. Please try again later.';
@@ -22,6 +23,29 @@ test('a silent authorization service refuses one client, and tells a crowd to tr
     assert.equal(await outcome(port, { user: 'one' }), 'Authorization Violation');
     const crowd = Array.from({ length: 60 }, (_, i) => ({ user: `u${i}` }));
     assert.deepEqual(await outcomesOf(port, crowd), [tryAgain]);
+  });
+});
+
+test('a client that gives up after CONNECT and PING is closed at once', async () => {
+  const callout = `issuer: ${createAccount().getPublicKey()}, auth_users: [auth]`;
+  const config = `authorization { timeout: 600, users: [{ user: auth, password: a }], auth_callout { ${callout} } }`;
+  await withCore(config, async ({ port, server }) => {
+    const login = 'CONNECT {"user":"auth","pass":"a"}';
+    const service = await RawClient.open(port, `${login}\r\nSUB $SYS.REQ.USER.AUTH 1\r\nPING\r\n`);
+    await service.until('PONG');
+    const client = await RawClient.open(port, 'CONNECT {"user":"one"}\r\nPING\r\n');
+    const replyOf = () => /MSG \S+ 1 (\S+) /.exec(service.text)?.[1];
+    await eventually('the service is asked', () => replyOf() !== undefined);
+    await sleep(300);
+    client.end();
+    try {
+      await eventually('it is closed', () => server.clients.size === 1);
+    } finally {
+      // The response ends the request and its timer.
+      service.send(`PUB ${replyOf()} 0\r\n\r\nPING\r\n`);
+      await eventually('it is read', () => service.text.split('PONG').length > 2);
+      service.end();
+    }
   });
 });
 

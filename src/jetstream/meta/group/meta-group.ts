@@ -345,6 +345,7 @@ export class MetaGroup implements StateMachine {
     if (this.recovery === 'replaying' || applied < this.confirmedFrom) return;
     this.recovery = 'confirmed';
     this.cluster.assets.onConfirmed();
+    this.cluster.peers.table.remember();
     changes.notify();
   }
 }

@@ -121,6 +121,14 @@ export class ConsumedStream<Node extends JsNode> {
   /** To the next server. */
   async handOver(): Promise<void> {
     const { nodes } = this.cluster;
-    await this.leadBy(nodes[(nodes.indexOf(await this.leader()) + 1) % nodes.length]!);
+    const next = nodes[(nodes.indexOf(await this.leader()) + 1) % nodes.length]!;
+    // A consumer counts in its own server's replica. One that joined late hears from nats-server only with the next heartbeat.
+    await this.cluster.until(`${next.name} to have the stream`, async () => {
+      const group = (await this.client.tryApi(`STREAM.INFO.${this.name}`))?.cluster;
+      return (
+        group?.leader && !group.replicas?.some(({ name, lag }: Json) => name === next.name && lag)
+      );
+    });
+    await this.leadBy(next);
   }
 }

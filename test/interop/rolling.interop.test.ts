@@ -28,11 +28,20 @@ function start(places: readonly Place[], at: number, kind: TargetKind): Promise<
   return startTarget(kind, { text, flags: ['-a', '127.0.0.1', '-p', String(client)] });
 }
 
+/** They reconnect for ever, so one that is left open after a failure would keep the process alive and hide that failure. */
+const connections: NatsConnection[] = [];
+
+async function join(servers: string[]): Promise<NatsConnection> {
+  const nc = await connect({ servers, maxReconnectAttempts: -1, reconnectTimeWait: 50 });
+  connections.push(nc);
+  return nc;
+}
+
 /** Answers, always on a server that stays. */
 async function answer(servers: string[], stopped: () => boolean): Promise<void> {
   let current: NatsConnection | undefined;
   while (!stopped()) {
-    const next = await connect({ servers, maxReconnectAttempts: -1, reconnectTimeWait: 50 });
+    const next = await join(servers);
     next.subscribe('ask', { queue: 'q', callback: (_error, msg) => void msg.respond(msg.data) });
     await next.flush();
     // The others need to hear of the new one before the old one leaves.
@@ -52,7 +61,7 @@ interface Tally {
 
 /** Asks one after the other. */
 async function ask(servers: string[], tally: Tally, stopped: () => boolean): Promise<void> {
-  const nc = await connect({ servers, maxReconnectAttempts: -1, reconnectTimeWait: 50 });
+  const nc = await join(servers);
   let closedMs = 0;
   void (async () => {
     for await (const { type } of nc.status()) if (type === 'disconnect') closedMs = Date.now();
@@ -88,6 +97,10 @@ test('the servers of a cluster are replaced one by one, and back, and clients on
   await sleep(1000);
   let over = false;
   const stopped = (): boolean => over;
+  t.after(() => {
+    over = true;
+    return Promise.all(connections.map((nc) => nc.close()));
+  });
   const tally: Tally = { answered: 0, excused: 0, lost: [] };
   const clients = [answer(urls, stopped), answer(urls, stopped)];
   await sleep(1000);

@@ -49,7 +49,7 @@ export interface MetaGroupParts {
   readonly groups: RaftGroups;
   readonly groupsPath: string;
   readonly assets: AssignmentFollower;
-  readonly peers: { readonly table: { isInside(peer: PeerId): boolean } };
+  readonly peers: { readonly table: { isInside(peer: PeerId): boolean; remember(): void } };
   readonly changes: Condition;
   readonly isStopped: boolean;
   notify(event: (part: ClusterPart) => void): void;

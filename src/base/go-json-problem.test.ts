@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import fc from 'fast-check';
-import { goJsonProblem } from './go-json-problem.ts';
+import { goJsonProblem, scanGoJsonValue } from './go-json-problem.ts';
 
 describe('goJsonProblem', () => {
   // Each pair as Go 1.27 answers it.
@@ -33,6 +33,9 @@ describe('goJsonProblem', () => {
   }
   test('deep nesting ends', () => {
     assert.equal(goJsonProblem('['.repeat(100_000)), 'exceeded max depth');
+    const nested = (depth: number) => '['.repeat(depth) + ']'.repeat(depth);
+    assert.equal(goJsonProblem(nested(10_000)), undefined);
+    assert.equal(goJsonProblem(nested(10_001)), 'exceeded max depth');
   });
   test('accepts exactly what JSON.parse accepts', () => {
     const pieces = [
@@ -56,7 +59,16 @@ describe('goJsonProblem', () => {
     );
     fc.assert(
       fc.property(text, (json) => {
+        // Behind another value, only the scanner looks at it.
+        const scanned = scanGoJsonValue(`0 ${json}`, 1);
+        const isWhole = typeof scanned === 'object' && scanned.end === json.trimEnd().length + 2;
+        assert.equal(isWhole, parses(json), json);
         assert.equal(goJsonProblem(json) === undefined, parses(json), json);
+        if (isWhole)
+          assert.deepEqual(scanGoJsonValue(json, 0), {
+            start: scanned.start - 2,
+            end: scanned.end - 2,
+          });
       }),
       { numRuns: 3000 },
     );

@@ -3,8 +3,8 @@ import { goQuote } from './go-quote.ts';
 
 /*
  * Why a text is no JSON, in the words of Go's encoding/json: clients and people see these words in
- * errors. `JSON.parse` decides nothing here; this is a scanner of its own, without recursion, that
- * stops at the first byte that cannot continue a document.
+ * errors. This is a scanner of its own, without recursion, that stops at the first byte that cannot
+ * continue a document.
  */
 
 /** Containers inside one another before Go gives up. */
@@ -18,12 +18,27 @@ class JsonProblem extends Error {}
  * Go's, e.g. `invalid character 'x' after object key`.
  */
 export function goJsonProblem(bytes: string): string | undefined {
+  if (isShortJson(bytes)) return undefined;
   try {
     new Scanner(bytes).scan();
     return undefined;
   } catch (error) {
     if (error instanceof JsonProblem) return error.message;
     throw error;
+  }
+}
+
+/**
+ * `JSON.parse` has the same grammar, and is far quicker than a scanner that V8 has not compiled yet. It has no limit on
+ * depth and builds the value, so it only gets texts that are too short to be too deep.
+ */
+function isShortJson(bytes: string): boolean {
+  if (bytes.length > 2 * DEPTH_MAX) return false;
+  try {
+    JSON.parse(bytes);
+    return true;
+  } catch {
+    return false;
   }
 }
 
@@ -38,6 +53,8 @@ export interface ScannedValue {
  * with it as json.Decoder says it, with the offset behind the byte that is wrong.
  */
 export function scanGoJsonValue(bytes: string, at: number): ScannedValue | string | undefined {
+  if (at === 0 && isShortJson(bytes))
+    return { start: bytes.length - bytes.trimStart().length, end: bytes.trimEnd().length };
   const scanner = new Scanner(bytes, at);
   try {
     return scanner.scanOne();
@@ -47,6 +64,9 @@ export function scanGoJsonValue(bytes: string, at: number): ScannedValue | strin
     return `${error.message} at offset ${scanner.position + 1}`;
   }
 }
+
+/** What a string may contain without an escape. */
+const plainCharacters = /[ !#-[\]-\uffff]*/y;
 
 class Scanner {
   private readonly bytes: string;
@@ -165,6 +185,9 @@ class Scanner {
   private string(): void {
     this.at++;
     for (;;) {
+      plainCharacters.lastIndex = this.at;
+      plainCharacters.test(this.bytes);
+      this.at = plainCharacters.lastIndex;
       const char = this.here();
       if (char < ' ') this.fail('in string literal');
       this.at++;

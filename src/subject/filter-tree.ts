@@ -35,7 +35,6 @@ export class FilterTree {
 
   /** Is there a subject that matches both `filter` and one of the tree, other than that with the index `except`? */
   collides(filter: string, except = -1): boolean {
-    // A new stream is compared with every other one, and most have few subjects.
     const isFew = this.filters.length <= comparedMax;
     for (const other of isFew ? this.root.indexes : this.candidates(filter, true))
       if (other !== except && subjectsCollide(filter, this.filters[other]!)) return true;

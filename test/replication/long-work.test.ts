@@ -7,9 +7,15 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import type { Account } from '../../src/account/account.ts';
 import { LeafInterest } from '../../src/cluster/leafnode/leaf-interest.ts';
+import { ApiDispatch } from '../../src/jetstream/api/dispatch.ts';
+import { Consumer } from '../../src/jetstream/consumer/consumer.ts';
+import type { ApiRequest } from '../../src/jetstream/local/api-listener.ts';
+import { JsAccount } from '../../src/jetstream/local/js-account.ts';
 import { Assignments } from '../../src/jetstream/meta/group/assignments.ts';
+import { StreamReconciler } from '../../src/jetstream/meta/reconcile/stream-reconciler.ts';
 import { DedupeWindow } from '../../src/jetstream/stream/dedupe-window.ts';
 import { IdPage } from '../../src/jetstream/stream/id-page.ts';
+import { jobsInTurnMax } from '../../src/platform/paced-jobs.ts';
 import { RawLeaf } from '../cluster/raw-leaf.ts';
 import { dialPort } from '../security/internal-subjects/sim-hub.ts';
 import { Patches } from '../sim/replication/patches.ts';
@@ -126,4 +132,82 @@ test('messages that are only on disk expire as fast as they can be read', async 
   await client.api('STREAM.UPDATE.S', { ...config, max_age: 1e9 });
   await cluster.sleep(1000);
   assert.equal((await client.api('STREAM.INFO.S')).state.messages, 0);
+});
+
+for (const [where, start] of [
+  ['a single server', () => SimJsCluster.alone()],
+  ['a cluster', () => SimJsCluster.start()],
+] as const) {
+  test(`${where} spreads a burst of requests over turns, and another account does not wait for it`, async (t) => {
+    const cluster = await start();
+    const [busy, other] = [cluster.client(), cluster.client(undefined, 'B')];
+    await other.api('INFO');
+    const answers = busy.collect('answer.*');
+    const calls = countCalls(t, cluster, ApiDispatch, 'start');
+    const patches = new Patches();
+    t.after(() => patches.undo());
+    const order: string[] = [];
+    patches.around(ApiDispatch, 'start', (_self, original, _handler, request) => {
+      order.push((request as ApiRequest).account.name);
+      return original();
+    });
+    for (const n of numbers(3000)) busy.publish('$JS.API.STREAM.NAMES', '', {}, `answer.${n}`);
+    await other.api('INFO');
+    await cluster.sleep(1000);
+    assert.deepEqual(
+      answers.map(({ subject }) => subject),
+      numbers(3000).map((n) => `answer.${n}`),
+    );
+    assert.ok(calls.most <= 3 * jobsInTurnMax, JSON.stringify(calls));
+    assert.ok(order.indexOf('B') < 1000, `${order.indexOf('B')} requests came before`);
+  });
+
+  test(`${where} deletes a stream with many consumers in pieces`, async (t) => {
+    const cluster = await start();
+    const client = cluster.client();
+    await client.api('STREAM.CREATE.S', { name: 'S', storage: 'memory' });
+    for (const n of numbers(500)) {
+      const config = { durable_name: `c${n}`, ack_policy: 'explicit' };
+      await client.api(`CONSUMER.CREATE.S.c${n}`, { stream_name: 'S', config });
+    }
+    const calls = countCalls(t, cluster, Consumer, 'stop');
+    await client.api('STREAM.DELETE.S');
+    assert.ok(calls.all >= 500 && calls.most <= 2 * 64, JSON.stringify(calls));
+  });
+
+  test(`${where} checks the subjects of a new stream without reading the others`, async (t) => {
+    const cluster = await start();
+    const client = cluster.client();
+    const config = (name: string, subject: string) => ({ name, subjects: [subject] });
+    const errorOf = async (request: string, name: string, subject: string) =>
+      (await client.tryApi(`STREAM.${request}.${name}`, config(name, subject))).error?.err_code;
+    assert.equal(await errorOf('CREATE', 'ONE', 'one.*'), undefined);
+    const patches = new Patches();
+    t.after(() => patches.undo());
+    let walks = 0;
+    patches.around(JsAccount, 'configs', function* (_self, original) {
+      walks++;
+      yield* original() as Iterable<unknown>;
+    });
+    assert.equal(await errorOf('CREATE', 'TWO', 'one.>'), 10065);
+    assert.equal(await errorOf('UPDATE', 'ONE', 'one.b'), undefined);
+    assert.equal(await errorOf('CREATE', 'TWO', 'one.a'), undefined);
+    assert.equal(await errorOf('CREATE', 'THREE', 'one.b'), 10065);
+    await client.api('STREAM.DELETE.ONE');
+    assert.equal(await errorOf('CREATE', 'THREE', 'one.b'), undefined);
+    assert.equal(walks, 0);
+  });
+}
+
+test('a start opens the streams of a cluster in pieces', async (t) => {
+  const cluster = await SimJsCluster.start();
+  const client = cluster.client();
+  for (const n of numbers(900))
+    await client.api(`STREAM.CREATE.s${n}`, { name: `s${n}`, storage: 'memory' });
+  const node = cluster.node('n3');
+  await node.stop();
+  const calls = countCalls(t, cluster, StreamReconciler, 'round');
+  await node.start();
+  await cluster.sleep(3000);
+  assert.ok(calls.all >= 250 && calls.most <= 2 * jobsInTurnMax, JSON.stringify(calls));
 });

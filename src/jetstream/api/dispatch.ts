@@ -11,6 +11,7 @@
 import { Buffer } from 'node:buffer';
 import { goJson, utf8FromLatin1 } from '../../base/go-json.ts';
 import { goQuote } from '../../base/go-quote.ts';
+import { pacedJobs } from '../../platform/paced-jobs.ts';
 import { noteWork } from '../../platform/stall-watch.ts';
 import { matchesSubject } from '../../subject/match.ts';
 import { isValidLiteralSubject } from '../../subject/validate.ts';
@@ -27,6 +28,7 @@ import type { ApiHandler } from './api-handler.ts';
 import { apiHandlers } from './api-table.ts';
 import type { Catalog } from './catalog.ts';
 import { localCatalog } from './local-catalog.ts';
+import { RequestPace } from './request-pace.ts';
 
 export const typePrefix = 'io.nats.jetstream.api.v1.';
 const defaultQueueLimit = 10_000;
@@ -45,6 +47,7 @@ function describe({ subject, account }: ApiRequest): string {
 }
 
 export class ApiDispatch {
+  readonly pace: RequestPace;
   private readonly js: JetStream;
   private readonly catalog: Catalog;
   private readonly literal = new Map<string, ApiHandler>();
@@ -57,6 +60,7 @@ export class ApiDispatch {
   constructor(js: JetStream, catalog = localCatalog, handlers = apiHandlers) {
     this.catalog = catalog;
     this.js = js;
+    this.pace = new RequestPace(pacedJobs(js.host.scheduler), js.host.logger);
     for (const handler of handlers) {
       for (const subject of handler.subjects) {
         if (this.literal.has(subject)) continue;
@@ -69,9 +73,12 @@ export class ApiDispatch {
   process(request: ApiRequest): void {
     const handler = this.find(request.subject.slice(apiPrefix.length));
     const account = this.js.of(request.account);
-    if (handler !== undefined) this.start(handler, request);
-    // What is no API of ours belongs to somebody else: pull requests, direct gets.
-    else if (account?.life.isComing) this.passOn(account, request);
+    if (account?.life.isComing) {
+      // What is no API of ours belongs to somebody else: pull requests, direct gets.
+      if (handler === undefined) this.passOn(account, request);
+      else this.start(handler, request);
+    } else if (handler !== undefined)
+      this.pace.admit(request.account.name, request, () => this.start(handler, request));
   }
 
   /** Answers as the handler would if it threw the error. */

@@ -22,15 +22,18 @@ export function checkConsumerCapacity(
   const { stream, hasTiers = false } = rules;
   const most = consumersMax(rules);
   const isLimited = most.ofStream > 0 || most.ofTier > 0;
-  if (config.direct || config.sourcing || (!isLimited && stream.retention !== 'workqueue')) return;
-  const countable = neighbours().filter(({ config: { direct, sourcing } }) => !direct && !sourcing);
+  const isWorkQueue = stream.retention === 'workqueue';
+  if (config.direct || config.sourcing || !(isLimited || isWorkQueue)) return;
+  const all = neighbours();
+  if (!isWorkQueue && !isReached(most.ofStream, all) && !isReached(most.ofTier, all)) return;
+  const countable = all.filter(({ config: { direct, sourcing } }) => !direct && !sourcing);
   const replicas = replicasOf(config, stream);
   const ofTier = countable.filter(
     (other) => !hasTiers || replicasOf(other.config, stream) === replicas,
   );
   if (isReached(most.ofStream, countable) || isReached(most.ofTier, ofTier))
     throw apiError('JSMaximumConsumersLimit');
-  if (rules.stream.retention === 'workqueue') checkWorkQueue(config, countable);
+  if (isWorkQueue) checkWorkQueue(config, countable);
 }
 
 const isReached = (most: number, { length }: readonly Neighbour[]): boolean =>

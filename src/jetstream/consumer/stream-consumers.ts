@@ -9,6 +9,7 @@
 
 import { nameHash } from '../../base/name-hash.ts';
 import { runAll } from '../../base/run-all.ts';
+import { inTurns, type Pieces, turnsOfAccount } from '../../platform/work-turns.ts';
 import { openConsumerStore } from '../../store/consumer/file-consumer-store.ts';
 import { MemoryConsumerStore } from '../../store/consumer/memory-consumer-store.ts';
 import type { ConsumerStore } from '../../store/consumer-store.ts';
@@ -41,6 +42,9 @@ export interface ConsumerOptions {
   /** The consumer was there before a restart: its files are opened, and nobody is told that it is new. */
   readonly recovering?: boolean | undefined;
 }
+
+/** So many are stopped in one piece of work. */
+const pieceConsumers = 64;
 
 export class StreamConsumers implements StreamPart {
   private readonly stream: StreamContext;
@@ -311,7 +315,9 @@ export class StreamConsumers implements StreamPart {
   }
 
   private leaveIndex(consumer: Consumer): void {
-    this.unfiltered = this.unfiltered.filter((other) => other !== consumer);
+    // A copy, because a message may be going through the list.
+    const at = this.unfiltered.indexOf(consumer);
+    if (at >= 0) this.unfiltered = this.unfiltered.toSpliced(at, 1);
     for (const sub of this.subs.get(consumer) ?? []) this.filtered.remove(sub);
     this.subs.delete(consumer);
   }
@@ -420,16 +426,31 @@ export class StreamConsumers implements StreamPart {
     const groups = [...this.all].flatMap(({ replica }) => replica?.group ?? []);
     if (!deleted && groups.length > 0) await Promise.all(groups.map((group) => group.close()));
     const consumers = [...this.all];
-    for (const consumer of consumers) {
-      this.forget(consumer);
-      if (deleted) consumer.events.deleted();
-      else if (this.stream.account.life.isClosed) consumer.leader?.pull?.sayShutdown();
-      consumer.stop(deleted);
-    }
+    const stopping = inTurns(
+      turnsOfAccount(this.stream.account),
+      this.stopEach(consumers, deleted),
+    );
+    if (stopping !== undefined) await stopping;
     if (deleted) await Promise.allSettled(groups.map((group) => group.destroy()));
     // Of a stream that is deleted the files go with its directory, all or none.
     const closing = runAll(consumers.map((consumer) => () => consumer.store?.close()));
     await (deleted ? closing.catch(() => {}) : closing);
+  }
+
+  /** None is forgotten while another one runs: an acknowledgement would remove messages that only the forgotten one needs. */
+  private *stopEach(consumers: readonly Consumer[], deleted: boolean): Pieces<void> {
+    let count = 0;
+    for (const consumer of consumers) {
+      if (deleted) consumer.events.deleted();
+      else if (this.stream.account.life.isClosed) consumer.leader?.pull?.sayShutdown();
+      consumer.stop(deleted);
+      if (++count % pieceConsumers === 0) yield;
+    }
+    this.unfiltered = [];
+    for (const consumer of consumers) {
+      this.forget(consumer);
+      if (++count % pieceConsumers === 0) yield;
+    }
   }
 }
 

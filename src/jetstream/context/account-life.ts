@@ -9,7 +9,7 @@
  */
 
 import { apiError } from '../errors/error-table.ts';
-import { ChangeQueue } from './change-queue.ts';
+import { ChangeQueue, type Pace } from './change-queue.ts';
 
 /** Requests that wait for the streams of one account, and what they hold. */
 export const waitingMax = 1000;
@@ -26,7 +26,7 @@ export interface WaitingRequest {
 
 export class AccountLife {
   private state: 'coming' | 'open' | 'closed' = 'coming';
-  readonly changes = new ChangeQueue();
+  readonly changes: ChangeQueue;
   private recovery: Promise<void> | undefined;
   /** It is known which streams it has; also once it is open or closed. */
   readonly listed: Promise<void>;
@@ -38,7 +38,8 @@ export class AccountLife {
   private waiting = 0;
   private waitingBytes = 0;
 
-  constructor() {
+  constructor(pace: Pace) {
+    this.changes = new ChangeQueue(pace);
     this.settled = new Promise((resolve) => {
       this.settle = resolve;
     });

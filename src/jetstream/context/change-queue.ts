@@ -13,6 +13,9 @@ const togetherMax = 128;
 
 type Work = () => Promise<void>;
 
+/** Calls `begin` at once, or in a later turn if this one has done enough. */
+export type Pace = (begin: () => void) => void;
+
 interface Change {
   readonly key: string | undefined;
   readonly work: Work;
@@ -29,6 +32,11 @@ export class ChangeQueue {
   /** Something that changes came behind them. */
   private passed = false;
   private onIdle: (() => void)[] = [];
+  private readonly pace: Pace;
+
+  constructor(pace: Pace = (begin) => begin()) {
+    this.pace = pace;
+  }
 
   get length(): number {
     return this.waiting.length;
@@ -89,7 +97,10 @@ export class ChangeQueue {
 
   private next(): void {
     while (this.waiting.length > 0 && this.mayBegin(this.waiting[0] as Change)) {
-      void this.run(this.waiting.shift() as Change);
+      const change = this.waiting.shift() as Change;
+      if (change.key === undefined) this.alone = true;
+      else this.underWay.add(change.key);
+      this.pace(() => void this.run(change));
     }
   }
 
@@ -107,8 +118,6 @@ export class ChangeQueue {
   }
 
   private async run({ key, work }: Change): Promise<void> {
-    if (key === undefined) this.alone = true;
-    else this.underWay.add(key);
     await work();
     if (key === undefined) this.alone = false;
     else this.underWay.delete(key);

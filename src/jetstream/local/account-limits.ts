@@ -26,8 +26,14 @@ function isOfTier(tier: string, one: number, other: number): boolean {
   return tier === '' || Math.max(1, one) === Math.max(1, other);
 }
 
-/** What the other streams of an account reserve of the limit that this configuration counts for. */
-export function reservedByOthers(account: JsAccount, tier: string, config: StreamConfig): bigint {
+/** What the other streams of an account reserve of the limit that this configuration counts for; 0 if there is no such limit. */
+export function reservedByOthers(
+  account: JsAccount,
+  { tier, limits }: SelectedLimits,
+  config: StreamConfig,
+): bigint {
+  // To add up takes as long as the account has streams.
+  if ((config.storage === 'memory' ? limits.maxMemory : limits.maxStore) < 0n) return 0n;
   let reserved = 0n;
   for (const other of account.configs()) {
     if (other.name === config.name || other.storage !== config.storage) continue;
@@ -52,16 +58,7 @@ export function checkNewStreamLimits(
     throw apiError('JSMaximumStreamsLimit');
   }
   checkMaxConsumers(selected, config);
-  if (!stored) return;
-  const { maxMemory, maxStore } = selected.limits;
-  // To add up takes as long as the account has streams.
-  const isLimited = maxMemory >= 0n || maxStore >= 0n;
-  checkLimits(
-    account,
-    selected,
-    config,
-    isLimited ? reservedByOthers(account, selected.tier, config) : 0n,
-  );
+  if (stored) checkLimits(account, selected, config, reservedByOthers(account, selected, config));
 }
 
 function countStreams(account: JsAccount, tier: string, config: StreamConfig): number {

@@ -9,8 +9,10 @@ import { goJson } from '../../base/go-json.ts';
 import { Nuid } from '../../base/nuid.ts';
 import { InternalClient } from '../../deliver/internal-client.ts';
 import { StoredDelivery } from '../../deliver/stored-delivery.ts';
+import { pacedJobs } from '../../platform/paced-jobs.ts';
 import type { FileStoreParts, StoreEncryption } from '../../store/file/store-parts.ts';
 import type { DamageReport } from '../../store/stream-store.ts';
+import { subjectsCollide } from '../../subject/match.ts';
 import { isValidLiteralSubject } from '../../subject/validate.ts';
 import type { StreamCheckContext } from '../config/check-stream-config.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
@@ -25,19 +27,20 @@ import { maxBytesOf } from './account-limits.ts';
 import { AccountUsage } from './account-usage.ts';
 import type { JetStream } from './jetstream.ts';
 import type { Stream } from './stream.ts';
+import { StreamTable } from './stream-table.ts';
 
 export class JsAccount implements AccountContext {
   readonly js: JetStream;
   readonly host: JetStreamHost;
   readonly account: Account;
-  readonly life = new AccountLife();
+  readonly life: AccountLife;
   /** What its limits promise is taken from what the server has. */
   admitted = false;
   readonly client: InternalClient;
   readonly delivery: StoredDelivery;
   /** Who wants to know whether anybody listens on a subject. */
   readonly interest: InterestWatch;
-  readonly streams = new Map<string, Stream>();
+  readonly streams = new StreamTable<Stream>();
   /** Those that were found and are not open yet: what they reserve is taken. */
   expected: readonly StreamConfig[] = [];
   /** Streams on disk that cannot be opened, with the reason. */
@@ -63,6 +66,7 @@ export class JsAccount implements AccountContext {
     this.js = js;
     this.host = js.host;
     this.account = account;
+    this.life = new AccountLife((begin) => pacedJobs(js.host.scheduler).run(account.name, begin));
     this.client = new InternalClient(js.host.deliverer, account, true);
     this.delivery = new StoredDelivery(js.host.deliverer, account);
     this.interest = new InterestWatch(account);
@@ -110,6 +114,15 @@ export class JsAccount implements AccountContext {
     const { cluster } = this.js;
     if (cluster === undefined) yield* this.configsHere();
     else yield* cluster.streamConfigs(this.name);
+  }
+
+  /** Does the filter overlap a subject of a stream other than `except`, on whatever server? */
+  isSubjectTaken(filter: string, except: string | undefined): boolean {
+    const { cluster } = this.js;
+    if (cluster !== undefined) return cluster.isSubjectTaken(this.name, filter, except);
+    for (const { name, subjects } of this.making.values())
+      if (name !== except && subjects?.some((taken) => subjectsCollide(filter, taken))) return true;
+    return this.streams.subjects.collides(filter, except);
   }
 
   *configsHere(): Generator<StreamConfig> {

@@ -10,7 +10,7 @@ export function reservedOfServer(js: JetStream, storage: StorageType): bigint {
     if (config.max_bytes > 0n && config.storage === storage) reserved += config.max_bytes;
   };
   for (const account of js.accounts.values()) {
-    for (const { config } of account.streams.values()) count(config);
+    reserved += account.streams.reserved[storage];
     account.making.forEach(count);
     account.expected.forEach(count);
   }

@@ -4,7 +4,6 @@
  */
 
 import { goJson } from '../../base/go-json.ts';
-import { FilterTree } from '../../subject/filter-tree.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import { SubjectTransform, TransformError } from '../../subject/transform.ts';
 import { isValidSubject } from '../../subject/validate.ts';
@@ -43,7 +42,7 @@ export function checkStreamCreate(
     throw apiError('JSStreamNameExist');
   }
   const selected = limitsFor(account, config.num_replicas);
-  checkLimits(account, selected, config, reservedByOthers(account, selected.tier, config));
+  checkLimits(account, selected, config, reservedByOthers(account, selected, config));
   checkAmongStreams(account, config);
   return config;
 }
@@ -93,12 +92,8 @@ function checkOverlap(
   { subjects }: StreamConfig,
   self: StreamConfig | undefined,
 ): void {
-  const tree = new FilterTree(subjects ?? []);
-  for (const other of account.configs()) {
-    if (other.name === self?.name) continue;
-    if (other.subjects?.some((taken) => tree.collides(taken)))
-      throw apiError('JSStreamSubjectOverlap');
-  }
+  if (subjects?.some((subject) => account.isSubjectTaken(subject, self?.name)))
+    throw apiError('JSStreamSubjectOverlap');
 }
 
 /** A stream of this server, or an assigned one. */
@@ -172,7 +167,7 @@ function checkUpdateLimits(account: JsAccount, old: StreamConfig, config: Stream
   const { tier } = selected;
   const positive = (bytes: bigint) => (bytes > 0n ? bytes : 0n);
   const more = positive(positive(config.max_bytes) - positive(old.max_bytes));
-  const others = reservedByOthers(account, tier, config);
+  const others = reservedByOthers(account, selected, config);
   const rest = reservationOf(tier, config.num_replicas, config.max_bytes - more);
   checkLimits(account, selected, { ...config, max_bytes: more }, others + rest);
 }

@@ -115,6 +115,7 @@ export class Stream implements StreamContext, StoreListener {
   applyConfig(config: StreamConfig): void {
     const old = this.config;
     this.config = config;
+    this.account.streams.recount(this.name);
     for (const part of this.parts) part.onConfig?.(old);
   }
 

@@ -73,7 +73,14 @@ export class ClusterApi {
     }
     const handler = this.dispatch.find(heard.subject.slice(apiPrefix.length));
     if (handler === undefined) return;
-    const asked = this.address(handler, { ...heard, client }, accountOf({ client }));
+    const account = accountOf({ client });
+    this.dispatch.pace.admit(account, heard, () => {
+      if (!this.cluster.isStopped) this.begin(this.address(handler, { ...heard, client }, account));
+    });
+  }
+
+  private begin(asked: AddressedRequest): void {
+    const { js } = this.cluster;
     const disposition = dispositionFor(this.cluster, asked.to);
     if (
       disposition === 'none' ||

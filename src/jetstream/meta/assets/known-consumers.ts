@@ -76,8 +76,10 @@ export class KnownConsumers {
 
   /** Filters that this server has failed to take over may be confirmed by another one. */
   onReconciled(records: readonly AssetRecord[]): void {
-    for (const { error, running, wanted } of records) {
-      if (error === undefined || wanted?.kind !== 'consumer') continue;
+    for (const record of records) {
+      if (record.error === undefined) continue;
+      const { running, wanted } = record;
+      if (wanted?.kind !== 'consumer') continue;
       if (running?.consumer === undefined || running.stream.replica === undefined) continue;
       if (settingsOf(wanted.config).filters.join() !== running.consumer.settings.filters.join())
         this.complete.delete(running.stream);

@@ -1,4 +1,5 @@
 /** The state of the meta group: all streams and consumers of the cluster, by account. */
+import { ClaimedSubjects } from '../../../subject/claimed-subjects.ts';
 import {
   type Assignment,
   accountOf,
@@ -14,6 +15,8 @@ interface Entry {
 
 export class Assignments {
   private readonly accounts = new Map<string, Map<string, Entry>>();
+  /** By account. Only a leader asks, so they are made at the first question. */
+  private readonly subjects = new Map<string, ClaimedSubjects>();
 
   /** Each stream before its consumers. */
   constructor(all: Iterable<Assignment> = []) {
@@ -46,6 +49,17 @@ export class Assignments {
     return this.entry(account, stream)?.consumers.size ?? 0;
   }
 
+  /** Does the filter overlap a subject of a stream other than `except`? */
+  isSubjectTaken(account: string, filter: string, except: string | undefined): boolean {
+    if (!this.accounts.has(account)) return false;
+    let claimed = this.subjects.get(account);
+    if (claimed === undefined) {
+      this.subjects.set(account, (claimed = new ClaimedSubjects()));
+      for (const { stream, config } of this.streams(account)) claimed.set(stream, config.subjects);
+    }
+    return claimed.collides(filter, except);
+  }
+
   /** Of all accounts; each stream before its consumers. */
   *all(): Generator<Assignment> {
     for (const streams of this.accounts.values()) {
@@ -73,8 +87,13 @@ export class Assignments {
         stream: assignment,
         consumers: known?.consumers ?? new Map(),
       });
-    if (streams.size === 0) this.accounts.delete(account);
-    else this.accounts.set(account, streams);
+    const { subjects } = streams.get(assignment.stream)?.stream.config ?? {};
+    this.subjects.get(account)?.set(assignment.stream, subjects);
+    this.accounts.set(account, streams);
+    if (streams.size === 0) {
+      this.accounts.delete(account);
+      this.subjects.delete(account);
+    }
     return true;
   }
 

@@ -1,17 +1,19 @@
 /** Entries and snapshots of the meta group, in the bytes of nats-server. Decoding throws for anything else. */
 
 import { Buffer } from 'node:buffer';
-import { goJson, JsonText } from '../../../base/go-json.ts';
-import { decodeLeniently, field } from '../../../base/go-struct-decode.ts';
-import { decodeS2Block, encodeS2Block } from '../../../codec/s2-block.ts';
+import { goJson } from '../../../base/go-json.ts';
+import { decodeLeniently, type GoShape } from '../../../base/go-struct-decode.ts';
+import { splitJson } from '../../../base/split-json.ts';
+import { decodeS2Block } from '../../../codec/s2-block.ts';
+import { JoinedS2Block } from '../../../codec/s2-join.ts';
 import { decodeS2Stream, encodeS2Stream } from '../../../codec/s2-stream.ts';
 import type { Pieces } from '../../../platform/work-turns.ts';
-import { type Assignment, accountOf, type MetaOp } from './assignment.ts';
+import type { Assignment, MetaOp } from './assignment.ts';
 import {
   assignmentJson,
+  type ConsumerJson,
   consumerAssignmentOf,
   consumerAssignmentShape,
-  type StreamJson,
   streamAssignmentOf,
   streamAssignmentShape,
 } from './assignment-json.ts';
@@ -60,21 +62,30 @@ const pieceAssignments = 64;
 
 /** The assignments must not change until it is done. */
 export function* encodeMetaSnapshot(assignments: Assignments): Pieces<Buffer> {
-  const parts: Buffer[] = [];
-  let count = 0;
-  for (const one of assignments.all()) {
-    if (one.kind !== 'stream') continue;
-    const consumers: JsonText[] = [];
-    for (const consumer of assignments.consumers(accountOf(one), one.stream)) {
-      consumers.push(new JsonText(goJson(lastingJson(consumer))));
-      if (++count % pieceAssignments === 0) yield;
-    }
-    const json = goJson({ ...lastingJson(one), Consumers: consumers });
-    parts.push(Buffer.from(`${parts.length === 0 ? '[' : ','}${json}`, 'utf8'));
-    if (++count % pieceAssignments === 0) yield;
+  const block = new JoinedS2Block();
+  let texts: string[] = [];
+  let isEmpty = true;
+  for (const text of snapshotTexts(assignments)) {
+    isEmpty = false;
+    if (texts.push(text) < pieceAssignments) continue;
+    block.add(Buffer.from(texts.join(''), 'utf8'));
+    texts = [];
+    yield;
   }
-  if (parts.length === 0) return Buffer.alloc(0);
-  return encodeS2Block(Buffer.concat([...parts, Buffer.from(']')]));
+  if (isEmpty) return Buffer.alloc(0);
+  block.add(Buffer.from(`${texts.join('')}]}]`, 'utf8'));
+  return block.finish();
+}
+
+/** One for each assignment. The last stream, its list of consumers and the list of streams stay open. */
+function* snapshotTexts(assignments: Assignments): Generator<string> {
+  let before: Assignment | undefined;
+  for (const one of assignments.all()) {
+    const json = goJson(lastingJson(one));
+    if (one.kind === 'consumer') yield before?.kind === 'consumer' ? `,${json}` : json;
+    else yield `${before === undefined ? '[' : ']},'}${json.slice(0, -1)},"Consumers":[`;
+    before = one;
+  }
 }
 
 /** Without what belongs to the request that made it. */
@@ -89,29 +100,40 @@ function lastingJson(assignment: Assignment): object {
   return { ...json, state: undefined, restore_state: undefined };
 }
 
-const snapshotShape = {
-  name: 'snapshot',
-  fields: [field('streams', { list: { custom: (raw: string): unknown => raw } })],
-};
-
 export function* decodeMetaSnapshot(snapshot: Buffer): Pieces<Assignments> {
   const assignments = new Assignments();
   if (snapshot.length === 0) return assignments;
-  const list = decodeS2Block(snapshot, metaJsonBytesMax);
-  const json = Buffer.concat([Buffer.from('{"streams":'), list, Buffer.from('}')]);
-  const { streams = [] }: { streams?: string[] } = decodeLeniently(json, snapshotShape);
+  const list = decodeS2Block(snapshot, metaJsonBytesMax).latin1Slice().trim();
+  if (list === 'null') return assignments;
+  if (!list.startsWith('[')) throw new Error('a snapshot of the meta group is not a list');
+  const decode = (raw: string, shape: GoShape) =>
+    decodeLeniently(Buffer.from(raw, 'latin1'), shape);
   let count = 0;
-  for (const raw of streams) {
-    const one: StreamJson = decodeLeniently(Buffer.from(raw, 'latin1'), streamAssignmentShape);
-    const assignment = streamAssignmentOf(one);
+  for (const raw of yield* splitJson(list)) {
+    const { own, consumers } = yield* splitStream(raw);
+    const assignment = streamAssignmentOf(decode(own, streamAssignmentShape));
     const { client, stream } = assignment;
     assignments.apply({ op: 'assign', assignment });
-    for (const each of one.Consumers ?? []) {
-      const consumer = consumerAssignmentOf({ client, ...each, stream });
+    for (const each of consumers) {
+      const json: ConsumerJson = decode(each, consumerAssignmentShape);
+      const consumer = consumerAssignmentOf({ client, ...json, stream });
       assignments.apply({ op: 'assign', assignment: consumer });
       if (++count % pieceAssignments === 0) yield;
     }
     if (++count % pieceAssignments === 0) yield;
   }
   return assignments;
+}
+
+const consumersKey = /^\s*"consumers"\s*:\s*(?=\[)/i;
+
+/** A stream may have thousands of consumers, so they are decoded one by one. */
+function* splitStream(raw: string): Pieces<{ own: string; consumers: string[] }> {
+  if (!raw.trimStart().startsWith('{')) return { own: raw, consumers: [] };
+  const members = yield* splitJson(raw);
+  const list = members.find((member) => consumersKey.test(member));
+  return {
+    own: `{${members.filter((member) => member !== list).join()}}`,
+    consumers: list === undefined ? [] : yield* splitJson(list.replace(consumersKey, '')),
+  };
 }

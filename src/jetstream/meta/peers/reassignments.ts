@@ -1,11 +1,12 @@
 /** What the meta leader does unasked by clients: it records the progress of changing groups, and heals streams. */
 
 import type { Timer } from '../../../platform/clock.ts';
+import { inTurns, type Pieces, workTurns } from '../../../platform/work-turns.ts';
 import type { PeerId } from '../../../raft/words.ts';
 import type { Subscription } from '../../../subject/subscription.ts';
 import type { ClusterContext } from '../cluster-context.ts';
 import type { ClusterPart } from '../cluster-part.ts';
-import { labelOf, type MetaOp, type StreamAssignment } from '../group/assignment.ts';
+import { accountOf, labelOf, type MetaOp, type StreamAssignment } from '../group/assignment.ts';
 import { involvedPeers } from '../place/peer-sets.ts';
 import type { Planner } from '../place/place-group.ts';
 import { decodeReport, reportSubjects } from './progress-report.ts';
@@ -16,12 +17,15 @@ type ClusterView = Pick<ClusterContext, 'js' | 'system' | 'meta'>;
 
 /** Servers that come together are heard before one of them gets everything. */
 const healAfterMs = 250;
+/** So many are looked at in one piece of work. */
+const pieceStreams = 128;
 
 export class Reassignments implements ClusterPart {
   private readonly cluster: ClusterView;
   private readonly planner: Planner;
   private subs: Subscription[] = [];
   private timer: Timer | undefined;
+  private healing: readonly StreamAssignment[] | undefined;
 
   constructor(cluster: ClusterView, planner: Planner) {
     this.cluster = cluster;
@@ -45,6 +49,7 @@ export class Reassignments implements ClusterPart {
 
   stop(): void {
     for (const sub of this.subs.splice(0)) this.cluster.system.unsubscribe(sub);
+    this.healing = undefined;
     this.timer?.clear();
     this.timer = undefined;
   }
@@ -53,8 +58,20 @@ export class Reassignments implements ClusterPart {
     if (!this.cluster.meta.leads) return;
     this.timer ??= this.cluster.js.host.timers.after(healAfterMs, () => {
       this.timer = undefined;
-      for (const stream of this.streams()) this.heal(stream);
+      this.healing = this.streams();
+      void inTurns(workTurns(this.cluster.js.host.scheduler), this.healEach(this.healing));
     });
+  }
+
+  /** Ends early when this server stops leading, or has begun again. */
+  private *healEach(streams: readonly StreamAssignment[]): Pieces<void> {
+    for (const [i, listed] of streams.entries()) {
+      if (i > 0 && i % pieceStreams === 0) yield;
+      if (this.healing !== streams) return;
+      const stream = this.cluster.meta.proposed.stream(accountOf(listed), listed.stream);
+      if (stream !== undefined && stream.unsupported === undefined) this.heal(stream);
+    }
+    this.healing = undefined;
   }
 
   private heal(stream: StreamAssignment): void {

@@ -5,6 +5,7 @@
  */
 
 import { mapConcurrently } from '../../../base/concurrently.ts';
+import { pacedJobs } from '../../../platform/paced-jobs.ts';
 import { apiError } from '../../errors/error-table.ts';
 import type { JsAccount } from '../../local/js-account.ts';
 import type { Stream } from '../../local/stream.ts';
@@ -204,7 +205,9 @@ export class StreamReconciler {
 
   /** `isStreamOpen`: their files may be here, though the stream does not run yet. */
   private async reconcileConsumers(names: Iterable<string>, isStreamOpen: boolean): Promise<void> {
+    const jobs = pacedJobs(this.parts.cluster.js.host.scheduler);
     await mapConcurrently([...names], consumersTogether, async (name) => {
+      await new Promise<void>((resolve) => jobs.run(this.accountName, resolve));
       const record = this.consumers.get(name);
       // The assignments may be those of another stream of the name by now.
       if (record === undefined || this.isStreamMarked || !this.parts.view.mayAct()) return;

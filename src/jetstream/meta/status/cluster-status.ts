@@ -85,9 +85,9 @@ export class ClusterStatus {
     if (failure !== undefined) return `${kind} assignment error: ${failure}`;
     if (!holdersOf(group).includes(self)) return undefined;
     const asset = assets.of(assignment);
-    const isStarting =
-      kind === 'consumer' && js.host.clock.nowMs() - Date.parse(created) < startingMs;
     if (asset === undefined) {
+      const isStarting =
+        kind === 'consumer' && js.host.clock.nowMs() - Date.parse(created) < startingMs;
       const isRestored = assignment.kind === 'stream' && assignment.restore_state !== undefined;
       return isStarting || isRestored ? undefined : `${kind} not found`;
     }

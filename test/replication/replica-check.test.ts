@@ -242,6 +242,21 @@ test('checks rest for what they have cost', async () => {
   assert.ok(turns >= 10 && turns <= 16, `${turns} turns`);
 });
 
+test('a server with many small streams makes about three checks a second', async () => {
+  const { cluster } = await withStream();
+  const pace = new CheckPace(cluster.platform.timers);
+  let turns = 0;
+  for (let n = 0; n < 1000; n++) {
+    pace.ask('recent', async () => {
+      turns++;
+      pace.spend(1, 0, 0);
+    });
+  }
+  await cluster.sleep(10_000);
+  pace.close();
+  assert.ok(turns >= 25 && turns <= 35, `${turns} turns`);
+});
+
 test('only a majority of all members outvotes', () => {
   const verdict = (digests: string): string =>
     validate(

@@ -8,8 +8,11 @@ import type { Timer, Timers } from '../../../platform/clock.ts';
 const share = 0.015;
 /** However much others ask of this server, its own groups get a turn. */
 const restMsMax = 2000;
-/** What it takes, about: an entry with its sync and answers; to read and hash a message, and a byte. */
-const costMs = { check: 0.8, message: 0.0015, byte: 6e-6 } as const;
+/**
+ * Estimates: one check, and reading and hashing one message and one byte. A check of an otherwise idle group costs far more than
+ * its entry, because the next checkpoint opens, writes and syncs the group's files for it alone.
+ */
+const costMs = { check: 5, message: 0.0015, byte: 6e-6 } as const;
 
 /** Resolves when it is over. Never rejects. */
 export type Turn = () => Promise<void>;

@@ -289,6 +289,7 @@ const failover = (name, title, streams) =>
   });
 
 const four = { publishers: 4 };
+const sixteen = { ...four, streams: 16 };
 
 export const replicatedRows = [
   replicated('async', 'async, 4 publishers, 128 B', 'js-async', four, 30_000, {
@@ -346,6 +347,22 @@ export const replicatedRows = [
     quick: readQuick,
   }),
   replicated('work', 'work queue, each acknowledged, 128 B', 'js-work', {}, 10_000),
+  replicated('streams16', '16 streams, async, 4 publishers, 128 B', 'js-async', sixteen, 20_000),
+  ...[
+    ['async', 'async, 4 publishers, 128 B', 'js-async', four, 30_000],
+    ['async-1k', 'async, 4 publishers, 1 KiB', 'js-async', { ...four, size: 1024 }, 20_000],
+    ['streams16', '16 streams, async, 4 publishers, 128 B', 'js-async', sixteen, 20_000],
+    [
+      'kv-put',
+      'KV put, 20 at a time, 128 B',
+      'js-kv-put',
+      { subjects: 1000, requesters: 20 },
+      10_000,
+    ],
+    ['fetch', 'fetch by 500, each acknowledged, 128 B', 'js-acked', {}, 20_000],
+  ].map(([name, title, ...rest]) =>
+    replicated(`${name}-tls`, `TLS, ${title}`, ...rest, { tls: true }),
+  ),
   idle('idle-cpu', 'share of a core per server', 'cores', 'percent'),
   idle('idle-memory', 'memory per server', 'rss', 'mebibytes'),
   healing(

@@ -14,6 +14,7 @@ import { throttle } from './throttle.mjs';
 const generatorTimeoutMs = 150_000;
 /** Other programs may use so many cores in a round that is called calm. */
 const calmCores = 0.15;
+const warmupShare = 0.4;
 
 /** Runs the load generator and returns its result, an object (see bench/load/measure.go). It is told to end when `stop` settles. */
 export function runGenerator(context, server, row, work, stop) {
@@ -53,7 +54,7 @@ export async function startFor(context, row, arm) {
   if (!row.jetstream) return startServer(arm, row.server?.(context));
   const store = freshStore(context.storeParent);
   try {
-    const server = await startWithStore(arm, row, store.path);
+    const server = await startWithStore(context, arm, row, store.path);
     const stop = async () => {
       await server.stop();
       store.remove();
@@ -65,10 +66,15 @@ export async function startFor(context, row, arm) {
   }
 }
 
-async function startWithStore(arm, { flags: { replicas: nodes }, mqtt, coreShare }, store) {
+async function startWithStore({ certs }, arm, row, store) {
+  const {
+    flags: { replicas: nodes },
+    mqtt,
+    coreShare,
+  } = row;
   if (nodes === undefined) return startServer(arm, { config: arm.config({ store }), mqtt });
   const more = (i) => `server_name: n${i}\n${arm.config({ store: join(store, `n${i}`) })}`;
-  const cluster = await startCluster(arm, { nodes, more });
+  const cluster = await startCluster(arm, { nodes, more, certs: row.tls ? certs : undefined });
   if (coreShare === undefined) return cluster;
   const pids = [cluster.pid, ...cluster.peers];
   const release = throttle(() => pids, coreShare);
@@ -101,7 +107,7 @@ async function calibrate(context, row, arms) {
     const probe = await runGenerator(context, server, row, { count: row.guess, warmup: row.guess });
     const copies = probe.messages / row.guess;
     const count = Math.ceil((probe.rate / copies) * context.seconds * (row.longer ?? 1));
-    return { count, warmup: Math.ceil(count * context.warmup) };
+    return { count, warmup: Math.ceil(context.warmup ?? count * warmupShare) };
   } finally {
     await server.stop();
   }

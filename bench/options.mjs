@@ -6,6 +6,7 @@ export const help = `npm run bench -- [rows or groups…] [options]
 
   --pairs N        rounds per row (7)
   --seconds S      length of a measurement on nats-server (1)
+  --warmup N       messages before a measurement (40 % of its own); 1 measures fresh servers
   --quick          a smoke run: every row tiny, one round, nothing is judged
   --server PATH    the server to test (bin/nats-server.cjs): a Node program or an executable;
                    again with NAME=PATH for more arms, such as an older build
@@ -29,6 +30,7 @@ npm run bench -- large [options]: large requests and large data
 const options = {
   pairs: { type: 'string' },
   seconds: { type: 'string' },
+  warmup: { type: 'string' },
   quick: { type: 'boolean', default: false },
   server: { type: 'string', multiple: true, default: [] },
   node: { type: 'string', default: process.execPath },
@@ -68,6 +70,7 @@ export function parseCommandLine(args) {
     names,
     pairs: Math.ceil(positive(values.pairs, values.quick ? 1 : 7, 'pairs')),
     seconds: positive(values.seconds, 1, 'seconds'),
+    warmup: positive(values.warmup, undefined, 'warmup'),
     scale: positive(values.scale, values.quick ? 0.0004 : 1, 'scale'),
   };
 }

@@ -202,9 +202,11 @@ async function startOnce(arm, setup) {
 /**
  * Starts a cluster; the load goes to the first server, its subscribers to `far`, one after the other.
  * @param cluster { nodes, others, more }: how many; the arm that all but the first are of, if another; more
- *   configuration, by index
+ *   configuration, by index. With `certs`, the folder of the certificates, clients and routes use TLS
  */
-export async function startCluster(arm, { nodes, others = arm, more = () => '' }) {
+export async function startCluster(arm, { nodes, others = arm, more = () => '', certs }) {
+  const files = `cert_file: "${certs}/server.pem", key_file: "${certs}/server-key.pem", ca_file: "${certs}/ca.pem"`;
+  const tls = certs ? `tls { ${files} }\n` : '';
   const routePorts = [];
   for (let i = 0; i < nodes; i++) routePorts.push(await lastingPort());
   const routes = routePorts.map((port) => `nats://127.0.0.1:${port}`).join(', ');
@@ -214,7 +216,7 @@ export async function startCluster(arm, { nodes, others = arm, more = () => '' }
   };
   try {
     for (const [i, port] of routePorts.entries()) {
-      const config = `cluster { name: bench, listen: "127.0.0.1:${port}", routes: [${routes}] }`;
+      const config = `${tls}cluster {\n${tls}name: bench, listen: "127.0.0.1:${port}", routes: [${routes}] }`;
       servers.push(await startServer(i === 0 ? arm : others, { config: more(i) + config }));
     }
   } catch (error) {

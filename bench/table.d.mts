@@ -18,3 +18,10 @@ export function renderTable(
   arms: readonly { id: string; label: string }[],
   judge: boolean,
 ): string;
+export function renderThreads(
+  measured: readonly {
+    row: Partial<Row>;
+    arms: readonly { id: string; label: string }[];
+    samples: Record<string, (Record<string, number | number[]> | undefined)[]>;
+  }[],
+): string | undefined;

@@ -164,6 +164,43 @@ export function renderTable(measured, arms, judge) {
   return alignColumns([head, ...lines]);
 }
 
+/** So many of the threads beside the main one are shown. */
+const threadsShown = 4;
+
+/** A line for each server in each replicated row: where its first process spent the time. Undefined: there is no such row. */
+export function renderThreads(measured) {
+  const microseconds = (ns) => (ns === undefined ? '-' : (ns / 1000).toFixed(1));
+  const lines = measured
+    .filter(({ row }) => row.flags?.replicas && row.metric === 'rate')
+    .flatMap(({ row, arms, samples }) =>
+      arms
+        .filter(({ id }) => median(samples[id], 'all_threads_ns') !== undefined)
+        .map(({ id, label }) => {
+          const results = samples[id];
+          const others = results.map((result) => result?.other_threads_ns);
+          return [
+            row.name,
+            label,
+            microseconds(median(results, 'main_thread_ns')),
+            Array.from({ length: threadsShown }, (_, i) => microseconds(median(others, i))).join(
+              ' / ',
+            ),
+            microseconds(median(results, 'all_threads_ns')),
+            (median(results, 'written_bytes') ?? 0).toFixed(0),
+          ];
+        }),
+    );
+  const head = [
+    'row',
+    'first server',
+    'main thread µs/msg',
+    'busiest others',
+    'all threads',
+    'B written/msg',
+  ];
+  return lines.length === 0 ? undefined : alignColumns([head, ...lines]);
+}
+
 function alignColumns(lines) {
   const widths = lines[0].map((_, i) => Math.max(...lines.map((cells) => cells[i].length)));
   const text = (cells) => `| ${cells.map((cell, i) => cell.padEnd(widths[i])).join(' | ')} |`;

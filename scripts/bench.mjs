@@ -11,7 +11,7 @@ import { summarizeProfiles } from '../bench/profile.mjs';
 import { rows, selectRows } from '../bench/rows.mjs';
 import { checkStoreParent, scratch } from '../bench/servers.mjs';
 import { printStoreCosts } from '../bench/store.mjs';
-import { renderTable, summarize, verdict } from '../bench/table.mjs';
+import { renderTable, renderThreads, summarize, verdict } from '../bench/table.mjs';
 import {
   ensureGenerator,
   ensureReference,
@@ -62,7 +62,7 @@ async function prepare(options) {
     certs,
     pairs: options.pairs,
     seconds: options.seconds,
-    warmup: 0.4,
+    warmup: options.warmup,
     quick: options.quick,
     calm: options.calm && !options.quick,
     fresh: !options.keep,
@@ -160,6 +160,8 @@ async function compare(options, chosen) {
   }
   for (const table of tables(measured, context.arms))
     console.log(`\n${renderTable(table.measured, table.arms, !options.quick)}\n`);
+  const threads = renderThreads(measured);
+  if (threads !== undefined) console.log(`${threads}\n`);
   for (const text of context.skipped) console.log(`SKIPPED ${text}`);
   printProblems(context.problems);
   const minutes = ((performance.now() - begin) / 60_000).toFixed(1);

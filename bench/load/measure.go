@@ -4,6 +4,7 @@ import (
 	"math"
 	"runtime"
 	"sort"
+	"strconv"
 	"time"
 )
 
@@ -16,6 +17,12 @@ type result struct {
 	// CPU time in the window, nanoseconds per message.
 	ServerCPU float64 `json:"server_cpu_ns,omitempty"`
 	ClientCPU float64 `json:"client_cpu_ns,omitempty"`
+	// Of the first server, per message: nanoseconds of its main thread, of each other one that has
+	// worked (the busiest first) and of all, and the bytes that it wrote to the disk.
+	MainThread   float64   `json:"main_thread_ns,omitempty"`
+	OtherThreads []float64 `json:"other_threads_ns,omitempty"`
+	AllThreads   float64   `json:"all_threads_ns,omitempty"`
+	Written      float64   `json:"written_bytes,omitempty"`
 	// OthersCPU is how many cores neither the server nor the generator used: the disturbance.
 	OthersCPU float64 `json:"others_cpu"`
 	// Cores is what each server used while it had nothing to do.
@@ -50,11 +57,13 @@ func serversCPU(pid int) time.Duration {
 
 // window is a measurement under way.
 type window struct {
-	pid    int
-	start  time.Time
-	server time.Duration
-	client time.Duration
-	all    time.Duration
+	pid     int
+	start   time.Time
+	server  time.Duration
+	client  time.Duration
+	all     time.Duration
+	threads map[string]time.Duration
+	written int64
 }
 
 // openWindow settles the generator's heap and starts the clocks.
@@ -62,6 +71,7 @@ func openWindow(pid int) window {
 	runtime.GC()
 	time.Sleep(20 * time.Millisecond)
 	w := window{pid: pid, server: serversCPU(pid), client: ownCPU(), all: machineCPU()}
+	w.threads, w.written = threadsCPU(pid), writtenBytes(pid)
 	w.start = time.Now()
 	return w
 }
@@ -76,7 +86,22 @@ func (w window) close(messages int64) result {
 	r.ServerCPU, r.ClientCPU = float64(server)/per, float64(client)/per
 	r.OthersCPU = max((machineCPU()-w.all-server-client).Seconds()/r.Seconds, 0)
 	r.RSS, r.PeakRSS = processMemory(w.pid)
+	r.Written = float64(writtenBytes(w.pid)-w.written) / per
+	w.countThreads(&r, per)
 	return r
+}
+
+func (w window) countThreads(r *result, messages float64) {
+	for id, used := range threadsCPU(w.pid) {
+		each := float64(used-w.threads[id]) / messages
+		r.AllThreads += each
+		if id == strconv.Itoa(w.pid) {
+			r.MainThread = each
+		} else if each > 0 {
+			r.OtherThreads = append(r.OtherThreads, each)
+		}
+	}
+	sort.Sort(sort.Reverse(sort.Float64Slice(r.OtherThreads)))
 }
 
 // percentiles sets P50 and P99 from samples in nanoseconds; it sorts them.

@@ -15,11 +15,20 @@ func processCPU(pid int) time.Duration {
 	if pid == 0 {
 		return 0
 	}
-	tasks, err := os.ReadDir(fmt.Sprintf("/proc/%d/task", pid))
-	if err != nil {
-		return 0
-	}
 	var total time.Duration
+	for _, used := range threadsCPU(pid) {
+		total += used
+	}
+	if total > 0 {
+		return total
+	}
+	return processTicks(pid)
+}
+
+// threadsCPU is the CPU time of each thread by its id. The main thread has the id of the process.
+func threadsCPU(pid int) map[string]time.Duration {
+	threads := map[string]time.Duration{}
+	tasks, _ := os.ReadDir(fmt.Sprintf("/proc/%d/task", pid))
 	for _, task := range tasks {
 		text, err := os.ReadFile(fmt.Sprintf("/proc/%d/task/%s/schedstat", pid, task.Name()))
 		if err != nil {
@@ -27,13 +36,20 @@ func processCPU(pid int) time.Duration {
 		}
 		if fields := strings.Fields(string(text)); len(fields) > 0 {
 			ns, _ := strconv.ParseInt(fields[0], 10, 64)
-			total += time.Duration(ns)
+			threads[task.Name()] = time.Duration(ns)
 		}
 	}
-	if total > 0 {
-		return total
-	}
-	return processTicks(pid)
+	return threads
+}
+
+// writtenBytes is what the kernel has counted as written to the disk by a process. It counts whole pages,
+// and a page again each time that it is changed after a sync.
+func writtenBytes(pid int) int64 {
+	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/io", pid))
+	_, rest, _ := strings.Cut(string(text), "\nwrite_bytes: ")
+	number, _, _ := strings.Cut(rest, "\n")
+	bytes, _ := strconv.ParseInt(number, 10, 64)
+	return bytes
 }
 
 func processTicks(pid int) time.Duration {

@@ -1,7 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Row, rows, selectRows } from '../../bench/rows.mjs';
-import { type Measured, renderTable, summarize, verdict } from '../../bench/table.mjs';
+import {
+  type Measured,
+  renderTable,
+  renderThreads,
+  summarize,
+  verdict,
+} from '../../bench/table.mjs';
 
 test('rows are chosen by name and by group, in the order of the table', () => {
   const names = (chosen: Row[]) => chosen.map((row) => row.name);
@@ -88,4 +94,24 @@ test('the table has one aligned line per row and says what fell short', () => {
   assert.equal(lines.length, 3);
   assert.equal(new Set(lines.map((line) => line.length)).size, 1);
   assert.match(lines[2] ?? '', /x: some row .* 2\.50 M\/s .* 2\.00 M\/s .* 1\.25 .* ≥ 3\.00 SHORT/);
+});
+
+test('the table of threads has the medians of each server in replicated rows', () => {
+  const result = (main: number) => ({
+    main_thread_ns: main,
+    other_threads_ns: [main / 2, 100],
+    all_threads_ns: 2 * main,
+    written_bytes: 400,
+  });
+  const one = {
+    row: { name: 'x', metric: 'rate', flags: { replicas: 3 } },
+    arms: [
+      { id: 'tested', label: 'tnatsd' },
+      { id: 'floor', label: 'floor' },
+    ],
+    samples: { tested: [result(1000), undefined, result(4000), result(9000)], floor: [{}] },
+  };
+  const lines = renderThreads([one])?.replaceAll(/ +/g, ' ').split('\n');
+  assert.deepEqual(lines?.slice(2), ['| x | tnatsd | 4.0 | 2.0 / 0.1 / - / - | 8.0 | 400 |']);
+  assert.equal(renderThreads([{ ...one, row: { ...one.row, flags: {} } }]), undefined);
 });

@@ -28,7 +28,7 @@ function start(places: readonly Place[], at: number, kind: TargetKind): Promise<
   return startTarget(kind, { text, flags: ['-a', '127.0.0.1', '-p', String(client)] });
 }
 
-/** They reconnect for ever, so one that is left open after a failure would keep the process alive and hide that failure. */
+/** They reconnect for ever, so one that is left open would keep the process alive. */
 const connections: NatsConnection[] = [];
 
 async function join(servers: string[]): Promise<NatsConnection> {

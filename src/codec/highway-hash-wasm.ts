@@ -28,6 +28,8 @@
  */
 export const resultAt = 0;
 export const keyAt = 16;
+export const stateAt = 128;
+export const stateBytes = 128;
 export const inputAt = 4096;
 export const inputBytesMax = 184 * 1024;
 

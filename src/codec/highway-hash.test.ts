@@ -3,7 +3,14 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
 import fc from 'fast-check';
-import { checkRecord, HighwayKey, hash64, recordBytesMin, sealRecord } from './highway-hash.ts';
+import {
+  checkRecord,
+  HighwayKey,
+  hash64,
+  RunningHash,
+  recordBytesMin,
+  sealRecord,
+} from './highway-hash.ts';
 import { plainHighwayHash } from './highway-hash-plain.ts';
 
 interface Vector {
@@ -153,4 +160,20 @@ test('records: what sealing costs', (t) => {
     const ns = Number(process.hrtime.bigint() - from) / rounds;
     t.diagnostic(`${size} B: ${ns.toFixed(0)} ns`);
   }
+});
+
+test('a running hash is the hash of its parts, whatever is hashed between them', () => {
+  const [key, other] = [HighwayKey.from('one'), HighwayKey.from('other')];
+  const lengths = fc.oneof(fc.nat(70), fc.integer({ min: 180_000, max: 400_000 }));
+  fc.assert(
+    fc.property(fc.array(lengths, { maxLength: 5 }), (sizes) => {
+      const parts = sizes.map((size, i) => Buffer.alloc(size, `part ${i} of ${size}`));
+      const [running, disturbing] = [new RunningHash(key), new RunningHash(other)];
+      for (const part of parts) {
+        running.add(part);
+        disturbing.add(Buffer.alloc(77, 1));
+      }
+      assert.deepEqual(running.finish(), hash64(key, ...parts));
+    }),
+  );
 });

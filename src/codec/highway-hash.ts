@@ -7,11 +7,19 @@
  * else uses `hash64`.
  *
  * The module hashes one input at a time, from begin to end in one call of ours: nothing is shared between
- * calls but which key was loaded last.
+ * calls but which key was loaded last. `RunningHash` takes its state out of the module after each call.
  */
 import { createHash } from 'node:crypto';
 import { plainHighwayHash } from './highway-hash-plain.ts';
-import { flags, inputAt, inputBytesMax, instantiateHighway, keyAt } from './highway-hash-wasm.ts';
+import {
+  flags,
+  inputAt,
+  inputBytesMax,
+  instantiateHighway,
+  keyAt,
+  stateAt,
+  stateBytes,
+} from './highway-hash-wasm.ts';
 
 /** A key: the SHA-256 of a text, such as `STREAM-1` for block 1 of STREAM. Make it once per block. */
 export class HighwayKey {
@@ -88,6 +96,51 @@ export function hash64(key: HighwayKey, ...parts: readonly Uint8Array[]): Buffer
   const hash = Buffer.allocUnsafe(checksumBytes);
   for (let i = 0; i < checksumBytes; i++) hash[i] = memory[i]!;
   return hash;
+}
+
+const packetBytes = 32;
+
+/** The same hash, of input that comes in parts. Other things may be hashed in between. */
+export class RunningHash {
+  private readonly key: HighwayKey;
+  private state: Buffer | undefined = undefined;
+  /** What is not hashed yet: less than a packet, or everything where there is no WebAssembly. */
+  private rest: Buffer[] = [];
+
+  constructor(key: HighwayKey) {
+    this.key = key;
+  }
+
+  add(part: Buffer): void {
+    if (instance === undefined) {
+      this.rest.push(part);
+      return;
+    }
+    for (let at = 0; at < part.length; ) {
+      const kept = this.rest[0]?.copy(memory, inputAt) ?? 0;
+      const taken = part.copy(memory, inputAt + kept, at, at + inputBytesMax - kept);
+      const whole = kept + taken - ((kept + taken) % packetBytes);
+      this.rest = [Buffer.from(memory.subarray(inputAt + whole, inputAt + kept + taken))];
+      instance.hash(inputAt, whole, this.resume());
+      this.state = Buffer.from(memory.subarray(stateAt, stateAt + stateBytes));
+      at += taken;
+    }
+  }
+
+  /** 8 bytes, little endian. */
+  finish(): Buffer {
+    if (instance === undefined) return plainHighwayHash(this.key.bytes, Buffer.concat(this.rest));
+    const kept = this.rest[0]?.copy(memory, inputAt) ?? 0;
+    instance.hash(inputAt, kept, this.resume() | flags.finish);
+    return Buffer.from(memory.subarray(0, checksumBytes));
+  }
+
+  /** Returns the flags with which the module goes on. */
+  private resume(): number {
+    load(this.key);
+    this.state?.copy(memory, stateAt);
+    return this.state === undefined ? flags.begin : 0;
+  }
 }
 
 /** Content of a file with its hash behind it. */

@@ -34,7 +34,6 @@ import { blockBytesFor } from './block-size.ts';
 import { Damage } from './damage.ts';
 import { Expiry } from './expiry.ts';
 import { encodeGone, goneName, isLooser } from './gone-file.ts';
-import { writeIndex } from './index-file.ts';
 import { LimitFloors } from './limit-floors.ts';
 import { Loader } from './loader.ts';
 import { Maintenance } from './maintenance.ts';
@@ -50,6 +49,7 @@ import { Staging } from './staging.ts';
 import type { StoreCore } from './store-core.ts';
 import type { StoreKeys } from './store-keys.ts';
 import { Tail } from './tail.ts';
+import { writeIndex } from './write-index.ts';
 
 export { BlockCache } from './block-cache.ts';
 export { openFileStore } from './open-store.ts';

@@ -6,11 +6,13 @@
  * older blocks. Per subject, in the order of index.db: if all its messages are known, their number, and for each the
  * distance to the one before and the size of its record; otherwise 0, and the same for the first and the last message.
  */
-import { HighwayKey, hashedContent, withHash } from '../../codec/highway-hash.ts';
+import { HighwayKey } from '../../codec/highway-hash.ts';
+import type { Pieces } from '../../platform/work-turns.ts';
 import { ByteReader } from '../format/byte-reader.ts';
 import { ByteWriter } from '../format/byte-writer.ts';
 import { StoreFormatError } from '../format/format-error.ts';
 import type { Block } from './block.ts';
+import { checkedContent } from './hashed-file.ts';
 import type { StoreCore } from './store-core.ts';
 import type { SubjectTable } from './subject-table.ts';
 
@@ -18,20 +20,26 @@ export const companionName = 'tnatsd.db';
 const magic = 0x32584e54;
 const hashBytes = 8;
 
-function keyOf(name: string): HighwayKey {
+export function companionKey(name: string): HighwayKey {
   return HighwayKey.from(`${name}/${companionName}`);
 }
 
-/** `blocks`: those of index.db; `indexHash`: its last 8 bytes. */
-export function encodeCompanion(
-  core: StoreCore,
-  blocks: readonly Block[],
-  indexHash: Buffer,
-): Buffer[] {
-  const to = new ByteWriter(256 * 1024);
-  const { index } = core.subjects;
+/** What the file begins with. `indexHash`: the last 8 bytes of index.db. */
+export function encodeCompanionHead(indexHash: Buffer): Buffer {
+  const to = new ByteWriter(4 + hashBytes);
   to.u32(magic);
   to.bytes(indexHash);
+  return to.finish();
+}
+
+/** The rest up to the hash, `rows` subjects at a time. `blocks`: those of index.db. */
+export function* encodeCompanion(
+  { subjects }: StoreCore,
+  blocks: readonly Block[],
+  rows: number,
+): Generator<Buffer> {
+  const to = new ByteWriter(256 * 1024);
+  const { index } = subjects;
   to.uvarint(blocks.length);
   for (const block of blocks) {
     to.uvarint(block.size);
@@ -39,20 +47,21 @@ export function encodeCompanion(
     to.uvarint(block.tombstones + 1);
   }
   to.uvarint(index.size);
-  index.forEach((entry) => {
-    writeSubject(to, core.subjects, entry);
-  });
-  return withHash(keyOf(core.parts.name), to.chunks());
+  let at = 0;
+  do {
+    at = index.visitAll(at, rows, (entry) => writeSubject(to, subjects, entry));
+    yield to.take();
+  } while (at < index.rows);
 }
 
 /** Undefined when the file is damaged or belongs to another index.db. */
-export function openCompanion(
+export function* openCompanion(
   name: string,
   file: Buffer | undefined,
   indexHash: Buffer,
-): ByteReader | undefined {
+): Pieces<ByteReader | undefined> {
   if (file === undefined || file.length < 4 + 2 * hashBytes) return undefined;
-  const content = hashedContent(keyOf(name), file);
+  const content = yield* checkedContent(companionKey(name), file);
   if (content === undefined) return undefined;
   const from = new ByteReader(content, companionName);
   if (from.u32() !== magic || !from.bytes(hashBytes).equals(indexHash)) return undefined;
@@ -60,17 +69,29 @@ export function openCompanion(
 }
 
 /** Reads what stands for the blocks and subjects of the index that was just read; false when it does not fit. */
-export function applyCompanion(core: StoreCore, from: ByteReader, entries: Uint32Array): boolean {
+export function* applyCompanion(
+  core: StoreCore,
+  from: ByteReader,
+  entries: Uint32Array,
+): Pieces<boolean> {
   try {
     if (from.uvarint() !== core.blocks.length) return false;
     for (const block of core.blocks) readBlock(from, block);
     if (from.uvarint() !== entries.length) return false;
-    for (const entry of entries) readSubject(from, core.subjects, entry);
+    const { share } = core.turns;
+    for (let at = 0; at < entries.length; at += share) {
+      if (at > 0) yield;
+      readSubjects(from, core.subjects, entries.subarray(at, at + share));
+    }
     return true;
   } catch (error) {
     if (error instanceof StoreFormatError) return false;
     throw error;
   }
+}
+
+function readSubjects(from: ByteReader, subjects: SubjectTable, entries: Uint32Array): void {
+  for (let i = 0; i < entries.length; i++) readSubject(from, subjects, entries[i]!);
 }
 
 function writeSubject(to: ByteWriter, subjects: SubjectTable, entry: number): void {
@@ -80,6 +101,14 @@ function writeSubject(to: ByteWriter, subjects: SubjectTable, entry: number): vo
     to.uvarint(subjects.firstSize(entry));
     to.uvarint(subjects.index.lastSequence(entry));
     to.uvarint(subjects.lastSize(entry));
+    return;
+  }
+  const first = subjects.index.firstSequence(entry);
+  // Most keys of a bucket have one value, which needs no list.
+  if (first === subjects.index.lastSequence(entry)) {
+    to.uvarint(1);
+    to.uvarint(first);
+    to.uvarint(subjects.firstSize(entry));
     return;
   }
   const { sequences, sizes } = subjects.messages(entry);

@@ -1,155 +1,36 @@
 /**
- * Writes and reads the state of a store beside its blocks: index.db with thw.db and sched.db, as nats-server has them,
- * and our companion. Always optional: what does not agree with the blocks is passed over and the state rebuilt.
+ * Reads the state of a store from the files beside its blocks, which write-index.ts or nats-server has written. Always
+ * optional: what does not agree with the blocks is passed over and the state rebuilt.
  */
 import { HighwayKey } from '../../codec/highway-hash.ts';
-import { replaceFile } from '../../platform/files/replace-file.ts';
+import { inTurns } from '../../platform/work-turns.ts';
 import type { CommitFile } from '../committer.ts';
 import { StoreFormatError } from '../format/format-error.ts';
-import { decodeHashWheel, encodeHashWheel } from '../format/hash-wheel.ts';
+import { decodeHashWheel } from '../format/hash-wheel.ts';
 import {
-  closeIndexDb,
   decodeIndexDbInSteps,
   type IndexBlock,
   type IndexDb,
-  IndexDbEncoder,
+  indexDbBytesMin,
   indexDbError,
-  openIndexDb,
+  type SubjectVisitor,
 } from '../format/index-db.ts';
 import { blockKeyFileName, blockNumber, storeNames } from '../format/meta-files.ts';
-import {
-  decodeSchedulesDb,
-  encodeSchedulesDb,
-  openSchedulesDb,
-  sealSchedulesDb,
-} from '../format/schedules.ts';
+import { decodeSchedulesDb, openSchedulesDb } from '../format/schedules.ts';
 import { Block } from './block.ts';
-import {
-  applyCompanion,
-  companionName,
-  encodeCompanion,
-  openCompanion,
-} from './index-companion.ts';
+import { checkedContent } from './hashed-file.ts';
+import { applyCompanion, companionName, openCompanion } from './index-companion.ts';
 import type { Loader } from './loader.ts';
 import type { StoreCore } from './store-core.ts';
 import { readIfThere, type StoreKeys } from './store-keys.ts';
-import { filePermissions } from './store-parts.ts';
 
-const checksumBytes = 8;
+export const checksumBytes = 8;
 const openedTogether = 16;
-const noChecksum = Buffer.alloc(checksumBytes);
+export const noChecksum = Buffer.alloc(checksumBytes);
 
-function path(core: StoreCore, name: string): string {
+export function pathBesideBlocks(core: StoreCore, name: string): string {
   return `${core.parts.directory}/${storeNames.messages}/${name}`;
 }
-
-// ---- writing ----
-
-/** A block that nothing was written to yet has no file. */
-function writtenBlocks(core: StoreCore): Block[] {
-  return core.blocks.filter((block) => block.size > 0);
-}
-
-/**
- * Writes all of it, as the state is now. False when it could not be told: first times of blocks, or the last
- * checksum, that have to be read first and changed meanwhile.
- */
-export async function writeIndex(
-  core: StoreCore,
-  keys: StoreKeys,
-  loader: Loader,
-): Promise<boolean> {
-  const last = writtenBlocks(core).pop();
-  if (last === undefined) return false;
-  for (const block of [...core.blocks]) {
-    if (!block.removed && !core.settleFirstTime(block)) {
-      await loader.load(block, block.firstSequence).catch(() => {});
-    }
-  }
-  const { changes } = core;
-  const checksum = await lastChecksum(core, last, loader);
-  if (core.changes !== changes || last.appliedSize !== last.size) return false;
-  if (!core.blocks.every((block) => core.settleFirstTime(block))) return false;
-  const index = encodeIndex(core, keys, last, checksum);
-  const hash = index[index.length - 1] as Buffer;
-  const files: [string, Buffer][] = [
-    [companionName, Buffer.concat(encodeCompanion(core, writtenBlocks(core), hash))],
-    ...sideFiles(core, keys),
-    [storeNames.index, Buffer.concat(index)],
-  ];
-  // It must not know more than the blocks.
-  await core.parts.committer.whenDurable?.();
-  for (const [name, bytes] of files) {
-    await replaceFile(core.parts.disk, path(core, name), bytes, filePermissions);
-  }
-  return true;
-}
-
-async function lastChecksum(core: StoreCore, block: Block, loader: Loader): Promise<Buffer> {
-  if (block.size < checksumBytes) return noChecksum;
-  const segment = block.segments[block.segments.length - 1];
-  if (segment !== undefined && segment.used >= checksumBytes && segment.end === block.size) {
-    return Buffer.from(segment.buffer.subarray(segment.used - checksumBytes, segment.used));
-  }
-  const length = block.fileSize >= 0 ? block.fileSize : block.size;
-  void core;
-  return loader.read(block, length - checksumBytes, checksumBytes);
-}
-
-function encodeIndex(core: StoreCore, keys: StoreKeys, last: Block, checksum: Buffer): Buffer[] {
-  const { random, name } = core.parts;
-  const head = core.msgs > 0 ? core.head : undefined;
-  const state = {
-    messages: core.msgs,
-    bytes: core.bytes,
-    firstSequence: core.firstSequence,
-    firstTimeHi: head?.firstHi ?? 0,
-    firstTimeLo: head?.firstLo ?? 0,
-    lastSequence: core.lastSequence,
-    lastTimeHi: core.lastHi,
-    lastTimeLo: core.lastLo,
-  };
-  const encoder = new IndexDbEncoder(state, core.subjects.size);
-  encoder.subjectsOf(core.subjects.index);
-  const blocks = writtenBlocks(core);
-  encoder.blocks(blocks.map((block) => indexBlock(core, block, block === last)));
-  const content = encoder.finish(last.number, checksum);
-  const sealed = keys.meta === undefined ? content : [keys.meta.sealParts(content, random)];
-  return closeIndexDb(HighwayKey.from(name), sealed);
-}
-
-function indexBlock(core: StoreCore, block: Block, isLast: boolean): IndexBlock {
-  // An empty block stands at the end of what was before it, as nats-server has it.
-  const end = isLast ? core.lastSequence : block.lastSequence;
-  const last = block.msgs > 0 ? block.lastSequence : end;
-  return {
-    number: block.number,
-    bytes: block.bytes,
-    firstSequence: block.msgs > 0 ? block.firstSequence : last + 1,
-    firstTimeHi: block.firstHi,
-    firstTimeLo: block.firstLo,
-    lastSequence: last,
-    lastTimeHi: block.lastHi,
-    lastTimeLo: block.lastLo,
-    deleted: block.msgs > 0 && (block.deleted?.size ?? 0) > 0 ? block.deleted : undefined,
-    ttls: block.ttls,
-    schedules: block.schedules,
-  };
-}
-
-function sideFiles(core: StoreCore, keys: StoreKeys): [string, Buffer][] {
-  const { config, timed } = core;
-  const stamp = core.lastSequence + 1;
-  const files: [string, Buffer][] = [];
-  if (config.allowMsgTtl) files.push([storeNames.ttls, encodeHashWheel(timed.wheel, stamp)]);
-  if (config.allowMsgSchedules) {
-    const plain = encodeSchedulesDb({ stamp, entries: timed.schedules.entries() });
-    files.push([storeNames.schedules, sealSchedulesDb(plain, keys.meta, core.parts.random)]);
-  }
-  return files;
-}
-
-// ---- reading ----
 
 /** Takes the state from index.db. False: there is none that can be used; the core is as it was. */
 export async function readIndex(
@@ -157,7 +38,7 @@ export async function readIndex(
   keys: StoreKeys,
   loader: Loader,
 ): Promise<boolean> {
-  const file = await readIfThere(core.parts, path(core, storeNames.index));
+  const file = await readIfThere(core.parts, pathBesideBlocks(core, storeNames.index));
   if (file === undefined) return false;
   try {
     return await new IndexReader(core, keys, loader, file).read();
@@ -174,7 +55,7 @@ class IndexReader {
   private readonly loader: Loader;
   private readonly file: Buffer;
   /** Of subjects, in the order of the file. */
-  private entries = new Uint32Array(1024);
+  private entries = new Uint32Array(0);
   private count = 0;
   private missing: readonly IndexBlock[] = [];
   private present: readonly IndexBlock[] = [];
@@ -190,7 +71,9 @@ class IndexReader {
 
   async read(): Promise<boolean> {
     const { core, keys } = this;
-    const sealed = openIndexDb(HighwayKey.from(core.parts.name), this.file);
+    const key = HighwayKey.from(core.parts.name);
+    const sealed = await inTurns(core.turns, checkedContent(key, this.file));
+    if (sealed === undefined || this.file.length < indexDbBytesMin) return false;
     const content = keys.meta === undefined ? sealed : keys.meta.open(sealed);
     const db = await this.decode(content);
     const usable = indexDbError(db) === undefined && (await this.takeBlocks(db));
@@ -238,7 +121,7 @@ class IndexReader {
   private keepsLimits({ messages, bytes }: IndexDb): boolean {
     const { config, subjects } = this.core;
     const keeps = (count: number, max: number): boolean => max <= 0 || count <= max;
-    const entries = this.entries.subarray(0, this.count);
+    const { entries } = this;
     return (
       keeps(messages, config.maxMsgs) &&
       keeps(bytes, config.maxBytes) &&
@@ -248,25 +131,18 @@ class IndexReader {
 
   private async decode(content: Buffer): Promise<IndexDb> {
     const { index } = this.core.subjects;
-    const steps = decodeIndexDbInSteps(content, (buffer, start, end, total, first, last) => {
+    const onSubject: SubjectVisitor = (buffer, start, end, total, first, last) => {
       const entry = index.ensure(buffer, start, end);
       index.setTotal(entry, total);
       index.setFirstBlock(entry, first);
       index.setLastBlock(entry, last);
-      if (this.count === this.entries.length) this.grow();
       this.entries[this.count++] = entry;
+    };
+    const steps = decodeIndexDbInSteps(content, onSubject, (subjects) => {
+      index.expect(subjects);
+      this.entries = new Uint32Array(subjects);
     });
-    for (;;) {
-      const step = steps.next();
-      if (step.done === true) return step.value;
-      await this.core.turns.next();
-    }
-  }
-
-  private grow(): void {
-    const grown = new Uint32Array(this.entries.length * 2);
-    grown.set(this.entries);
-    this.entries = grown;
+    return inTurns(this.core.turns, steps);
   }
 
   /** Takes those that are there. The last one must be, and none behind it. */
@@ -327,13 +203,14 @@ class IndexReader {
 
   private async readCompanion(): Promise<void> {
     const { core, file } = this;
-    const bytes = await readIfThere(core.parts, path(core, companionName));
-    const from = openCompanion(core.parts.name, bytes, file.subarray(file.length - checksumBytes));
+    const bytes = await readIfThere(core.parts, pathBesideBlocks(core, companionName));
+    const hash = file.subarray(file.length - checksumBytes);
+    const from = await inTurns(core.turns, openCompanion(core.parts.name, bytes, hash));
     if (from === undefined) return;
     for (const number of this.unknown) {
       core.leftovers.push(core.newBlock(number, core.lastSequence));
     }
-    core.lastsKnown = applyCompanion(core, from, this.entries.subarray(0, this.count));
+    core.lastsKnown = await inTurns(core.turns, applyCompanion(core, from, this.entries));
   }
 }
 
@@ -370,7 +247,7 @@ export async function readSideFiles(
   const from = { ttls: 0, schedules: 0 };
   const first = Math.max(1, core.firstSequence);
   if (core.config.allowMsgTtl) {
-    const bytes = await readIfThere(core.parts, path(core, storeNames.ttls));
+    const bytes = await readIfThere(core.parts, pathBesideBlocks(core, storeNames.ttls));
     const found = bytes === undefined ? undefined : decodeHashWheel(bytes);
     found?.wheel.forEach((sequence, hi, lo) => {
       if (core.blockOf(sequence) !== undefined) core.timed.wheel.add(sequence, hi, lo);
@@ -378,7 +255,7 @@ export async function readSideFiles(
     from.ttls = Math.max(first, found?.stamp ?? 0);
   }
   if (core.config.allowMsgSchedules) {
-    const file = await readIfThere(core.parts, path(core, storeNames.schedules));
+    const file = await readIfThere(core.parts, pathBesideBlocks(core, storeNames.schedules));
     const bytes = file && openSchedulesDb(file, keys.meta);
     const found = bytes === undefined ? undefined : decodeSchedulesDb(bytes);
     for (const { subject, sequence, timeHi, timeLo } of found?.entries ?? []) {

@@ -5,17 +5,15 @@
 import type { Timer } from '../../platform/clock.ts';
 import type { Block } from './block.ts';
 import { Compaction } from './compaction.ts';
-import { writeIndex } from './index-file.ts';
 import type { Loader } from './loader.ts';
 import type { Remover } from './remover.ts';
 import type { StoreCore } from './store-core.ts';
 import type { StoreKeys } from './store-keys.ts';
+import { subjectsAtOnceMax, writeIndex } from './write-index.ts';
 
 const delayMs = 1000;
 /** index.db is written so long after a change, and not more often. */
 const indexDelayMs = 120_000;
-/** Writing it takes the loop for too long above so many subjects. */
-const indexSubjectsMax = 50_000;
 
 export class Maintenance {
   private readonly core: StoreCore;
@@ -68,9 +66,10 @@ export class Maintenance {
       });
   }
 
+  /** A large one would be given up as soon as the stream changes, so it waits for the close. */
   private wantsIndex(): boolean {
     const { core } = this;
-    return core.changes !== this.indexed && core.subjects.size <= indexSubjectsMax;
+    return core.changes !== this.indexed && core.subjects.size <= subjectsAtOnceMax;
   }
 
   private async run(): Promise<void> {

@@ -23,7 +23,15 @@ export class ByteWriter {
     return [...this.done, this.buffer.subarray(0, this.at)];
   }
 
-  /** The same in one piece. */
+  /** What was written since the last call, in one piece. Writing may go on. */
+  take(): Buffer {
+    const taken = Buffer.concat(this.chunks());
+    this.done.length = 0;
+    this.at = 0;
+    return taken;
+  }
+
+  /** What was written, in one piece. */
   finish(): Buffer {
     return this.done.length === 0 ? this.buffer.subarray(0, this.at) : Buffer.concat(this.chunks());
   }

@@ -51,7 +51,12 @@ export class StoreKey {
 
   /** The same for content in pieces. */
   sealParts(plain: readonly Uint8Array[], random: Random): Buffer {
-    return sealWith(this.cipher, this.seed, random.bytes(nonceBytes[this.cipher]), plain);
+    return Buffer.concat([...this.sealEach(plain, random)]);
+  }
+
+  /** The same again, for a large file: each piece is sealed when it is asked for. */
+  sealEach(plain: Iterable<Uint8Array>, random: Random): Iterable<Buffer> {
+    return sealedParts(this.cipher, this.seed, random.bytes(nonceBytes[this.cipher]), plain);
   }
 
   /** Throws StoreFormatError when the bytes were not sealed with this key, or changed. */
@@ -104,9 +109,19 @@ function sealWith(
   nonce: Buffer,
   plain: readonly Uint8Array[],
 ): Buffer {
+  return Buffer.concat([...sealedParts(cipher, key, nonce, plain)]);
+}
+
+function* sealedParts(
+  cipher: StoreCipherName,
+  key: Buffer,
+  nonce: Buffer,
+  plain: Iterable<Uint8Array>,
+): Generator<Buffer> {
   const sealer = createSealer(cipher, key, nonce);
-  const encrypted = plain.map((part) => sealer.update(part));
-  return Buffer.concat([nonce, ...encrypted, sealer.final(), sealer.getAuthTag()]);
+  yield nonce;
+  for (const part of plain) yield sealer.update(part);
+  yield Buffer.concat([sealer.final(), sealer.getAuthTag()]);
 }
 
 function createSealer(cipher: StoreCipherName, key: Buffer, nonce: Buffer) {

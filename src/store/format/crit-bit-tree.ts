@@ -21,6 +21,8 @@ export interface KeySource {
 export const noRef = 0x7fffffff;
 const place = 0;
 const left = 1;
+/** The nodes that an insert has passed. */
+const path: number[] = [];
 
 export class CritBitTree {
   root = noRef;
@@ -80,20 +82,20 @@ export class CritBitTree {
     const start = this.keys.keyStart(entry);
     const length = this.keys.keyLength(entry);
     this.version++;
-    const near = this.nearest(buffer, start, length);
-    if (near < 0) {
+    if (this.root === noRef) {
       this.root = ~entry;
       return;
     }
-    const at = this.difference(near, buffer, start, length);
-    let parent = -1;
-    let side = 0;
+    let depth = 0;
     let ref = this.root;
-    while (ref >= 0 && this.placeOf(ref) < at) {
-      parent = ref;
-      side = sideOf(this.placeOf(ref), buffer, start, length);
-      ref = this.child(ref, side);
+    for (; ref >= 0; ref = this.child(ref, sideOf(this.placeOf(ref), buffer, start, length))) {
+      path[depth++] = ref;
     }
+    const at = this.difference(~ref, buffer, start, length);
+    // The new node belongs near the leaf as a rule, so its place is looked for from there.
+    while (depth > 0 && this.placeOf(path[depth - 1]!) >= at) ref = path[--depth]!;
+    const parent = depth === 0 ? -1 : path[depth - 1]!;
+    const side = parent < 0 ? 0 : sideOf(this.placeOf(parent), buffer, start, length);
     const node = this.nodes.allocate();
     const own = sideOf(at, buffer, start, length);
     this.nodes.set(node, place, at);

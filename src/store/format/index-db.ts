@@ -123,9 +123,9 @@ export class IndexDbEncoder {
     to.uvarint(lastBlock);
   }
 
-  /** All subjects of an index, whose size was announced. */
-  subjectsOf(index: SubjectIndex): void {
-    index.forEach((entry) => {
+  /** The subjects of an index, whose size was announced: all of them, or those among `rows` rows from `from` on. */
+  subjectsOf(index: SubjectIndex, from = 0, rows = index.rows): void {
+    index.visitAll(from, rows, (entry) => {
       const start = index.keyStart(entry);
       this.subject(
         index.keyBuffer(entry),
@@ -136,6 +136,11 @@ export class IndexDbEncoder {
         index.lastBlock(entry),
       );
     });
+  }
+
+  /** The content since the last call. `finish` leaves it out. */
+  take(): Buffer {
+    return this.to.take();
   }
 
   /** In order of their numbers. */
@@ -199,10 +204,11 @@ export function decodeIndexDb(content: Buffer, onSubject: SubjectVisitor): Index
 
 const subjectsPerStep = 4096;
 
-/** The same, to be left now and then: yields after some thousand subjects. */
+/** The same, to be left now and then: yields after some thousand subjects. `onCount` hears first how many come. */
 export function* decodeIndexDbInSteps(
   content: Buffer,
   onSubject: SubjectVisitor,
+  onCount?: (subjects: number) => void,
 ): Generator<undefined, IndexDb> {
   const from = new ByteReader(content, 'index.db');
   if (from.u8() !== magic) from.fail('no magic');
@@ -211,6 +217,7 @@ export function* decodeIndexDbInSteps(
   const state = decodeState(from);
   const numSubjects = from.uvarint();
   if (numSubjects * subjectBytesMin > from.left + numSubjects) from.fail('cut off');
+  onCount?.(numSubjects);
   for (let n = 0; n < numSubjects; n++) {
     decodeSubject(from, read, onSubject);
     if (n % subjectsPerStep === subjectsPerStep - 1) yield;

@@ -36,6 +36,14 @@ export class RowTable {
     this.counts = [0];
   }
 
+  /** Makes an empty table large enough for so many rows, so that it need not grow step by step. */
+  expect(rows: number): void {
+    if (rows < singleSlotsMax) return;
+    const slots = 2 ** Math.ceil(Math.log2((rows * 4) / 3 / parts));
+    this.tables = Array.from({ length: parts }, () => new Int32Array(slots));
+    this.counts = this.tables.map(() => 0);
+  }
+
   tableOf(hash: number): Int32Array {
     return this.tables[this.part(hash)]!;
   }

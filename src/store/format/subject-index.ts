@@ -67,7 +67,10 @@ export class SubjectIndex implements KeySource {
 
   /** The entry of a subject; -1: there is none. */
   find(buffer: Buffer, start: number, end: number): number {
-    const hash = this.hash(buffer, start, end);
+    return this.findHashed(buffer, start, end, this.hash(buffer, start, end));
+  }
+
+  private findHashed(buffer: Buffer, start: number, end: number, hash: number): number {
     const table = this.table.tableOf(hash);
     const mask = table.length - 1;
     for (let slot = hash & mask; ; slot = (slot + 1) & mask) {
@@ -85,8 +88,14 @@ export class SubjectIndex implements KeySource {
 
   /** The entry of a subject; a new one, of zeros, when there was none. */
   ensure(buffer: Buffer, start: number, end: number): number {
-    const found = this.find(buffer, start, end);
-    return found >= 0 ? found : this.add(buffer, start, end);
+    const hash = this.hash(buffer, start, end);
+    const found = this.findHashed(buffer, start, end, hash);
+    return found >= 0 ? found : this.add(buffer, start, end, hash);
+  }
+
+  /** So many subjects are about to be added to an empty index. */
+  expect(subjects: number): void {
+    if (this.count === 0) this.table.expect(subjects);
   }
 
   ensureText(subject: string): number {
@@ -99,8 +108,7 @@ export class SubjectIndex implements KeySource {
     return this.scratch;
   }
 
-  private add(buffer: Buffer, start: number, end: number): number {
-    const hash = this.hash(buffer, start, end);
+  private add(buffer: Buffer, start: number, end: number, hash: number): number {
     const entry = this.entries.allocate();
     this.entries.set(entry, words.position, this.bytes.store(buffer, start, end) + 1);
     this.entries.set(entry, words.hash, hash);
@@ -245,6 +253,15 @@ export class SubjectIndex implements KeySource {
     const end = Math.min(this.entries.rows, from + max);
     for (let entry = from; entry < end; entry++) {
       if (this.entries.get(entry, words.position) !== 0 && this.isMatch(entry, test)) visit(entry);
+    }
+    return end;
+  }
+
+  /** The same for all subjects. */
+  visitAll(from: number, max: number, visit: (entry: number) => void): number {
+    const end = Math.min(this.entries.rows, from + max);
+    for (let entry = from; entry < end; entry++) {
+      if (this.entries.get(entry, words.position) !== 0) visit(entry);
     }
     return end;
   }

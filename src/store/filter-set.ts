@@ -19,6 +19,10 @@ export class FilterSet {
   readonly wild: boolean;
   readonly key: string;
   readonly filters: readonly SubjectFilter[];
+  /** Undefined when there are more filters. */
+  readonly single: SubjectFilter | undefined;
+  /** Until the tree of subjects has this version, too many match to ask each for its next message. */
+  manyUntil = 0;
   /** No message from `emptyFrom` on and below `emptyTo` matches. */
   emptyFrom = 0;
   emptyTo = 0;
@@ -34,6 +38,7 @@ export class FilterSet {
     const given = filters.length === 0 ? ['>'] : filters;
     const compiled = given.map((one) => new SubjectFilter(one));
     this.filters = compiled;
+    this.single = compiled.length === 1 ? compiled[0] : undefined;
     this.all = compiled.some((one) => one.isEverything);
     this.wild = compiled.some((one) => !one.isLiteral);
     this.literals = new Set(filters.filter((_one, i) => compiled[i]?.isLiteral === true));

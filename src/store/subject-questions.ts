@@ -6,9 +6,7 @@ import type { Turns } from '../platform/work-turns.ts';
 import type { FilterSet } from './filter-set.ts';
 import type { SubjectIndex } from './format/subject-index.ts';
 import { SubjectSum } from './format/subject-sum.ts';
-
-/** A step of a walk in order costs as much as so many along the rows. */
-const costInOrder = 4;
+import { costInOrder, SubjectWalk } from './format/subject-walk.ts';
 
 export class SubjectQuestions {
   private readonly index: SubjectIndex;
@@ -41,7 +39,7 @@ export class SubjectQuestions {
       tell(few.reduce((sum, entry) => sum + worthOf(entry), 0));
       return;
     }
-    const sum = new SubjectSum(index, set, worthOf);
+    const sum = new SubjectSum(index, set, worthOf, set.single);
     index.addSum(sum);
     try {
       while (sum.advance(turns.share)) await turns.next();
@@ -59,10 +57,7 @@ export class SubjectQuestions {
       few.forEach(visit);
       return;
     }
-    for (let at = 0; ; ) {
-      at = index.visit(at, turns.share, set, visit);
-      if (at >= index.rows) return;
-      await turns.next();
-    }
+    const walk = new SubjectWalk(index, set, set.single);
+    while (walk.advance(turns.share, visit)) await turns.next();
   }
 }

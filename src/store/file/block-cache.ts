@@ -7,13 +7,17 @@
  * fresh memory costs three times as much as copying into it, because the system clears it and the garbage collector
  * runs.
  */
+import type { Scheduler } from '../../platform/clock.ts';
 import { type Segment, segmentBytes } from './segment.ts';
+import { SingleRecords } from './single-records.ts';
 
 export const blockCacheBytesDefault = 32 << 20;
 /** Segments that went and whose memory may be used again: what large batches take while their files are behind. */
 const sparesMax = 256;
 /** The same while the oldest one waits for its file: as many as may wait (flusher.ts). */
 const waitingMax = 512;
+/** A segment above this gets the memory of a whole one, which any other can use after it. */
+const wholeBytesMin = segmentBytes - (segmentBytes >> 3);
 
 /** Nobody needs its memory to write its file. */
 function isWritten({ block, start, end }: Segment): boolean {
@@ -23,6 +27,8 @@ function isWritten({ block, start, end }: Segment): boolean {
 export class BlockCache {
   readonly bytesMax: number;
   bytes = 0;
+  /** Few and small, so they do not count. */
+  readonly singles = new SingleRecords();
   private newest: Segment | undefined = undefined;
   private oldest: Segment | undefined = undefined;
   /** The newest of those that nobody read since the last sweep; all older ones rest, too. */
@@ -31,6 +37,7 @@ export class BlockCache {
   private readonly spares: Segment[] = [];
   /** Somebody may read in them until the turn ends. */
   private leaving: Segment[] = [];
+  private isEnding = false;
 
   constructor(bytesMax = blockCacheBytesDefault) {
     this.bytesMax = bytesMax;
@@ -39,11 +46,22 @@ export class BlockCache {
   /** Memory for a segment, with anything in it. */
   allocate(bytes: number): Buffer {
     const [spare] = this.spares;
-    if (bytes !== segmentBytes || spare === undefined || !isWritten(spare)) {
-      return Buffer.allocUnsafeSlow(bytes);
+    if (bytes <= wholeBytesMin || bytes > segmentBytes) return Buffer.allocUnsafeSlow(bytes);
+    if (spare === undefined || !isWritten(spare)) {
+      return Buffer.allocUnsafeSlow(segmentBytes).subarray(0, bytes);
     }
     this.spares.shift();
-    return spare.buffer;
+    return spare.buffer.length === bytes ? spare.buffer : Buffer.from(spare.buffer.buffer, 0, bytes);
+  }
+
+  /** Has `endTurn` called, for those who fill the cache outside of a commit. */
+  endTurnLater(scheduler: Scheduler): void {
+    if (this.isEnding || this.leaving.length === 0) return;
+    this.isEnding = true;
+    scheduler.endOfTurn(() => {
+      this.isEnding = false;
+      this.endTurn();
+    });
   }
 
   /** The turn ends: nobody reads any more in what left the cache during it. */
@@ -119,6 +137,7 @@ export class BlockCache {
     }
     // The newest may be read all the time.
     this.resting = this.newest?.older;
+    this.singles.clear();
     this.spares.length = 0;
     this.leaving.length = 0;
     return before - this.bytes;
@@ -129,7 +148,7 @@ export class BlockCache {
     const { segments } = segment.block;
     const index = segments.indexOf(segment);
     if (index >= 0) segments[index] = undefined;
-    const isWhole = segment.buffer.length === segmentBytes;
+    const isWhole = segment.buffer.buffer.byteLength === segmentBytes;
     if (isWhole && this.leaving.length < sparesMax) this.leaving.push(segment);
   }
 

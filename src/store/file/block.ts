@@ -66,6 +66,9 @@ export class Block {
   readonly starts: number[] = [];
   readonly floors: number[] = [];
   readonly segments: (Segment | undefined)[] = [];
+  /** Messages that are in memory without their segment, by sequence (single-records.ts). */
+  singles: Map<number, Segment> | undefined = undefined;
+  singleReads = 0;
   tableEnd = 0;
   /** The highest message before `tableEnd`, where the table was read from the file. */
   tableLast = 0;
@@ -224,6 +227,7 @@ export class Block {
     this.starts.length = 0;
     this.floors.length = 0;
     this.segments.length = 0;
+    this.singles = undefined;
     this.tableEnd = 0;
     this.tableLast = 0;
     this.generation++;

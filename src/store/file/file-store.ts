@@ -436,11 +436,11 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
 
   async warm(sequence: number): Promise<void> {
     const block = this.core.blockOf(sequence);
-    if (block !== undefined) await this.loader.load(block, sequence);
+    if (block !== undefined) await this.loader.loadSingle(block, sequence);
   }
 
   warmNext(from: number, filters: readonly string[]): Promise<void> {
-    return this.queries.warmWhile(() => this.reader.next(from, this.reader.filterSets.of(filters)));
+    return this.queries.warmNext(from, this.reader.filterSets.of(filters));
   }
 
   warmLast(filter: string): Promise<void> {

@@ -53,6 +53,11 @@ export class Loader {
     }
   }
 
+  /** The same for somebody who may want no other message of the segment. */
+  async loadSingle(block: Block, sequence: number): Promise<void> {
+    if (!(await this.core.cache.singles.read(block, sequence))) await this.load(block, sequence);
+  }
+
   /** Finds where all segments of a block begin. */
   async completeTable(block: Block): Promise<void> {
     while (!block.removed && !block.tableComplete) {
@@ -97,6 +102,7 @@ export class Loader {
   private put(block: Block, index: number, segment: Segment): void {
     block.segments[index] = segment;
     this.core.cache.add(segment);
+    this.core.cache.endTurnLater(this.core.parts.scheduler);
     if (segment.bad !== undefined) this.host.onBadSegment(block, segment);
   }
 
@@ -178,7 +184,7 @@ export class Loader {
       const start = block.tableEnd;
       const end = Math.min(plain.length, start + Math.max(segmentBytes, firstRecord(plain, start)));
       // A copy: the whole block must not live as long as its last segment.
-      const bytes = Buffer.allocUnsafeSlow(end - start);
+      const bytes = this.core.cache.allocate(end - start);
       plain.copy(bytes, 0, start, end);
       const segment = this.segmentOf(block, start, bytes, block.tableLast);
       const found = segment.used > 0 ? 0 : findRecord(plain.subarray(start + 1), block.key);
@@ -207,7 +213,8 @@ export class Loader {
   /** The same, but where somebody else has cut or deleted the file the rest is zeros, which are no records. */
   private async readRecords(block: Block, position: number, length: number): Promise<Buffer> {
     const { generation } = block;
-    const bytes = Buffer.allocUnsafeSlow(length);
+    // What the read leaves out must not be records of another stream.
+    const bytes = this.core.cache.allocate(length).fill(0);
     const count = await fill(bytes, block, position).catch((error: unknown) => {
       if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
       return 0;

@@ -66,12 +66,25 @@ export class Queries {
     while (!this.core.closed && ask() === 'cold') await this.loadCold();
   }
 
+  /** The same for the next match, which a list of matches may tell without a search. */
+  async warmNext(from: number, set: FilterSet): Promise<void> {
+    const { reader } = this;
+    while (!this.core.closed && reader.next(from, set) === 'cold') {
+      await (reader.lists.onCold(set) ?? this.loadCold());
+    }
+  }
+
   private async loadCold(): Promise<void> {
-    const { coldBlock, coldSequence, coldSet } = this.reader;
+    const { coldBlock, coldSequence, coldSet, isColdSingle } = this.reader;
     if (coldSet !== undefined) {
       await this.findLasts();
       await this.reader.lasts.search(coldSet);
-    } else if (coldBlock !== undefined) await this.loader.load(coldBlock, coldSequence);
+    } else if (coldBlock !== undefined) {
+      const { loader } = this;
+      await (isColdSingle
+        ? loader.loadSingle(coldBlock, coldSequence)
+        : loader.load(coldBlock, coldSequence));
+    }
   }
 
   // ---- last sequences ----

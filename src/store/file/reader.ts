@@ -9,6 +9,7 @@ import type { StoredMsg } from '../stored-msg.ts';
 import type { ReadResult } from '../stream-store.ts';
 import { SubjectQuestions } from '../subject-questions.ts';
 import type { Block } from './block.ts';
+import { MatchLists } from './match-lists.ts';
 import { fillMsg, sizeAt, subjectOf } from './record.ts';
 import type { Segment } from './segment.ts';
 import type { StoreCore } from './store-core.ts';
@@ -18,9 +19,12 @@ export class Reader implements LastMatchesHost {
   readonly all = this.filterSets.ofOne('>');
   readonly questions: SubjectQuestions;
   readonly lasts: LastMatches;
+  readonly lists: MatchLists;
   /** Where the last `cold` came from. */
   coldBlock: Block | undefined = undefined;
   coldSequence = 0;
+  /** Only that message is needed. */
+  isColdSingle = false;
   /** Or it came from here: the subjects have to be asked for the last match. */
   coldSet: FilterSet | undefined = undefined;
   /** What the last `locate` or search found. */
@@ -34,6 +38,7 @@ export class Reader implements LastMatchesHost {
     const { index } = core.subjects;
     this.questions = new SubjectQuestions(index, core.turns);
     this.lasts = new LastMatches(index, this.questions, this);
+    this.lists = new MatchLists(core);
   }
 
   // ---- by sequence ----
@@ -53,11 +58,18 @@ export class Reader implements LastMatchesHost {
   /** The same, when the block is known. */
   locateIn(block: Block, sequence: number): ReadResult {
     const segment = this.core.resident(block, sequence);
-    if (segment === undefined) return this.cold(block, sequence);
+    if (segment === undefined) return this.locateSingle(block, sequence);
     const at = segment.find(sequence);
     if (at < 0) return 'damaged';
     this.core.cache.touch(segment);
     this.found(segment, at, sequence);
+    return 'ok';
+  }
+
+  private locateSingle(block: Block, sequence: number): ReadResult {
+    const single = block.singles?.get(sequence);
+    if (single === undefined) return this.cold(block, sequence, true);
+    this.found(single, 0, sequence);
     return 'ok';
   }
 
@@ -67,7 +79,8 @@ export class Reader implements LastMatchesHost {
     this.sequence = sequence;
   }
 
-  private cold(block: Block, sequence: number): 'cold' {
+  private cold(block: Block, sequence: number, isSingle = false): 'cold' {
+    this.isColdSingle = isSingle;
     this.coldBlock = block;
     this.coldSequence = sequence;
     this.coldSet = undefined;
@@ -97,7 +110,25 @@ export class Reader implements LastMatchesHost {
   /** Finds the first live message from `from` on that matches. Damaged ones are passed over. */
   next(from: number, filter: FilterSet): ReadResult {
     if (filter.literal !== undefined) return this.nextOfSubject(from, filter);
-    return this.search(from, filter, filter.all ? everyBlock : this.range(filter));
+    if (filter.all) return this.search(from, filter, everyBlock);
+    return this.nextListed(from, filter) ?? this.search(from, filter, this.range(filter));
+  }
+
+  /** Undefined: no list of matches has one. How far that is sure is kept with the filter. */
+  private nextListed(from: number, filter: FilterSet): ReadResult | undefined {
+    const { lists } = this;
+    let at = filter.skip(from);
+    for (let next = lists.skip(filter, at); next !== undefined; next = lists.skip(filter, at)) {
+      if (next > at) {
+        at = next;
+        continue;
+      }
+      const result = this.locate(at);
+      if (result === 'ok' || result === 'cold') return this.keep(from, filter, at, result);
+      at++;
+    }
+    this.keep(from, filter, at, 'none');
+    return undefined;
   }
 
   private nextOfSubject(from: number, filter: FilterSet): ReadResult {
@@ -143,9 +174,12 @@ export class Reader implements LastMatchesHost {
   }
 
   /** Before more of the stream is searched, or read: where few subjects match it may be known which message is next. */
-  private nextOfFew(from: number, { filters }: FilterSet): ReadResult | undefined {
+  private nextOfFew(from: number, set: FilterSet): ReadResult | undefined {
     const { subjects } = this.core;
-    const entries = subjects.index.few(filters, fewSubjects);
+    const { version } = subjects.index.tree;
+    if (version < set.manyUntil && subjects.size > fewSubjects) return undefined;
+    const entries = subjects.index.few(set.filters, fewSubjects);
+    if (entries === undefined) set.manyUntil = version + fewSubjects;
     if (entries === undefined || !entries.every((entry) => subjects.isKnown(entry))) {
       return undefined;
     }

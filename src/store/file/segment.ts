@@ -14,8 +14,11 @@ import type { SubjectIndex } from '../format/subject-index.ts';
 import type { Block } from './block.ts';
 import { kindAt, plausibleAt, recordKinds, sequenceAt, sizeAt, subjectOffset } from './record.ts';
 
-/** A segment is closed when it has reached this; a larger record gets one of its own. */
-export const segmentBytes = 128 << 10;
+/**
+ * A segment is closed when it has reached this; a larger record gets one of its own. The chunks of an object store have
+ * 128 KiB, and fit with their subject.
+ */
+export const segmentBytes = 129 << 10;
 /** The same while the cache is too full. */
 export const segmentBytesPressed = 16 << 10;
 /** What the first segment of a block begins with. */

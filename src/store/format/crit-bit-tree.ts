@@ -49,6 +49,12 @@ export class CritBitTree {
     return this.nodes.get(node, place);
   }
 
+  /** How many bits all subjects below a node have in common. */
+  commonBits(node: number): number {
+    const at = this.placeOf(node);
+    return (at >>> 8) * 8 + Math.clz32(~at & 255) - 24;
+  }
+
   /** `side` 0 is left, 1 right. */
   child(node: number, side: number): number {
     return this.nodes.get(node, left + side) | 0;

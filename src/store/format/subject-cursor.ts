@@ -4,12 +4,17 @@ import type { SubjectFilter } from './subject-filter.ts';
 /**
  * Walks through the subjects that match a filter, in the order of their bytes. The walk can be interrupted at any
  * time: it remembers its last subject and finds its place again, whatever was added or removed meanwhile.
+ *
+ * A subject that does not match shows which others cannot, and they are passed over. So a filter like `*.name` costs a few steps
+ * for each first token, however many subjects begin with that token.
  */
 export class SubjectCursor {
   private readonly keys: KeySource;
   private readonly tree: CritBitTree;
   private readonly filter: SubjectFilter;
-  /** What is still to be walked; the top comes first. */
+  /** What is to be walked first. */
+  private ahead = noRef;
+  /** Nodes whose right side is to be walked then; the top comes first. */
   private readonly stack: number[] = [];
   private version = -1;
   private started = false;
@@ -24,7 +29,7 @@ export class SubjectCursor {
     this.filter = filter;
   }
 
-  /** The next entry that shares the filter's beginning, whether or not it matches (`isMatch`); -1 at the end. */
+  /** The next entry that had to be looked at, whether or not it matches (`isMatch`); -1 at the end. */
   next(): number {
     if (!this.started) this.begin();
     else if (this.version !== this.tree.version) this.seek();
@@ -35,7 +40,23 @@ export class SubjectCursor {
     const length = this.keys.keyLength(entry);
     this.remember(buffer, start, length);
     this.isMatch = this.filter.matches(buffer, start, start + length);
+    if (!this.isMatch) this.passOver(this.filter.bitsToRefuse(buffer, start, start + length));
     return entry;
+  }
+
+  /** Leaves out the subjects that have so many bits in common with the last one. */
+  private passOver(bits: number): void {
+    const { stack, tree } = this;
+    while (stack.length > 0 && tree.commonBits(stack[stack.length - 1]!) >= bits) stack.pop();
+  }
+
+  /** The subject is the one that was found last, or comes before it. */
+  hasPassed(entry: number): boolean {
+    const { keys, key, keyLength } = this;
+    const at = this.tree.difference(entry, key, 0, keyLength);
+    return (
+      at < 0 || sideOf(at, keys.keyBuffer(entry), keys.keyStart(entry), keys.keyLength(entry)) === 0
+    );
   }
 
   /** The subject that was found last. */
@@ -56,22 +77,21 @@ export class SubjectCursor {
     const { bytes, prefixLength, isLiteral } = this.filter;
     if (isLiteral) {
       const near = this.tree.nearest(bytes, 0, prefixLength);
-      if (near >= 0 && this.tree.difference(near, bytes, 0, prefixLength) < 0)
-        this.stack.push(~near);
+      if (near >= 0 && this.tree.difference(near, bytes, 0, prefixLength) < 0) this.ahead = ~near;
       return;
     }
-    const ref = this.tree.below(bytes, prefixLength);
-    if (ref !== noRef) this.stack.push(ref);
+    this.ahead = this.tree.below(bytes, prefixLength);
   }
 
   private pop(): number {
-    const ref = this.stack.pop();
-    if (ref === undefined) return -1;
-    let at = ref;
-    while (at >= 0) {
-      this.stack.push(this.tree.child(at, 1));
-      at = this.tree.child(at, 0);
+    let at = this.ahead;
+    this.ahead = noRef;
+    if (at === noRef) {
+      const node = this.stack.pop();
+      if (node === undefined) return -1;
+      at = this.tree.child(node, 1);
     }
+    for (; at >= 0; at = this.tree.child(at, 0)) this.stack.push(at);
     return ~at;
   }
 
@@ -93,9 +113,9 @@ export class SubjectCursor {
     const different = tree.difference(near, key, 0, keyLength);
     while (ref >= 0 && (different < 0 || tree.placeOf(ref) < different)) {
       const side = sideOf(tree.placeOf(ref), key, 0, keyLength);
-      if (side === 0) this.stack.push(tree.child(ref, 1));
+      if (side === 0) this.stack.push(ref);
       ref = tree.child(ref, side);
     }
-    if (different >= 0 && sideOf(different, key, 0, keyLength) === 0) this.stack.push(ref);
+    if (different >= 0 && sideOf(different, key, 0, keyLength) === 0) this.ahead = ref;
   }
 }

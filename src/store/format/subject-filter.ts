@@ -7,6 +7,10 @@ const dot = 0x2e;
 const star = 0x2a;
 const greater = 0x3e;
 
+export interface SubjectTest {
+  matches(buffer: Buffer, start: number, end: number): boolean;
+}
+
 export class SubjectFilter {
   readonly bytes: Buffer;
   readonly isEverything: boolean;
@@ -16,6 +20,8 @@ export class SubjectFilter {
   readonly prefixLength: number;
   /** All that begins so matches. */
   readonly isPrefix: boolean;
+  /** A literal token follows a wildcard. */
+  readonly hasLaterLiteral: boolean;
 
   /** `text` is latin1. */
   constructor(text: string) {
@@ -25,6 +31,9 @@ export class SubjectFilter {
     this.isLiteral = !this.isEverything && this.prefixLength === this.bytes.length;
     const isTail = this.prefixLength === this.bytes.length - 1 && this.bytes.at(-1) === greater;
     this.isPrefix = this.isEverything || isTail;
+    this.hasLaterLiteral = this.bytes.some(
+      (byte, i) => i > this.prefixLength && byte !== dot && !this.wildcardAt(i),
+    );
   }
 
   private literalLength(): number {
@@ -57,5 +66,26 @@ export class SubjectFilter {
       i++;
     }
     return at === end;
+  }
+
+  /**
+   * For a subject that does not match: how many bits of it show that. No subject that begins with these bits matches. The
+   * end of a subject counts as a byte of zeros.
+   */
+  bitsToRefuse(subject: Buffer, start: number, end: number): number {
+    const { bytes } = this;
+    let at = start;
+    for (let i = 0; i <= bytes.length; i++, at++) {
+      if (this.wildcardAt(i)) {
+        const token = at;
+        while (at < end && subject[at] !== dot) at++;
+        const goesOn = ++i < bytes.length;
+        if (at === token || goesOn !== at < end) return (at - start + 1) * 8;
+        continue;
+      }
+      const differing = (at < end ? subject[at]! : 0) ^ (bytes[i] ?? 0);
+      if (differing !== 0) return (at - start) * 8 + Math.clz32(differing) - 23;
+    }
+    return Number.POSITIVE_INFINITY;
   }
 }

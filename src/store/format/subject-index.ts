@@ -6,8 +6,8 @@
  * - An entry is a row of words (paged-words.ts), its bytes a slot (byte-slots.ts). Its number stays the same until
  *   `remove`; afterwards it may be another subject's.
  * - Found by a hash table (row-table.ts), seeded so that nobody can choose subjects that collide.
- * - Filters with wildcards go through a crit-bit tree (crit-bit-tree.ts): only the subjects that share the
- *   filter's beginning are looked at. A cursor stays valid whatever is added or removed meanwhile.
+ * - Filters with wildcards go through a crit-bit tree (crit-bit-tree.ts): subjects that differ from the
+ *   filter's literal tokens are passed over in bulk. A cursor stays valid whatever is added or removed meanwhile.
  * - Where that would be many of them, going row by row (`visit`) is several times as fast, and can be done in pieces as well.
  *
  * Subjects are bytes, at most 65,535, without zeros.
@@ -17,8 +17,8 @@ import { CritBitTree, type KeySource } from './crit-bit-tree.ts';
 import { PagedWords } from './paged-words.ts';
 import { mixHash, RowTable } from './row-table.ts';
 import { SubjectCursor } from './subject-cursor.ts';
-import type { SubjectFilter } from './subject-filter.ts';
-import type { SubjectSum, SubjectTest } from './subject-sum.ts';
+import type { SubjectFilter, SubjectTest } from './subject-filter.ts';
+import type { SubjectSum } from './subject-sum.ts';
 
 /** Words of an entry. `position` is 0 in a free row: positions count from one there. */
 const words = {
@@ -302,6 +302,11 @@ export class SubjectIndex implements KeySource {
     return filters.some((filter) => filter.isPrefix && this.isPrefixOfAll(filter));
   }
 
+  /** A cursor may get by without a look at every subject. */
+  isNarrowedBy(filter: SubjectFilter): boolean {
+    return filter.isLiteral || filter.hasLaterLiteral || !this.isPrefixOfAll(filter);
+  }
+
   /** All subjects begin like the filter. */
   private isPrefixOfAll({ bytes, prefixLength }: SubjectFilter): boolean {
     return this.tree.below(bytes, prefixLength) === this.tree.root;
@@ -312,7 +317,7 @@ export class SubjectIndex implements KeySource {
     return test.matches(this.keyBuffer(entry), start, start + this.keyLength(entry));
   }
 
-  /** Entries whose subject matches, and others that begin alike, in the order of their bytes, as long as one asks. */
+  /** Entries whose subject matches, and some others, in the order of their bytes, as long as one asks. */
   cursor(filter: SubjectFilter): SubjectCursor {
     return new SubjectCursor(this, this.tree, filter);
   }

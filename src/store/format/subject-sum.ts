@@ -3,39 +3,36 @@
  * before and after (`SubjectIndex.changing`, `changed`), which corrects the sum for subjects that were counted
  * already. So at the end it is what a sum in one go would be at that moment.
  */
+import type { SubjectFilter, SubjectTest } from './subject-filter.ts';
 import type { SubjectIndex } from './subject-index.ts';
-
-export interface SubjectTest {
-  matches(buffer: Buffer, start: number, end: number): boolean;
-}
+import { SubjectWalk } from './subject-walk.ts';
 
 export class SubjectSum {
   total = 0;
-  private readonly index: SubjectIndex;
-  private readonly test: SubjectTest;
+  private readonly walk: SubjectWalk;
   private readonly worthOf: (entry: number) => number;
-  /** Rows below were visited. */
-  private at = 0;
 
-  constructor(index: SubjectIndex, test: SubjectTest, worthOf: (entry: number) => number) {
-    this.index = index;
-    this.test = test;
+  /** `filter`: the test as a filter, if it is a single one. */
+  constructor(
+    index: SubjectIndex,
+    test: SubjectTest,
+    worthOf: (entry: number) => number,
+    filter?: SubjectFilter,
+  ) {
+    this.walk = new SubjectWalk(index, test, filter);
     this.worthOf = worthOf;
   }
 
   /** Visits up to `max` more subjects; false when none is left. */
   advance(max: number): boolean {
-    this.at = this.index.visit(this.at, max, this.test, (entry) => {
+    return this.walk.advance(max, (entry) => {
       this.total += this.worthOf(entry);
     });
-    return this.at < this.index.rows;
   }
 
   /** 1: the subject counts as it is now; -1: it does so no longer. */
   correct(entry: number, by: 1 | -1): void {
-    if (entry < this.at && this.index.isMatch(entry, this.test)) {
-      this.total += by * this.worthOf(entry);
-    }
+    if (this.walk.hasPassed(entry)) this.total += by * this.worthOf(entry);
   }
 
   /** All subjects are gone. */

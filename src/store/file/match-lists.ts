@@ -1,0 +1,136 @@
+/**
+ * For readers whose filters match a small part of a large bucket: the sequences of all matches, taken from the table of
+ * subjects. With such a list a reader goes from match to match, instead of reading and comparing everything between them.
+ *
+ * A list has every message that matched when it was begun. Later ones have higher sequences, and whoever reads finds out which
+ * are gone, so a list needs no care. One is tried for only after its reader has loaded some segments, with about the effort
+ * that these took, and again after four times as many. So a single get pays nothing, and a failure wastes little.
+ */
+import type { FilterSet } from '../filter-set.ts';
+import { costInOrder } from '../format/subject-walk.ts';
+import { SequenceList } from '../sorted-sequences.ts';
+import type { StoreCore } from './store-core.ts';
+
+/** So many subjects are looked at in the time that it takes to load and search a segment. */
+const stepsPerLoad = 2048;
+const firstTryLoads = 2;
+/** A list of more than this share of the messages saves nothing. */
+const shareMax = 1 / 8;
+const listsMax = 1024;
+/** A list that nobody has used for so long makes room for others. */
+const unusedMsMax = 60_000;
+
+interface MatchList {
+  readonly sequences: Float64Array;
+  /** It says nothing of messages above. */
+  readonly through: number;
+  isUsed: boolean;
+}
+
+export class MatchLists {
+  private readonly core: StoreCore;
+  private readonly lists = new Map<FilterSet, MatchList>();
+  /** Of readers without a list. */
+  private readonly efforts = new WeakMap<FilterSet, { loads: number; nextTry: number }>();
+  /** Sequences in all lists: no more than the stream had subjects when the last one was made. */
+  private listed = 0;
+  private sweptMs = 0;
+
+  constructor(core: StoreCore) {
+    this.core = core;
+  }
+
+  /** No match lies between `from` and the result, which is not below it. Undefined: there is no list for that. */
+  skip(set: FilterSet, from: number): number | undefined {
+    const list = this.lists.get(set);
+    if (list === undefined) return undefined;
+    if (from > list.through) {
+      this.drop(set, list);
+      return undefined;
+    }
+    list.isUsed = true;
+    return list.sequences[firstFrom(list.sequences, from)] ?? list.through + 1;
+  }
+
+  /** A search with these filters needs the disk. Returns a promise if a list is tried for first. */
+  onCold(set: FilterSet): Promise<void> | undefined {
+    if (set.all || set.literal !== undefined || this.lists.has(set)) return undefined;
+    const effort = this.efforts.get(set) ?? { loads: 0, nextTry: firstTryLoads };
+    this.efforts.set(set, effort);
+    if (++effort.loads < effort.nextTry) return undefined;
+    effort.nextTry *= 4;
+    return this.make(set, effort.loads * stepsPerLoad);
+  }
+
+  private async make(set: FilterSet, steps: number): Promise<void> {
+    const { core } = this;
+    const { index } = core.subjects;
+    this.sweep();
+    if (this.lists.size >= listsMax) return;
+    if (!set.filters.every((filter) => index.isNarrowedBy(filter))) return;
+    const through = core.lastSequence;
+    const found = await this.collect(set, Math.min(steps, index.size * shareMax), through);
+    const sequences = await found?.sorted(core.turns);
+    if (sequences === undefined || this.lists.has(set)) return;
+    if (this.listed + sequences.length > index.size) return;
+    this.lists.set(set, { sequences: sequences.slice(), through, isUsed: true });
+    this.listed += sequences.length;
+    this.efforts.delete(set);
+  }
+
+  /** Undefined: that takes more steps, or not all messages of a subject are known. */
+  private async collect(
+    set: FilterSet,
+    stepsMax: number,
+    through: number,
+  ): Promise<SequenceList | undefined> {
+    const { subjects, turns } = this.core;
+    const found = new SequenceList(0);
+    let steps = 0;
+    let pieceEnd = 0;
+    for (const filter of set.filters) {
+      const cursor = subjects.index.cursor(filter);
+      for (let entry = 0; entry >= 0; steps++) {
+        if (steps >= pieceEnd) {
+          await turns.next();
+          pieceEnd = steps + turns.share / costInOrder;
+        }
+        if (steps > stepsMax || this.core.closed) return undefined;
+        entry = cursor.next();
+        if (entry < 0 || !cursor.isMatch) continue;
+        if (!subjects.isKnown(entry)) return undefined;
+        const { sequences } = subjects.messages(entry);
+        for (const sequence of sequences) if (sequence <= through) found.push(sequence);
+        steps += sequences.length - 1;
+      }
+    }
+    return found;
+  }
+
+  private sweep(): void {
+    const nowMs = this.core.parts.clock.monotonicMs();
+    if (nowMs - this.sweptMs < unusedMsMax) return;
+    this.sweptMs = nowMs;
+    for (const [set, list] of this.lists) {
+      if (!list.isUsed) this.drop(set, list);
+      list.isUsed = false;
+    }
+  }
+
+  private drop(set: FilterSet, list: MatchList): void {
+    this.lists.delete(set);
+    this.listed -= list.sequences.length;
+  }
+}
+
+/** The index of the first one that is not below `from`. */
+function firstFrom(sequences: Float64Array, from: number): number {
+  let low = 0;
+  let high = sequences.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (sequences[middle]! < from) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}

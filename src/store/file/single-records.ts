@@ -1,0 +1,111 @@
+/**
+ * Single messages that were read from disk without their segment. Gets from a large bucket want one message here and one
+ * there. To load a segment for each would check a thousand records to serve one, and push everything else out of the cache.
+ *
+ * So the bytes of the segment are read into a buffer that is used again and again, the record is found by the lengths of those
+ * before it, and only that record is checked and kept. Whatever is not as expected is left to the loader, which reports
+ * damage. So is a segment that was asked for a moment ago, or the one behind it: somebody reads in order there.
+ */
+import { checkRecord } from '../../codec/highway-hash.ts';
+import type { Block } from './block.ts';
+import { kindAt, plausibleAt, recordKinds, sequenceAt, sizeAt, viewOf } from './record.ts';
+import { Segment, segmentBytes } from './segment.ts';
+
+/** Of all streams. The oldest go. */
+export const singlesMax = 256;
+/** Where records are larger a segment has only a few. */
+const singleBytesMax = 16 << 10;
+/** So many segments are remembered as asked for. */
+const recentMax = 32;
+/** One of so many reads of a block loads the segment, so that whoever needs more than are kept at once gets them in the end. */
+const loadEvery = 64;
+/** Reads that are under way. */
+export const readsMax = 64;
+
+export class SingleRecords {
+  /** Each is a segment of one message, which its block has under `singles`. */
+  private kept: Segment[] = [];
+  private recent: { readonly block: Block; readonly index: number }[] = [];
+  private buffers: Buffer[] = [];
+  private reads = 0;
+
+  /** Resolves with true when the block has the message under `singles`; otherwise its segment has to be loaded. */
+  async read(block: Block, sequence: number): Promise<boolean> {
+    if (block.singles?.has(sequence) === true) return true;
+    if (!hasPlainPlace(block, sequence) || this.reads === readsMax) return false;
+    const index = block.segmentOf(sequence);
+    const start = block.starts[index] as number;
+    const length = block.segmentEnd(index) - start;
+    if (block.segments[index] !== undefined || length > segmentBytes) return false;
+    if (this.isReadInOrder(block, index) || ++block.singleReads % loadEvery === 0) return false;
+    const buffer = this.buffers.pop()?.fill(0) ?? Buffer.allocUnsafeSlow(segmentBytes);
+    const { generation } = block;
+    this.reads++;
+    const count = await block.file.read(buffer, 0, length, start).catch(() => 0);
+    this.reads--;
+    this.buffers.push(buffer);
+    if (block.generation !== generation || !hasPlainPlace(block, sequence)) return false;
+    return this.take(block, sequence, buffer.subarray(0, count), start);
+  }
+
+  private isReadInOrder(block: Block, index: number): boolean {
+    const { recent } = this;
+    const isRecent = recent.some((one) => one.block === block && one.index === index);
+    recent.push({ block, index: isRecent ? index + 1 : index });
+    if (recent.length > recentMax) recent.shift();
+    return isRecent;
+  }
+
+  /** `bytes` are those of the file from `start` on. */
+  private take(block: Block, sequence: number, bytes: Buffer, start: number): boolean {
+    block.cipher?.apply(bytes, start);
+    const view = viewOf(bytes);
+    const at = placeOf(view, sequence);
+    if (at < 0 || sizeAt(view, at) > singleBytesMax) return false;
+    const record = Buffer.from(bytes.subarray(at, at + sizeAt(view, at)));
+    if (!checkRecord(block.key, record, 0, record.length)) return false;
+    const single = new Segment(block, start + at, record, 1);
+    single.addMessage(0, sequence);
+    single.used = record.length;
+    this.keep(single);
+    return true;
+  }
+
+  private keep(single: Segment): void {
+    single.block.singles ??= new Map();
+    single.block.singles.set(single.firstSequence, single);
+    this.kept.push(single);
+    if (this.kept.length > singlesMax) forget(this.kept.shift() as Segment);
+  }
+
+  /** Lets go of all memory. */
+  clear(): void {
+    for (const single of this.kept) forget(single);
+    this.kept = [];
+    this.recent = [];
+    this.buffers = [];
+  }
+}
+
+function forget(single: Segment): void {
+  const { block, firstSequence } = single;
+  if (block.singles?.get(firstSequence) === single) block.singles.delete(firstSequence);
+  if (block.singles?.size === 0) block.singles = undefined;
+}
+
+/** It is known which bytes of the file have the message, and they are of many small records. */
+function hasPlainPlace(block: Block, sequence: number): boolean {
+  if (block.removed || block.swapping !== undefined || block.fileSize >= 0) return false;
+  return block.covers(sequence) && block.bytes <= block.msgs * singleBytesMax;
+}
+
+/** Where the record of a message begins, if the lengths before it are right; -1: nowhere. */
+function placeOf(view: DataView, sequence: number): number {
+  const end = view.byteLength;
+  for (let at = 0; plausibleAt(view, at, end); at += sizeAt(view, at)) {
+    if (kindAt(view, at) !== recordKinds.message) continue;
+    const found = sequenceAt(view, at);
+    if (found >= sequence) return found === sequence ? at : -1;
+  }
+  return -1;
+}

@@ -183,6 +183,51 @@ export function checkRecord(
   );
 }
 
+/**
+ * `checkRecord` for many records of the first `end` bytes of a buffer, which are copied to the module all at once. It serves
+ * until something else is hashed, and for records that do not overlap.
+ */
+export class RecordChecks {
+  private readonly key: HighwayKey;
+  private readonly buffer: Buffer;
+  private readonly view: DataView;
+  /** 0: they are too many. */
+  private readonly copied: number;
+
+  constructor(key: HighwayKey, buffer: Buffer, end: number) {
+    this.key = key;
+    this.buffer = buffer;
+    this.view = new DataView(buffer.buffer, buffer.byteOffset, buffer.length);
+    const fits = instance !== undefined && end <= inputBytesMax;
+    this.copied = fits ? buffer.copy(memory, inputAt, 0, end) : 0;
+    if (fits) load(key);
+  }
+
+  check(start: number, length: number): boolean {
+    if (this.copied === 0) return checkRecord(this.key, this.buffer, start, length);
+    const { view } = this;
+    if (length < recordBytesMin || start < 0 || start + length > this.copied) return false;
+    const subject = view.getUint16(start + subjectLengthAt, true);
+    const hasHeader = view.getUint8(start + 3) >= 0x80;
+    const body = start + subjectAt + subject + (hasHeader ? 4 : 0);
+    const end = start + length - checksumBytes;
+    if (body > end || (hasHeader && view.getUint32(body - 4, true) > end - body)) return false;
+    // The front of the record moves up to its body, over the two lengths that are not hashed.
+    const from = body - subject - 16;
+    if (hasHeader) {
+      for (let i = 0; i < subject; i++) {
+        memory[inputAt + from + 16 + i] = view.getUint8(start + subjectAt + i);
+      }
+    }
+    copyWords(view, start + 4, inputAt + from, 16);
+    instance?.hash(inputAt + from, end - from, flags.begin | flags.finish);
+    return (
+      view.getInt32(end, true) === target.getInt32(0, true) &&
+      view.getInt32(end + 4, true) === target.getInt32(4, true)
+    );
+  }
+}
+
 /** A view whose first 8 bytes are the hash; undefined when the lengths inside the record do not fit. */
 function hashRecord(
   key: HighwayKey,
@@ -216,7 +261,7 @@ function hashRecord(
 }
 
 function copyWords(from: DataView, at: number, to: number, length: number): void {
-  for (let i = 0; i < length; i += 4) target.setUint32(to + i, from.getUint32(at + i, true), true);
+  for (let i = 0; i < length; i += 4) target.setInt32(to + i, from.getInt32(at + i, true), true);
 }
 
 /** The slow way: long records, and no WebAssembly. */

@@ -262,6 +262,8 @@ export interface StreamStore {
   multiLast(filters: readonly string[], upTo: number, max: number): Promise<Float64Array>;
   /** The first sequence whose time is not before the given one; last + 1 when there is none. */
   sequenceFromTime(timeHi: number, timeLo: number): Promise<number>;
+  /** No message below this sequence has a `Nats-Msg-Id`. Missing or 0 where that is not known. */
+  readonly msgIdsFrom?: number;
   /** Deleted sequences between first and last, ascending, as ranges, from a sequence on. */
   deletedRanges(visit: (first: number, last: number) => boolean, from?: number): void;
 

@@ -1,7 +1,7 @@
 /**
  * After a restart: reads back the message ids that are still within the window, and the id of the last
  * message. After a clean stop they stand in a file; otherwise messages are read, in slices, so that others get their turn, at most
- * those of one window.
+ * those of one window, and none that the store has just seen to have no id.
  */
 
 import { millisOf, setNanosFromBigInt } from '../../base/nanos.ts';
@@ -29,7 +29,7 @@ export async function recoverMsgIds(ingest: IngestView): Promise<void> {
   const since = { hi: 0, lo: 0 };
   const windowNs = stream.config.duplicate_window ?? 0n;
   setNanosFromBigInt(since, account.host.clock.nowNs() - windowNs);
-  const known = await readSaved(ingest, lastSequence);
+  const known = Math.max(await readSaved(ingest, lastSequence), store.msgIdsFrom ?? 0);
   if (known > lastSequence) return;
   const first = await store.sequenceFromTime(since.hi, since.lo);
   await readIds(ingest, Math.max(first, known), lastSequence);

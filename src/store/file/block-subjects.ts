@@ -1,6 +1,7 @@
 /**
  * How many messages of each subject a full block has. A consumer with a filter that starts in the middle of a stream needs
- * to know how many messages match, and with these counts the blocks are read for the first such consumer only.
+ * to know how many messages match, and with these counts the blocks are read for the first such consumer only. A block
+ * that is compressed is counted on that occasion.
  */
 import type { FilterSet } from '../filter-set.ts';
 import type { Block } from './block.ts';

@@ -12,6 +12,7 @@
 import { invariant } from '../../base/invariant.ts';
 import { compressBlockInSteps } from '../format/block-compression.ts';
 import type { Block } from './block.ts';
+import { SubjectCounter } from './block-subjects.ts';
 import type { Loader } from './loader.ts';
 import { kindAt, recordKinds, sequenceAt, sizeAt, timeHiAt, timeLoAt } from './record.ts';
 import type { Remover } from './remover.ts';
@@ -103,12 +104,16 @@ export class Compaction {
       lastLo: 0,
       tombstones: 0,
     };
+    // To count them later, all of a compressed block would have to be decoded.
+    const counter = this.core.config.compression === 's2' ? SubjectCounter.of(block) : undefined;
     for (let i = 0; i < block.starts.length; i++) {
       const segment = block.segments[i] ?? (await this.loader.segmentAt(block, i));
       if (segment === undefined || block.removed) return undefined;
       this.copySegment(block, segment, made);
+      counter?.add(segment, 0);
       await this.core.turns.next();
     }
+    counter?.finish();
     return made;
   }
 
@@ -116,10 +121,18 @@ export class Compaction {
     const chunk = Buffer.allocUnsafeSlow(segment.used);
     const floor = made.lastSequence + 1;
     let used = 0;
+    // Records that follow each other are copied together.
+    let runStart = 0;
+    let runEnd = 0;
     segment.eachRecord((at) => {
       if (!this.keeps(block, segment, at, made)) return;
-      used += segment.buffer.copy(chunk, used, at, at + sizeAt(segment.view, at));
+      if (at !== runEnd) {
+        used += segment.buffer.copy(chunk, used, runStart, runEnd);
+        runStart = at;
+      }
+      runEnd = at + sizeAt(segment.view, at);
     });
+    used += segment.buffer.copy(chunk, used, runStart, runEnd);
     if (used === 0) return;
     made.starts.push(made.size);
     made.floors.push(floor);

@@ -473,6 +473,10 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     return this.queries.sequenceFromTime(timeHi, timeLo);
   }
 
+  get msgIdsFrom(): number {
+    return this.core.msgIdsFrom;
+  }
+
   deletedRanges(visit: (first: number, last: number) => boolean, from = 0): void {
     this.queries.deletedRanges(visit, from);
   }

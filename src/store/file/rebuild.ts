@@ -55,6 +55,8 @@ const missingPerBlock = 2 ** 20;
 /** Beyond so many lost messages only blocks are told: an index says so much in a few bytes. */
 const lostMax = 2 ** 22;
 
+const msgIdName = Buffer.from('Nats-Msg-Id');
+
 export class Rebuild {
   private readonly core: StoreCore;
   private readonly keys: StoreKeys;
@@ -73,6 +75,8 @@ export class Rebuild {
   private readonly floors = new Map<number, number>();
   private readonly subjectFloors = new Map<string, number>();
   private floor = 0;
+  /** The first message that may have an id. */
+  private firstWithId = Number.POSITIVE_INFINITY;
   /** How many more sequences may be missing inside blocks. */
   private missingLeft = missingMax;
   private readonly limited: boolean;
@@ -110,6 +114,7 @@ export class Rebuild {
     }
     core.blocks.push(...blocks.reverse());
     this.settle();
+    core.msgIdsFrom = Math.min(this.firstWithId, core.lastSequence + 1);
     if (core.prior !== undefined) {
       this.findMissing(core.prior);
       await this.findCut(core.prior);
@@ -273,6 +278,7 @@ export class Rebuild {
     this.addSubject(segment.buffer, start, start + subjectSizeAt(view, at), block, sequence, size);
     const header = headerOf(segment, at);
     if (header === undefined) return;
+    if (sequence < this.firstWithId && header.includes(msgIdName)) this.firstWithId = sequence;
     // Also where TTLs are not allowed: they may be later.
     if (expiryOf(header, hi, lo) > 0) block.ttls++;
     if (!this.wanted.ttls && !this.wanted.schedules) return;

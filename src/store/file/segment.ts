@@ -8,7 +8,7 @@
  * `tags` and `matches` spare a walk along a sparse filter from looking at every subject again: a hash of the
  * subject per message, made when first asked for, and for a few filters the list of messages that match.
  */
-import { checkRecord, type HighwayKey } from '../../codec/highway-hash.ts';
+import { type HighwayKey, RecordChecks } from '../../codec/highway-hash.ts';
 import type { FilterSet } from '../filter-set.ts';
 import type { SubjectIndex } from '../format/subject-index.ts';
 import type { Block } from './block.ts';
@@ -261,13 +261,14 @@ export class Segment {
    * Returns where it stopped.
    */
   index(end: number, floor: number, key: HighwayKey): number {
-    const { buffer, view } = this;
+    const { view } = this;
+    const checks = new RecordChecks(key, this.buffer, end);
     let at = 0;
     let last = floor;
     while (plausibleAt(view, at, end)) {
       const size = sizeAt(view, at);
-      if (!checkRecord(key, buffer, at, size)) {
-        if (!this.isGood(at + size, end, key)) break;
+      if (!checks.check(at, size)) {
+        if (!this.isGood(at + size, end, checks)) break;
         this.addBad(at, at + size);
       } else if (kindAt(view, at) === recordKinds.message) {
         const sequence = sequenceAt(view, at);
@@ -283,9 +284,9 @@ export class Segment {
     return at;
   }
 
-  private isGood(at: number, end: number, key: HighwayKey): boolean {
+  private isGood(at: number, end: number, checks: RecordChecks): boolean {
     const { view } = this;
-    return plausibleAt(view, at, end) && checkRecord(key, this.buffer, at, sizeAt(view, at));
+    return plausibleAt(view, at, end) && checks.check(at, sizeAt(view, at));
   }
 
   addBad(start: number, end: number): void {

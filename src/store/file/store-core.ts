@@ -49,6 +49,8 @@ export class StoreCore {
   lastsKnown = true;
   /** The state was rebuilt from the blocks. */
   rebuilt = false;
+  /** No message below has an id, as a rebuild has seen. */
+  msgIdsFrom = 0;
   /** What an index.db that could not be used remembered. */
   prior: PriorState | undefined = undefined;
   /** Files of blocks that an index of ours does not know any more: their removal failed. */

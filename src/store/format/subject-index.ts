@@ -104,8 +104,11 @@ export class SubjectIndex implements KeySource {
 
   private toScratch(subject: string): Buffer {
     if (subject.length > this.scratch.length) this.scratch = Buffer.alloc(subject.length * 2);
-    this.scratch.latin1Write(subject, 0, subject.length);
-    return this.scratch;
+    const { scratch } = this;
+    // Short ones by hand: a call into the runtime costs more.
+    if (subject.length > 48) scratch.latin1Write(subject, 0, subject.length);
+    else for (let i = 0; i < subject.length; i++) scratch[i] = subject.charCodeAt(i);
+    return scratch;
   }
 
   private add(buffer: Buffer, start: number, end: number, hash: number): number {

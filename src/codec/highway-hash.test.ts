@@ -7,6 +7,7 @@ import {
   checkRecord,
   HighwayKey,
   hash64,
+  RecordChecks,
   RunningHash,
   recordBytesMin,
   sealRecord,
@@ -103,6 +104,9 @@ test('records: sealed with the plain hash of what counts, checked, and a changed
         expected.copy(untouched, end);
         assert.deepEqual(buffer, untouched, 'nothing else was written');
         assert.ok(checkRecord(key, buffer, at, size));
+        const checks = new RecordChecks(key, buffer, buffer.length);
+        assert.ok(checks.check(at, size) && checks.check(at, size), 'among many, and again');
+        assert.ok(!checks.check(at, size + 4) && !checks.check(at, size - 1));
         assert.ok(!checkRecord(HighwayKey.from('S-2'), buffer, at, size));
         const covered = [...Array(size).keys()].filter((i) => {
           const headerAt = 22 + subject.length;
@@ -112,6 +116,7 @@ test('records: sealed with the plain hash of what counts, checked, and a changed
         const byte = covered[flip % covered.length] as number;
         buffer[at + byte]! ^= 1 << (flip % 8);
         assert.ok(!checkRecord(key, buffer, at, size));
+        assert.ok(!new RecordChecks(key, buffer, buffer.length).check(at, size));
       },
     ),
   );
@@ -128,6 +133,7 @@ test('records: long ones, and lengths that lie', () => {
   const size = buffer.length - 8;
   sealRecord(key, buffer, 5, size);
   assert.ok(checkRecord(key, buffer, 5, size));
+  assert.ok(new RecordChecks(key, buffer, buffer.length).check(5, size));
   assert.ok(!checkRecord(key, buffer, 5, size + 4));
   assert.ok(!checkRecord(key, buffer.subarray(0, 4 + size), 5, size), 'ends behind the buffer');
   const short = record(Buffer.alloc(0), undefined, Buffer.alloc(0), 0);

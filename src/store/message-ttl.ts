@@ -8,6 +8,17 @@ import { DurationError, parseDuration, second } from '../base/duration.ts';
  */
 export function parseMessageTtl(text: string): number | undefined {
   if (text === '') return 0;
+  if (text !== last.text) {
+    last.seconds = parse(text);
+    last.text = text;
+  }
+  return last.seconds;
+}
+
+/** A message is asked more than once, and those of one publisher have the same TTL as a rule. */
+const last: { text: string; seconds: number | undefined } = { text: '', seconds: 0 };
+
+function parse(text: string): number | undefined {
   if (text.toLowerCase() === 'never') return -1;
   try {
     const ns = parseDuration(text);

@@ -224,6 +224,11 @@ export interface StreamStore {
    * once that is durable.
    */
   purge(request: PurgeRequest): Promise<number>;
+  /**
+   * Directly after a message that is not `apart` was staged: stages the removal of the earlier ones of its subject. Resolves when
+   * that is applied; rollups of one commit batch get the same promise. Undefined, and nothing done: it takes a `purge`.
+   */
+  stageRollup?(subject: string): Promise<void> | undefined;
   /** A limit has more to take, for which `settled` waits. */
   readonly isEnforcing: boolean;
   /** Resolves once everything staged so far is durable and applied; rejects when it failed. */

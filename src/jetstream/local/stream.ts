@@ -135,8 +135,12 @@ export class Stream implements StreamContext, StoreListener {
   async purge(request: PurgeRequest, store = this.store): Promise<number> {
     const purged = await store.purge(request);
     // What is proposed comes here again on every member, with the local store.
-    if (store !== this.replica?.store) await this.consumers.afterPurge(request);
+    if (store !== this.replica?.store) await this.afterPurge(request);
     return purged;
+  }
+
+  afterPurge(request: PurgeRequest): Promise<void> {
+    return this.consumers.afterPurge(request);
   }
 
   /** Ends everything but the files; `deleted` also those. */

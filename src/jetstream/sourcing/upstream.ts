@@ -16,6 +16,7 @@ import type { Buffer } from 'node:buffer';
 import { utf8FromLatin1 } from '../../base/go-json.ts';
 import { headerValue } from '../../deliver/message-header.ts';
 import type { Timer } from '../../platform/clock.ts';
+import { turnsOfAccount } from '../../platform/work-turns.ts';
 import { isClosedSubject } from '../../subject/find-internal.ts';
 import type { Subscription } from '../../subject/subscription.ts';
 import { wireSubject } from '../../subject/tokens.ts';
@@ -218,8 +219,10 @@ export class Upstream {
         // Something else may have begun meanwhile.
         if (this.state === 'waiting' && this.timer === timer) this.ask(this.levelOfKind);
       };
+      // Many sources ask at about the same time, and the consumers are often made on this server.
+      const inTurn = (): Promise<void> => turnsOfAccount(this.stream.account).next().then(begin);
       // What is staged may still fail: then it is asked for again.
-      this.stream.store.settled().then(begin, begin);
+      void this.stream.store.settled().then(inTurn, inTurn);
     });
   }
 

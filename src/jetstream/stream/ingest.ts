@@ -351,7 +351,18 @@ export class StreamIngest implements StreamPart, IngestContext {
     const traced = trace?.addJetStream(this.stream.name);
     const payload = Buffer.from(inbound.payload());
     const subject = this.subjects.of(inbound);
-    this.deferred.add({ subject, reply, header, payload, internal: false, traced, ...nextPlace });
+    const { sequence, timeHi, timeLo } = nextPlace;
+    this.deferred.add({
+      subject,
+      reply,
+      header,
+      payload,
+      internal: false,
+      traced,
+      sequence,
+      timeHi,
+      timeLo,
+    });
   }
 
   /** Takes a dead letter with all checks of a published message. Only `onResponse` hears what becomes of it. */

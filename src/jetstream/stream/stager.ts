@@ -81,6 +81,8 @@ export class Stager {
   private readonly read = new StoredMsg();
   /** Last messages by subject that are staged, where counters or schedules need their content. */
   private readonly staged = new Map<string, RememberedMsg>();
+  /** The subjects with a rollup in the newest commit batch that has any. */
+  private rolledUp: { readonly applied: Promise<void>; readonly subjects: Set<string> } | undefined;
 
   constructor(ingest: IngestView) {
     this.ingest = ingest;
@@ -153,10 +155,25 @@ export class Stager {
 
   /** Removes what the message stands for. `keep`: the message itself, if it was stored. */
   private rollUp(c: Candidate, sequence: number, keep: number): void {
-    if (c.rollup === 'sub') this.purge(c.subject, sequence, keep);
+    if (c.rollup === 'sub') this.rollUpSubject(c.subject, sequence, keep);
     else if (c.rollup === 'all' && keep === 0) this.purge('', sequence, 0);
     const ended = endedSchedule(c.scan);
     if (ended !== '') this.purge(ended, sequence, 0);
+  }
+
+  private rollUpSubject(subject: string, sequence: number, keep: number): void {
+    const { stream, responses } = this.ingest;
+    const applied = keep === 1 ? stream.store.stageRollup?.(subject) : undefined;
+    if (applied === undefined) {
+      this.purge(subject, sequence, keep);
+      return;
+    }
+    if (applied !== this.rolledUp?.applied) this.rolledUp = { applied, subjects: new Set() };
+    // Consumers hear of a subject once for each commit batch.
+    if (this.rolledUp.subjects.has(subject)) return;
+    this.rolledUp.subjects.add(subject);
+    const notified = applied.then(() => stream.afterPurge({ filter: subject, below: 0, keep }));
+    responses.holdFor(sequence, notified);
   }
 
   /** Before the message is staged: a store that is to be empty need not look at its messages. */

@@ -44,6 +44,7 @@ import { readAllTtls } from './recovery.ts';
 import { leaveDirectory } from './removal.ts';
 import { Remover } from './remover.ts';
 import type { BlockEnd } from './restore-messages.ts';
+import { Rollups } from './rollups.ts';
 import { reasonCode, stagedKinds } from './staged-queue.ts';
 import { Staging } from './staging.ts';
 import type { StoreCore } from './store-core.ts';
@@ -80,6 +81,7 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
   private readonly expiry: Expiry;
   private readonly life: BlockLife;
   private readonly purger: Purger;
+  private readonly rollups: Rollups;
   private readonly maintenance: Maintenance;
   private enlisted = false;
   /** Work that `settled` and `close` wait for. */
@@ -151,6 +153,7 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
         return this.queries.countThrough(set, through);
       },
     });
+    this.rollups = new Rollups(core, this.staging);
     this.maintenance = new Maintenance(
       core,
       keys,
@@ -271,6 +274,10 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     return this.purger.purge(request);
   }
 
+  stageRollup(subject: string): Promise<void> | undefined {
+    return this.rollups.stage(subject);
+  }
+
   // ---- committing ----
 
   private enlist(): void {
@@ -283,6 +290,7 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     this.enlisted = false;
     const { staging } = this;
     const { queue } = staging;
+    this.rollups.onTaken();
     queue.collected = queue.cut(batchMsgsMax);
     for (const { path, bytes } of this.keyFiles.splice(0)) batch.replace(path, bytes);
     for (const note of staging.notes.splice(0)) batch.note(this.core.noteKey, note);
@@ -365,6 +373,7 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     this.expiry.reset();
     core.timed.schedules.release();
     this.life.dropStaged();
+    this.rollups.onTaken();
     this.staging.drop(error);
     core.listener.onFailed(error);
   }

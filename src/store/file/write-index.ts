@@ -26,7 +26,7 @@ import type { StoreCore } from './store-core.ts';
 import type { StoreKeys } from './store-keys.ts';
 import { filePermissions } from './store-parts.ts';
 
-/** Up to so many subjects are encoded at once, in about 10 ms. */
+/** Up to so many subjects are encoded at once, in about 25 ms. */
 export const subjectsAtOnceMax = 50_000;
 
 /** What is to be written. Pieces are encoded when they are asked for, which is allowed while `isCurrent` says so. */

@@ -222,3 +222,24 @@ for (const compression of ['none', 's2'] as const) {
     assert.equal((await count('f.1.*')).total, 390);
   });
 }
+
+for (const kind of ['file', 'memory'] as const) {
+  test(`${kind} store: large questions that come together take turns from their first piece on`, async () => {
+    const rig = await openRig(kind);
+    await fill(rig, 20_000, 1);
+    const askAll = () =>
+      Promise.all(
+        Array.from({ length: 20 }, (_, i) => [
+          rig.store.numPending(1, [`kv.*.${i}.name`], false, () => {}),
+          rig.store.multiLast([`kv.*.${i}.name`], 0, 0),
+        ]).flat(),
+      );
+    const looks = await mostInOneTurn(rig, askAll);
+    assert.ok(looks < pieceMax, `${looks} subjects in one turn`);
+    // With one more subject, the beginning of a filter is no longer that of all.
+    rig.store.stage(msg('other', 'value'));
+    await rig.until(rig.store.settled());
+    const more = await mostInOneTurn(rig, askAll);
+    assert.ok(more < pieceMax, `${more} subjects in one turn`);
+  });
+}

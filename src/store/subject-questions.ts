@@ -8,6 +8,9 @@ import type { SubjectIndex } from './format/subject-index.ts';
 import { SubjectSum } from './format/subject-sum.ts';
 import { costInOrder, SubjectWalk } from './format/subject-walk.ts';
 
+/** Of a large index, so many subjects are looked at before a question waits for its turn. */
+const atOnceMax = 256;
+
 export class SubjectQuestions {
   private readonly index: SubjectIndex;
   readonly turns: Turns;
@@ -22,9 +25,18 @@ export class SubjectQuestions {
     return Math.ceil(this.turns.share / costInOrder);
   }
 
+  /** Then even the first piece waits for its turn: many clients may ask at once. */
+  private get isLarge(): boolean {
+    return this.index.rows > this.turns.share;
+  }
+
   /** The entries that match, when they are few. */
   few({ filters }: FilterSet): number[] | undefined {
     return this.index.few(filters, this.orderedShare);
+  }
+
+  private fewAtOnce(set: FilterSet): number[] | undefined {
+    return this.isLarge ? this.index.few(set.filters, atOnceMax) : this.few(set);
   }
 
   /** The sum over all subjects that match. `tell` gets it in the moment when that is the sum. */
@@ -34,7 +46,7 @@ export class SubjectQuestions {
     tell: (total: number) => void,
   ): Promise<void> {
     const { index, turns } = this;
-    const few = this.few(set);
+    const few = this.fewAtOnce(set);
     if (few !== undefined) {
       tell(few.reduce((sum, entry) => sum + worthOf(entry), 0));
       return;
@@ -42,6 +54,7 @@ export class SubjectQuestions {
     const sum = new SubjectSum(index, set, worthOf, set.single);
     index.addSum(sum);
     try {
+      if (this.isLarge) await turns.next();
       while (sum.advance(turns.share)) await turns.next();
       tell(sum.total);
     } finally {
@@ -52,12 +65,13 @@ export class SubjectQuestions {
   /** Visits each subject that matches and is there throughout once, and perhaps others. */
   async each(set: FilterSet, visit: (entry: number) => void): Promise<void> {
     const { index, turns } = this;
-    const few = this.few(set);
+    const few = this.fewAtOnce(set);
     if (few !== undefined) {
       few.forEach(visit);
       return;
     }
     const walk = new SubjectWalk(index, set, set.single);
+    if (this.isLarge) await turns.next();
     while (walk.advance(turns.share, visit)) await turns.next();
   }
 }

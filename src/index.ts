@@ -10,6 +10,7 @@
  *
  * On Node 24 and newer `await using server = await createServer()` closes it at the end of the block.
  */
+
 import { EventEmitter } from 'node:events';
 import type { Duplex } from 'node:stream';
 import type { Connection } from './connection/connection.ts';
@@ -18,8 +19,8 @@ import {
   ConfigFileError,
   type ConfigResult,
   linesOf,
-  processConfigFile,
-  processConfigString,
+  processConfigFileInPieces,
+  processConfigStringInPieces,
   type ReportedProblem,
 } from './options/process-config.ts';
 import type { Options } from './options/types.ts';
@@ -27,6 +28,7 @@ import { OptionsError } from './options/validate/validate-options.ts';
 import { type Logger, silentLogger } from './platform/logger.ts';
 import { nodePlatform } from './platform/node/node.ts';
 import { nodeConfigFiles } from './platform/node/node-config-files.ts';
+import { atOnce, type Pieces } from './platform/work-turns.ts';
 import { checkEmbedOptions } from './server/embed/check-embed-options.ts';
 import { ConfigText, typedOptionNames } from './server/embed/config-text.ts';
 import type { ServerConfig } from './server/embed/server-config.ts';
@@ -286,7 +288,7 @@ function urlOf(scheme: string, { host, port }: { host: string; port: number }): 
 }
 
 /** File, text and typed options, in this order, over nats-server's defaults. */
-function readOptions(given: CreateServerOptions, warn: (line: string) => void): Options {
+function* readOptions(given: CreateServerOptions, warn: (line: string) => void): Pieces<Options> {
   checkEmbedOptions(given);
   const { configFile, config, logger: _logger, autoListen: _autoListen, ...typed } = given;
   const options = defaultOptions();
@@ -295,22 +297,24 @@ function readOptions(given: CreateServerOptions, warn: (line: string) => void): 
   const report = ({ warnings }: ConfigResult) => {
     for (const { line } of warnings) warn(line);
   };
-  if (configFile !== undefined) report(processConfigFile(configFile, nodeConfigFiles, options));
-  if (config !== undefined) report(processConfigString(config, nodeConfigFiles, options));
+  if (configFile !== undefined)
+    report(yield* processConfigFileInPieces(configFile, nodeConfigFiles, options));
+  if (config !== undefined)
+    report(yield* processConfigStringInPieces(config, nodeConfigFiles, options));
   const explicit = configFile !== undefined || config !== undefined;
   // Without a file an embedded server is a private one: loopback, on a free port.
   const { host = '127.0.0.1', port = -1 } = typed;
   const defaults: ServerConfig = explicit ? {} : { host, port };
-  report(readTyped({ ...typed, ...defaults }, options));
+  report(yield* readTyped({ ...typed, ...defaults }, options));
   return options;
 }
 
 /** Reads typed options, of which the program that gave them knows no places, but names. */
-function readTyped(typed: ServerConfig, options: Options): ConfigResult {
+function* readTyped(typed: ServerConfig, options: Options): Pieces<ConfigResult> {
   const text = new ConfigText(typed);
   if (text.text === '') return { warnings: [], warningText: '' };
   try {
-    return processConfigString(text.text, nodeConfigFiles, options, text.audience);
+    return yield* processConfigStringInPieces(text.text, nodeConfigFiles, options, text.audience);
   } catch (error) {
     if (!(error instanceof ConfigFileError)) throw error;
     const errors = error.errors.map(withoutPlace);
@@ -346,7 +350,7 @@ function levelled(given: ServerLogger): Logger {
 function createProgram(given: CreateServerOptions): ProgramServer {
   const logger = levelled(given.logger ?? {});
   const warn = (line: string) => logger.warn(line);
-  const options = readOptions(given, warn);
+  const options = atOnce(readOptions(given, warn));
   const configureLog = (next: Options): void => {
     logger.debugEnabled = next.debug;
     logger.traceEnabled = next.trace;

@@ -57,3 +57,8 @@ export interface AccountSpec extends AccountOptions {
   /** When activation tokens of its imports expire, earliest first: the imports are judged again then. */
   activationsExpireMs?: readonly number[];
 }
+
+/** The account of each of its imports. */
+export function exportersOf({ streamImports, serviceImports }: AccountSpec): string[] {
+  return [...streamImports, ...serviceImports].map(({ account }) => account);
+}

@@ -4,6 +4,7 @@
  * that live on, with their connections and subscriptions. Exports come first, then imports one by
  * one, each judged against those before it; one that is not allowed is reported and left out.
  */
+import { isDeepStrictEqual } from 'node:util';
 import {
   type ExportRule,
   linkService,
@@ -12,6 +13,7 @@ import {
 } from '../options/rows/account-links.ts';
 import type { SubjectMappingOptions } from '../options/types.ts';
 import type { Clock, Random, Timers } from '../platform/clock.ts';
+import { atOnce, eachInPieces, type Pieces } from '../platform/work-turns.ts';
 import { SubjectMappings } from '../subject/mapping.ts';
 import { isSubsetMatch } from '../subject/match.ts';
 import { Sublist } from '../subject/sublist.ts';
@@ -39,6 +41,8 @@ import {
 } from './system-services.ts';
 
 export const defaultThresholdMs = 120_000;
+
+export const accountsPerPiece = 128;
 
 export interface AccountsParts {
   readonly random: Random;
@@ -137,7 +141,7 @@ export class Accounts {
   }
 
   /** Forgets configured accounts of other names. Their connections are closed by a reload. */
-  retain(names: ReadonlySet<string>): void {
+  retain(names: Pick<ReadonlySet<string>, 'has'>): void {
     for (const account of [...this.byName.values()]) {
       const configured = account.spec !== undefined && account.spec.jwt === undefined;
       if (!configured || names.has(account.name)) continue;
@@ -156,8 +160,12 @@ export class Accounts {
    */
   configure(specs: readonly AccountSpec[]): string[] {
     const accounts = specs.map((spec) => ({ account: this.ensure(spec.name), spec }));
-    for (const { account, spec } of accounts) this.useSpec(account, spec);
-    if (this.systemAccount !== undefined) this.exportSystemServices(this.systemAccount);
+    for (const { account, spec } of accounts) {
+      const before = account.serviceExports;
+      this.useSpec(account, spec);
+      if (account === this.systemAccount) this.exportSystemServices(account);
+      keepEqualExports(account.serviceExports, before);
+    }
     const problems: string[] = [];
     for (const { account, spec } of accounts) {
       const subjects = account.streamImports.length + spec.streamImports.length;
@@ -174,10 +182,25 @@ export class Accounts {
     return problems;
   }
 
-  private useSpec(account: Account, spec: AccountSpec): void {
+  /** All of a spec that needs nothing built: not its exports, imports and mappings. */
+  useSettings(account: Account, spec: AccountSpec): void {
     account.spec = spec;
     account.limits = spec.limits;
     account.updatedMs = this.parts.clock.nowMs();
+  }
+
+  /** Who imports services of these accounts gets the terms that their exports have now. */
+  *followExports(exporters: ReadonlySet<Account>): Pieces<void> {
+    if (exporters.size === 0) return;
+    yield* eachInPieces(this.all(), accountsPerPiece, ({ serviceImports }) => {
+      for (const one of serviceImports) {
+        if (exporters.has(one.account)) one.export = findExport(one.account, one.to);
+      }
+    });
+  }
+
+  private useSpec(account: Account, spec: AccountSpec): void {
+    this.useSettings(account, spec);
     this.map(account, spec.mappings);
     const { links } = account;
     links.streams.clear();
@@ -218,8 +241,13 @@ export class Accounts {
 
   /** The server's own mappings have changed. */
   mapAgain(): void {
-    for (const account of this.byName.values())
-      this.map(account, this.configured.get(account) ?? []);
+    atOnce(this.mapAgainInPieces());
+  }
+
+  mapAgainInPieces(): Pieces<void> {
+    return eachInPieces(this.all(), accountsPerPiece, (account) =>
+      this.map(account, this.configured.get(account) ?? []),
+    );
   }
 
   private importStream(account: Account, one: StreamImportSpec, problems: string[]): void {
@@ -286,9 +314,12 @@ export class Accounts {
 
   /** Every account, now and later, may ask the server about itself through `account`. */
   useSystemAccount(account: Account): void {
+    // The others got their imports when they were made or configured.
+    const importers =
+      this.systemAccount === account ? [this.ensure(globalAccountName), account] : this.all();
     this.systemAccount = account;
     this.exportSystemServices(account);
-    for (const other of this.byName.values()) this.importSystemServices(other);
+    for (const importer of importers) this.importSystemServices(importer);
   }
 
   private exportSystemServices(account: Account): void {
@@ -328,6 +359,16 @@ export class Accounts {
 function exportRule({ accounts, accountTokenPosition, activated }: StreamExportSpec): ExportRule {
   const approved = accounts && accounts.length > 0 ? new Set(accounts) : undefined;
   return { approved, position: accountTokenPosition, activated };
+}
+
+/** Importers hold their export, and requests that go in circles are recognized by it. */
+function keepEqualExports(
+  exports: Map<string, ServiceExport>,
+  before: ReadonlyMap<string, ServiceExport>,
+): void {
+  for (const [subject, old] of before) {
+    if (isDeepStrictEqual(exports.get(subject), old)) exports.set(subject, old);
+  }
 }
 
 function findExport(exporter: Account, subject: string): ServiceExport | undefined {

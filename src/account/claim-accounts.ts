@@ -11,7 +11,7 @@ import { errorText } from '../base/error-text.ts';
 import type { Clock, Timer, Timers } from '../platform/clock.ts';
 import type { Logger } from '../platform/logger.ts';
 import type { Account } from './account.ts';
-import type { AccountSpec } from './account-spec.ts';
+import { type AccountSpec, exportersOf } from './account-spec.ts';
 import type { Accounts } from './accounts.ts';
 import { olderJwtText } from './resolver-store.ts';
 
@@ -45,6 +45,8 @@ export class ClaimAccounts {
   private readonly pending = new Map<string, Promise<Account | undefined>>();
   private readonly expiry = new Map<Account, Timer>();
   private readonly activations = new Map<Account, Timer>();
+  /** By the name of an account: those whose JWT imports from it. */
+  private readonly importers = new Map<string, Set<Account>>();
   private crowdedUntilMs = 0;
 
   constructor(parts: ClaimAccountsParts) {
@@ -159,26 +161,37 @@ export class ClaimAccounts {
     account.claims = claims;
     this.watchExpiry(account, claims);
     const spec = { ...this.parts.specOf(claims), ...(jwt !== undefined && { jwt }) };
+    this.noteImports(account, spec);
     const problems = accounts.configure([spec]);
     this.watchActivations(account, spec);
     account.incomplete = problems.length > 0;
     for (const problem of problems) logger.debug(`${problem} [account ${account.name}]`);
     // Whoever imports from it is judged again: a right may have come or gone.
-    const importers = [...accounts.all()].filter((other) => importsFrom(other, account));
+    const importers = [...(this.importers.get(account.name) ?? [])];
     const specs = importers.flatMap(({ spec }) => (spec === undefined ? [] : [spec]));
     accounts.configure(specs);
     this.parts.onUpdated(account, before);
   }
 
+  /** Call it while the account still has its old spec. */
+  private noteImports(account: Account, spec: AccountSpec): void {
+    const { importers } = this;
+    const names = new Set(exportersOf(spec));
+    names.delete(account.name);
+    for (const name of account.spec === undefined ? [] : exportersOf(account.spec)) {
+      if (!names.has(name)) importers.get(name)?.delete(account);
+      if (importers.get(name)?.size === 0) importers.delete(name);
+    }
+    for (const name of names) importers.set(name, (importers.get(name) ?? new Set()).add(account));
+  }
+
   /** An account that was missing is here: those that wait for it are built again. */
   private completeImporters(exporter: Account): void {
     const { accounts } = this.parts;
-    for (const account of accounts.all()) {
-      const { claims, spec } = account;
-      if (!account.incomplete || claims === undefined || account === exporter) continue;
-      if (spec?.jwt !== undefined && importsFrom(account, exporter)) {
-        account.incomplete = accounts.configure([spec]).length > 0;
-      }
+    for (const account of this.importers.get(exporter.name) ?? []) {
+      const { incomplete, spec } = account;
+      if (!incomplete || spec?.jwt === undefined) continue;
+      account.incomplete = accounts.configure([spec]).length > 0;
     }
   }
 
@@ -241,11 +254,4 @@ export class ClaimAccounts {
       timers.clear();
     }
   }
-}
-
-function importsFrom(account: Account, exporter: Account): boolean {
-  const { spec } = account;
-  if (spec === undefined || account === exporter) return false;
-  const { name } = exporter;
-  return [...spec.streamImports, ...spec.serviceImports].some((one) => one.account === name);
 }

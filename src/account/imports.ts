@@ -82,7 +82,7 @@ export class ServiceImport {
   readonly from: string;
   /** The exporter's subject. */
   readonly to: string;
-  readonly export: ServiceExport | undefined;
+  export: ServiceExport | undefined;
   readonly share: boolean;
   /** The importer's interest; set while the import is in force. */
   sub: Subscription | undefined;

@@ -30,7 +30,7 @@ export class ConfiguredUsers {
   private readonly options: AuthOptions;
   private readonly passwords: PasswordChecker;
 
-  /** Throws InvalidPermission when a user's permissions were not checked before. */
+  /** The permissions of the users must have been checked. */
   constructor(
     options: AuthOptions,
     passwords: PasswordChecker,

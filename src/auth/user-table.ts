@@ -8,27 +8,39 @@ import { denyPublish, PermissionSet } from './permissions.ts';
 export const calloutSubject = '$SYS.REQ.USER.AUTH';
 
 export class KnownUser {
-  readonly user: AuthUser;
   readonly password: string;
   readonly proxyRequired: boolean;
   /** Nothing but a certificate proves to be this user. */
   readonly certificateOnly: boolean;
   private readonly types: ReadonlySet<string> | undefined;
+  private readonly input: UserInput;
+  private readonly options: AuthOptions;
+  private built: AuthUser | undefined;
 
-  /** Throws InvalidPermission. */
   constructor(input: UserInput, options: AuthOptions) {
     const { allowedConnectionTypes: types } = input;
+    this.input = input;
+    this.options = options;
     this.password = input.password;
     this.proxyRequired = input.proxyRequired;
     this.types = types?.length ? new Set(types) : undefined;
+    this.certificateOnly = input.password === '' && mapsCertificateTo(options, input);
+  }
+
+  /** Built when it is needed: for the permissions of a whole fleet a reload would take long. Throws InvalidPermission. */
+  get user(): AuthUser {
+    return (this.built ??= this.build());
+  }
+
+  private build(): AuthUser {
+    const { input, options } = this;
     const account = input.account ?? '';
     // Nobody but the server asks the authorization service.
-    this.certificateOnly = input.password === '' && mapsCertificateTo(options, input);
     const permissions =
       options.authCallout?.account === (account || '$G')
         ? denyPublish(input.permissions, calloutSubject)
         : input.permissions;
-    this.user = {
+    return {
       ...plainUser(input.username || input.nkey),
       nkey: input.nkey,
       account,

@@ -62,7 +62,7 @@ export class Authenticator {
   private readonly users: ConfiguredUsers;
   private readonly terms: CalloutTerms | undefined;
 
-  /** Throws InvalidPermission when a user's permissions were not checked before. */
+  /** The permissions of the users must have been checked. */
   constructor(options: AuthOptions, surroundings: AuthSurroundings) {
     this.options = options;
     this.surroundings = surroundings;

@@ -8,6 +8,7 @@ import { defaultOptions } from '../options/default-options.ts';
 import { flagRows } from '../options/flags.ts';
 import { processConfigFile } from '../options/process-config.ts';
 import { nodeConfigFiles } from '../platform/node/node-config-files.ts';
+import { atOnce } from '../platform/work-turns.ts';
 import { type ConfigureParts, configure } from './configure.ts';
 import { parseGoFlags, parseGoInt64 } from './go-flags.ts';
 import { redactArgs } from './redact.ts';
@@ -207,10 +208,10 @@ test('flags win over the file, whatever the order, and a reload reads the file a
   assert.deepEqual([options.port, options.httpPort, options.debug], [3, 2222, false]);
   assert.equal(options.inCmdLine.Debug, false);
   fs.writeFileSync(path, 'port: 1111\nserver_name: b');
-  const again = outcome.reread();
+  const again = atOnce(outcome.reread());
   assert.deepEqual([again.port, again.httpPort, again.serverName], [3, 0, 'b']);
   fs.writeFileSync(path, 'nonsense: 1');
-  assert.throws(() => outcome.reread(), /unknown field "nonsense"/);
+  assert.throws(() => atOnce(outcome.reread()), /unknown field "nonsense"/);
 });
 
 test('-t judges the file and prints its digest', (t) => {

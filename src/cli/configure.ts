@@ -6,6 +6,7 @@ import type { OptionsIo } from '../options/options-io.ts';
 import { tlsFilesProblem } from '../options/read/tls-files.ts';
 import { secureCipherSuites } from '../options/read/tls-names.ts';
 import type { Options } from '../options/types.ts';
+import { atOnce, inPieces, type Pieces } from '../platform/work-turns.ts';
 import { CommandLineError, checkRoutes, overrideCluster, overrideRoutes } from './cluster-flags.ts';
 import { FlagError, type ParsedFlags, parseGoFlags, type SetFlag } from './go-flags.ts';
 import { redactArgs } from './redact.ts';
@@ -28,7 +29,7 @@ export interface ConfigureParts {
    * Reads the file into the options. Throws an Error whose message is the complete text for a
    * file that cannot be used; returns the warnings (whole lines) of one that can.
    */
-  readConfigFile(path: string, options: Options): string;
+  readConfigFile(path: string, options: Options): string | Pieces<string>;
   /** Throws if a server would refuse them, or to reload `next`: then with the code `RELOAD_REFUSED` if a restart would do. */
   checkOptions(options: Options, next: Options | undefined): void;
   jsonSchema(): string;
@@ -52,7 +53,7 @@ export type Outcome =
       /** Warnings of the configuration file, for standard error. */
       readonly warnings: string;
       /** Reads the configuration file again and puts the flags over it. Throws like `configure`. */
-      reread(): Options;
+      reread(): Pieces<Options>;
     };
 
 function printed(stdout: string): Outcome {
@@ -136,18 +137,25 @@ function toRun(flags: ParsedFlags, parts: ConfigureParts): Outcome {
   if (checkOnly) return check(flags, path, parts);
   if (own(flags, 'test_reload'))
     throw new CommandLineError('--test_reload can only be used together with -t');
-  const { options, warnings } = readOptions(flags, path, parts);
-  return { kind: 'run', options, warnings, reread: () => readOptions(flags, path, parts).options };
+  const { options, warnings } = atOnce(readOptions(flags, path, parts));
+  return {
+    kind: 'run',
+    options,
+    warnings,
+    *reread() {
+      return (yield* readOptions(flags, path, parts)).options;
+    },
+  };
 }
 
 /** `-t`: a warning counts as a fault. nats-server looks at the options, tnatsd also at what would come of them. */
 function check(flags: ParsedFlags, path: string, parts: ConfigureParts): Outcome {
   const { program } = parts;
   const options = parts.emptyOptions();
-  const warnings = parts.readConfigFile(path, options);
+  const warnings = atOnce(inPieces(parts.readConfigFile(path, options)));
   if (warnings !== '') return refused(program, warnings);
   const nextPath = String(own(flags, 'test_reload') ?? '');
-  const optionsOf = (file: string): Options => readOptions(flags, file, parts).options;
+  const optionsOf = (file: string): Options => atOnce(readOptions(flags, file, parts)).options;
   parts.checkOptions(optionsOf(path), nextPath === '' ? undefined : optionsOf(nextPath));
   const reloadable = nextPath && `${program}: configuration file ${nextPath} can be reloaded\n`;
   const valid = `${program}: configuration file ${path} is valid (${options.configDigest})\n${reloadable}`;
@@ -155,18 +163,18 @@ function check(flags: ParsedFlags, path: string, parts: ConfigureParts): Outcome
   return { kind: 'check', options: optionsOf(path), valid };
 }
 
-function readOptions(
+function* readOptions(
   flags: ParsedFlags,
   path: string,
   parts: ConfigureParts,
-): { options: Options; warnings: string } {
+): Pieces<{ options: Options; warnings: string }> {
   const options = parts.emptyOptions();
   // Once before the file, because the file's meaning may depend on a flag, and once after it.
   applyFlags(flags, options);
   noteExplicit(flags, options);
   let warnings = '';
   if (path !== '') {
-    warnings = parts.readConfigFile(path, options);
+    warnings = yield* inPieces(parts.readConfigFile(path, options));
     applyFlags(flags, options);
   }
   applyCombined(flags, options, parts.io);

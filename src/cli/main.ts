@@ -5,6 +5,7 @@ import { defaultOptions } from '../options/default-options.ts';
 import { checkOptions } from '../options/validate/validate-options.ts';
 import { nodePlatform } from '../platform/node/node.ts';
 import { nodeConfigFiles } from '../platform/node/node-config-files.ts';
+import { atOnce } from '../platform/work-turns.ts';
 import { ProgramServer } from '../server/program-server.ts';
 import { NodeNetwork } from '../transport/node-network.ts';
 import { type CommandName, commandRows } from './command-rows.ts';
@@ -55,12 +56,13 @@ async function readers(
 ): Promise<Pick<ConfigureParts, 'readConfigFile' | 'checkOptions' | 'jsonSchema'>> {
   if (!asksForTable(args))
     return { readConfigFile: () => '', checkOptions() {}, jsonSchema: () => '' };
-  const { processConfigFile } = await import('../options/process-config.ts');
+  const { processConfigFileInPieces } = await import('../options/process-config.ts');
   const { checkReload } = await import('../options/reload/check-reload.ts');
   const { configJsonSchema } = await import('../options/reference/json-schema.ts');
   return {
-    readConfigFile: (path, options) =>
-      processConfigFile(path, nodeConfigFiles, options).warningText,
+    *readConfigFile(path, options) {
+      return (yield* processConfigFileInPieces(path, nodeConfigFiles, options)).warningText;
+    },
     checkOptions(options, next) {
       setBaselineOptions(options);
       checkOptions(options);
@@ -68,7 +70,7 @@ async function readers(
       const running = next === undefined ? [] : options.operatorJwts;
       const fresh = (next ?? options).operatorJwts.filter((jwt) => !running.includes(jwt));
       checkOperatorTimes(fresh, nodePlatform().clock.nowMs());
-      if (next !== undefined) checkReload(options, next);
+      if (next !== undefined) atOnce(checkReload(options, next));
     },
     jsonSchema: () => JSON.stringify(configJsonSchema(), null, 2),
   };

@@ -9,6 +9,7 @@ import { nodePlatform } from '../platform/node/node.ts';
 import { afterIfAlive } from '../platform/node/node-timers.ts';
 import type { Platform } from '../platform/platform.ts';
 import { startStallWatch } from '../platform/stall-watch.ts';
+import type { Pieces } from '../platform/work-turns.ts';
 import { print } from './print.ts';
 import { handleSignals, type SignalTarget } from './signals.ts';
 
@@ -32,7 +33,7 @@ export interface ServeParts {
   readonly program: string;
   readonly options: Options;
   /** Reads the configuration again for a reload; throws with the text to log. */
-  reread(): Options;
+  reread(): Pieces<Options>;
   /** Makes the server; throws an Error whose message is shown as it is. */
   createServer(context: ServerContext): ProgramServer;
 }
@@ -42,7 +43,7 @@ export interface ServerContext {
   readonly options: Options;
   readonly logger: Logger;
   readonly platform: Platform;
-  reread(): Options;
+  reread(): Pieces<Options>;
   /** Logging options changed: takes effect on the lines that follow. */
   configureLog(options: Options): void;
 }

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import type { Pieces } from '../platform/work-turns.ts';
 import {
   type ConfArray,
   type ConfMap,
@@ -14,17 +15,12 @@ import { BROKEN_RUNE, decodeRune } from './runes.ts';
  * encoder writes it (keys sorted by their bytes, `<`, `>` and `&` escaped, one line feed at the
  * end). Comments, order and spelling of the file do not count.
  */
-export function configDigest(root: ConfMap, raw: RawStrings): string {
-  const hash = createHash('sha256');
-  let pending = '';
-  const write = (text: string): void => {
-    pending += text;
-    if (pending.length < 65536) return;
-    hash.update(pending);
-    pending = '';
-  };
-  writeMap(root, raw, write);
-  return `sha256:${hash.update(`${pending}\n`).digest('hex')}`;
+export function* configDigest(root: ConfMap, raw: RawStrings): Pieces<string> {
+  const out = new HashedText();
+  yield* writeMap(root, raw, out);
+  out.pending += '\n';
+  out.hashPending();
+  return `sha256:${out.hash.digest('hex')}`;
 }
 
 /**
@@ -36,37 +32,54 @@ export interface RawStrings {
   values: WeakMap<ConfNode, string>;
 }
 
-type Write = (text: string) => void;
+const charsPerPiece = 16_384;
 
-function writeNode(node: ConfNode, raw: RawStrings, write: Write): void {
+class HashedText {
+  readonly hash = createHash('sha256');
+  pending = '';
+
+  hashPending(): void {
+    this.hash.update(this.pending);
+    this.pending = '';
+  }
+}
+
+function* writeNode(node: ConfNode, raw: RawStrings, out: HashedText): Pieces<void> {
   const value = node.value;
-  if (isConfMap(value)) writeMap(value, raw, write);
-  else if (isConfArray(value)) writeArray(value, raw, write);
-  else write(bytesJson(raw.values.get(node)) ?? scalarJson(value));
+  if (isConfMap(value)) yield* writeMap(value, raw, out);
+  else if (isConfArray(value)) yield* writeArray(value, raw, out);
+  else out.pending += bytesJson(raw.values.get(node)) ?? scalarJson(value);
+  if (out.pending.length < charsPerPiece) return;
+  out.hashPending();
+  yield;
 }
 
-function writeArray(array: ConfArray, raw: RawStrings, write: Write): void {
-  write('[');
-  array.items.forEach((item, i) => {
-    if (i > 0) write(',');
-    writeNode(item, raw, write);
-  });
-  write(']');
+function* writeArray(array: ConfArray, raw: RawStrings, out: HashedText): Pieces<void> {
+  out.pending += '[';
+  for (const [i, item] of array.items.entries()) {
+    if (i > 0) out.pending += ',';
+    yield* writeNode(item, raw, out);
+  }
+  out.pending += ']';
 }
 
-function writeMap(map: ConfMap, raw: RawStrings, write: Write): void {
+function* writeMap(map: ConfMap, raw: RawStrings, out: HashedText): Pieces<void> {
   const entries = [...map.entries].map(([key, node]) => {
     const broken = raw.keys.get(node);
-    const bytes = broken === undefined ? Buffer.from(key) : Buffer.from(broken, 'latin1');
-    return { bytes, json: bytesJson(broken) ?? stringJson(key), node };
+    return { bytes: broken ?? bytesOf(key), broken, key, node };
   });
-  entries.sort((a, b) => Buffer.compare(a.bytes, b.bytes));
-  write('{');
-  entries.forEach(({ json, node }, i) => {
-    write(`${i > 0 ? ',' : ''}${json}:`);
-    writeNode(node, raw, write);
-  });
-  write('}');
+  entries.sort((a, b) => (a.bytes < b.bytes ? -1 : Number(a.bytes > b.bytes)));
+  out.pending += '{';
+  for (const [i, { broken, key, node }] of entries.entries()) {
+    out.pending += `${i > 0 ? ',' : ''}${bytesJson(broken) ?? stringJson(key)}:`;
+    yield* writeNode(node, raw, out);
+  }
+  out.pending += '}';
+}
+
+/** Its UTF-8, one character for each byte. */
+function bytesOf(text: string): string {
+  return /^[ -~]*$/.test(text) ? text : Buffer.from(text).toString('latin1');
 }
 
 function scalarJson(value: Exclude<ConfValue, ConfMap | ConfArray>): string {

@@ -1,5 +1,6 @@
 import { dirname, join } from 'node:path';
 import { textFileBytes } from '../base/text-file.ts';
+import { atOnce, type Pieces } from '../platform/work-turns.ts';
 import { withCause } from './blame.ts';
 import { Budget, MAX_CHAIN, MAX_DEPTH } from './budget.ts';
 import { spacedJson } from './closing-number.ts';
@@ -58,17 +59,39 @@ export interface ParsedConfig {
 
 /** Parses `text` as the content of `source.file`. Throws ConfError. */
 export function parseConfig(text: string | Uint8Array, source: ConfSource): ParsedConfig {
+  return atOnce(parseConfigInPieces(text, source));
+}
+
+export function* parseConfigInPieces(
+  text: string | Uint8Array,
+  source: ConfSource,
+): Pieces<ParsedConfig> {
   const raw: RawStrings = { keys: new WeakMap(), values: new WeakMap() };
   const replacements: Replacement[] = [];
   const commas: CommaSlip[] = [];
   const budget = new Budget();
-  const context: Context = { source, budget, raw, replacements, commas, environment: undefined };
-  const root = parseBytes(toBytes(text), source.file, context);
-  return { root, digest: configDigest(root, raw), replacements, commas };
+  const context: Context = {
+    source,
+    budget,
+    raw,
+    replacements,
+    commas,
+    environment: undefined,
+    parsed: { items: 0 },
+  };
+  const root = yield* parseBytes(toBytes(text), source.file, context);
+  return { root, digest: yield* configDigest(root, raw), replacements, commas };
 }
 
 /** Reads and parses a file. Throws ConfError, with Go's text for a file that cannot be read. */
 export function parseConfigFile(path: string, source: Omit<ConfSource, 'file'>): ParsedConfig {
+  return atOnce(parseConfigFileInPieces(path, source));
+}
+
+export function parseConfigFileInPieces(
+  path: string,
+  source: Omit<ConfSource, 'file'>,
+): Pieces<ParsedConfig> {
   const place = { file: path, line: 0, column: 0 };
   const full = { ...source, file: path };
   let text: string | Uint8Array;
@@ -77,7 +100,7 @@ export function parseConfigFile(path: string, source: Omit<ConfSource, 'file'>):
   } catch (error) {
     throw new ConfError('CONF_FILE', fileProblem(path, error), place);
   }
-  return parseConfig(text, full);
+  return parseConfigInPieces(text, full);
 }
 
 interface Context {
@@ -86,6 +109,8 @@ interface Context {
   raw: RawStrings;
   replacements: Replacement[];
   commas: CommaSlip[];
+  /** Of all files together. */
+  parsed: { items: number };
   /** Inside the value of an environment variable: the place of the reference to it, and whether its key is secret. */
   environment: { file: string; line: number; column: number; secret: boolean } | undefined;
 }
@@ -95,17 +120,17 @@ function toBytes(text: string | Uint8Array): string {
   return textFileBytes(text).toString('latin1');
 }
 
-function parseBytes(bytes: string, file: string, context: Context): ConfMap {
+function* parseBytes(bytes: string, file: string, context: Context): Pieces<ConfMap> {
   const problem = context.budget.addInput(bytes.length);
   if (problem !== undefined) {
     throw new ConfError('CONF_LIMIT', problem, { file, line: 0, column: 0 });
   }
   try {
-    return new Parser(bytes, file, context).parse();
+    return yield* new Parser(bytes, file, context).parse();
   } catch (error) {
     if (!(error instanceof ConfError) || error.file !== file) throw error;
     const spaced = error.code === 'CONF_SYNTAX' ? spacedJson(bytes) : undefined;
-    if (spaced !== undefined) return parseBytes(spaced, file, context);
+    if (spaced !== undefined) return yield* parseBytes(spaced, file, context);
     throw withCause(error, bytes, context.commas);
   }
 }
@@ -119,6 +144,7 @@ const SLIPS_MAX = 100;
 /** Lists that nats-server does not have. */
 const DECLARED_LISTS = /^(streams|buckets|object_stores)$/i;
 const REDACTED = '[REDACTED]';
+const ITEMS_PER_PIECE = 2048;
 
 class Parser {
   private readonly lexer: Lexer;
@@ -137,7 +163,7 @@ class Parser {
     this.context = context;
   }
 
-  parse(): ConfMap {
+  *parse(): Pieces<ConfMap> {
     let last: Item | undefined;
     for (;;) {
       const item = this.lexer.nextItem();
@@ -148,7 +174,9 @@ class Parser {
         return this.root;
       }
       last = item;
-      this.processItem(item);
+      if (item.type === 'include') yield* this.include(item);
+      else this.processItem(item);
+      if (++this.context.parsed.items % ITEMS_PER_PIECE === 0) yield;
     }
   }
 
@@ -182,9 +210,6 @@ class Parser {
         break;
       case 'variable':
         this.setVariable(item);
-        break;
-      case 'include':
-        this.include(item);
         break;
       default:
         this.processScalar(item);
@@ -371,11 +396,11 @@ class Parser {
     const secret = this.isSecret();
     const environment = this.context.environment ?? { file: this.file, line, column, secret };
     const bytes = toBytes(`${ENVIRONMENT_KEY}=${text}`);
-    const root = parseBytes(bytes, '', { ...this.context, environment });
+    const root = atOnce(parseBytes(bytes, '', { ...this.context, environment }));
     return root.entries.get(ENVIRONMENT_KEY);
   }
 
-  private include(item: Item): void {
+  private *include(item: Item): Pieces<void> {
     const name = textOf(item.val);
     const path = joinPath(dirname(this.file), name);
     const { budget } = this.context;
@@ -388,17 +413,17 @@ class Parser {
     }
     budget.including.push(this.file);
     try {
-      this.includeFile(path, item, about);
+      yield* this.includeFile(path, item, about);
     } finally {
       budget.including.pop();
     }
   }
 
-  private includeFile(path: string, item: Item, about: string): void {
+  private *includeFile(path: string, item: Item, about: string): Pieces<void> {
     const source = { ...this.context.source, isDeclarations: this.lexer.hasJsonKeys };
     let root: ConfMap;
     try {
-      root = parseBytes(this.readIncluded(path, item), path, { ...this.context, source });
+      root = yield* parseBytes(this.readIncluded(path, item), path, { ...this.context, source });
     } catch (error) {
       if (!(error instanceof ConfError)) throw error;
       throw new ConfError(error.code, about + error.message, error, error.hint);

@@ -1,6 +1,12 @@
 import { goQuote } from '../base/go-quote.ts';
 import { ConfError, placedText } from '../conf/errors.ts';
-import { type ConfSource, type ParsedConfig, parseConfig, parseConfigFile } from '../conf/parse.ts';
+import {
+  type ConfSource,
+  type ParsedConfig,
+  parseConfigFileInPieces,
+  parseConfigInPieces,
+} from '../conf/parse.ts';
+import { atOnce, type Pieces } from '../platform/work-turns.ts';
 import type { OptionsIo } from './options-io.ts';
 import {
   type Audience,
@@ -12,7 +18,7 @@ import {
 import { BlockLost, type ConfigError, ParseContext } from './read/parse-context.ts';
 import { notePortOrigins } from './read/port-origins.ts';
 import { refusePostQuantum } from './read/post-quantum.ts';
-import { asChildren, type OptionRow, readEntries } from './rows/option-row.ts';
+import { asChildren, type OptionRow, readEntriesInPieces } from './rows/option-row.ts';
 import { optionRows } from './table.ts';
 import type { Options, WrittenOption } from './types.ts';
 import { isRefusedBy, namingLine } from './validate/name-references.ts';
@@ -51,11 +57,19 @@ export interface ConfigResult {
  * with all errors and warnings.
  */
 export function processConfigFile(path: string, io: OptionsIo, options: Options): ConfigResult {
+  return atOnce(processConfigFileInPieces(path, io, options));
+}
+
+export function* processConfigFileInPieces(
+  path: string,
+  io: OptionsIo,
+  options: Options,
+): Pieces<ConfigResult> {
   options.configFile = path;
   if (path === '') return { warnings: [], warningText: '' };
-  const parsed = parseOrFail(() => parseConfigFile(path, sourceOf(io)));
+  const parsed = yield* parseOrFail(() => parseConfigFileInPieces(path, sourceOf(io)));
   options.configDigest = parsed.digest;
-  return processRoot(parsed, path, io, options);
+  return yield* processRoot(parsed, path, io, options);
 }
 
 /** As processConfigFile, of a text; places name no file. */
@@ -65,8 +79,17 @@ export function processConfigString(
   options: Options,
   audience = fileAudience,
 ): ConfigResult {
-  const parsed = parseOrFail(() => parseConfig(text, { ...sourceOf(io), file: '' }));
-  return processRoot(parsed, '', io, options, audience);
+  return atOnce(processConfigStringInPieces(text, io, options, audience));
+}
+
+export function* processConfigStringInPieces(
+  text: string,
+  io: OptionsIo,
+  options: Options,
+  audience = fileAudience,
+): Pieces<ConfigResult> {
+  const parsed = yield* parseOrFail(() => parseConfigInPieces(text, { ...sourceOf(io), file: '' }));
+  return yield* processRoot(parsed, '', io, options, audience);
 }
 
 function sourceOf(io: OptionsIo): Omit<ConfSource, 'file'> {
@@ -94,9 +117,9 @@ function secretKeys(): Set<string> {
   return found;
 }
 
-function parseOrFail(parse: () => ParsedConfig): ParsedConfig {
+function* parseOrFail(parse: () => Pieces<ParsedConfig>): Pieces<ParsedConfig> {
   try {
-    return parse();
+    return yield* parse();
   } catch (error) {
     if (!(error instanceof ConfError)) throw error;
     const { file, line, column, message } = error;
@@ -106,28 +129,28 @@ function parseOrFail(parse: () => ParsedConfig): ParsedConfig {
   }
 }
 
-function processRoot(
+function* processRoot(
   parsed: ParsedConfig,
   file: string,
   io: OptionsIo,
   options: Options,
   audience: Audience = fileAudience,
-): ConfigResult {
+): Pieces<ConfigResult> {
   const { root } = parsed;
   const context = new ParseContext(io, root);
   context.noteParsed(parsed);
   if (root.entries.size === 0) {
     context.warn(undefined, `${file}: config has no values or is empty`);
   }
-  for (const entry of root.entries.values()) context.guard(() => refusePostQuantum(entry));
+  for (const entry of root.entries.values()) yield* refusePostQuantum(context, entry);
   readSystemAccount(context, options);
-  readEntries(context, root, optionRows, options);
+  yield* readEntriesInPieces(context, root, optionRows, options);
   for (const read of context.deferred) context.guard(read);
   context.blameCommas();
   if (context.slips.length > 0) options.slips = [...(options.slips ?? []), ...context.slips];
   checkCalloutAccounts(context, options);
   notePortOrigins(root, options, audience);
-  const written = findWritten(root, asChildren(optionRows), audience);
+  const written = yield* findWritten(context, asChildren(optionRows), audience);
   options.written = options.written.concat(written);
   pointAtNames(context.errors, written, options);
   // The options of a program may name files.
@@ -166,9 +189,10 @@ function readSystemAccount(context: ParseContext, options: Options): void {
 }
 
 function checkCalloutAccounts(context: ParseContext, options: Options): void {
+  if (options.authCallout === undefined) return;
   const known = new Set(options.accounts.map((account) => account.name));
   if (options.mappings.length > 0) known.add('$G');
-  for (const name of options.authCallout?.allowedAccounts ?? []) {
+  for (const name of options.authCallout.allowedAccounts) {
     if (known.has(name)) continue;
     context.error(
       undefined,

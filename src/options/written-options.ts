@@ -1,5 +1,7 @@
 import { type ConfMap, type ConfNode, isConfArray, isConfMap } from '../conf/node.ts';
+import type { Pieces } from '../platform/work-turns.ts';
 import type { Audience } from './read/config-problem.ts';
+import type { ParseContext } from './read/parse-context.ts';
 import { type OptionRow, rowOf } from './rows/option-row.ts';
 import type { WrittenOption } from './types.ts';
 import { referencePaths } from './validate/name-references.ts';
@@ -22,19 +24,24 @@ const onTheWay = new Set(
 );
 
 /** In the order of the file. `rows` are those of the top level. */
-export function findWritten(root: ConfMap, rows: Rows, audience: Audience): WrittenOption[] {
+export function* findWritten(
+  context: ParseContext,
+  rows: Rows,
+  audience: Audience,
+): Pieces<WrittenOption[]> {
   const found: WrittenOption[] = [];
-  const visit = (map: ConfMap, rows: Rows, above: string): void => {
+  function* visit(map: ConfMap, rows: Rows, above: string): Pieces<void> {
     for (const [key, node] of map.entries) {
+      if (context.countStep()) yield;
       const row = rowOf(rows, key);
       if (row === undefined) continue;
       const path = above + row.keys[0];
       if (wanted.has(path)) found.push(...describe(path, audience.option(key, node), node));
       if (!onTheWay.has(path)) continue;
-      for (const block of blocksIn(node, path)) visit(block, row.children ?? [], `${path}.`);
+      for (const block of blocksIn(node, path)) yield* visit(block, row.children ?? [], `${path}.`);
     }
-  };
-  visit(root, rows, '');
+  }
+  yield* visit(context.root, rows, '');
   return found;
 }
 

@@ -118,6 +118,26 @@ async function finish<Result>(turns: Turns, pieces: Pieces<Result>): Promise<Res
   }
 }
 
+/** Visits `perPiece` items in each piece. Items that are added to a live collection meanwhile are visited too. */
+export function* eachInPieces<Item>(
+  items: Iterable<Item>,
+  perPiece: number,
+  visit: (item: Item) => void,
+): Pieces<void> {
+  let count = 0;
+  for (const item of items) {
+    visit(item);
+    if (++count % perPiece === 0) yield;
+  }
+}
+
+/** For a caller that is given either a result or the pieces that make it. */
+export function* inPieces<Result>(work: Result | Pieces<Result>): Pieces<Result> {
+  const isPieces =
+    typeof work === 'object' && Object.prototype.toString.call(work) === '[object Generator]';
+  return isPieces ? yield* work as Pieces<Result> : (work as Result);
+}
+
 /** For a caller that cannot wait. */
 export function atOnce<Result>(pieces: Pieces<Result>): Result {
   for (;;) {

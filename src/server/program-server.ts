@@ -28,8 +28,7 @@ import type { Platform } from '../platform/platform.ts';
 import { createPipe } from '../platform/sockets/pipe.ts';
 import { PipeSocket } from '../platform/sockets/pipe-socket.ts';
 import { PipeWebSocket, type WebSocketLike } from '../platform/sockets/pipe-web-socket.ts';
-import { noteWork } from '../platform/stall-watch.ts';
-import { workTurns } from '../platform/work-turns.ts';
+import { inPieces, inTurns, type Pieces } from '../platform/work-turns.ts';
 import type { HttpsServerSettings } from '../transport/tls/tls-context.ts';
 import { logBanner, logFeatureFlags } from './banner.ts';
 import { ServerEventsHost } from './events-host.ts';
@@ -43,6 +42,7 @@ import { StartGate } from './listeners/start-gate.ts';
 import { hasSystemAccount } from './logins/account-rules.ts';
 import { ServerMonitorContext } from './monitor-context.ts';
 import { reloadLate } from './reload/late-reload.ts';
+import { reloadTurns } from './reload/reload-turns.ts';
 import { Server } from './server.ts';
 
 export interface ProgramServerParts {
@@ -53,7 +53,7 @@ export interface ProgramServerParts {
   /** For the pid and ports files. */
   readonly pid: number;
   /** Reads the configuration again for a reload; throws with the text to show. */
-  reread(): Options;
+  reread(): Options | Pieces<Options>;
   /**
    * Without a `store_dir` it keeps its streams in a new folder that goes when it stops, not in nats-server's, which is the same for all.
    */
@@ -315,16 +315,11 @@ export class ProgramServer {
 
   private async reloadNow(): Promise<void> {
     const { logger, platform, pid } = this.parts;
-    const work = (): string => 'reloading the configuration';
-    const turns = workTurns(platform.scheduler);
+    const turns = reloadTurns(this.server);
     await turns.next();
-    noteWork(work);
-    const options = this.parts.reread();
-    // Reading and applying are both long. What clients sent meanwhile is answered in a turn between them.
-    await turns.next();
-    await turns.next();
+    const options = await inTurns(turns, inPieces(this.parts.reread()));
     const ocsp = await this.ocsp.prepare(options);
-    noteWork(work);
+    await turns.next();
     await reloadLate(this.server, options, {
       configureLog: (next) => this.parts.configureLog(next),
       writePidFile: (next) => {

@@ -10,6 +10,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { type Account, globalAccountName } from '../account/account.ts';
 import { Accounts } from '../account/accounts.ts';
+import type { AccountsReload } from '../account/accounts-reload.ts';
 import { BcryptChecker, type PasswordChecker } from '../auth/bcrypt-checker.ts';
 import type { LeafUsers } from '../auth/leaf-users.ts';
 import type { Authenticator } from '../auth/users.ts';
@@ -260,12 +261,11 @@ export class Server implements ClusterHost, ClientListenerHost {
     return this.authenticator.user(name) !== undefined;
   }
 
-  /** Builds the configured accounts; also after a reload. */
-  applyAccounts(options: Options): void {
+  /** Builds the configured accounts; a reload has found out before which of them differ. */
+  applyAccounts(options: Options, reload?: AccountsReload): void {
     this.accounts.map(this.globalAccount, options.mappings);
     this.systemAccount = this.accounts.ensure(systemAccountOf(options));
-    this.accounts.retain(new Set(options.accounts.map((spec) => spec.name)));
-    const errors = this.accounts.configure(options.accounts);
+    const errors = reload?.apply() ?? this.accounts.configure(options.accounts);
     for (const error of errors) this.logger.error(error);
     if (hasSystemAccount(options)) this.accounts.useSystemAccount(this.systemAccount);
   }

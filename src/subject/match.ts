@@ -10,6 +10,7 @@ import { hasWildcard, isLiteral, splitTokens } from './tokens.ts';
  * `literal` are ordinary tokens, which only a wildcard of the pattern (or the same token) covers.
  */
 export function matchesSubject(pattern: string, literal: string): boolean {
+  if (differBeforeWildcards(pattern, literal)) return false;
   const wanted = splitTokens(pattern);
   const tokens = splitTokens(literal);
   for (let i = 0; i < wanted.length; i++) {
@@ -23,6 +24,7 @@ export function matchesSubject(pattern: string, literal: string): boolean {
 
 /** Is every subject that `subject` matches also matched by `test`? Both may have wildcards. */
 export function isSubsetMatch(subject: string, test: string): boolean {
+  if (differBeforeWildcards(subject, test)) return false;
   return isSubsetMatchTokens(splitTokens(subject), splitTokens(test));
 }
 

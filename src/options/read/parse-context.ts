@@ -4,6 +4,7 @@ import { type ConfMap, type ConfNode, type ConfValue, isConfMap } from '../../co
 import type { ParsedConfig } from '../../conf/parse.ts';
 import { placeOf, replacementWarning } from '../../conf/replacement.ts';
 import { fenceAdvice, isFence } from '../../conf/syntax-advice.ts';
+import { atOnce, inPieces, type Pieces } from '../../platform/work-turns.ts';
 import type { OptionsIo } from '../options-io.ts';
 import type { ValueShape } from '../rows/option-row.ts';
 import { goTypeName } from './go-values.ts';
@@ -113,6 +114,8 @@ export function endsBlock(block: ConfNode, error: ConfigError): boolean {
   return isConfMap(block.value) && [...block.value.entries.values()].includes(error.node);
 }
 
+const stepsPerPiece = 1024;
+
 /** Collects what is wrong with a configuration while its options are read. */
 export class ParseContext {
   readonly errors: ConfigError[] = [];
@@ -125,10 +128,18 @@ export class ParseContext {
   readonly io: OptionsIo;
   /** The whole file: some options look at another key before it is their turn. */
   readonly root: ConfMap;
+  private steps = 0;
 
   constructor(io: OptionsIo, root: ConfMap) {
     this.io = io;
     this.root = root;
+  }
+
+  /** Counts one value that was looked at. True: a piece of work is complete, and the caller yields. */
+  countStep(): boolean {
+    if (++this.steps < stepsPerPiece) return false;
+    this.steps = 0;
+    return true;
   }
 
   /** Takes over what the parser has noticed in a file and its includes. */
@@ -197,10 +208,14 @@ export class ParseContext {
 
   /** Runs `read`; what it throws or notes is then about `option`, where no inner one is at fault. */
   reading<T>(option: ReadOption, read: () => T): T {
+    return atOnce(this.readingInPieces(option, read));
+  }
+
+  *readingInPieces<T>(option: ReadOption, read: () => T | Pieces<T>): Pieces<T> {
     makeWhole(option.row.shape, option.value);
     const before = [this.errors.length, this.warnings.length];
     try {
-      const result = read();
+      const result = yield* inPieces(read());
       if (this.errors.length === before[0]) this.noteMisread(option, before[1]!);
       return result;
     } catch (error) {

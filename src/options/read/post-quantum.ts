@@ -3,14 +3,18 @@
 import { hasPostQuantumHeader, isPostQuantumKey, noPostQuantum } from '../../auth/algorithms.ts';
 import type { ConfNode } from '../../conf/node.ts';
 import { isConfArray, isConfMap } from '../../conf/node.ts';
-import { ConfigError } from './parse-context.ts';
+import type { Pieces } from '../../platform/work-turns.ts';
+import type { ParseContext } from './parse-context.ts';
 
-/** Throws ConfigError. */
-export function refusePostQuantum(node: ConfNode): void {
+/** Notes an error for the first one at or below `node`. Returns whether there is one. */
+export function* refusePostQuantum(context: ParseContext, node: ConfNode): Pieces<boolean> {
   const { value } = node;
-  if (typeof value === 'string') {
-    if (isPostQuantumKey(value) || hasPostQuantumHeader(value))
-      throw new ConfigError(node, noPostQuantum);
-  } else if (isConfArray(value)) for (const item of value.items) refusePostQuantum(item);
-  else if (isConfMap(value)) for (const entry of value.entries.values()) refusePostQuantum(entry);
+  if (context.countStep()) yield;
+  if (typeof value === 'string' && (isPostQuantumKey(value) || hasPostQuantumHeader(value))) {
+    context.error(node, noPostQuantum);
+    return true;
+  }
+  const below = isConfMap(value) ? value.entries.values() : isConfArray(value) ? value.items : [];
+  for (const one of below) if (yield* refusePostQuantum(context, one)) return true;
+  return false;
 }

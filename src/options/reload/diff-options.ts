@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { atOnce, type Pieces } from '../../platform/work-turns.ts';
 import { defaultOptions } from '../default-options.ts';
 import { goFieldName, shownValue } from '../read/field-names.ts';
 import type { ReloadRule } from '../rows/option-row.ts';
@@ -90,12 +91,19 @@ function mildest(one: ReloadRule | undefined, other: ReloadRule): ReloadRule {
  * Throws ReloadRefusedError for the first change that may not be applied.
  */
 export function diffOptions(oldOptions: Options, newOptions: Options): OptionChange[] {
+  return atOnce(diffOptionsInPieces(oldOptions, newOptions));
+}
+
+export function* diffOptionsInPieces(
+  oldOptions: Options,
+  newOptions: Options,
+): Pieces<OptionChange[]> {
   const changes: OptionChange[] = [];
   for (const field of Object.keys(defaultOptions()) as (keyof Options)[]) {
-    if (ignored.has(field)) continue;
-    const oldValue = ordered(oldOptions[field]);
-    const newValue = ordered(newOptions[field]);
-    if (isDeepStrictEqual(oldValue, newValue)) continue;
+    if (ignored.has(field) || (yield* isEqual(oldOptions[field], newOptions[field]))) continue;
+    const oldValue = yield* ordered(oldOptions[field]);
+    const newValue = yield* ordered(newOptions[field]);
+    if (yield* isEqual(oldValue, newValue)) continue;
     const name = goFieldName(field);
     const rule = ruleOf(field);
     if (rule === 'refused') refuse(field, oldValue, newValue);
@@ -115,9 +123,22 @@ function refuse(field: keyof Options, oldValue: unknown, newValue: unknown): nev
   );
 }
 
+const itemsPerPiece = 128;
+
+function* isEqual(one: unknown, other: unknown): Pieces<boolean> {
+  if (!Array.isArray(one) || !Array.isArray(other)) return isDeepStrictEqual(one, other);
+  if (one.length !== other.length) return false;
+  for (const [i, item] of one.entries()) {
+    if (!isDeepStrictEqual(item, other[i])) return false;
+    if ((i + 1) % itemsPerPiece === 0) yield;
+  }
+  return true;
+}
+
 /** Lists whose order means nothing, in a fixed order. */
-function ordered(value: unknown): unknown {
+function* ordered(value: unknown): Pieces<unknown> {
   if (!Array.isArray(value)) return value;
+  if (value.length > itemsPerPiece) yield;
   return [...value].sort((a, b) => (sortKey(a) < sortKey(b) ? -1 : 1));
 }
 

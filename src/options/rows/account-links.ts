@@ -1,5 +1,6 @@
 import { goQuote } from '../../base/go-quote.ts';
 import type { Random } from '../../platform/clock.ts';
+import { eachInPieces, type Pieces } from '../../platform/work-turns.ts';
 import { isSubsetMatch, subjectsCollide } from '../../subject/match.ts';
 import { hasWildcard, isLiteral, splitTokens } from '../../subject/tokens.ts';
 import {
@@ -44,6 +45,7 @@ export interface LinkedImport {
   to: string;
 }
 
+const accountsPerPiece = 256;
 const maxCycleDepth = 1024;
 const noRandom: Random = { below: () => 0, bytes: (count) => Buffer.alloc(count) };
 
@@ -93,36 +95,37 @@ function approves(
 }
 
 /** What is wrong with the exports and imports of the accounts; `newest` are those of this block. */
-export function accountLinkProblems(
+export function* accountLinkProblems(
   known: readonly AccountOptions[],
   newest: readonly AccountOptions[],
   noSystemAccount: boolean,
-): string[] {
-  const byName = new Map(known.map((account) => [account.name, new Links(account.name)]));
+): Pieces<string[]> {
+  const byName = new Map<string, Links>();
+  yield* eachInPieces(known, accountsPerPiece, ({ name }) => byName.set(name, new Links(name)));
   const problems: string[] = [];
   const linksOf = (account: AccountOptions) => byName.get(account.name) ?? new Links(account.name);
-  for (const account of newest) {
+  yield* eachInPieces(newest, accountsPerPiece, (account) => {
     for (const one of account.streamExports) {
       addStreamExport(byName, linksOf(account), one, problems);
     }
-  }
-  for (const account of newest) {
+  });
+  yield* eachInPieces(newest, accountsPerPiece, (account) => {
     for (const one of account.serviceExports) {
       addServiceExport(byName, linksOf(account), one, noSystemAccount, problems);
     }
-  }
-  for (const account of newest) {
+  });
+  yield* eachInPieces(newest, accountsPerPiece, (account) => {
     for (const one of account.streamImports) {
       const why = addStreamImport(byName, linksOf(account), one);
       if (why !== undefined) problems.push(why);
     }
-  }
-  for (const account of newest) {
+  });
+  yield* eachInPieces(newest, accountsPerPiece, (account) => {
     for (const one of account.serviceImports) {
       const why = addServiceImport(byName, linksOf(account), one);
       if (why !== undefined) problems.push(why);
     }
-  }
+  });
   return problems;
 }
 

@@ -1,6 +1,7 @@
 import { isPublicNkey, shownNkey } from '../../auth/nkeys.ts';
 import { goQuote } from '../../base/go-quote.ts';
 import { type ConfNode, isConfArray, isConfMap } from '../../conf/node.ts';
+import type { Pieces } from '../../platform/work-turns.ts';
 import { isValidPublishSubject } from '../../subject/validate.ts';
 import { goQuoteValue, goTypeName, goValueText } from '../read/go-values.ts';
 import { ConfigError, type ParseContext } from '../read/parse-context.ts';
@@ -13,7 +14,7 @@ import { accountJetStreamRows, readAccountJetStream } from './account-jetstream-
 import { accountLinkProblems } from './account-links.ts';
 import { takenNames } from './authorization-block.ts';
 import { readMappings } from './mappings-block.ts';
-import { asChildren, type OptionRow, readEntries } from './option-row.ts';
+import { asChildren, type OptionRow, readEntries, readEntriesInPieces } from './option-row.ts';
 import { permissionRows, readPermissions } from './permissions.ts';
 import { boolRow, factsOf } from './row-makers.ts';
 import { applyDefaultPermissions, readUsers, type Users, userRows } from './users-block.ts';
@@ -155,9 +156,9 @@ export const accountRows: OptionRow<Reading>[] = [
     shape: 'block array',
     children: asChildren(userRows),
     ...factsOf({ doc: 'Users of the account.' }),
-    read: (context, node, reading) => {
+    *read(context, node, reading) {
       reading.usersNode = node;
-      reading.users = readUsers(context, node.value, undefined);
+      reading.users = yield* readUsers(context, node.value, undefined);
     },
   },
   {
@@ -238,13 +239,17 @@ export const accountRows: OptionRow<Reading>[] = [
   },
 ];
 
-function readAccounts(context: ParseContext, node: ConfNode, options: Options): void {
+function* readAccounts(context: ParseContext, node: ConfNode, options: Options): Pieces<void> {
   const before = options.accounts.length;
   if (isConfArray(node.value)) readAccountNames(context, node.value.items, options);
   else if (isConfMap(node.value)) {
     const taken = takenNames(options);
     for (const [name, entry] of node.value.entries) {
-      context.guard(() => readAccount(context, name, entry, options, taken));
+      try {
+        yield* readAccount(context, name, entry, options, taken);
+      } catch (error) {
+        context.note(error);
+      }
     }
   }
   if (context.errors.length > 0) return;
@@ -252,12 +257,8 @@ function readAccounts(context: ParseContext, node: ConfNode, options: Options): 
   if (options.mappings.length > 0) known.push(emptyAccount(globalAccount));
   const newest = options.accounts.slice(before);
   const unresolved = newest.flatMap(resolveAccountHashes);
-  for (const why of [
-    ...unresolved,
-    ...accountLinkProblems(known, newest, options.noSystemAccount),
-  ]) {
-    context.error(node, why);
-  }
+  const unlinked = yield* accountLinkProblems(known, newest, options.noSystemAccount);
+  for (const why of [...unresolved, ...unlinked]) context.error(node, why);
 }
 
 function readAccountNames(context: ParseContext, items: ConfNode[], options: Options): void {
@@ -276,13 +277,13 @@ function refuseReserved(node: ConfNode, name: string): void {
   throw new ConfigError(node, `${goQuote(name)} is a Reserved Account`);
 }
 
-function readAccount(
+function* readAccount(
   context: ParseContext,
   name: string,
   node: ConfNode,
   options: Options,
   taken: Set<string>,
-): void {
+): Pieces<void> {
   if (node.usedVariable) return;
   if (!isConfMap(node.value)) throw new ConfigError(node, 'Expected map entries for accounts');
   refuseReserved(node, name);
@@ -292,17 +293,17 @@ function readAccount(
     usersNode: undefined,
   };
   options.accounts.push(reading.account);
-  readEntries(context, node.value, accountRows, reading);
-  addUsers(context, reading, options, taken);
+  yield* readEntriesInPieces(context, node.value, accountRows, reading);
+  yield* addUsers(context, reading, options, taken);
 }
 
 /** Adds the users of an account; all names are unique over accounts and `authorization`. */
-function addUsers(
+function* addUsers(
   context: ParseContext,
   { account, users, usersNode }: Reading,
   options: Options,
   taken: Set<string>,
-): void {
+): Pieces<void> {
   if (users.users.length > 0 || users.nkeys.length > 0) {
     if (options.username !== '') {
       throw new ConfigError(usersNode, 'Can not have a single user/pass and accounts');
@@ -317,9 +318,9 @@ function addUsers(
     if (taken.has(id)) context.error(usersNode, `Duplicate ${kind} ${goQuote(id)} detected`);
     taken.add(id);
     user.account = account.name;
+    options[kind === 'user' ? 'users' : 'nkeys'].push(user);
+    if (context.countStep()) yield;
   }
-  options.nkeys.push(...users.nkeys);
-  options.users.push(...users.users);
 }
 
 /** Accounts and what belongs to the global one. */

@@ -1,6 +1,7 @@
 import { isPublicNkey, shownNkey } from '../../auth/nkeys.ts';
 import { goQuote } from '../../base/go-quote.ts';
 import { type ConfNode, isConfArray, isConfMap } from '../../conf/node.ts';
+import { eachInPieces, type Pieces } from '../../platform/work-turns.ts';
 import { goValueText } from '../read/go-values.ts';
 import {
   BlockLost,
@@ -11,10 +12,12 @@ import {
 } from '../read/parse-context.ts';
 import { asMap, asString, readSeconds, warnHighTimeout } from '../read/readers.ts';
 import type { AuthCalloutOptions, Options, Permissions, UserOptions } from '../types.ts';
-import { asChildren, type OptionRow, readEntries } from './option-row.ts';
+import { asChildren, type OptionRow, readEntries, readEntriesInPieces } from './option-row.ts';
 import { permissionRows, readPermissions } from './permissions.ts';
 import { boolRow, factsOf, stringRow } from './row-makers.ts';
 import { applyDefaultPermissions, readUsers, userRows } from './users-block.ts';
+
+const namesPerPiece = 4096;
 
 /** What an `authorization {}` block says, at the top level or inside `cluster` and `gateway`. */
 export interface Authorization {
@@ -154,8 +157,8 @@ export const authorizationRows: OptionRow<Authorization>[] = [
     shape: 'block array',
     children: asChildren(userRows),
     ...factsOf({ doc: 'Several users, each with permissions of its own.' }),
-    read: (context, node, target) => {
-      const { users, nkeys, brokenOff } = readUsers(context, node.value, node);
+    *read(context, node, target) {
+      const { users, nkeys, brokenOff } = yield* readUsers(context, node.value, node);
       target.users = brokenOff ? undefined : users;
       target.nkeys = nkeys;
     },
@@ -191,10 +194,10 @@ export const authorizationRows: OptionRow<Authorization>[] = [
  * Reads an authorization block. Undefined when a value had a wrong type: the errors are noted then,
  * with the second line that nats-server adds at the place of the block when it goes on without it.
  */
-export function readAuthorization(
+export function* readAuthorization(
   context: ParseContext,
   node: ConfNode,
-): Authorization | undefined {
+): Pieces<Authorization | undefined> {
   const authorization: Authorization = {
     user: '',
     password: '',
@@ -208,7 +211,7 @@ export function readAuthorization(
   };
   const before = context.errors.length;
   try {
-    readBlockEntries(context, node, authorization);
+    yield* readEntriesInPieces(context, asMap(node), authorizationRows, authorization);
   } catch (error) {
     // A bad timeout ends the block at once.
     context.note(error);
@@ -224,17 +227,13 @@ export function readAuthorization(
   return authorization;
 }
 
-function readBlockEntries(context: ParseContext, node: ConfNode, target: Authorization): void {
-  readEntries(context, asMap(node), authorizationRows, target);
-}
-
 /** The top-level block. Throws what is wrong with the block as a whole. */
-export function readTopAuthorization(
+export function* readTopAuthorization(
   context: ParseContext,
   node: ConfNode,
   options: Options,
-): void {
-  const read = readAuthorization(context, node);
+): Pieces<void> {
+  const read = yield* readAuthorization(context, node);
   if (read === undefined) return;
   options.authBlockDefined = true;
   options.username = read.user;
@@ -254,11 +253,15 @@ export function readTopAuthorization(
       throw new ConfigError(node, 'Can not have a single user/pass and a users array');
     }
     if (read.token !== '') throw new ConfigError(node, 'Can not have a token and a users array');
-    for (const user of read.users ?? []) takeName(node, taken, 'user', user.username);
-    options.users.push(...(read.users ?? []));
+    yield* eachInPieces(read.users ?? [], namesPerPiece, (user) =>
+      takeName(node, taken, 'user', user.username),
+    );
+    options.users = options.users.concat(read.users ?? []);
   }
-  for (const user of read.nkeys) takeName(node, taken, 'nkey', user.nkey);
-  options.nkeys.push(...read.nkeys);
+  yield* eachInPieces(read.nkeys, namesPerPiece, (user) =>
+    takeName(node, taken, 'nkey', user.nkey),
+  );
+  options.nkeys = options.nkeys.concat(read.nkeys);
 }
 
 /** Names and nkeys of the users read so far. */

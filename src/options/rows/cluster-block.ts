@@ -1,4 +1,5 @@
 import type { ConfNode } from '../../conf/node.ts';
+import { atOnce } from '../../platform/work-turns.ts';
 import { second } from '../duration.ts';
 import { ConfigError, type ParseContext } from '../read/parse-context.ts';
 import { asString, readStrings, readUrls } from '../read/readers.ts';
@@ -38,7 +39,7 @@ export function readClusterName(node: ConfNode, kind: 'cluster' | 'gateway'): st
 
 /** Single user of a cluster or gateway; throws for the forms that do not fit there. */
 export function readPeerAuthorization(context: ParseContext, node: ConfNode, block: string) {
-  const read = readAuthorization(context, node);
+  const read = atOnce(readAuthorization(context, node));
   if (read === undefined) return undefined;
   const refuse = (what: string): never => {
     throw new ConfigError(node, `${block} authorization does not ${what}`);

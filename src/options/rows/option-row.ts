@@ -1,4 +1,5 @@
 import { type ConfMap, type ConfNode, isConfMap } from '../../conf/node.ts';
+import { atOnce, type Pieces } from '../../platform/work-turns.ts';
 import { goTypeName } from '../read/go-values.ts';
 import { ConfigError, type ParseContext, unknownFieldError } from '../read/parse-context.ts';
 import type { Options } from '../types.ts';
@@ -69,8 +70,16 @@ export interface OptionRow<Target> {
   readonly secret?: true;
   /** Rows of the blocks that the value is made of. */
   readonly children?: readonly OptionRow<never>[];
-  /** Reads the value into the target; throws ConfigError. `key` is as written in the file. */
-  readonly read: (context: ParseContext, node: ConfNode, target: Target, key: string) => void;
+  /**
+   * Reads the value into the target; throws ConfigError. `key` is as written in the file. For a value that may have
+   * thousands of parts it is a generator, which reads them in pieces.
+   */
+  readonly read: (
+    context: ParseContext,
+    node: ConfNode,
+    target: Target,
+    key: string,
+  ) => Pieces<void> | void;
 }
 
 const indexes = new WeakMap<object, Map<string, OptionRow<never>>>();
@@ -113,12 +122,25 @@ export function readEntries<Target>(
   target: Target,
   form: BlockForm = {},
 ): void {
+  atOnce(readEntriesInPieces(context, map, rows, target, form));
+}
+
+export function* readEntriesInPieces<Target>(
+  context: ParseContext,
+  map: ConfMap,
+  rows: readonly OptionRow<Target>[],
+  target: Target,
+  form: BlockForm = {},
+): Pieces<void> {
   const index = indexOf(rows);
   for (const [key, node] of map.entries) {
+    if (context.countStep()) yield;
     try {
       const row = index.get(key.toLowerCase());
       if (row !== undefined) {
-        context.reading({ row, key, value: node }, () => row.read(context, node, target, key));
+        yield* context.readingInPieces({ row, key, value: node }, () =>
+          row.read(context, node, target, key),
+        );
       } else if (form.noVariables || !node.usedVariable) {
         const unknown = unknownFieldError(node, key, index.keys(), form.unknown?.(key));
         if (!form.unknownGoesOn) throw unknown;

@@ -2,12 +2,13 @@ import { connectionTypes } from '../../auth/auth-user.ts';
 import { isPublicNkey } from '../../auth/nkeys.ts';
 import { goQuote } from '../../base/go-quote.ts';
 import { type ConfNode, type ConfValue, isConfArray, isConfMap } from '../../conf/node.ts';
+import type { Pieces } from '../../platform/work-turns.ts';
 import { emptyUser } from '../default-options.ts';
 import { goValueText } from '../read/go-values.ts';
 import { ConfigError, endsBlock, type ParseContext } from '../read/parse-context.ts';
 import { readStrings } from '../read/readers.ts';
 import type { Permissions, UserOptions } from '../types.ts';
-import { asChildren, type OptionRow, readEntries } from './option-row.ts';
+import { asChildren, type OptionRow, readEntriesInPieces } from './option-row.ts';
 import { permissionRows, readPermissions } from './permissions.ts';
 import { boolRow, factsOf, stringRow } from './row-makers.ts';
 
@@ -79,11 +80,11 @@ function readConnectionTypes(context: ParseContext, node: ConfNode, user: UserOp
  * An array of users. `node` is where an error of the whole array stands: undefined inside an
  * account, where nats-server has lost the place.
  */
-export function readUsers(
+export function* readUsers(
   context: ParseContext,
   value: ConfValue,
   node: ConfNode | undefined,
-): Users {
+): Pieces<Users> {
   if (!isConfArray(value)) {
     throw new ConfigError(node, `Expected users field to be an array, got ${goValueText(value)}`);
   }
@@ -95,7 +96,7 @@ export function readUsers(
       continue;
     }
     const user = emptyUser();
-    const last = readUserEntries(context, item, user);
+    const last = yield* readUserEntries(context, item, user);
     if (last === undefined) return { users: [], nkeys: [], brokenOff: true };
     checkUser(last, user);
     (user.nkey === '' ? read.users : read.nkeys).push(user);
@@ -104,14 +105,14 @@ export function readUsers(
 }
 
 /** Reads a user's keys; returns the node that nats-server names afterwards, undefined when it broke off. */
-function readUserEntries(
+function* readUserEntries(
   context: ParseContext,
   item: ConfNode,
   user: UserOptions,
-): ConfNode | undefined {
+): Pieces<ConfNode | undefined> {
   const before = context.errors.length;
   if (!isConfMap(item.value)) return undefined;
-  readEntries(context, item.value, userRows, user);
+  yield* readEntriesInPieces(context, item.value, userRows, user);
   if (context.errors.slice(before).some((error) => endsBlock(item, error))) return undefined;
   return [...item.value.entries.values()].at(-1) ?? item;
 }

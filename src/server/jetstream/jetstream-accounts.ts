@@ -3,13 +3,15 @@
  * specification, which is replaced when the account changes. An account whose name cannot be a directory has no
  * JetStream, so that it cannot write elsewhere in the file system.
  *
- * What an account will have is decided at once, without waiting. From then on its requests wait for streams that are
+ * What an account will have is decided at once; of thousands, in pieces. From then on its requests wait for streams that are
  * not open yet, or are refused. Opening and stopping streams takes time, which each account does by itself, so that
  * none waits for another. If an account comes back under its name, it waits for the files of the earlier one.
  */
 
 import { Buffer } from 'node:buffer';
 import { type Account, globalAccountName } from '../../account/account.ts';
+import type { AccountSpec } from '../../account/account-spec.ts';
+import { accountsPerPiece } from '../../account/accounts.ts';
 import { errorText } from '../../base/error-text.ts';
 import { friendlyBytes } from '../../base/friendly-bytes.ts';
 import { goQuote } from '../../base/go-quote.ts';
@@ -21,6 +23,7 @@ import { recoverAccount } from '../../jetstream/local/recover-account.ts';
 import { clusterOf } from '../../jetstream/meta/cluster-of.ts';
 import { unlimitedAccountJetStream } from '../../options/default-options.ts';
 import type { Disk } from '../../platform/disk.ts';
+import { workTurns } from '../../platform/work-turns.ts';
 import { isOperatorMode } from '../logins/operator-mode.ts';
 import type { Server } from '../server.ts';
 import { hasJetStream } from './jetstream-domains.ts';
@@ -30,6 +33,9 @@ export class JetStreamAccounts {
   private readonly server: Server;
   private readonly disk: Disk;
   private readonly current: () => JetStream | undefined;
+  private followed: readonly Account[] = [];
+  /** With which limits each was admitted. The check looks at all other accounts, so it is made only for new limits. */
+  private readonly admittedWith = new WeakMap<JsAccount, AccountSpec | undefined>();
 
   constructor(server: Server, disk: Disk, current: () => JetStream | undefined) {
     this.server = server;
@@ -50,7 +56,10 @@ export class JetStreamAccounts {
     const gone = [...jetstream.accounts.values()].filter(({ account }) => !known.has(account));
     const left = gone.map(({ name }) => jetstream.removeAccount(name));
     const using = this.follow(jetstream, accounts);
-    jetstream.listenInAccounts(accounts);
+    // Each listens when its turn has come. This is for those that are gone.
+    const isAnyGone = this.followed.some((account) => !known.has(account));
+    if (isAnyGone) jetstream.listenInAccounts(accounts);
+    this.followed = accounts;
     const error = await using;
     await Promise.all(left);
     await this.findUnserved();
@@ -71,26 +80,41 @@ export class JetStreamAccounts {
     if (jetstream === undefined || jetstream.closing) return undefined;
     // Others of its name may have been built since.
     if (server.accounts.get(account.name) !== account) return undefined;
-    const using = this.follow(jetstream, [account]);
-    jetstream.listenInAccount(account);
-    return await using;
+    return await this.follow(jetstream, [account]);
   }
 
   private async follow(
     jetstream: JetStream,
     accounts: readonly Account[],
   ): Promise<string | undefined> {
-    const changes = accounts.map((account) => this.show(jetstream, account));
+    const turns = workTurns(this.server.scheduler);
     const ends: Promise<string | undefined>[] = [];
-    const before: JsAccount[] = [];
-    for (const { shown, left } of changes) {
+    const served: JsAccount[] = [];
+    for (const [i, account] of accounts.entries()) {
+      if (i > 0 && i % accountsPerPiece === 0) await turns.next();
+      if (jetstream.closing) break;
+      const { shown, left } = this.show(jetstream, account);
+      jetstream.listenInAccount(account);
       if (left !== undefined) ends.push(left.then(() => undefined));
-      if (shown === undefined) continue;
-      // As for nats-server counts what the streams of accounts before it reserve.
-      if (hasPromises(shown.account)) await Promise.all(before.map(({ life }) => life.listed));
+      if (shown !== undefined) served.push(shown);
+    }
+    let listed = 0;
+    let looked = 0;
+    for (const [i, shown] of served.entries()) {
+      if (this.needsCheck(shown)) {
+        // As for nats-server counts what the streams of accounts before it reserve.
+        await Promise.all(served.slice(listed, i).map(({ life }) => life.listed));
+        listed = i;
+        looked += jetstream.accounts.size;
+      }
+      looked += turns.share / accountsPerPiece;
+      if (looked > turns.share) {
+        looked = 0;
+        await turns.next();
+      }
+      if (jetstream.closing) break;
       const error = this.admit(jetstream, shown);
       ends.push(error === undefined ? this.recover(shown) : Promise.resolve(error));
-      before.push(shown);
     }
     return (await Promise.all(ends)).find((error) => error !== undefined);
   }
@@ -114,10 +138,16 @@ export class JetStreamAccounts {
     return left;
   }
 
+  private needsCheck(shown: JsAccount): boolean {
+    const { account } = shown;
+    return hasPromises(account) && this.admittedWith.get(shown) !== account.spec;
+  }
+
   /** Says why the server cannot give it what it is promised; then one that is new has no JetStream. */
   private admit(jetstream: JetStream, shown: JsAccount): string | undefined {
     try {
-      checkAccountCapacity(jetstream, shown.account);
+      if (this.needsCheck(shown)) checkAccountCapacity(jetstream, shown.account);
+      this.admittedWith.set(shown, shown.account.spec);
       shown.admitted = true;
       // An ordered consumer may be waiting at a `max_ack_pending` of the server or the account that is higher now.
       for (const stream of shown.streams.values()) stream.consumers.signal();

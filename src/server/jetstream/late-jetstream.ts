@@ -2,6 +2,7 @@
  * Where a server's JetStream is. Its code is half of the program, and is loaded when JetStream is turned on. So a
  * server without it starts in half of the time.
  */
+
 import type { Account } from '../../account/account.ts';
 import { friendlyBytes } from '../../base/friendly-bytes.ts';
 import type { JetStream } from '../../jetstream/local/jetstream.ts';
@@ -9,6 +10,7 @@ import { clusterOf } from '../../jetstream/meta/cluster-of.ts';
 import type { JetStreamCluster } from '../../jetstream/meta/jetstream-cluster.ts';
 import type { Options } from '../../options/types.ts';
 import type { Platform } from '../../platform/platform.ts';
+import { inTurns, workTurns } from '../../platform/work-turns.ts';
 import type { Server } from '../server.ts';
 import { defaultDomainMappings, domainMappings } from './jetstream-domains.ts';
 import type { ServerJetStream } from './server-jetstream.ts';
@@ -57,8 +59,10 @@ export class LateJetStream {
 
   /** The options, or the accounts, have changed. */
   async reload(): Promise<void> {
-    await (await this.load())?.reload();
-    this.server.accounts.mapAgain();
+    const { accounts, scheduler } = this.server;
+    const loaded = await this.load();
+    if (loaded !== undefined) await loaded.reload();
+    else await inTurns(workTurns(scheduler), accounts.mapAgainInPieces());
   }
 
   /** Of the server as a whole; their log lines come with those of other options. */

@@ -27,6 +27,7 @@ import type { Disk } from '../../platform/disk.ts';
 import { makeDirectory } from '../../platform/files/replace-file.ts';
 import { makeTempDirectory, removeTempDirectory } from '../../platform/files/temp-directory.ts';
 import type { Platform } from '../../platform/platform.ts';
+import { inTurns, workTurns } from '../../platform/work-turns.ts';
 import { openCommitter } from '../../store/commit/open-committer.ts';
 import type { StoreLock } from '../../store/lock/store-lock.ts';
 import { doubtAllGroups } from '../../store/raft/doubt-all-groups.ts';
@@ -245,13 +246,14 @@ export class ServerJetStream {
     const { enabled } = server.options.jetstream;
     if (!enabled && this.jetstream !== undefined) {
       await this.disable();
-    } else if (enabled && this.jetstream === undefined) {
+    } else if (enabled && this.jetstream === undefined && !server.shuttingDown) {
       server.logger.notice('Restarting JetStream');
       await this.open().catch((error: Error) => {
         server.logger.warn(`Can't start JetStream: ${error.message}`);
       });
     } else if (enabled) await this.applyAccounts();
-    server.accounts.mapAgain();
+    await inTurns(workTurns(server.scheduler), server.accounts.mapAgainInPieces());
+    if (server.shuttingDown) return;
     if (this.jetstream !== undefined) await this.declarations.follow(this.jetstream, false);
   }
 

@@ -5,6 +5,7 @@
  */
 
 import { isDeepStrictEqual } from 'node:util';
+import { AccountsReload } from '../../account/accounts-reload.ts';
 import { goQuote } from '../../base/go-quote.ts';
 import type { AnyClient } from '../../client/any-client.ts';
 import { closeReasons } from '../../connection/close-reason.ts';
@@ -13,11 +14,13 @@ import { formatDuration } from '../../options/duration.ts';
 import { hasFeatureFlag, mergedFeatureFlags } from '../../options/feature-flags.ts';
 import { checkReload } from '../../options/reload/check-reload.ts';
 import type { OptionChange } from '../../options/reload/diff-options.ts';
-import type { Options } from '../../options/types.ts';
+import type { Options, UserOptions } from '../../options/types.ts';
 import { optionWarnings } from '../../options/validate/option-warnings.ts';
+import { inTurns } from '../../platform/work-turns.ts';
 import { protocolErrors } from '../../wire/protocol-errors.ts';
 import type { Server } from '../server.ts';
 import { logTlsReload, recheckPinnedCerts } from './reload-tls.ts';
+import { refuseWhileStopping, reloadTurns } from './reload-turns.ts';
 
 /** What only the surroundings of a server can change. */
 export interface ReloadSurroundings {
@@ -113,17 +116,21 @@ export async function reloadServer(
   around: ReloadSurroundings,
 ): Promise<void> {
   const old = server.options;
-  const changes = checkReload(old, next);
+  const turns = reloadTurns(server);
+  const changes = await inTurns(turns, checkReload(old, next));
   server.operatorMode?.checkOperators(
     next.operatorJwts.filter((jwt) => !old.operatorJwts.includes(jwt)),
   );
+  await turns.next();
   const warnings = optionWarnings(next);
   const applyTls = await server.listeners.prepare(next);
+  const fields = new Set(changes.map((change) => change.field));
+  const accounts = await prepareAccounts(server, next, fields);
+  await turns.next();
   server.applyOptions(next);
   applyTls();
-  const fields = new Set(changes.map((change) => change.field));
   // Limits of accounts reach their connections when these are judged again.
-  if ([...fields].some((field) => accountFields.has(field))) server.applyAccounts(next);
+  if (accounts !== undefined) server.applyAccounts(next, accounts);
   for (const change of changes) await apply(server, change, old, around);
   logTlsReload(server, old);
   if ([...fields].some((field) => loggingFields.has(field))) reloadLogging(server, around);
@@ -134,11 +141,27 @@ export async function reloadServer(
     server.mqtt?.recheckRetained(old);
   }
   recheckLeafNodes(server);
+  if (accounts !== undefined) await inTurns(turns, accounts.finish());
+  refuseWhileStopping(server);
   await server.jetstream?.reload();
   for (const line of warnings) server.logger.warn(line);
   const digest = next.configDigest === '' ? '' : ` (${next.configDigest})`;
   server.logger.notice(`Reloaded server configuration${digest}`);
   recheckPinnedCerts(server, old);
+}
+
+/** Undefined when no account can have changed. Nothing may refuse the reload after this, for it makes the new ones. */
+async function prepareAccounts(
+  server: Server,
+  next: Options,
+  fields: ReadonlySet<keyof Options>,
+): Promise<AccountsReload | undefined> {
+  if (![...fields].some((field) => accountFields.has(field))) return undefined;
+  const accounts = new AccountsReload(server.accounts);
+  // That decides which of them import the API of JetStream.
+  const rebuildsAll = server.options.jetstream.enabled !== next.jetstream.enabled;
+  await inTurns(reloadTurns(server), accounts.prepare(next.accounts, rebuildsAll));
+  return accounts;
 }
 
 async function apply(
@@ -225,11 +248,6 @@ function calloutInputsChanged(old: Options, next: Options): boolean {
   const inputsOf = (options: Options): unknown[] => {
     const { authCallout, username, password, authorization, noAuthUser, proxyRequired, tls } =
       options;
-    const users = [...options.users, ...options.nkeys].map((user) =>
-      JSON.stringify({ ...user, permissions: undefined }, (_key, value) =>
-        typeof value === 'bigint' ? String(value) : value,
-      ),
-    );
     const ofCallout = authCallout && [
       authCallout,
       options.tags,
@@ -240,11 +258,17 @@ function calloutInputsChanged(old: Options, next: Options): boolean {
       proxyRequired,
       tls?.map,
       tls?.verify,
-      users.sort(),
+      [...options.users, ...options.nkeys].map(withoutPermissions).sort(),
     ];
     return [ofCallout, options.operatorJwts, options.allowedAlgorithms];
   };
   return !isDeepStrictEqual(inputsOf(old), inputsOf(next));
+}
+
+function withoutPermissions(user: UserOptions): string {
+  return JSON.stringify({ ...user, permissions: undefined }, (_key, value) =>
+    typeof value === 'bigint' ? String(value) : value,
+  );
 }
 
 /**
@@ -255,6 +279,7 @@ async function reloadAuthorization(server: Server, endsCallouts: boolean): Promi
   const recheck = async (client: AnyClient): Promise<void> => {
     const { connection } = client;
     const { account } = connection;
+    if (connection.closed) return;
     if (connection.user?.isDelegated !== true) {
       if (await client.login.reauthenticate()) client.dropForbidden();
     } else if (endsCallouts || server.accounts.get(account.name) !== account)
@@ -263,6 +288,7 @@ async function reloadAuthorization(server: Server, endsCallouts: boolean): Promi
   };
   const clients = [...server.clientOf.values()];
   for (let from = 0; from < clients.length; from += askedAtOnce) {
+    if (from > 0) await reloadTurns(server).next();
     await Promise.all(
       clients
         .slice(from, from + askedAtOnce)

@@ -1,14 +1,16 @@
 /**
  * A signature takes some tenths of a millisecond, and one turn of the event loop may find a thousand logins or handshakes that need
  * one. The first few of a turn start at once. The others wait by source address, and run as long work between other clients' input.
+ *
+ * Handshakes and logins have a queue each. Otherwise a client whose handshake is done would wait behind all those that have not begun
+ * theirs, and give up with the work for it wasted.
  */
 import type { Scheduler } from '../platform/clock.ts';
 import { workTurns } from '../platform/work-turns.ts';
 import { LoginQueue, type WaitingLogin } from './login-queue.ts';
 
-/** How many start in one turn without waiting, and how many wait for a turn of long work. */
+/** How many start in one turn without waiting. */
 export const loginsPerTurn = 4;
-const owner = Symbol('logins');
 
 interface Waiting extends WaitingLogin {
   admit(): void;
@@ -18,7 +20,7 @@ export class LoginTurns {
   private readonly scheduler: Scheduler;
   private readonly queue = new LoginQueue<Waiting>();
   private started = 0;
-  private pieces = 0;
+  private readonly owner = Symbol('logins');
 
   constructor(scheduler: Scheduler) {
     this.scheduler = scheduler;
@@ -35,7 +37,7 @@ export class LoginTurns {
   wait(address: string, isGone: () => boolean): Promise<boolean> {
     return new Promise((resolve) => {
       const login = { isGone, drop: () => resolve(false), admit: () => resolve(true) };
-      if (this.queue.add(address, login)) this.schedule();
+      if (this.queue.add(address, login)) void this.admitOne();
       else resolve(false);
     });
   }
@@ -44,27 +46,22 @@ export class LoginTurns {
     this.started = 0;
   }
 
-  private schedule(): void {
-    while (this.pieces < Math.min(loginsPerTurn, this.queue.size)) {
-      this.pieces++;
-      void workTurns(this.scheduler)
-        .nextOf(owner)
-        .then(() => this.admitNext());
-    }
-  }
-
-  private admitNext(): void {
-    this.pieces--;
+  /** Each login brings one piece of work. The queue decides whose it is. */
+  private async admitOne(): Promise<void> {
+    await workTurns(this.scheduler).nextOf(this.owner);
     this.queue.next()?.admit();
-    this.schedule();
   }
 }
 
-const turnsOf = new WeakMap<Scheduler, LoginTurns>();
-
 /** All listeners of an event loop share these. */
-export function loginTurns(scheduler: Scheduler): LoginTurns {
-  let turns = turnsOf.get(scheduler);
-  if (turns === undefined) turnsOf.set(scheduler, (turns = new LoginTurns(scheduler)));
-  return turns;
+export const loginTurns = perScheduler();
+export const handshakeTurns = perScheduler();
+
+function perScheduler(): (scheduler: Scheduler) => LoginTurns {
+  const turnsOf = new WeakMap<Scheduler, LoginTurns>();
+  return (scheduler) => {
+    let turns = turnsOf.get(scheduler);
+    if (turns === undefined) turnsOf.set(scheduler, (turns = new LoginTurns(scheduler)));
+    return turns;
+  };
 }

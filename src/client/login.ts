@@ -157,10 +157,11 @@ export class Login {
     else finish(result);
   }
 
-  /** Signatures take time, so of many logins at once only a few are checked in each turn. */
+  /** Signatures take time, and so does the first answer over TLS. So of many logins at once only a few are checked in each turn. */
   private identifyInTurn(): AuthResult | Promise<AuthResult> {
-    if (!this.context.authenticator.usesSignatures) return this.identify();
     const { connection } = this.client;
+    const isCostly = this.context.authenticator.usesSignatures || connection.tls !== undefined;
+    if (!isCostly) return this.identify();
     const turns = loginTurns(connection.host.flushQueue.scheduler);
     if (turns.startsNow()) return this.identify();
     return turns

@@ -1,10 +1,19 @@
 /** Many logins or handshakes that arrive in one turn are not all computed in that turn. The server runs on this event loop. */
+
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
+import { connect as connectTls } from 'node:tls';
 import { createUser } from '@nats-io/nkeys';
-import { loginsPerTurn, loginTurns } from '../../src/auth/login-turns.ts';
+import {
+  handshakeTurns,
+  LoginTurns,
+  loginsPerTurn,
+  loginTurns,
+} from '../../src/auth/login-turns.ts';
+import type { Scheduler } from '../../src/platform/clock.ts';
 import { nodeScheduler } from '../../src/platform/node/node-timers.ts';
 import { awaitHandshakeTurn } from '../../src/transport/tls/handshake-turn.ts';
 import { eventually, RawClient, withCore } from '../fault/raw-client.ts';
@@ -23,13 +32,20 @@ async function mostInOneTurn(count: () => number): Promise<number> {
   return most;
 }
 
+/** Each piece of long work takes a millisecond from now on, so four of them fill a turn. */
+function countPieces(t: TestContext): void {
+  let nowMs = 0;
+  t.mock.method(nodeScheduler as Required<Scheduler>, 'fineMs', () => nowMs++);
+}
+
 async function openCrowd(port: number): Promise<RawClient[]> {
   const crowd = await Promise.all(Array.from({ length: crowdSize }, () => RawClient.open(port)));
   await eventually('all are greeted', () => crowd.every(({ text }) => text.includes('INFO')));
   return crowd;
 }
 
-test('of many signed logins only a few are checked in one turn', async () => {
+test('of many signed logins only a few are checked in one turn', async (t) => {
+  countPieces(t);
   const user = createUser();
   const nkey = user.getPublicKey();
   await withCore(`authorization { timeout: 60, users: [{ nkey: ${nkey} }] }`, async (core) => {
@@ -46,7 +62,8 @@ test('of many signed logins only a few are checked in one turn', async () => {
   });
 });
 
-test('of many TLS handshakes only a few are answered in one turn', async () => {
+test('of many TLS handshakes only a few are answered in one turn', async (t) => {
+  countPieces(t);
   const files = `cert_file: "${fixtures}/server.pem", key_file: "${fixtures}/server-key.pem"`;
   await withCore(`tls { ${files}, timeout: 60 }`, async ({ port, log }) => {
     const crowd = await openCrowd(port);
@@ -56,6 +73,46 @@ test('of many TLS handshakes only a few are answered in one turn', async () => {
     const most = await mostInOneTurn(failures);
     assert.ok(most <= 2 * loginsPerTurn, `${most} in one turn`);
   });
+});
+
+test('of many logins with a password over TLS only a few are checked in one turn', async (t) => {
+  countPieces(t);
+  const files = `cert_file: "${fixtures}/server.pem", key_file: "${fixtures}/server-key.pem"`;
+  const config = `tls { ${files}, timeout: 60, handshake_first: true }\nauthorization { timeout: 60, user: u, password: p }`;
+  await withCore(config, async ({ port }) => {
+    const ca = readFileSync(`${fixtures}/ca.pem`);
+    const crowd = Array.from({ length: crowdSize }, () =>
+      connectTls({ host: '127.0.0.1', servername: 'localhost', port, ca }),
+    );
+    await Promise.all(crowd.map((socket) => once(socket, 'data')));
+    let admitted = 0;
+    for (const socket of crowd) {
+      socket.once('data', (text: Buffer) => (admitted += Number(text.includes('+OK'))));
+      socket.write('CONNECT {"verbose":true,"user":"u","pass":"p"}\r\n');
+    }
+    const most = await mostInOneTurn(() => admitted);
+    for (const socket of crowd) socket.destroy();
+    assert.ok(most <= 2 * loginsPerTurn, `${most} in one turn`);
+  });
+});
+
+test('waiting logins that take no time are not held to a few in each turn', async () => {
+  const turns = new LoginTurns({ ...nodeScheduler, fineMs: () => 0 });
+  let admitted = 0;
+  for (let n = 0; n < crowdSize; n++) void turns.wait('a', () => false).then(() => admitted++);
+  assert.equal(await mostInOneTurn(() => admitted), 64);
+});
+
+test('a login does not wait behind handshakes', async () => {
+  let handshakes = 0;
+  const all = Array.from({ length: crowdSize }, () =>
+    handshakeTurns(nodeScheduler)
+      .wait('a', () => false)
+      .then(() => handshakes++),
+  );
+  await loginTurns(nodeScheduler).wait('a', () => false);
+  assert.ok(handshakes <= 1, `${handshakes} came first`);
+  await Promise.all(all);
 });
 
 /** An accepted socket whose peer has sent a byte. */
@@ -76,7 +133,7 @@ async function heardSocket(t: TestContext, leaves: boolean): Promise<Socket> {
 }
 
 function useUpTurn(): void {
-  while (loginTurns(nodeScheduler).startsNow());
+  while (handshakeTurns(nodeScheduler).startsNow());
 }
 
 test('a waiting handshake is dropped when its peer has left', async (t) => {

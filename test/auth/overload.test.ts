@@ -1,4 +1,5 @@
 /** Overload is not answered like a wrong password, because official clients stop reconnecting after that. */
+
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
@@ -7,6 +8,7 @@ import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { encodeAccount, encodeOperator, encodeUser } from '@nats-io/jwt';
 import { createAccount, createOperator, createUser } from '@nats-io/nkeys';
+import { windowMin } from '../../src/server/logins/callout-window.ts';
 import { eventually, RawClient, withCore } from '../fault/raw-client.ts';
 import { outcome } from './callout-service.ts';
 
@@ -46,6 +48,25 @@ test('a client that gives up after CONNECT and PING is closed at once', async ()
       await eventually('it is read', () => service.text.split('PONG').length > 2);
       service.end();
     }
+  });
+});
+
+test('a callout gives up its place when its client has left', async () => {
+  const callout = `issuer: ${createAccount().getPublicKey()}, auth_users: [auth]`;
+  const config = `authorization { timeout: 600, users: [{ user: auth, password: a }], auth_callout { ${callout} } }`;
+  await withCore(config, async ({ port }) => {
+    const login = 'CONNECT {"user":"auth","pass":"a"}';
+    const service = await RawClient.open(port, `${login}\r\nSUB $SYS.REQ.USER.AUTH 1\r\nPING\r\n`);
+    await service.until('PONG');
+    const asked = (): number => service.text.split('MSG $SYS').length - 1;
+    const open = () => RawClient.open(port, 'CONNECT {"user":"one"}\r\n');
+    const crowd = await Promise.all(Array.from({ length: windowMin }, open));
+    await eventually('all places are taken', () => asked() === windowMin);
+    const next = await open();
+    for (const client of crowd) client.end();
+    await eventually('the next one is asked for', () => asked() === windowMin + 1);
+    next.end();
+    service.end();
   });
 });
 

@@ -39,8 +39,9 @@ import { base62Digits as digits } from '../../base/base62.ts';
 import type { Deliverer } from '../../deliver/deliver.ts';
 import { InternalClient } from '../../deliver/internal-client.ts';
 import type { Options } from '../../options/types.ts';
-import type { Clock, Random, Timers } from '../../platform/clock.ts';
+import type { Clock, Random, Scheduler, Timers } from '../../platform/clock.ts';
 import type { Logger } from '../../platform/logger.ts';
+import { type Turns, workTurns } from '../../platform/work-turns.ts';
 import type { ServerInfo } from '../../wire/info.ts';
 import type { ServerIdentity } from '../identity.ts';
 import { CalloutWindow } from './callout-window.ts';
@@ -52,11 +53,15 @@ export interface AuthCalloutsHost {
   readonly identity: ServerIdentity;
   readonly clock: Clock;
   readonly timers: Timers;
+  readonly scheduler: Scheduler;
   readonly random: Random;
   readonly logger: Logger;
   readonly clusterName: string;
   copyInfo(): ServerInfo;
 }
+
+/** A request looks so often whether its client has left. It keeps its place that long at least, which spares a slow service. */
+const lookMs = 100;
 
 const refused: AuthResult = { ok: false, reason: 'authorization' };
 const busy: AuthResult = { ok: false, reason: 'busy' };
@@ -67,6 +72,8 @@ export class AuthCallouts implements CalloutService {
   private readonly inboxPrefix: string;
   private readonly xkey: XKey;
   private readonly window: CalloutWindow;
+  /** Requests are signed and responses verified as long work: hundreds may come in one turn. */
+  private readonly turns: Turns;
 
   /** `trustedKeys` in operator mode. */
   constructor(host: AuthCalloutsHost, trustedKeys: () => TrustedKeys | undefined) {
@@ -74,6 +81,7 @@ export class AuthCallouts implements CalloutService {
     this.trustedKeys = trustedKeys;
     this.inboxPrefix = `$SYS._INBOX.${letters(host.random)}.`;
     this.window = new CalloutWindow(host.clock);
+    this.turns = workTurns(host.scheduler).of(Symbol('callouts'));
     this.xkey = new XKey(host.identity.xkeySeed);
   }
 
@@ -101,23 +109,29 @@ export class AuthCallouts implements CalloutService {
         `No valid account "${terms.account}" for auth callout request: account missing`,
       );
     }
+    await this.turns.next();
     if (question.isGone()) return refused;
     const pair = KeyPair.fromSeedBytes('user', this.host.random.bytes(32));
     const { window } = this;
     const askedMs = this.host.clock.monotonicMs();
     const response = await this.exchange(account, question, pair.publicKey);
-    window.onResult(askedMs, this.host.options.authTimeoutSeconds * 1000);
+    const timeoutMs = this.host.options.authTimeoutSeconds * 1000;
+    if (response === undefined) window.onSilence(askedMs, timeoutMs);
+    else window.onResult(askedMs, timeoutMs);
+    if (question.isGone()) return refused;
     if (response === undefined) {
       this.host.logger.debug(
         `Authorization callout response not received in time on account "${account.name}"`,
       );
       return window.wasCrowdedSince(askedMs) ? busy : refused;
     }
+    await this.turns.next();
+    if (question.isGone()) return refused;
     const user = answeredUser(response, this.expected(question, account, pair.publicKey));
     return this.admit(question, user);
   }
 
-  /** Undefined: no answer in time. */
+  /** Undefined: no answer in time, or the client has left. */
   private exchange(
     account: Account,
     question: CalloutQuestion,
@@ -129,10 +143,14 @@ export class AuthCallouts implements CalloutService {
     return new Promise((resolve) => {
       const done = (response: Buffer | undefined): void => {
         timer.clear();
+        looks.clear();
         client.close();
         resolve(response);
       };
       const timer = timers.after(options.authTimeoutSeconds * 1000, () => done(undefined));
+      const looks = timers.every(lookMs, () => {
+        if (question.isGone()) done(undefined);
+      });
       const reply = `${this.inboxPrefix}${letters(this.host.random)}`;
       client.subscribe(reply, (_subject, _reply, _header, response) => done(response));
       client.publish(calloutSubject, payload, { reply, ...header });

@@ -37,12 +37,17 @@ export class CalloutWindow {
     this.admitSome();
   }
 
-  /** A request that was sent at `askedMs` has been answered, or has timed out. */
+  /** A request that was sent at `askedMs` has been answered. */
   onResult(askedMs: number, timeoutMs: number): void {
-    const tookMs = this.clock.monotonicMs() - askedMs;
-    if (tookMs > timeoutMs / 2) this.limit = Math.max(windowMin, this.limit - 1);
-    else if (tookMs < timeoutMs / 4 && this.queue.size > 0)
-      this.limit = Math.min(windowMax, this.limit + 1);
+    const isQuick = this.clock.monotonicMs() - askedMs < timeoutMs / 4;
+    if (!isQuick) this.onSilence(askedMs, timeoutMs);
+    else if (this.queue.size > 0) this.limit = Math.min(windowMax, this.limit + 1);
+  }
+
+  /** It has had no response until now: it has timed out, or its client has left. */
+  onSilence(askedMs: number, timeoutMs: number): void {
+    const isSlow = this.clock.monotonicMs() - askedMs > timeoutMs / 2;
+    if (isSlow) this.limit = Math.max(windowMin, this.limit - 1);
   }
 
   wasCrowdedSince(askedMs: number): boolean {

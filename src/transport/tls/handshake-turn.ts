@@ -3,7 +3,7 @@
  * sockets in one turn, and also for peers that have left. So the record is held back here until the handshake has its turn.
  */
 import type * as net from 'node:net';
-import { loginTurns } from '../../auth/login-turns.ts';
+import { handshakeTurns } from '../../auth/login-turns.ts';
 import { nodeScheduler, nodeTimers } from '../../platform/node/node-timers.ts';
 import { readRoute } from '../addresses/socket-route.ts';
 import { HandshakeError, handshakeError } from './handshake-error.ts';
@@ -18,7 +18,7 @@ export async function awaitHandshakeTurn(socket: net.Socket, timeoutMs: number):
   try {
     await firstBytes(socket, timeoutMs);
     const heardMs = performance.now();
-    const turns = loginTurns(nodeScheduler);
+    const turns = handshakeTurns(nodeScheduler);
     const isGone = (): boolean => hasLeft(socket) || performance.now() - heardMs > timeoutMs / 2;
     if (!turns.startsNow() && !(await turns.wait(socket.remoteAddress ?? '', isGone))) {
       throw new HandshakeError('too many handshakes at once', 'EBUSY', true);

@@ -151,10 +151,11 @@ test('an answered request is not reported as unanswered', () => {
 test('beyond the most replies that an account awaits the oldest of the export gives way', () => {
   const { importer } = world();
   const unanswered: ServiceResponse[] = [];
+  let drawn = 0;
   const responses = new ServiceResponses(importer.sublist, {
     clock: { nowMs: () => 0, nowNs: () => 0n, monotonicMs: () => 0 },
     timers: { after: () => ({ clear() {} }), every: () => ({ clear() {} }) },
-    random: { below: () => Math.floor(Math.random() * 60), bytes: Buffer.alloc },
+    random: { below: (n) => drawn++ % n, bytes: Buffer.alloc },
     pendingMax: 3,
     onUnanswered: (response) => void unanswered.push(response),
   });

@@ -2,6 +2,7 @@
  * What routes, gateways and leaf nodes have in common: the connection to another server, its parser, PING and
  * PONG, and messages on their way into accounts. What a kind says and understands besides is in its subclass.
  */
+
 import type { Account } from '../account/account.ts';
 import { utf8FromLatin1 } from '../base/go-json.ts';
 import { goQuote } from '../base/go-quote.ts';
@@ -14,6 +15,7 @@ import { hideReplyWay } from '../deliver/reply-way.ts';
 import { traceArrival } from '../deliver/trace.ts';
 import { mayBeTraced, startTrace } from '../deliver/trace-request.ts';
 import type { Stream, StreamHandler } from '../platform/network.ts';
+import { workTurns } from '../platform/work-turns.ts';
 import { S2Link } from '../transport/s2-link.ts';
 import { WebSocketStream } from '../transport/websocket/websocket-stream.ts';
 import type { InboundMsg } from '../wire/inbound-msg.ts';
@@ -111,7 +113,8 @@ export abstract class Peer implements StreamHandler, PeerOperations {
     outbound.flush();
     outbound.flushRest();
     const compressed = (below: Stream): S2Link => {
-      this.compressed = new S2Link(below, host.network.readBuffer, host.timers, mode);
+      const turns = workTurns(host.flushQueue.scheduler).of(Symbol('link'));
+      this.compressed = new S2Link(below, host.network.readBuffer, turns, mode);
       return this.compressed;
     };
     if (connection.stream instanceof WebSocketStream) connection.stream.layBelow(compressed);

@@ -3,7 +3,6 @@ import test from 'node:test';
 import fc from 'fast-check';
 import type { S2Mode } from '../codec/s2-stream.ts';
 import { decodeS2Stream, encodeS2Stream } from '../codec/s2-stream.ts';
-import type { Timers } from '../platform/clock.ts';
 import type { Stream, StreamHandler } from '../platform/network.ts';
 import { S2Link } from './s2-link.ts';
 
@@ -64,9 +63,9 @@ function rig(mode: S2Mode = 's2_fast') {
   const below = new Below();
   const reader = new Reader();
   const due: (() => void)[] = [];
-  const timers = { after: (_ms: number, run: () => void) => void due.push(run) };
+  const turns = { share: 1, next: () => new Promise<void>((run) => void due.push(run)) };
   below.handler = reader;
-  const link = new S2Link(below, area, timers as unknown as Timers, mode);
+  const link = new S2Link(below, area, turns, mode);
   const receive = (bytes: Buffer): void => {
     for (let at = 0; at < bytes.length && !below.paused; at += area.capacity) {
       below.handler.onBytes(bytes.copy(area.buffer, area.headroom, at, at + area.capacity));
@@ -128,7 +127,7 @@ test('what cannot be decoded ends the link, and so does a chunk that claims too 
   }
 });
 
-test('a reader that pauses gets the rest when it goes on, and the end behind it', () => {
+test('a reader that pauses gets the rest when it goes on, and the end behind it', async () => {
   const { reader, receive, link, due, below } = rig();
   reader.during = () => link.pause();
   receive(Buffer.concat([encodeS2Stream(text.subarray(0, 500)), encodeS2Stream(text)]));
@@ -138,8 +137,22 @@ test('a reader that pauses gets the rest when it goes on, and the end behind it'
   reader.during = undefined;
   link.resume();
   for (const run of due.splice(0)) run();
+  await Promise.resolve();
   assert.equal(reader.bytes.length, 500 + text.length);
   assert.equal(reader.closes.length, 1);
+});
+
+test('much that was sent at once is read over turns of long work', async () => {
+  const { reader, link, due, below } = rig();
+  const plain = Buffer.alloc(1 << 20, 'x');
+  link.feed(encodeS2Stream(plain));
+  let turns = 1;
+  for (let run = due.shift(); run !== undefined; run = due.shift(), turns++) {
+    assert.ok(below.paused && reader.bytes.length <= turns * 133_000);
+    run();
+    await Promise.resolve();
+  }
+  assert.deepEqual([turns, reader.bytes.length, below.paused], [8, plain.length, false]);
 });
 
 test('what is pending is told in plain bytes', () => {

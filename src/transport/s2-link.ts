@@ -6,16 +6,16 @@
  *
  * Reading. Chunks are decoded one at a time and handed up through the read area, so that nothing is held but
  * one chunk. A chunk that claims more than `chunkBytesMax` ends the link. When the reader above pauses, or
- * much was decoded in one turn, the rest waits.
+ * much was decoded in one turn, the rest waits for a turn of long work.
  *
  * Writing. Limits and deadlines count plain bytes, so what is pending is told in these.
  */
 import { S2Error } from '../codec/s2-block.ts';
 import { encodeLinkStream, type S2Mode, S2StreamDecoder } from '../codec/s2-stream.ts';
-import type { Timers } from '../platform/clock.ts';
 import type { Stream, StreamHandler } from '../platform/network.ts';
 import type { ReadTarget } from '../platform/read-target.ts';
 import { guardStream, shareFaults } from '../platform/stream-fault.ts';
+import type { Turns } from '../platform/work-turns.ts';
 
 const idle: StreamHandler = { onBytes() {}, onDrain() {}, onClose() {} };
 /** Decoded bytes after which others get their turn. */
@@ -37,7 +37,7 @@ export class S2Link implements Stream, StreamHandler {
   mode: S2Mode;
   private readonly below: Stream;
   private readonly area: ReadTarget;
-  private readonly timers: Timers;
+  private readonly turns: Turns;
   private readonly decoder = new S2StreamDecoder(() => {});
   private paused = false;
   private waits = false;
@@ -51,10 +51,10 @@ export class S2Link implements Stream, StreamHandler {
   private written: Mark;
   private marks: Mark[];
 
-  constructor(below: Stream, area: ReadTarget, timers: Timers, mode: S2Mode) {
+  constructor(below: Stream, area: ReadTarget, turns: Turns, mode: S2Mode) {
     this.below = below;
     this.area = area;
-    this.timers = timers;
+    this.turns = turns;
     this.mode = mode;
     this.decoder.chunkBytesMax = chunkBytesMax;
     const pending = below.pendingBytes;
@@ -140,7 +140,7 @@ export class S2Link implements Stream, StreamHandler {
   }
 
   private goOnLater(): void {
-    this.timers.after(0, () => {
+    void this.turns.next().then(() => {
       if (!this.waits || this.paused || this.closed) return;
       this.waits = false;
       this.decodedInTurn = 0;

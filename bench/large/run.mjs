@@ -4,6 +4,7 @@ import { SetupError } from '../toolchain.mjs';
 import { bucket } from './rows/bucket.mjs';
 import { compressed, filters } from './rows/consumers.mjs';
 import { leaf } from './rows/leaf.mjs';
+import { gateway, route } from './rows/links.mjs';
 import { reload } from './rows/reload.mjs';
 import { deletes, interest, rollups, trim } from './rows/removals.mjs';
 import { ids, object } from './rows/restarts.mjs';
@@ -22,6 +23,8 @@ const rows = [
   sources,
   interest,
   leaf,
+  route,
+  gateway,
   ids,
   object,
   deletes,

@@ -117,11 +117,10 @@ export class ClientSubscriptions {
   /** Removes all of them: a close, or a second CONNECT. */
   dropAll(): void {
     const { account, closed, host, subs } = this.connection;
-    const all = [...subs.values()];
-    subs.clear();
+    const all = subs.takeAll();
     const withdraw = (sub: Subscription) => this.withdraw(sub, account);
     if (closed) void leaveInTurns(host.flushQueue.scheduler, all, withdraw);
-    else all.forEach(withdraw);
+    else for (const sub of all) withdraw(sub);
   }
 
   /** Renews the delivery filters; returns what may not stay, with the texts to send and log. */

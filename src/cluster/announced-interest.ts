@@ -2,7 +2,9 @@
  * What other servers are told about the subscriptions of an account: each subject once, and queue groups with the
  * number of their members. It follows the account's sublist; `onChange` is called when there is something to tell.
  */
+
 import type { Account } from '../account/account.ts';
+import { LargeMap } from '../base/large-map.ts';
 import { fitsPeerLine } from '../connection/link.ts';
 import type { Options } from '../options/types.ts';
 import { type Subscription, scopes } from '../subject/subscription.ts';
@@ -33,7 +35,7 @@ export type InterestListener = (interest: Interest, before: number) => void;
 
 export class AnnouncedInterest {
   private readonly account: Account;
-  private readonly entries = new Map<string, Interest>();
+  private readonly entries = new LargeMap<string, Interest>();
   private readonly isAnnounced: AnnouncedFilter;
   private readonly onChange: InterestListener;
   private readonly byOrigin: boolean;
@@ -58,6 +60,7 @@ export class AnnouncedInterest {
     return this.entries.size;
   }
 
+  /** Live: what has gone before it is reached is left out. */
   all(): Iterable<Interest> {
     return this.entries.values();
   }

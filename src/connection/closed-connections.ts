@@ -59,6 +59,8 @@ export interface ClosedConnection {
 
 /** Subscriptions that all records of a ring keep together; beyond it the oldest lose theirs. */
 export const keptSubscriptionsMax = 250_000;
+/** Of one connection. They are copied in one step when it closes. */
+export const subscriptionsPerRecordMax = 25_000;
 
 /**
  * The user name that monitoring may show: the nkey or name that the client sent (also where none is
@@ -128,7 +130,7 @@ function keptTls({ version, cipherSuite, first, peerCertificates }: TlsState): T
 function closedSubscriptions(connection: Connection): ClosedSubscription[] {
   const subs: ClosedSubscription[] = [];
   for (const sub of connection.subs.values()) {
-    if (subs.length === keptSubscriptionsMax) break;
+    if (subs.length === subscriptionsPerRecordMax) break;
     const { subject, queue, sid, max } = sub;
     subs.push({ subject, queue, sid, msgs: sub.delivered, max });
   }

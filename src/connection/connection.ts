@@ -17,6 +17,7 @@ import type { AuthUser } from '../auth/auth-user.ts';
 import { shownNkey } from '../auth/nkeys.ts';
 import type { PermissionSet } from '../auth/permissions.ts';
 import type { ResponsePermits } from '../auth/response-permits.ts';
+import { LargeMap } from '../base/large-map.ts';
 import type { RecentMap } from '../base/recent-map.ts';
 import { formatDuration } from '../options/duration.ts';
 import type { Timer } from '../platform/clock.ts';
@@ -75,7 +76,7 @@ export class Connection {
   /** Null for those who speak NATS. */
   dialect: Dialect | null = null;
   account: Account;
-  readonly subs = new Map<string, Subscription>();
+  readonly subs = new LargeMap<string, Subscription>();
   options: ConnectOptions = defaultConnectOptions();
   /** Undefined: everything is allowed. */
   permissions: PermissionSet | undefined;

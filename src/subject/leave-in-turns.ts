@@ -11,13 +11,15 @@ const shareOfTurn = 0.1;
  */
 export async function leaveInTurns(
   scheduler: Scheduler,
-  subs: readonly Subscription[],
+  subs: Iterable<Subscription>,
   withdraw: (sub: Subscription) => void,
 ): Promise<void> {
   const turns = workTurns(scheduler);
   const share = Math.ceil(turns.share * shareOfTurn);
-  for (let i = 0; i < subs.length; i++) {
-    if (i > 0 && i % share === 0) await turns.next();
-    withdraw(subs[i] as Subscription);
+  let count = 0;
+  for (const sub of subs) {
+    if (count > 0 && count % share === 0) await turns.next();
+    count++;
+    withdraw(sub);
   }
 }

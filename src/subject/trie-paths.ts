@@ -56,7 +56,8 @@ export function prunePath(leaf: TrieNode): void {
   }
   const isPassage = node.plain === null && node.groups === null && node.fwc === null;
   const ways = node.childCount + (node.pwc === null ? 0 : 1);
-  if (isPassage && ways === 1 && node.parent !== null) merge(node);
+  // A paused walk may be in the middle of the children of a wide node.
+  if (isPassage && ways === 1 && node.parent !== null && !node.isWide) merge(node);
 }
 
 /** Puts a new node above `lower`, which ends behind the first `length` characters of its tail. */

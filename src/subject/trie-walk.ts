@@ -1,6 +1,6 @@
 /** Walks over whole parts of a sublist's trie: for reverse matches and lists, not for messages. */
 import type { Subscription } from './subscription.ts';
-import type { TrieNode } from './trie.ts';
+import { bucketsPerPart, type TrieNode } from './trie.ts';
 
 function collectNode(node: TrieNode, found: Subscription[]): void {
   for (let sub = node.plain; sub !== null; sub = sub.next) found.push(sub);
@@ -17,24 +17,42 @@ export function collectBelow(node: TrieNode, found: Subscription[]): void {
 /** The same in pieces of so many nodes, between which the trie may change: what comes or goes then may be missing. */
 export function* piecesBelow(node: TrieNode, nodesMax: number): Generator<Subscription[], void> {
   const waiting = [node];
-  while (waiting.length > 0) {
+  const wide: WideNode[] = [];
+  while (waiting.length + wide.length > 0) {
     const found: Subscription[] = [];
-    for (let n = 0; n < nodesMax && waiting.length > 0; n++) collectNext(waiting, found);
+    for (let n = 0; n < nodesMax && waiting.length + wide.length > 0; n++) {
+      if (waiting.length > 0) collectNext(waiting, found, wide);
+      else takePart(wide, waiting);
+    }
     yield found;
   }
 }
 
-function collectNext(waiting: TrieNode[], found: Subscription[]): void {
+/** A node with so many children that they are taken in parts. */
+interface WideNode {
+  readonly node: TrieNode;
+  readonly parts: number;
+  taken: number;
+}
+
+function takePart(wide: WideNode[], waiting: TrieNode[]): void {
+  const last = wide.at(-1)!;
+  last.node.collectChildren(waiting, last.taken, last.parts);
+  if (++last.taken === last.parts) wide.pop();
+}
+
+function collectNext(waiting: TrieNode[], found: Subscription[], wide?: WideNode[]): void {
   const node = waiting.pop()!;
   collectNode(node, found);
   // The first child comes next.
   if (node.fwc !== null) waiting.push(node.fwc);
   if (node.pwc !== null) waiting.push(node.pwc);
-  if (node.buckets === null) return;
-  const from = waiting.length;
-  for (const head of node.buckets) {
-    for (let child = head; child !== null; child = child.nextInBucket) waiting.push(child);
+  if (wide !== undefined && node.isWide) {
+    wide.push({ node, parts: node.buckets!.length / bucketsPerPart, taken: 0 });
+    return;
   }
+  const from = waiting.length;
+  node.collectChildren(waiting);
   reverseFrom(waiting, from);
 }
 
@@ -44,14 +62,6 @@ function reverseFrom(list: TrieNode[], from: number): void {
     list[i] = list[j]!;
     list[j] = one;
   }
-}
-
-function forEachChild(node: TrieNode, visit: (child: TrieNode) => void): void {
-  for (const head of node.buckets ?? []) {
-    for (let child = head; child !== null; child = child.nextInBucket) visit(child);
-  }
-  if (node.pwc !== null) visit(node.pwc);
-  if (node.fwc !== null) visit(node.fwc);
 }
 
 /** Adds the subscriptions that the wildcard `pattern` matches; without recursion, for a trie may be deep. */
@@ -101,6 +111,8 @@ function childrenFor(node: TrieNode, token: string, hashOf: (token: string) => n
     return [node.fwc, node.pwc, node.child(token, hashOf(token))].filter((one) => one !== null);
   }
   const children: TrieNode[] = [];
-  forEachChild(node, (child) => children.push(child));
+  node.collectChildren(children);
+  if (node.pwc !== null) children.push(node.pwc);
+  if (node.fwc !== null) children.push(node.fwc);
   return children;
 }

@@ -6,11 +6,16 @@
  * There is a node only where a subscription ends or the way forks. The tokens in between are the
  * `tail` of the node below them, so a subscription costs at most three nodes however deep it is.
  * trie-paths.ts keeps that true. A `>` is never part of a tail.
+ *
+ * A table doubles without moving a child: its second half is a copy of the first, so two buckets share each
+ * chain, and a search finds what it looks for. A pair is separated before it is changed, and one more with each
+ * new child. So all are separated when the table is full again.
  */
 import type { Subscription } from './subscription.ts';
 
 const dot = 0x2e;
 const star = 0x2a;
+export const bucketsPerPart = 1024;
 
 /** The members of one queue group on one subject. Never empty. */
 export class QueueGroup {
@@ -84,8 +89,9 @@ export class TrieNode {
 
   addChild(node: TrieNode): void {
     this.buckets ??= [null, null];
-    if (this.childCount >= this.buckets.length) this.growBuckets();
-    const at = node.hash & (this.buckets.length - 1);
+    if (this.childCount >= this.buckets.length) this.buckets = this.buckets.concat(this.buckets);
+    this.ownBucket(this.childCount);
+    const at = this.ownBucket(node.hash);
     node.nextInBucket = this.buckets[at]!;
     this.buckets[at] = node;
     this.childCount++;
@@ -93,7 +99,7 @@ export class TrieNode {
 
   removeChild(node: TrieNode): void {
     const buckets = this.buckets!;
-    const at = node.hash & (buckets.length - 1);
+    const at = this.ownBucket(node.hash);
     let link = buckets[at]!;
     if (link === node) buckets[at] = node.nextInBucket;
     else {
@@ -113,7 +119,7 @@ export class TrieNode {
       return;
     }
     const buckets = this.buckets!;
-    const at = child.hash & (buckets.length - 1);
+    const at = this.ownBucket(child.hash);
     next.nextInBucket = child.nextInBucket;
     let link = buckets[at]!;
     if (link === child) buckets[at] = next;
@@ -142,20 +148,42 @@ export class TrieNode {
     return true;
   }
 
-  private growBuckets(): void {
-    const old = this.buckets!;
-    const buckets: (TrieNode | null)[] = new Array(old.length * 2).fill(null);
-    for (const head of old) {
-      let node = head;
-      while (node !== null) {
-        const next: TrieNode | null = node.nextInBucket;
-        const at = node.hash & (buckets.length - 1);
-        node.nextInBucket = buckets[at]!;
-        buckets[at] = node;
-        node = next;
+  /** The index of the bucket for `hash`, which shares its chain with no other afterwards. */
+  private ownBucket(hash: number): number {
+    const buckets = this.buckets!;
+    const mask = buckets.length - 1;
+    const at = hash & mask;
+    const twin = at ^ (buckets.length >> 1);
+    let node = buckets[at]!;
+    if (node !== buckets[twin]) return at;
+    buckets[at] = buckets[twin] = null;
+    while (node !== null) {
+      const next: TrieNode | null = node.nextInBucket;
+      node.nextInBucket = buckets[node.hash & mask]!;
+      buckets[node.hash & mask] = node;
+      node = next!;
+    }
+    return at;
+  }
+
+  /**
+   * Adds the literal children whose hash leaves `rest` when divided by `parts`, a power of two. A child stays in its
+   * part however the table changes.
+   */
+  collectChildren(found: TrieNode[], rest = 0, parts = 1): void {
+    const { buckets } = this;
+    if (buckets === null) return;
+    const mask = buckets.length - 1;
+    for (let at = rest & mask; at <= mask; at += parts) {
+      for (let child = buckets[at]!; child !== null; child = child.nextInBucket!) {
+        if ((child.hash & mask) === at && (child.hash & (parts - 1)) === rest) found.push(child);
       }
     }
-    this.buckets = buckets;
+  }
+
+  /** A walk in pieces takes its children a part at a time. */
+  get isWide(): boolean {
+    return this.buckets !== null && this.buckets.length > bucketsPerPart;
   }
 
   addSubscription(sub: Subscription): void {

@@ -3,11 +3,15 @@
  * and then each change. Clients of this server, other servers of the cluster and leaf nodes count together: a subject
  * is announced when the first of them subscribes, and withdrawn when the last one unsubscribes.
  */
+
 import type { Account } from '../../account/account.ts';
 import { goQuote } from '../../base/go-quote.ts';
 import { type Connection, connectionKinds } from '../../connection/connection.ts';
+import { eachInPieces } from '../../platform/work-turns.ts';
 import { roles, type Subscription } from '../../subject/subscription.ts';
+import { wireSubject } from '../../subject/tokens.ts';
 import { encodePeerInfo } from '../../wire/peer-info.ts';
+import { announceInTurns, linesPerPiece } from '../announce-in-turns.ts';
 import { AnnouncedInterest, type Interest, isTellable } from '../announced-interest.ts';
 import type { ClusterHost } from '../cluster-host.ts';
 import { encodeInterest } from './gateway-lines.ts';
@@ -59,7 +63,8 @@ export class ClusterAnnouncer {
     this.accounts.set(name, interest);
     for (const gateway of this.listeners) {
       gateway.expect(name);
-      this.sendAll(gateway, [[name, interest]]);
+      send(gateway, queueLines([interest]));
+      send(gateway, this.plainLines(gateway, [[name, interest]]));
     }
   }
 
@@ -73,30 +78,26 @@ export class ClusterAnnouncer {
 
   /** Everything, to a new gateway; queue groups come first, as in nats-server. */
   sendQueues(gateway: InboundGateway): void {
-    for (const interest of this.accounts.values()) sendLines(gateway, interest, true);
+    send(gateway, queueLines([...this.accounts.values()]));
   }
 
   sendPlain(gateway: InboundGateway): void {
-    this.sendAll(gateway, [...this.accounts], false);
+    send(gateway, this.plainLines(gateway, [...this.accounts]));
   }
 
-  private sendAll(
+  private *plainLines(
     gateway: InboundGateway,
     accounts: readonly [string, AnnouncedInterest][],
-    queues = true,
-  ): void {
+  ): Iterable<string> {
     const { allSubsStart, allSubsComplete } = gatewayCommands;
+    for (const [name] of accounts) yield this.commandLine(gateway, name, allSubsStart);
     for (const [name, interest] of accounts) {
-      if (queues) sendLines(gateway, interest, true);
-      this.sendCommand(gateway, name, allSubsStart);
-    }
-    for (const [name, interest] of accounts) {
-      sendLines(gateway, interest, false);
-      this.sendCommand(gateway, name, allSubsComplete);
+      for (const one of interest.all()) yield one.queue === '' ? encodeInterest(one) : '';
+      yield this.commandLine(gateway, name, allSubsComplete);
     }
   }
 
-  private sendCommand(gateway: InboundGateway, accountName: string, command: number): void {
+  private commandLine(gateway: InboundGateway, accountName: string, command: number): string {
     const { connection, clusterName } = gateway;
     const complete = command === gatewayCommands.allSubsComplete ? ' complete' : '';
     connection.logDebug(
@@ -104,18 +105,22 @@ export class ClusterAnnouncer {
     );
     const payload = Buffer.from(accountName, 'utf8').toString('base64');
     const info = { gateway: this.clusterName, gateway_cmd: command, gateway_cmd_payload: payload };
-    connection.sendUtf8(encodePeerInfo(info, false));
+    return wireSubject(encodePeerInfo(info, false));
   }
 }
 
-function sendLines(
-  { connection }: InboundGateway,
-  interest: AnnouncedInterest,
-  queues: boolean,
-): void {
-  for (const one of interest.all()) {
-    if ((one.queue !== '') === queues) connection.send(encodeInterest(one));
+function* queueLines(accounts: readonly AnnouncedInterest[]): Iterable<string> {
+  for (const interest of accounts) {
+    for (const one of interest.all()) yield one.queue === '' ? '' : encodeInterest(one);
   }
+}
+
+/** Each line is made when it is sent. An empty one stands for interest that was looked at and passed over. */
+function send({ connection }: InboundGateway, lines: Iterable<string>): void {
+  const sendLine = (line: string): void => {
+    if (line !== '') connection.send(line);
+  };
+  void announceInTurns(connection, eachInPieces(lines, linesPerPiece, sendLine));
 }
 
 /** Everybody of the cluster; not the hub that this server dialled as a leaf node. */

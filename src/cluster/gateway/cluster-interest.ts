@@ -9,12 +9,15 @@
  *   stay so.
  * - interest-only: only messages with a subscription are sent. Newer servers (`gateway_iom`) are always in this mode.
  */
+
+import { LargeMap } from '../../base/large-map.ts';
 import type { Connection } from '../../connection/connection.ts';
+import { leaveInTurns } from '../../subject/leave-in-turns.ts';
 import { matchesSubject } from '../../subject/match.ts';
 import type { MatchResult } from '../../subject/match-result.ts';
 import { InvalidSubjectError } from '../../subject/sublist.ts';
 import { roles, Subscription } from '../../subject/subscription.ts';
-import type { RemoteInterest } from './gateway-lines.ts';
+import { accountNameOf, type RemoteInterest } from './gateway-lines.ts';
 import type { InterestBeyond } from './interest-beyond.ts';
 
 export const interestModes = ['Optimistic', 'Transitioning', 'Interest-Only'] as const;
@@ -29,7 +32,7 @@ export interface AccountInterest {
   unwanted: Set<string> | null;
   /** Queue groups among `subs`. */
   queues: number;
-  readonly subs: Map<string, Subscription>;
+  readonly subs: LargeMap<string, Subscription>;
 }
 
 export class ClusterInterest {
@@ -134,7 +137,7 @@ export class ClusterInterest {
   }
 
   private open(name: string, mode: InterestMode): AccountInterest {
-    const account = { mode, unwanted: new Set<string>(), queues: 0, subs: new Map() };
+    const account: AccountInterest = { mode, unwanted: new Set(), queues: 0, subs: new LargeMap() };
     this.accounts.set(name, account);
     return account;
   }
@@ -146,10 +149,11 @@ export class ClusterInterest {
 
   /** The connection is gone, and with it what we know. */
   drop(): void {
-    for (const [name, account] of this.accounts) {
-      for (const sub of account?.subs.values() ?? []) this.forget(name, sub);
-    }
+    const { host, subs } = this.connection;
     this.accounts.clear();
+    void leaveInTurns(host.flushQueue.scheduler, subs.takeAll(), (sub) =>
+      this.beyond.remove(accountNameOf(sub), sub),
+    );
   }
 
   // ---- what is sent ----

@@ -1,5 +1,7 @@
 /** Interest as gateways tell it each other: `RS+ account subject [queue 1]`, `RS- account subject [queue]`. */
+
 import { utf8FromLatin1 } from '../../base/go-json.ts';
+import type { Subscription } from '../../subject/subscription.ts';
 import type { Interest } from '../announced-interest.ts';
 
 /** The weight of a queue group says nothing between clusters. */
@@ -25,4 +27,9 @@ export function decodeInterest(added: boolean, line: string): RemoteInterest | u
   const lengths = added ? [2, 4] : [2, 3];
   if (!lengths.includes(parts.length) || accountName === '' || subject === '') return undefined;
   return { accountName, subject, queue, key: `${accountName} ${subject} ${queue}` };
+}
+
+/** Of a subscription whose sid is the `key` of its line. */
+export function accountNameOf({ sid, subject, queue }: Subscription): string {
+  return sid.slice(0, -(subject.length + queue.length + 2));
 }

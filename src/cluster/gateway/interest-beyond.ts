@@ -31,8 +31,8 @@ export class InterestBeyond {
   }
 
   /** Everything that is wanted of an account. */
-  all(accountName: string): Subscription[] {
-    return this.sublists.get(accountName)?.all() ?? [];
+  of(accountName: string): Sublist | undefined {
+    return this.sublists.get(accountName);
   }
 
   /** Throws InvalidSubjectError. */

@@ -11,9 +11,12 @@
  */
 
 import type { Account } from '../../account/account.ts';
+import { LargeMap } from '../../base/large-map.ts';
 import { type Connection, connectionKinds } from '../../connection/connection.ts';
-import { inTurns, type Pieces, workTurns } from '../../platform/work-turns.ts';
+import type { Pieces } from '../../platform/work-turns.ts';
+import type { Sublist } from '../../subject/sublist.ts';
 import { roles, type Subscription } from '../../subject/subscription.ts';
+import { announceBeforeReading } from '../announce-in-turns.ts';
 import { isTellable } from '../announced-interest.ts';
 import type { LeafPermissions } from './leaf-permissions.ts';
 
@@ -32,9 +35,9 @@ export class LeafInterest {
   private readonly account: Account;
   private readonly leaf: InterestedLeaf;
   /** Members by `subject` or `subject queue`. */
-  private readonly counts = new Map<string, number>();
+  private readonly counts = new LargeMap<string, number>();
   /** While the start goes through the sublist: the subscriptions that `counts` has taken into account. */
-  private counted: Set<Subscription> | undefined;
+  private counted: LargeMap<Subscription, true> | undefined;
   private isStopped = false;
   private mapped: ReadonlySet<string> = new Set();
   /** Lines of a whole batch, sent at once. */
@@ -60,28 +63,30 @@ export class LeafInterest {
    * Tells everything, and from now on what changes. `fixed` are subjects that stay, `beyond` is interest of other
    * clusters; `noteBeyond` hears how that changes.
    */
-  start(fixed: readonly string[], beyond: Iterable<Subscription> = []): void {
+  start(fixed: readonly string[], beyond?: Sublist): void {
     const { account } = this;
     const { connection } = this.leaf;
     this.mapped = new Set(this.mappedSubjects());
     account.sublist.watch(this.onSub);
     account.mappingWatchers.add(this.onMappings);
-    const turns = workTurns(connection.host.flushQueue.scheduler).of(account.name);
-    const telling = inTurns(turns, this.tellAll([...beyond], [...fixed, ...this.mapped]));
-    if (telling === undefined) return;
-    // Until we read the other end's interest, no request goes there whose reply could not come back.
-    connection.hold();
-    void connection.watch(telling.finally(() => connection.release()));
+    announceBeforeReading(connection, this.tellAll(beyond, [...fixed, ...this.mapped]));
   }
 
-  private *tellAll(beyond: Subscription[], subjects: string[]): Pieces<undefined> {
-    const pieces = this.account.sublist.pieces(nodesPerPiece);
-    this.counted = new Set();
-    this.count([...(pieces.next().value ?? []), ...beyond], subjects);
-    for (const piece of pieces) {
-      this.count(piece);
-      yield;
-      if (this.isStopped) break;
+  private *tellAll(beyond: Sublist | undefined, subjects: string[]): Pieces<void> {
+    const walks = [this.account.sublist, beyond].flatMap((one) =>
+      one ? [one.pieces(nodesPerPiece)] : [],
+    );
+    this.counted = new LargeMap(({ subject }) => subject);
+    this.count(
+      walks.flatMap((walk) => walk.next().value ?? []),
+      subjects,
+    );
+    for (const walk of walks) {
+      for (const piece of walk) {
+        this.count(piece);
+        yield;
+        if (this.isStopped) return;
+      }
     }
     this.counted = undefined;
   }
@@ -93,7 +98,7 @@ export class LeafInterest {
     const add = (key: string, weight: number) => counts.set(key, (counts.get(key) ?? 0) + weight);
     for (const sub of subs) {
       if (!counted.has(sub) && this.concerns(sub)) add(keyOf(sub), sub.weight);
-      counted.add(sub);
+      counted.set(sub, true);
     }
     for (const subject of subjects) add(subject, 1);
     this.batch(() => {
@@ -109,6 +114,7 @@ export class LeafInterest {
     this.account.sublist.unwatch(this.onSub);
     this.account.mappingWatchers.delete(this.onMappings);
     this.counts.clear();
+    this.counted = undefined;
     this.isStopped = true;
   }
 

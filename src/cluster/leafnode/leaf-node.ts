@@ -262,9 +262,7 @@ export abstract class LeafNode extends Peer implements InterestedLeaf {
   dropInterest(): void {
     this.interest?.stop();
     const { host, subs } = this.connection;
-    const all = [...subs.values()];
-    subs.clear();
-    void leaveInTurns(host.flushQueue.scheduler, all, (sub) => this.withdraw(sub));
+    void leaveInTurns(host.flushQueue.scheduler, subs.takeAll(), (sub) => this.withdraw(sub));
   }
 
   // ---- messages ----

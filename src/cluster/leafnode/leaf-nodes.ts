@@ -13,7 +13,7 @@ import { Connection, connectionKinds } from '../../connection/connection.ts';
 import type { Accepted, ServerListener } from '../../connection/server-network.ts';
 import { joinHostPort, splitHostPort } from '../../options/read/go-url.ts';
 import type { LeafNodeOptions, OptionUrl, RemoteLeafOptions } from '../../options/types.ts';
-import type { Subscription } from '../../subject/subscription.ts';
+import type { Sublist } from '../../subject/sublist.ts';
 import { encodePeerInfo, type PeerInfo } from '../../wire/peer-info.ts';
 import { protocolErrors } from '../../wire/protocol-errors.ts';
 import type { ClusterHost } from '../cluster-host.ts';
@@ -388,8 +388,8 @@ export class LeafNodes implements LeafRegistry {
     if (name !== undefined) this.remoteAccounts.set(account.name, name);
   }
 
-  interestBeyond(account: Account): Iterable<Subscription> {
-    return this.beyond?.all(account.name) ?? [];
+  interestBeyond(account: Account): Sublist | undefined {
+    return this.beyond?.of(account.name);
   }
 
   fixedInterest({ account, link }: LeafNode): string[] {

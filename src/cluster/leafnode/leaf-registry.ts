@@ -1,6 +1,6 @@
 /** What the connections of leaf nodes have in common; implemented by leaf-nodes.ts. */
 import type { Account } from '../../account/account.ts';
-import type { Subscription } from '../../subject/subscription.ts';
+import type { Sublist } from '../../subject/sublist.ts';
 import type { PeerInfo } from '../../wire/peer-info.ts';
 import type { LeafNode } from './leaf-node.ts';
 import type { OversizeMessages } from './oversize-messages.ts';
@@ -22,7 +22,7 @@ export interface LeafRegistry {
   /** Subjects of interest that no subscription of the account stands for. */
   fixedInterest(leaf: LeafNode): string[];
   /** What other clusters want of the account. */
-  interestBeyond(account: Account): Iterable<Subscription>;
+  interestBeyond(account: Account): Sublist | undefined;
   /** It works: for events, and for those who wait for the other end. */
   onOpen(leaf: LeafNode): void;
 }

@@ -17,6 +17,8 @@ export class AccountMoves {
   private readonly table: RouteTable;
   /** What is asked now, and how many have not answered. */
   private asked = { id: '', missing: 0, done: () => {} };
+  /** The last question. It stays for answers that come late. */
+  private moved: { id: string; names: readonly string[] } | undefined;
 
   constructor(host: ClusterHost, table: RouteTable) {
     this.host = host;
@@ -27,6 +29,7 @@ export class AccountMoves {
   async begin(accountNames: readonly string[]): Promise<void> {
     const { table, host } = this;
     const id = new Nuid(host.random).next();
+    this.moved = { id, names: accountNames };
     let missing = 0;
     for (const name of accountNames) {
       const carriers = [...table.carriers(name)].filter(({ noPool }) => !noPool);
@@ -75,7 +78,16 @@ export class AccountMoves {
       this.forget(name);
       const answer = encodePeerInfo({ ...info, route_account: undefined });
       matched.connection.sendUtf8(answer);
-    } else if (id === this.asked.id && --this.asked.missing === 0) this.asked.done();
+    } else this.onAnswer(matched, id);
+  }
+
+  private onAnswer(matched: Route, id: string | undefined): void {
+    const { moved, table } = this;
+    if (moved === undefined || id !== moved.id) return;
+    const isMoved = (name: string) => moved.names.includes(name) && !table.carries(matched, name);
+    // It went on announcing until it read the question.
+    matched.dropInterest(isMoved);
+    if (id === this.asked.id && --this.asked.missing === 0) this.asked.done();
   }
 
   /** What the pool told of this account. */

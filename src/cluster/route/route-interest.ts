@@ -42,9 +42,16 @@ export class RouteInterest {
     for (const matched of this.table.all()) matched.forgetAccount(account);
   }
 
+  /** May be read in pieces. */
   *of(matched: Route): Iterable<Interest> {
+    const { table } = this;
     for (const { name } of this.host.accounts.all()) {
-      if (this.table.carries(matched, name)) yield* this.ofAccount(name);
+      if (!table.carries(matched, name)) continue;
+      for (const interest of this.ofAccount(name)) {
+        // It may have got connections of its own meanwhile.
+        if (table.dedicated.has(name) && !table.carries(matched, name)) break;
+        yield interest;
+      }
     }
   }
 

@@ -16,6 +16,7 @@ import { closeReasons } from '../../connection/close-reason.ts';
 import type { Connection } from '../../connection/connection.ts';
 import { Link } from '../../connection/link.ts';
 import type { OptionUrl } from '../../options/types.ts';
+import { eachInPieces, type Pieces } from '../../platform/work-turns.ts';
 import { leaveInTurns } from '../../subject/leave-in-turns.ts';
 import { InvalidSubjectError } from '../../subject/sublist.ts';
 import { roles, Subscription } from '../../subject/subscription.ts';
@@ -23,6 +24,7 @@ import type { InboundMsg } from '../../wire/inbound-msg.ts';
 import { encodePeerInfo, type PeerInfo } from '../../wire/peer-info.ts';
 import type { MessageForm, PeerArguments } from '../../wire/peer-line.ts';
 import type { MessageOperation, PeerOperation } from '../../wire/peer-parser.ts';
+import { announceBeforeReading, linesPerPiece } from '../announce-in-turns.ts';
 import type { Interest } from '../announced-interest.ts';
 import type { ClusterHost } from '../cluster-host.ts';
 import { agreeOnCompression, compressionModes, levelOf, mayCompress } from '../compression.ts';
@@ -333,7 +335,13 @@ export class Route extends Peer {
 
   /** Tells all that the other side may know. */
   sendInterest(): void {
-    for (const interest of this.registry.interest.of(this)) this.announce(interest);
+    announceBeforeReading(this.connection, this.announceAll());
+  }
+
+  private *announceAll(): Pieces<void> {
+    yield* eachInPieces(this.registry.interest.of(this), linesPerPiece, (one) =>
+      this.announce(one),
+    );
     this.connection.logDebug('Route sent local subscriptions');
   }
 
@@ -418,7 +426,7 @@ export class Route extends Peer {
 
   override forgetAccount(account: Account): void {
     super.forgetAccount(account);
-    for (const sub of [...this.connection.subs.values()]) {
+    for (const sub of this.connection.subs.values()) {
       if (accountNameOf(sub) !== account.name) continue;
       this.connection.subs.delete(sub.sid);
       const { sid: key, subject, queue, weight, leaf, origin } = sub;
@@ -435,14 +443,14 @@ export class Route extends Peer {
   /** The connection is gone: what it told goes with it. */
   dropAll(): void {
     const { flushQueue } = this.connection.host;
-    const all = [...this.connection.subs.values()];
+    const all = this.connection.subs.takeAll();
     void leaveInTurns(flushQueue.scheduler, all, (sub) => this.drop(sub));
     this.waiting.drop(() => true);
   }
 
   /** The connection is no longer for these. */
   dropInterest(fits: (accountName: string, subject: string) => boolean): void {
-    for (const sub of [...this.connection.subs.values()]) {
+    for (const sub of this.connection.subs.values()) {
       if (fits(accountNameOf(sub), sub.subject)) this.drop(sub);
     }
     this.waiting.drop(fits);
@@ -458,6 +466,6 @@ export class Route extends Peer {
 
 /** It stands in the key. */
 function accountNameOf({ sid }: Subscription): string {
-  const [, accountName = ''] = sid.split(' ');
-  return accountName;
+  const start = sid.indexOf(' ') + 1;
+  return sid.slice(start, sid.indexOf(' ', start));
 }

@@ -22,7 +22,7 @@ export function buildListeners(from: Dashboard, query: Query) {
   }
   function* piecesOf(account: Account) {
     yield* account.sublist.pieces();
-    yield context.gateways?.()?.beyond.all(account.name) ?? [];
+    yield* context.gateways?.()?.beyond.of(account.name)?.pieces() ?? [];
   }
   const found = subscriptionsOf(
     [...context.accounts()],

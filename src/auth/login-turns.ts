@@ -4,6 +4,9 @@
  *
  * Handshakes and logins have a queue each. Otherwise a client whose handshake is done would wait behind all those that have not begun
  * theirs, and give up with the work for it wasted.
+ *
+ * Accepting comes first. A turn accepts one connection, so with a signature in each turn a fleet would wait in the kernel's queue.
+ * That serves the oldest first, and the server would work only for clients that have given up.
  */
 import type { Scheduler } from '../platform/clock.ts';
 import { workTurns } from '../platform/work-turns.ts';
@@ -11,6 +14,8 @@ import { LoginQueue, type WaitingLogin } from './login-queue.ts';
 
 /** How many start in one turn without waiting. */
 export const loginsPerTurn = 4;
+/** After so many turns in a row that accepted a connection, logins are served only in every so many turns. */
+export const acceptsPerLogin = 16;
 
 interface Waiting extends WaitingLogin {
   admit(): void;
@@ -20,6 +25,8 @@ export class LoginTurns {
   private readonly scheduler: Scheduler;
   private readonly queue = new LoginQueue<Waiting>();
   private started = 0;
+  /** Pieces of long work that were asked for. */
+  private asked = 0;
   private readonly owner = Symbol('logins');
 
   constructor(scheduler: Scheduler) {
@@ -28,7 +35,7 @@ export class LoginTurns {
 
   /** True: the work may be done now. Otherwise the caller has to `wait`. */
   startsNow(): boolean {
-    if (this.started >= loginsPerTurn || this.queue.size > 0) return false;
+    if (this.started >= loginsPerTurn || this.queue.size > 0 || this.isAccepting) return false;
     if (this.started++ === 0) this.scheduler.yieldThen(() => this.onTurn());
     return true;
   }
@@ -37,7 +44,7 @@ export class LoginTurns {
   wait(address: string, isGone: () => boolean): Promise<boolean> {
     return new Promise((resolve) => {
       const login = { isGone, drop: () => resolve(false), admit: () => resolve(true) };
-      if (this.queue.add(address, login)) void this.admitOne();
+      if (this.queue.add(address, login)) this.askForPieces();
       else resolve(false);
     });
   }
@@ -46,10 +53,28 @@ export class LoginTurns {
     this.started = 0;
   }
 
-  /** Each login brings one piece of work. The queue decides whose it is. */
-  private async admitOne(): Promise<void> {
-    await workTurns(this.scheduler).nextOf(this.owner);
-    this.queue.next()?.admit();
+  private get acceptStreak(): number {
+    return this.scheduler.acceptStreak?.() ?? 0;
+  }
+
+  private get isAccepting(): boolean {
+    return this.acceptStreak >= acceptsPerLogin;
+  }
+
+  /** One for each login: the budget of long work says how many run in a turn, and the queue whose they are. */
+  private askForPieces(): void {
+    const wanted = Math.min(this.queue.size, this.isAccepting ? 1 : Number.POSITIVE_INFINITY);
+    for (; this.asked < wanted; this.asked++) {
+      void workTurns(this.scheduler)
+        .nextOf(this.owner)
+        .then(() => this.onPiece());
+    }
+  }
+
+  private onPiece(): void {
+    this.asked--;
+    if (!this.isAccepting || this.acceptStreak % acceptsPerLogin === 0) this.queue.next()?.admit();
+    this.askForPieces();
   }
 }
 

@@ -5,6 +5,7 @@ import type { TlsOptions } from '../options/types.ts';
 import type { HttpClient } from '../platform/http-client.ts';
 import type { Listener, Stream } from '../platform/network.ts';
 import { nodeTimers } from '../platform/node/node-timers.ts';
+import { noteAccept } from './accept-streak.ts';
 import { type BoundPort, bindPort } from './addresses/bound-port.ts';
 import { ownAddresses } from './addresses/own-addresses.ts';
 import { type DialledSocket, type DialOptions, dial, resolveHost } from './dial.ts';
@@ -177,6 +178,7 @@ export class NodeNetwork {
   ): Promise<SecuredListener> {
     const secure = { layer: await this.loadTls(tls) };
     const listener = await listenTcp(where, (socket) => {
+      noteAccept();
       socket.on('error', () => {});
       onAccept(new AcceptedSocket(socket, secure.layer, where.expectsProxy === true));
     });

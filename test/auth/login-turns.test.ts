@@ -8,6 +8,7 @@ import { type TestContext, test } from 'node:test';
 import { connect as connectTls } from 'node:tls';
 import { createUser } from '@nats-io/nkeys';
 import {
+  acceptsPerLogin,
   handshakeTurns,
   LoginTurns,
   loginsPerTurn,
@@ -101,6 +102,32 @@ test('waiting logins that take no time are not held to a few in each turn', asyn
   let admitted = 0;
   for (let n = 0; n < crowdSize; n++) void turns.wait('a', () => false).then(() => admitted++);
   assert.equal(await mostInOneTurn(() => admitted), 64);
+});
+
+test('while connections wait to be accepted, only one turn in many serves a login', async () => {
+  let streak = acceptsPerLogin + 1;
+  const turns = new LoginTurns({ ...nodeScheduler, acceptStreak: () => streak });
+  assert.equal(turns.startsNow(), false);
+  let admitted = 0;
+  const all = Array.from({ length: crowdSize }, () =>
+    turns.wait('a', () => false).then(() => admitted++),
+  );
+  for (; streak <= 4 * acceptsPerLogin; streak++) await new Promise(setImmediate);
+  assert.equal(admitted, 3);
+  streak = 0;
+  await Promise.all(all);
+});
+
+test('the turns in a row that accept a connection are counted', async () => {
+  await withCore('', async ({ port }) => {
+    const crowd = openCrowd(port);
+    let [longest, isOpen] = [0, false];
+    void crowd.finally(() => (isOpen = true));
+    for (; !isOpen || nodeScheduler.acceptStreak!() > 0; await new Promise(setImmediate))
+      longest = Math.max(longest, nodeScheduler.acceptStreak!());
+    for (const client of await crowd) client.end();
+    assert.ok(longest > 0);
+  });
 });
 
 test('a login does not wait behind handshakes', async () => {

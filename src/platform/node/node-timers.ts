@@ -101,6 +101,7 @@ export const nodeScheduler: Scheduler = {
   },
   fineMs: () => performance.now(),
   reads: () => activity.reads,
+  acceptStreak: () => activity.acceptStreak,
   stayAwake() {
     wakefulness.stayAwake();
   },

@@ -4,18 +4,20 @@ import { newAccountClaims } from '../auth/jwt/account-claims.ts';
 import { emptyAccount } from '../options/rows/account-rows.ts';
 import { silentLogger } from '../platform/logger.ts';
 import { simPlatform } from '../platform/sim/sim.ts';
+import { workTurns } from '../platform/work-turns.ts';
 import type { AccountSpec } from './account-spec.ts';
 import { Accounts } from './accounts.ts';
 import { ClaimAccounts } from './claim-accounts.ts';
 
 /** Here a JWT is words: the account, whom it imports from or `-`, and `exports` if it does. */
 function world() {
-  const { clock, timers, random } = simPlatform(1, { buffer: Buffer.alloc(64) } as never);
+  const { clock, timers, random, time } = simPlatform(1, { buffer: Buffer.alloc(64) } as never);
   const accounts = new Accounts({ clock, timers, random, sublistCache: true });
   const claims = new ClaimAccounts({
     accounts,
     clock,
     timers,
+    turns: workTurns(time),
     logger: silentLogger,
     fetchJwt: async (name) => `${name} -`,
     verify: (jwt, name) => ({ ...newAccountClaims(name), name: jwt }),
@@ -24,7 +26,7 @@ function world() {
     onExpired() {},
     async settled() {},
   });
-  return { accounts, claims };
+  return { accounts, claims, time };
 }
 
 function specOf(jwt: string): AccountSpec {
@@ -59,4 +61,14 @@ test('importers follow their exporter, and only while they import from it', asyn
     specs.map(({ name }) => name),
   );
   assert.deepEqual(built, ['E']);
+});
+
+test('many importers follow in pieces, and the update is done when all have', async (t) => {
+  const { accounts, claims, time } = world();
+  await claims.update('E', 'E - exports');
+  for (let n = 0; n < 500; n++) await claims.update(`I${n}`, `I${n} E`);
+  const configure = t.mock.method(accounts, 'configure');
+  await time.runUntil(claims.update('E', 'E -'));
+  assert.ok(configure.mock.calls.every(({ arguments: [specs] }) => specs.length <= 128));
+  assert.ok([...accounts.all()].every(({ streamImports }) => streamImports.length === 0));
 });

@@ -10,9 +10,10 @@ import { newAccountClaims } from '../auth/jwt/account-claims.ts';
 import { errorText } from '../base/error-text.ts';
 import type { Clock, Timer, Timers } from '../platform/clock.ts';
 import type { Logger } from '../platform/logger.ts';
+import { inTurns, type Pieces, type Turns } from '../platform/work-turns.ts';
 import type { Account } from './account.ts';
 import { type AccountSpec, exportersOf } from './account-spec.ts';
-import type { Accounts } from './accounts.ts';
+import { type Accounts, accountsPerPiece } from './accounts.ts';
 import { olderJwtText } from './resolver-store.ts';
 
 /** A JWT is not asked for again within this time. */
@@ -27,6 +28,7 @@ export interface ClaimAccountsParts {
   readonly accounts: Accounts;
   readonly clock: Clock;
   readonly timers: Timers;
+  readonly turns: Turns;
   readonly logger: Logger;
   /** The JWT of an account. Rejects with the reason to log. */
   fetchJwt(name: string): Promise<string>;
@@ -101,7 +103,7 @@ export class ClaimAccounts {
   standIn(name: string, issuer: string): void {
     const claims = { ...newAccountClaims(name), iss: issuer };
     claims.nats.signing_keys = new Map([[name, undefined]]);
-    this.build(this.parts.accounts.ensure(name), claims, undefined);
+    void this.build(this.parts.accounts.ensure(name), claims, undefined);
   }
 
   /** Makes the account what this JWT says. Rejects with an Error to show. */
@@ -121,8 +123,9 @@ export class ClaimAccounts {
     // Known at once, so that accounts that import from each other find each other.
     const account = accounts.ensure(name);
     await this.fetchExporters(account, claims, building);
-    this.build(account, claims, jwt);
+    const following = this.build(account, claims, jwt);
     await this.parts.settled(account);
+    await following;
     return account;
   }
 
@@ -155,7 +158,12 @@ export class ClaimAccounts {
     }
   }
 
-  private build(account: Account, claims: AccountClaims, jwt: string | undefined): void {
+  /** The account has changed when it returns. Of many importers the rest follows in pieces. */
+  private build(
+    account: Account,
+    claims: AccountClaims,
+    jwt: string | undefined,
+  ): void | Promise<void> {
     const { accounts, logger } = this.parts;
     const before = account.claims;
     account.claims = claims;
@@ -166,11 +174,21 @@ export class ClaimAccounts {
     this.watchActivations(account, spec);
     account.incomplete = problems.length > 0;
     for (const problem of problems) logger.debug(`${problem} [account ${account.name}]`);
-    // Whoever imports from it is judged again: a right may have come or gone.
-    const importers = [...(this.importers.get(account.name) ?? [])];
-    const specs = importers.flatMap(({ spec }) => (spec === undefined ? [] : [spec]));
-    accounts.configure(specs);
+    const following = inTurns(this.parts.turns, this.judgeImporters(account));
     this.parts.onUpdated(account, before);
+    return following;
+  }
+
+  /** Whoever imports from it is judged again: a right may have come or gone. */
+  private *judgeImporters(exporter: Account): Pieces<void> {
+    const importers = [...(this.importers.get(exporter.name) ?? [])];
+    for (let from = 0; from < importers.length; from += accountsPerPiece) {
+      if (from > 0) yield;
+      const piece = importers.slice(from, from + accountsPerPiece);
+      this.parts.accounts.configure(
+        piece.flatMap(({ spec }) => (spec === undefined ? [] : [spec])),
+      );
+    }
   }
 
   /** Call it while the account still has its old spec. */

@@ -59,8 +59,10 @@ interface Written {
 function* write(value: unknown, newline: string, step: string, out: Written): Generator<string> {
   if (value instanceof JsonList) yield* writeList(value, newline, step, out);
   else if (value instanceof JsonLater) yield* write(yield* gathered(value), newline, step, out);
-  else if (hasList(value)) yield* writeMembers(value as object, newline, step, out);
-  else out.text += encodeJson(value, newline, step) ?? 'null';
+  else if (!hasList(value)) out.text += encodeJson(value, newline, step) ?? 'null';
+  else if (Array.isArray(value))
+    yield* writeList(new JsonList(value, (item) => item), newline, step, out);
+  else yield* writeMembers(value as object, newline, step, out);
 }
 
 function* gathered(value: JsonLater): Generator<string, object> {
@@ -108,10 +110,15 @@ function* writeMembers(
   out.text += `${newline}}`;
 }
 
-/** An object with a list somewhere in its members, or in theirs. */
+/** An object or array with a list somewhere in its members, or in theirs. */
 function hasList(value: unknown): boolean {
   if (typeof value !== 'object' || value === null) return false;
   if (value instanceof JsonLater) return true;
+  if (Array.isArray(value)) return value.some(isOrHasList);
   if (Object.getPrototypeOf(value) !== Object.prototype) return false;
-  return Object.values(value).some((member) => member instanceof JsonList || hasList(member));
+  return Object.values(value).some(isOrHasList);
+}
+
+function isOrHasList(value: unknown): boolean {
+  return value instanceof JsonList || hasList(value);
 }

@@ -50,6 +50,11 @@ export class LargeMap<Key, Value> {
     return this.shards === null ? this.first.values() : valuesOf(this.maps());
   }
 
+  /** Several times as fast as to spread `values()`. */
+  toArray(): Value[] {
+    return ([] as Value[]).concat(...this.maps().map((map) => [...map.values()]));
+  }
+
   /** Empties the map, without copying what it had. */
   takeAll(): Iterable<Value> {
     const values = this.values();

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { InternalClient } from '../deliver/internal-client.ts';
+import { atOnce } from '../platform/work-turns.ts';
 import { Subscription } from '../subject/subscription.ts';
 import { countSubscribers } from './subscriber-counts.ts';
 import { FakeEventsHost } from './test-support/fake-events-host.ts';
@@ -16,7 +17,7 @@ test('subscriptions of clients are counted, by queue, by wildcard', () => {
   });
   // The server's own do not count.
   new InternalClient(host.deliverer, account).subscribe('a.b', () => {});
-  const count = (subject: string, queue = '') => countSubscribers(account, subject, queue);
+  const count = (subject: string, queue = '') => atOnce(countSubscribers(account, subject, queue));
   assert.equal(count('a.b'), 5);
   assert.equal(count('a.b', 'q'), 2);
   assert.equal(count('a.c'), 1);

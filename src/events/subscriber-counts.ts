@@ -3,10 +3,12 @@
  * perhaps a queue, and `$SYS.REQ.ACCOUNT.NSUBS`, with which servers ask each other. Leaf nodes that dialled this
  * server count with theirs.
  */
+
 import type { Account } from '../account/account.ts';
 import { utf8FromLatin1 } from '../base/go-json.ts';
 import { decodeGoStruct, GoDecodeError } from '../base/go-json-decode.ts';
 import { type Connection, connectionKinds } from '../connection/connection.ts';
+import { inTurns, type Pieces, workTurns } from '../platform/work-turns.ts';
 import { isSubsetMatch } from '../subject/match.ts';
 import { roles, type Subscription } from '../subject/subscription.ts';
 import { isLiteral, wireSubject } from '../subject/tokens.ts';
@@ -17,15 +19,29 @@ import type { ServerInbox } from './server-inbox.ts';
 
 /** Other servers may take so long. */
 const patienceMs = 500;
+/** Counts of wildcards that are under way in one large account. A request beyond that gets no answer. */
+export const countingMax = 256;
+const lookedPerPiece = 1024;
 const askedSubject = '$SYS.REQ.ACCOUNT.NSUBS';
 
 /** Wire subject and queue; '' counts members of every queue and plain subscriptions. */
-export function countSubscribers(account: Account, subject: string, queue: string): number {
+export function* countSubscribers(
+  account: Account,
+  subject: string,
+  queue: string,
+): Pieces<number> {
   const counts = (sub: Subscription): boolean =>
     isClients(sub) && (queue === '' || sub.queue === queue);
   if (!isLiteral(subject)) {
-    const all = account.sublist.all();
-    return all.filter((sub) => counts(sub) && isSubsetMatch(sub.subject, subject)).length;
+    let [count, looked] = [0, 0];
+    for (const piece of account.sublist.pieces()) {
+      count += piece.filter((sub) => counts(sub) && isSubsetMatch(sub.subject, subject)).length;
+      looked += piece.length;
+      if (looked < lookedPerPiece) continue;
+      looked = 0;
+      yield;
+    }
+    return count;
   }
   const { plain, groups, remotes } = account.sublist.matchString(subject);
   const lists = groups.flatMap((group) => [group.members.subs, group.remotes]);
@@ -43,6 +59,7 @@ function isClients(sub: Subscription): boolean {
 export class SubscriberRequests {
   private readonly publisher: EventPublisher;
   private readonly inbox: ServerInbox;
+  private readonly counting = new Map<Account, number>();
 
   constructor(publisher: EventPublisher, inbox: ServerInbox) {
     this.publisher = publisher;
@@ -54,10 +71,35 @@ export class SubscriberRequests {
     if (from?.kind !== connectionKinds.client || reply === '') return;
     const { account } = from;
     const [subject = '', queue = ''] = payload.latin1Slice().trim().split(' ');
-    const count = countSubscribers(account, subject, queue);
-    const { servers } = account.remote;
-    if (servers === 0 || this.inbox.full) this.answer(reply, count);
-    else this.askOthers({ acc: account.name, subject, queue }, { count, servers, reply });
+    this.count(account, subject, queue, (count) => {
+      const { servers } = account.remote;
+      if (servers === 0 || this.inbox.full) this.answer(reply, count);
+      else this.askOthers({ acc: account.name, subject, queue }, { count, servers, reply });
+    });
+  }
+
+  private count(
+    account: Account,
+    subject: string,
+    queue: string,
+    onCount: (count: number) => void,
+  ): void {
+    const { counting } = this;
+    const open = counting.get(account) ?? 0;
+    if (open >= countingMax) return;
+    const turns = workTurns(this.publisher.host.scheduler).of(account.name);
+    const counted = inTurns(turns, countSubscribers(account, subject, queue));
+    if (typeof counted === 'number') {
+      onCount(counted);
+      return;
+    }
+    counting.set(account, open + 1);
+    void counted.then((count) => {
+      const left = counting.get(account)! - 1;
+      if (left === 0) counting.delete(account);
+      else counting.set(account, left);
+      onCount(count);
+    });
   }
 
   private askOthers(
@@ -97,7 +139,9 @@ export class SubscriberRequests {
       const account = this.publisher.host.account(asked.text('acc'));
       if (account === undefined || account.connections.size === 0) return;
       const queue = Buffer.from(asked.text('queue'), 'base64').latin1Slice();
-      this.answer(reply, countSubscribers(account, wireSubject(asked.text('subject')), queue));
+      this.count(account, wireSubject(asked.text('subject')), queue, (count) =>
+        this.answer(reply, count),
+      );
     } catch (error) {
       if (!(error instanceof GoDecodeError)) throw error;
       const what = 'Error unmarshalling account nsubs request message';

@@ -48,6 +48,6 @@ export function connSource(entry: ConnEntry, withSubs: boolean): ConnSource {
     proxyKey: open.proxyKey,
     mqttClient: open.dialect?.clientId,
     subCount: open.subs.size,
-    subs: withSubs ? [...open.subs.values()] : [],
+    subs: withSubs ? open.subs.toArray() : [],
   };
 }

@@ -1,5 +1,7 @@
 /** /gatewayz: the connections to other clusters and from them, and what is known of interest over each. */
-import { utf8FromLatin1 } from '../base/go-json.ts';
+
+import { type JsonList, utf8FromLatin1 } from '../base/go-json.ts';
+import { jsonList } from '../base/json-pieces.ts';
 import { omitEmpty } from '../base/omit-empty.ts';
 import type { AccountInterest } from '../cluster/gateway/cluster-interest.ts';
 import type { Gateways } from '../cluster/gateway/gateways.ts';
@@ -36,8 +38,8 @@ interface AccountGatewayz {
   interest_only_threshold: number;
   num_subs: number | undefined;
   num_queue_subs: number | undefined;
-  subscriptions_list: string[] | undefined;
-  subscriptions_list_detail: SubDetail[] | undefined;
+  subscriptions_list: JsonList | undefined;
+  subscriptions_list_detail: JsonList | undefined;
 }
 
 export interface GatewayzChoice {
@@ -141,15 +143,15 @@ function interestOf(
   { unwanted, subs, queues }: AccountInterest,
   choice: GatewayzChoice,
 ): Partial<AccountGatewayz> {
-  const all = choice.subs || choice.detail ? [...subs.values()] : [];
+  const all = choice.subs || choice.detail ? subs.toArray() : [];
   return {
     no_interest_count: omitEmpty(unwanted?.size ?? 0),
     num_subs: omitEmpty(subs.size),
     num_queue_subs: omitEmpty(queues),
     subscriptions_list: choice.subs
-      ? omitEmpty(all.map(({ subject }) => utf8FromLatin1(subject)))
+      ? jsonList(all, ({ subject }) => utf8FromLatin1(subject))
       : undefined,
-    subscriptions_list_detail: choice.subs ? undefined : omitEmpty(all.map(detailOf)),
+    subscriptions_list_detail: choice.subs ? undefined : jsonList(all, detailOf),
   };
 }
 

@@ -1,6 +1,7 @@
 /** /leafz: leaf nodes of this server, and the hubs that it is a leaf node of. */
 
-import { utf8FromLatin1 } from '../base/go-json.ts';
+import { type JsonList, utf8FromLatin1 } from '../base/go-json.ts';
+import { jsonList } from '../base/json-pieces.ts';
 import { omitEmpty } from '../base/omit-empty.ts';
 import type { Connection } from '../connection/connection.ts';
 import type { MonitorContext } from './context.ts';
@@ -35,7 +36,7 @@ export interface LeafInfo {
   in_bytes: number;
   out_bytes: number;
   subscriptions: number;
-  subscriptions_list: string[] | undefined;
+  subscriptions_list: JsonList | undefined;
   compression: string | undefined;
   websocket: boolean | undefined;
   proxy: { key: string } | undefined;
@@ -62,7 +63,7 @@ export function buildLeafz(context: MonitorContext, { subs, account }: LeafzOpti
 
 function leafInfo({ connection, isolated, compression }: LeafNodeFacts, subs: boolean): LeafInfo {
   const { link, proxyKey } = connection;
-  const subjects = [...connection.subs.values()].map(({ subject }) => utf8FromLatin1(subject));
+  const listed = subs ? connection.subs.toArray() : [];
   return {
     id: connection.id,
     name: link?.remoteName ?? '',
@@ -76,8 +77,8 @@ function leafInfo({ connection, isolated, compression }: LeafNodeFacts, subs: bo
     out_msgs: connection.outMsgs,
     in_bytes: connection.inBytes,
     out_bytes: connection.outBytes,
-    subscriptions: subjects.length,
-    subscriptions_list: subs ? omitEmpty(subjects) : undefined,
+    subscriptions: connection.subs.size,
+    subscriptions_list: jsonList(listed, ({ subject }) => utf8FromLatin1(subject)),
     compression: omitEmpty(compression),
     websocket: omitEmpty(connection.transport === 'websocket'),
     proxy: proxyKey === '' ? undefined : { key: proxyKey },

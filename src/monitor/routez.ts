@@ -1,12 +1,14 @@
 /** /routez: the connections to the other servers of the cluster, and what may go over them. */
 
+import { type JsonList, utf8FromLatin1 } from '../base/go-json.ts';
+import { jsonList } from '../base/json-pieces.ts';
 import { omitEmpty } from '../base/omit-empty.ts';
 import type { Connection } from '../connection/connection.ts';
 import type { SubjectPermission } from '../options/types.ts';
 import type { Subscription } from '../subject/subscription.ts';
 import type { MonitorContext } from './context.ts';
 import type { SubsChoice } from './query.ts';
-import { buildSubDetail, type SubDetail } from './sub-detail.ts';
+import { buildSubDetail } from './sub-detail.ts';
 import { rttText, timeText, uptimeText } from './time-text.ts';
 
 export interface PermissionDocument {
@@ -51,8 +53,8 @@ export interface RouteInfo {
   in_bytes: number;
   out_bytes: number;
   subscriptions: number;
-  subscriptions_list: string[] | undefined;
-  subscriptions_list_detail: SubDetail[] | undefined;
+  subscriptions_list: JsonList | undefined;
+  subscriptions_list_detail: JsonList | undefined;
   account: string | undefined;
   compression: string | undefined;
 }
@@ -127,15 +129,17 @@ function subscriptionLists(
   { subs: plain, detail }: SubsChoice,
 ) {
   const { id: cid, subs } = connection;
-  const list = plain || detail ? [...subs.values()] : [];
-  const details = list.map((sub) => {
+  const list = plain || detail ? subs.toArray() : [];
+  const detailOf = (sub: Subscription) => {
     const { subject, queue, max, delivered: msgs } = sub;
     const sid = toldAs(sub, accountName);
     return buildSubDetail({ subject, queue, sid, msgs, max }, cid, undefined);
-  });
+  };
   return {
-    subscriptions_list: detail ? undefined : omitEmpty(details.map(({ subject }) => subject)),
-    subscriptions_list_detail: detail ? omitEmpty(details) : undefined,
+    subscriptions_list: detail
+      ? undefined
+      : jsonList(list, ({ subject }) => utf8FromLatin1(subject)),
+    subscriptions_list_detail: detail ? jsonList(list, detailOf) : undefined,
   };
 }
 

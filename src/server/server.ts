@@ -49,6 +49,7 @@ import type { Clock, Random, Scheduler, Timers } from '../platform/clock.ts';
 import type { Logger } from '../platform/logger.ts';
 import type { Listener } from '../platform/network.ts';
 import type { Platform } from '../platform/platform.ts';
+import { eachInPieces, inTurns, workTurns } from '../platform/work-turns.ts';
 import type { ReadBuffer } from '../wire/client-parser.ts';
 import { encodeInfo, type ServerInfo } from '../wire/info.ts';
 import { createIdentity, type ServerIdentity } from './identity.ts';
@@ -73,6 +74,9 @@ import { isOperatorMode, OperatorMode } from './logins/operator-mode.ts';
 import { SaidLines } from './said-lines.ts';
 import { buildServerInfo } from './server-info.ts';
 import { ServerLinks } from './server-links.ts';
+
+/** Each is a write of its own. */
+const infosPerPiece = 64;
 
 export interface ServerParts {
   readonly platform: Platform;
@@ -434,13 +438,17 @@ export class Server implements ClusterHost, ClientListenerHost {
     change: (info: ServerInfo) => void,
     concerns: (connection: Connection) => boolean = () => true,
   ): void {
-    for (const connection of this.clients.values()) {
-      if (!concerns(connection)) continue;
-      if (connection.options.protocol < 1 || !connection.firstPongSent) continue;
+    const send = (connection: Connection): void => {
+      if (!concerns(connection)) return;
+      if (connection.options.protocol < 1 || !connection.firstPongSent) return;
       const info = clientInfo(connection);
       change(info);
       connection.sendUtf8(encodeInfo(info));
-    }
+    };
+    void inTurns(
+      workTurns(this.scheduler),
+      eachInPieces(this.clients.values(), infosPerPiece, send),
+    );
   }
 
   // ---- ConnectionHost ----

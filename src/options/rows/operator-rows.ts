@@ -4,6 +4,7 @@ import { decodeAccountClaims, decodeOperatorClaims, undecorateJwt } from '../../
 import { goQuote } from '../../base/go-quote.ts';
 import { textFileBytes } from '../../base/text-file.ts';
 import { type ConfNode, isConfArray, isConfMap } from '../../conf/node.ts';
+import { eachInPieces, type Pieces } from '../../platform/work-turns.ts';
 import { fileErrorText } from '../options-io.ts';
 import { parseGoUrl, UrlError } from '../read/go-url.ts';
 import { goTypeName } from '../read/go-values.ts';
@@ -99,15 +100,18 @@ function isGoUrl(text: string): boolean {
   }
 }
 
-function readPreloads(context: ParseContext, node: ConfNode, options: Options): void {
+/** Each costs a signature. */
+const preloadsPerPiece = 8;
+
+function* readPreloads(context: ParseContext, node: ConfNode, options: Options): Pieces<void> {
   if (!isConfMap(node.value)) {
     const wanted = 'preload should be a map of account_public_key:account_jwt';
     throw new ConfigError(node, wanted);
   }
   const preloads: [string, string][] = [];
-  for (const [key, entry] of node.value.entries) {
+  yield* eachInPieces(node.value.entries, preloadsPerPiece, ([key, entry]) => {
     context.guard(() => preloads.push([key, readPreload(entry)]));
-  }
+  });
   options.resolverPreloads = Object.fromEntries(preloads);
 }
 

@@ -23,6 +23,7 @@ import type { Options, TlsOptions } from '../../options/types.ts';
 import type { HttpClient } from '../../platform/http-client.ts';
 import type { Logger } from '../../platform/logger.ts';
 import type { Platform } from '../../platform/platform.ts';
+import { type Turns, workTurns } from '../../platform/work-turns.ts';
 import { Resolvers } from './resolvers.ts';
 import { trustedKeysOf } from './trusted-keys.ts';
 
@@ -37,6 +38,9 @@ export interface OperatorModeParts {
   accountChanged(account: Account): Promise<void>;
   openHttp(tls: TlsOptions | undefined): Promise<HttpClient>;
 }
+
+/** A JWT that has changed costs two signatures. */
+const accountsReadPerPiece = 8;
 
 /** Do operators decide who is who? */
 export function isOperatorMode({ operatorJwts, trustedKeys }: Options): boolean {
@@ -62,6 +66,7 @@ export class OperatorMode implements KnownAccounts {
       accounts,
       clock: platform.clock,
       timers: platform.timers,
+      turns: workTurns(platform.scheduler),
       logger,
       fetchJwt: (name) => this.resolvers.fetch(name),
       verify: (jwt, name) => {
@@ -128,12 +133,13 @@ export class OperatorMode implements KnownAccounts {
   }
 
   /** Takes over changed options; accounts of a configuration are read from it again. */
-  async reload(next: Options): Promise<void> {
+  async reload(next: Options, turns: Turns): Promise<void> {
     this.trusted = trustedKeysOf(next);
     await this.resolvers.reload(next);
     if (this.resolvers.kind !== 'memory') return;
     const { accounts, logger } = this.parts;
-    for (const account of [...accounts.all()]) {
+    for (const [i, account] of [...accounts.all()].entries()) {
+      if (i > 0 && i % accountsReadPerPiece === 0) await turns.next();
       if (account.claims === undefined) continue;
       await this.readAgain(account).catch((error: Error) => {
         logger.notice(`Reloaded: deleting account [${error.message}]: "${account.name}"`);

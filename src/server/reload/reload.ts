@@ -134,7 +134,7 @@ export async function reloadServer(
   for (const change of changes) await apply(server, change, old, around);
   logTlsReload(server, old);
   if ([...fields].some((field) => loggingFields.has(field))) reloadLogging(server, around);
-  await server.operatorMode?.reload(next);
+  await server.operatorMode?.reload(next, turns);
   const endsCallouts = calloutInputsChanged(old, next);
   if (endsCallouts || [...fields].some((field) => authFields.has(field))) {
     await reloadAuthorization(server, endsCallouts);

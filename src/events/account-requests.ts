@@ -79,8 +79,8 @@ export class AccountRequests {
   private statz(options: GoRecord): object | typeof noAnswer {
     const document = this.publisher.host.documents.build('ACCSTATZ', options);
     if (document === noAnswer || options.bool('include_unused')) return document;
-    const { account_statz: stats } = document as { account_statz?: readonly object[] };
-    return stats?.length === 0 ? noAnswer : document;
+    const { account_statz: stats } = document as { account_statz?: unknown };
+    return Array.isArray(stats) && stats.length === 0 ? noAnswer : document;
   }
 
   /** The old form: the event of the account's connections is the answer, none when there are none. */

@@ -1,12 +1,17 @@
 /** /accstatz: traffic of the accounts that are in use, or of all with `unused=1`. */
-import { type AccountStat, buildAccountStat } from '../events/account-stat.ts';
+import type { Account } from '../account/account.ts';
+import type { JsonList } from '../base/go-json.ts';
+import { jsonList } from '../base/json-pieces.ts';
+import { countMembers } from '../connection/account-members.ts';
+import { buildAccountStat } from '../events/account-stat.ts';
 import type { MonitorContext } from './context.ts';
 import { timeText } from './time-text.ts';
 
 export interface Accstatz {
   server_id: string;
   now: string;
-  account_statz: AccountStat[];
+  /** Of `AccountStat`. */
+  account_statz: JsonList | [];
 }
 
 export interface AccstatzOptions {
@@ -17,15 +22,18 @@ export interface AccstatzOptions {
 
 export function buildAccstatz(context: MonitorContext, options: AccstatzOptions): Accstatz {
   const wanted = new Set(options.accounts);
-  const stats: AccountStat[] = [];
-  for (const account of context.accounts()) {
-    if (wanted.size > 0 && !wanted.has(account.name)) continue;
-    const stat = buildAccountStat(account);
-    if (options.unused || stat.total_conns > 0) stats.push(stat);
-  }
+  const shown = [...context.accounts()].filter(
+    (account) =>
+      (wanted.size === 0 || wanted.has(account.name)) && (options.unused || isInUse(account)),
+  );
   return {
     server_id: context.info().server_id,
     now: timeText(context.clock.nowMs()),
-    account_statz: stats,
+    account_statz: jsonList(shown, buildAccountStat) ?? [],
   };
+}
+
+function isInUse(account: Account): boolean {
+  const { clients, leafNodes } = countMembers(account);
+  return clients + leafNodes > 0;
 }

@@ -140,7 +140,10 @@ test('accstatz shows accounts in use, all with unused', () => {
   const others = { gateways: nothing, routes: nothing, leafs: nothing };
   assert.deepEqual(stat.sent, { msgs: 3, bytes: 4, ...others });
   assert.deepEqual(stat.received, { msgs: 1, bytes: 2, ...others });
-  assert.equal(buildAccstatz(context, { unused: true, accounts: [] }).account_statz.length, 2);
+  assert.equal(
+    value(buildAccstatz(context, { unused: true, accounts: [] })).account_statz.length,
+    2,
+  );
 });
 
 test('documents of features that are not there', () => {

@@ -20,7 +20,7 @@ import type { Labels, MetricsText } from './metrics-text.ts';
 /** It is a label of each series of its consumer. */
 const descriptionLengthMax = 200;
 
-/** Streams and consumers that are told in a row. */
+/** Accounts, streams and consumers that are told in a row. */
 const perPiece = 128;
 const streamsMax = 10_000;
 const consumersMax = 10_000;
@@ -65,7 +65,8 @@ export function* addJetStream(text: MetricsText, context: MonitorContext): Gener
     );
   }
   const room = { streams: streamsMax, consumers: consumersMax };
-  for (const account of js.accounts.values()) {
+  for (const [i, account] of [...js.accounts.values()].entries()) {
+    if (i > 0 && i % perPiece === 0) yield '';
     yield* addAccount(text, add, account, labels, room);
   }
 }

@@ -8,6 +8,7 @@
  * Beside them stand the numbers of this process, `tnatsd_process_…`. What is long is made in pieces.
  */
 
+import { accountsPerPiece } from '../account/accounts.ts';
 import { shortOrPieces } from '../base/json-pieces.ts';
 import { buildAccountStat } from '../events/account-stat.ts';
 import type { MonitorContext } from './context.ts';
@@ -47,7 +48,7 @@ function* metricsPieces(context: MonitorContext): Generator<string> {
   addDocument(text, 'subsz', buildSubsz(context, subsz), labels);
   addDocument(text, 'routez', buildRoutez(context), labels);
   addHealth(text, context, labels);
-  addAccounts(text, context, labels);
+  yield* addAccounts(text, context, labels);
   yield* addJetStream(text, context);
   addLinks(text, context, labels);
   addMqtt(text, context.mqttNumbers?.(), labels);
@@ -138,8 +139,13 @@ function addHealth(text: MetricsText, context: MonitorContext, labels: Labels): 
   text.add('gnatsd_healthz_status_value', 'gauge', 'status', good ? 1 : 0, valued);
 }
 
-function addAccounts(text: MetricsText, context: MonitorContext, labels: Labels): void {
-  for (const account of context.accounts()) {
+function* addAccounts(
+  text: MetricsText,
+  context: MonitorContext,
+  labels: Labels,
+): Generator<string> {
+  for (const [i, account] of [...context.accounts()].entries()) {
+    if (i > 0 && i % accountsPerPiece === 0) yield '';
     const stat = buildAccountStat(account);
     const named: Labels = [
       ...labels,

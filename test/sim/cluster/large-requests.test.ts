@@ -1,11 +1,16 @@
 /** Requests and events that concern very many subscriptions or clients are served in pieces. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Account } from '../../../src/account/account.ts';
 import { jsonPieces } from '../../../src/base/json-pieces.ts';
 import { Connection } from '../../../src/connection/connection.ts';
 import { countingMax } from '../../../src/events/subscriber-counts.ts';
+import { buildAccstatz } from '../../../src/monitor/accstatz.ts';
 import { buildGatewayz } from '../../../src/monitor/gatewayz.ts';
 import { buildLeafz } from '../../../src/monitor/leafz.ts';
+import { buildMetrics } from '../../../src/monitor/metrics.ts';
+import { MetricsText } from '../../../src/monitor/metrics-text.ts';
 import { buildRoutez } from '../../../src/monitor/routez.ts';
 import { TrieNode } from '../../../src/subject/trie.ts';
 import { simWire } from '../admin/wires.ts';
@@ -92,3 +97,26 @@ for (const [page, build, ...configs] of links) {
     assert.ok(pieces.every((piece) => piece.split('"device.').length <= 129));
   });
 }
+
+test('/accstatz and /metrics go through many accounts in pieces', async (t) => {
+  const accounts = Array.from({ length: 1000 }, (_, n) => `A${n} { jetstream: enabled }`);
+  const { node } = await start(
+    `jetstream { store_dir: "/data" }\naccounts { ${accounts.join('\n')} }`,
+  );
+  const context = Reflect.get(node.program!, 'context');
+  const mostInPiece = (make: () => Iterable<string>, calls: { callCount(): number }): number => {
+    let [most, before] = [0, calls.callCount()];
+    for (const _piece of make()) {
+      most = Math.max(most, calls.callCount() - before);
+      before = calls.callCount();
+    }
+    return most;
+  };
+  const traffic = t.mock.method(Account.prototype, 'trafficOver').mock;
+  const accstatz = () => jsonPieces(buildAccstatz(context, { unused: true, accounts: [] }));
+  assert.equal(mostInPiece(accstatz, traffic), 128 * 6);
+  traffic.restore();
+  const samples = t.mock.method(MetricsText.prototype, 'add').mock;
+  // The first two pieces are made together.
+  assert.ok(mostInPiece(() => buildMetrics(context), samples) < 3000);
+});

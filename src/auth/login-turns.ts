@@ -5,8 +5,9 @@
  * Handshakes and logins have a queue each. Otherwise a client whose handshake is done would wait behind all those that have not begun
  * theirs, and give up with the work for it wasted.
  *
- * Accepting comes first. A turn accepts one connection, so with a signature in each turn a fleet would wait in the kernel's queue.
- * That serves the oldest first, and the server would work only for clients that have given up.
+ * Accepting comes before handshakes. A turn accepts one connection, so with a handshake in each turn a fleet would wait in the
+ * kernel's queue. That serves the oldest first, and the server would work only for clients that have given up. A login costs
+ * little more than to accept a connection, and gains nothing by waiting.
  */
 import type { Scheduler } from '../platform/clock.ts';
 import { workTurns } from '../platform/work-turns.ts';
@@ -14,8 +15,8 @@ import { LoginQueue, type WaitingLogin } from './login-queue.ts';
 
 /** How many start in one turn without waiting. */
 export const loginsPerTurn = 4;
-/** After so many turns in a row that accepted a connection, logins are served only in every so many turns. */
-export const acceptsPerLogin = 16;
+/** After so many turns in a row that accepted a connection, only one turn in so many starts a handshake. */
+export const acceptsPerHandshake = 16;
 
 interface Waiting extends WaitingLogin {
   admit(): void;
@@ -23,13 +24,15 @@ interface Waiting extends WaitingLogin {
 
 export class LoginTurns {
   private readonly scheduler: Scheduler;
+  private readonly acceptsPerStart: number;
   private readonly queue = new LoginQueue<Waiting>();
   private started = 0;
   /** Pieces of long work that were asked for. */
   private asked = 0;
   private readonly owner = Symbol('logins');
 
-  constructor(scheduler: Scheduler) {
+  constructor(scheduler: Scheduler, acceptsPerStart = Number.POSITIVE_INFINITY) {
+    this.acceptsPerStart = acceptsPerStart;
     this.scheduler = scheduler;
   }
 
@@ -58,7 +61,7 @@ export class LoginTurns {
   }
 
   private get isAccepting(): boolean {
-    return this.acceptStreak >= acceptsPerLogin;
+    return this.acceptStreak >= this.acceptsPerStart;
   }
 
   /** One for each login: the budget of long work says how many run in a turn, and the queue whose they are. */
@@ -73,20 +76,22 @@ export class LoginTurns {
 
   private onPiece(): void {
     this.asked--;
-    if (!this.isAccepting || this.acceptStreak % acceptsPerLogin === 0) this.queue.next()?.admit();
+    if (!this.isAccepting || this.acceptStreak % this.acceptsPerStart === 0)
+      this.queue.next()?.admit();
     this.askForPieces();
   }
 }
 
 /** All listeners of an event loop share these. */
 export const loginTurns = perScheduler();
-export const handshakeTurns = perScheduler();
+export const handshakeTurns = perScheduler(acceptsPerHandshake);
 
-function perScheduler(): (scheduler: Scheduler) => LoginTurns {
+function perScheduler(acceptsPerStart?: number): (scheduler: Scheduler) => LoginTurns {
   const turnsOf = new WeakMap<Scheduler, LoginTurns>();
   return (scheduler) => {
     let turns = turnsOf.get(scheduler);
-    if (turns === undefined) turnsOf.set(scheduler, (turns = new LoginTurns(scheduler)));
+    if (turns === undefined)
+      turnsOf.set(scheduler, (turns = new LoginTurns(scheduler, acceptsPerStart)));
     return turns;
   };
 }

@@ -8,7 +8,7 @@ import { type TestContext, test } from 'node:test';
 import { connect as connectTls } from 'node:tls';
 import { createUser } from '@nats-io/nkeys';
 import {
-  acceptsPerLogin,
+  acceptsPerHandshake,
   handshakeTurns,
   LoginTurns,
   loginsPerTurn,
@@ -104,15 +104,18 @@ test('waiting logins that take no time are not held to a few in each turn', asyn
   assert.equal(await mostInOneTurn(() => admitted), 64);
 });
 
-test('while connections wait to be accepted, only one turn in many serves a login', async () => {
-  let streak = acceptsPerLogin + 1;
-  const turns = new LoginTurns({ ...nodeScheduler, acceptStreak: () => streak });
+test('while connections wait to be accepted, only one turn in many starts a handshake', async () => {
+  let streak = acceptsPerHandshake + 1;
+  const turns = new LoginTurns(
+    { ...nodeScheduler, acceptStreak: () => streak },
+    acceptsPerHandshake,
+  );
   assert.equal(turns.startsNow(), false);
   let admitted = 0;
   const all = Array.from({ length: crowdSize }, () =>
     turns.wait('a', () => false).then(() => admitted++),
   );
-  for (; streak <= 4 * acceptsPerLogin; streak++) await new Promise(setImmediate);
+  for (; streak <= 4 * acceptsPerHandshake; streak++) await new Promise(setImmediate);
   assert.equal(admitted, 3);
   streak = 0;
   await Promise.all(all);

@@ -60,7 +60,7 @@ export interface AuthCalloutsHost {
   copyInfo(): ServerInfo;
 }
 
-/** A request looks so often whether its client has left. It keeps its place that long at least, which spares a slow service. */
+/** A request looks so often whether its client has left. */
 const lookMs = 100;
 
 const refused: AuthResult = { ok: false, reason: 'authorization' };
@@ -137,7 +137,8 @@ export class AuthCallouts implements CalloutService {
     question: CalloutQuestion,
     userNkey: string,
   ): Promise<Buffer | undefined> {
-    const { timers, options, deliverer } = this.host;
+    const { clock, timers, options, deliverer } = this.host;
+    const askedMs = clock.monotonicMs();
     const { payload, header } = this.encode(question, userNkey);
     const client = new InternalClient(deliverer, account);
     return new Promise((resolve) => {
@@ -149,7 +150,7 @@ export class AuthCallouts implements CalloutService {
       };
       const timer = timers.after(options.authTimeoutSeconds * 1000, () => done(undefined));
       const looks = timers.every(lookMs, () => {
-        if (question.isGone()) done(undefined);
+        if (question.isGone() && !this.window.isQueuedAtService(askedMs)) done(undefined);
       });
       const reply = `${this.inboxPrefix}${letters(this.host.random)}`;
       client.subscribe(reply, (_subject, _reply, _header, response) => done(response));

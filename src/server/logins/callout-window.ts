@@ -7,6 +7,8 @@ import type { Clock } from '../../platform/clock.ts';
 
 export const windowMin = 64;
 const windowMax = 2048;
+/** A service that has not responded for so long is not working through a queue. */
+export const busyServiceMs = 250;
 
 interface Waiting extends WaitingLogin {
   admit(): void;
@@ -18,6 +20,8 @@ export class CalloutWindow {
   private limit = windowMin;
   private open = 0;
   private crowdedMs = Number.NEGATIVE_INFINITY;
+  /** When the last response came, and when its request was sent. */
+  private last = { atMs: Number.NEGATIVE_INFINITY, askedMs: 0 };
 
   constructor(clock: Clock) {
     this.clock = clock;
@@ -39,7 +43,8 @@ export class CalloutWindow {
 
   /** A request that was sent at `askedMs` has been answered. */
   onResult(askedMs: number, timeoutMs: number): void {
-    const isQuick = this.clock.monotonicMs() - askedMs < timeoutMs / 4;
+    this.last = { atMs: this.clock.monotonicMs(), askedMs };
+    const isQuick = this.last.atMs - askedMs < timeoutMs / 4;
     if (!isQuick) this.onSilence(askedMs, timeoutMs);
     else if (this.queue.size > 0) this.limit = Math.min(windowMax, this.limit + 1);
   }
@@ -48,6 +53,12 @@ export class CalloutWindow {
   onSilence(askedMs: number, timeoutMs: number): void {
     const isSlow = this.clock.monotonicMs() - askedMs > timeoutMs / 2;
     if (isSlow) this.limit = Math.max(windowMin, this.limit - 1);
+  }
+
+  /** The service is answering older requests, so this one still waits there and will cost it time. */
+  isQueuedAtService(askedMs: number): boolean {
+    const { last } = this;
+    return last.askedMs <= askedMs && this.clock.monotonicMs() - last.atMs < busyServiceMs;
   }
 
   wasCrowdedSince(askedMs: number): boolean {

@@ -9,7 +9,7 @@ import { AuthCallouts, type AuthCalloutsHost } from './auth-callouts.ts';
 import { windowMin } from './callout-window.ts';
 
 test('only so many questions are open', async () => {
-  const { clock, timers, random } = nodePlatform();
+  const { clock, timers, scheduler, random } = nodePlatform();
   let lookups = 0;
   let release = (_account: undefined): void => {};
   const answer = new Promise<undefined>((resolve) => {
@@ -18,6 +18,7 @@ test('only so many questions are open', async () => {
   const host = {
     clock,
     timers,
+    scheduler,
     random,
     identity: createIdentity(random),
     accounts: {

@@ -4,7 +4,6 @@ import { omitEmpty } from '../base/omit-empty.ts';
 import { apiLevel } from '../base/version.ts';
 import type { JetStream } from '../jetstream/local/jetstream.ts';
 import type { JsAccount } from '../jetstream/local/js-account.ts';
-import { reservedOfServer } from '../jetstream/local/server-reservations.ts';
 import { clusterOf } from '../jetstream/meta/cluster-of.ts';
 
 export interface JetStreamConfigDocument {
@@ -48,8 +47,8 @@ export function jetStreamStats(js: JetStream): JetStreamStats {
   return {
     memory: Math.max(0, js.usedMemory),
     storage: Math.max(0, js.usedStore),
-    reserved_memory: reservedOfServer(js, 'memory'),
-    reserved_storage: reservedOfServer(js, 'file'),
+    reserved_memory: js.reserved.memory,
+    reserved_storage: js.reserved.file,
     accounts: js.accounts.size,
     ha_assets: clusterOf(js)?.groups.all.size ?? 0,
     api: {

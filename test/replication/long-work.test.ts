@@ -4,7 +4,7 @@
  */
 
 import assert from 'node:assert/strict';
-import { type TestContext, test } from 'node:test';
+import { test } from 'node:test';
 import type { Account } from '../../src/account/account.ts';
 import { LeafInterest } from '../../src/cluster/leafnode/leaf-interest.ts';
 import { ApiDispatch } from '../../src/jetstream/api/dispatch.ts';
@@ -18,33 +18,9 @@ import { IdPage } from '../../src/jetstream/stream/id-page.ts';
 import { jobsInTurnMax } from '../../src/platform/paced-jobs.ts';
 import { RawLeaf } from '../cluster/raw-leaf.ts';
 import { dialPort } from '../security/internal-subjects/sim-hub.ts';
+import { countCalls } from '../sim/count-calls.ts';
 import { Patches } from '../sim/replication/patches.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
-
-/** Counts the calls of a method from now on: all of them, and the most in one turn. */
-function countCalls(
-  t: TestContext,
-  cluster: SimJsCluster,
-  type: { prototype: object },
-  name: string,
-) {
-  const patches = new Patches();
-  t.after(() => patches.undo());
-  const calls = { all: 0, most: 0 };
-  let inTurn = 0;
-  patches.around(type, name, (_self, original) => {
-    calls.all++;
-    calls.most = Math.max(calls.most, ++inTurn);
-    return original();
-  });
-  const { time } = cluster.platform;
-  const turn = time.turn.bind(time);
-  time.turn = (untilMs) => {
-    inTurn = 0;
-    return turn(untilMs);
-  };
-  return calls;
-}
 
 const numbers = (count: number): number[] => Array.from({ length: count }, (_, n) => n);
 
@@ -54,7 +30,7 @@ test('a leaf node is told of many subscriptions in pieces, also of those that ch
   const ends = numbers(10_000).map((n) => client.subscribe(`device.${n}`, () => {}));
   client.subscribe('device.9998', () => {});
   await client.flush();
-  const calls = countCalls(t, cluster, LeafInterest, 'concerns');
+  const calls = countCalls(t, cluster.platform.time, LeafInterest, 'concerns');
   const patches = new Patches();
   t.after(() => patches.undo());
   patches.around(LeafInterest, 'start', (self, original) => {
@@ -88,9 +64,9 @@ test('message ids are saved, loaded and forgotten in pieces', async (t) => {
   await client.api('STREAM.CREATE.S', { name: 'S', duplicate_window: 60e9 });
   for (const n of numbers(19_999)) client.publish('S', '', withId(n));
   assert.equal(await client.store('S', '', withId(-1)), 20_000);
-  const saved = countCalls(t, cluster, IdPage, 'id');
-  const loaded = countCalls(t, cluster, DedupeWindow, 'add');
-  const forgotten = countCalls(t, cluster, IdPage, 'clearHash');
+  const saved = countCalls(t, cluster.platform.time, IdPage, 'id');
+  const loaded = countCalls(t, cluster.platform.time, DedupeWindow, 'add');
+  const forgotten = countCalls(t, cluster.platform.time, IdPage, 'clearHash');
   await node.stop();
   await node.start();
   const { seq, duplicate } = await cluster.client().ask('S', '', withId(7));
@@ -109,7 +85,7 @@ test('a snapshot of the meta group is read in pieces', async (t) => {
     await client.api(`CONSUMER.CREATE.S.c${n}`, { stream_name: 'S', config });
   }
   for (const node of cluster.nodes) await node.stop();
-  const calls = countCalls(t, cluster, Assignments, 'apply');
+  const calls = countCalls(t, cluster.platform.time, Assignments, 'apply');
   await cluster.node('n1').start();
   await cluster.sleep(1000);
   assert.ok(calls.all > 300 && calls.most <= 2 * 64, JSON.stringify(calls));
@@ -143,7 +119,7 @@ for (const [where, start] of [
     const [busy, other] = [cluster.client(), cluster.client(undefined, 'B')];
     await other.api('INFO');
     const answers = busy.collect('answer.*');
-    const calls = countCalls(t, cluster, ApiDispatch, 'start');
+    const calls = countCalls(t, cluster.platform.time, ApiDispatch, 'start');
     const patches = new Patches();
     t.after(() => patches.undo());
     const order: string[] = [];
@@ -170,7 +146,7 @@ for (const [where, start] of [
       const config = { durable_name: `c${n}`, ack_policy: 'explicit' };
       await client.api(`CONSUMER.CREATE.S.c${n}`, { stream_name: 'S', config });
     }
-    const calls = countCalls(t, cluster, Consumer, 'stop');
+    const calls = countCalls(t, cluster.platform.time, Consumer, 'stop');
     await client.api('STREAM.DELETE.S');
     assert.ok(calls.all >= 500 && calls.most <= 2 * 64, JSON.stringify(calls));
   });
@@ -206,7 +182,7 @@ test('a start opens the streams of a cluster in pieces', async (t) => {
     await client.api(`STREAM.CREATE.s${n}`, { name: `s${n}`, storage: 'memory' });
   const node = cluster.node('n3');
   await node.stop();
-  const calls = countCalls(t, cluster, StreamReconciler, 'round');
+  const calls = countCalls(t, cluster.platform.time, StreamReconciler, 'round');
   await node.start();
   await cluster.sleep(3000);
   assert.ok(calls.all >= 250 && calls.most <= 2 * jobsInTurnMax, JSON.stringify(calls));

@@ -10,7 +10,6 @@ import type { ApiError } from '../errors/api-error.ts';
 import { apiError } from '../errors/error-table.ts';
 import type { JetStream } from './jetstream.ts';
 import type { JsAccount } from './js-account.ts';
-import { reservedOfServer } from './server-reservations.ts';
 
 const int64Max = (1n << 63n) - 1n;
 
@@ -96,7 +95,7 @@ export function checkLimits(
 export function checkServerCapacity(js: JetStream, config: StreamConfig): void {
   const inMemory = config.storage === 'memory';
   const ofServer = () => BigInt(inMemory ? js.maxMemory : js.maxStore);
-  const wanted = reservedOfServer(js, config.storage) + wantedBytes(config);
+  const wanted = js.reserved[config.storage] + wantedBytes(config);
   if (wanted > ofServer() && !inMemory) js.findsMoreCapacity();
   if (wanted > ofServer()) throw noCapacityFor(config);
 }

@@ -24,6 +24,7 @@ import type { ClusterHooks } from './cluster-hooks.ts';
 import { configuredKeys } from './configured-keys.ts';
 import type { DetachedCopy } from './held-replicas.ts';
 import { JsAccount } from './js-account.ts';
+import type { Reserved } from './server-reservations.ts';
 import { StreamTurns } from './stream-turns.ts';
 
 const warningsEveryMs = 10_000;
@@ -74,6 +75,8 @@ export class JetStream implements JetStreamContext {
   /** Nothing is acknowledged before it is synced. */
   readonly syncsAlways: boolean;
   /** Answers API requests; set by whoever puts JetStream together (api/dispatch.ts). */
+  /** By `max_bytes` of all streams. */
+  readonly reserved: Reserved = { file: 0n, memory: 0n };
   processRequest: (request: ApiRequest) => void = () => {};
   /** See replication/complete-copy.ts; set in the same way on a single server. */
   completeCopy: (account: JsAccount, copy: DetachedCopy) => Promise<StreamConfig> = () =>
@@ -163,6 +166,7 @@ export class JetStream implements JetStreamContext {
     const account = this.accounts.get(name);
     if (account === undefined) return this.left(name);
     this.accounts.delete(name);
+    account.reservations.close();
     const closed = account.close();
     this.cluster?.onAccountChange(name);
     return this.afterLeft(name, () => closed);

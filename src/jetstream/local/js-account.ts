@@ -26,6 +26,7 @@ import { ConsumerCleanups } from '../sourcing/consumer-cleanup.ts';
 import { maxBytesOf } from './account-limits.ts';
 import { AccountUsage } from './account-usage.ts';
 import type { JetStream } from './jetstream.ts';
+import { Reservations } from './server-reservations.ts';
 import type { Stream } from './stream.ts';
 import { StreamTable } from './stream-table.ts';
 
@@ -40,9 +41,9 @@ export class JsAccount implements AccountContext {
   readonly delivery: StoredDelivery;
   /** Who wants to know whether anybody listens on a subject. */
   readonly interest: InterestWatch;
-  readonly streams = new StreamTable<Stream>();
-  /** Those that were found and are not open yet: what they reserve is taken. */
-  expected: readonly StreamConfig[] = [];
+  readonly streams: StreamTable<Stream>;
+  /** Of its streams, also of those that are being made, or were found and are not open yet. */
+  readonly reservations: Reservations;
   /** Streams on disk that cannot be opened, with the reason. */
   readonly offline = new Map<string, string>();
   /** Consumers of such streams that are offline, with the reason, by stream. */
@@ -66,6 +67,8 @@ export class JsAccount implements AccountContext {
     this.js = js;
     this.host = js.host;
     this.account = account;
+    this.reservations = new Reservations(js.reserved);
+    this.streams = new StreamTable(this.reservations);
     this.life = new AccountLife((begin) => pacedJobs(js.host.scheduler).run(account.name, begin));
     this.client = new InternalClient(js.host.deliverer, account, true);
     this.delivery = new StoredDelivery(js.host.deliverer, account);
@@ -123,6 +126,13 @@ export class JsAccount implements AccountContext {
     for (const { name, subjects } of this.making.values())
       if (name !== except && subjects?.some((taken) => subjectsCollide(filter, taken))) return true;
     return this.streams.subjects.collides(filter, except);
+  }
+
+  /** Takes the name, subjects and bytes of a stream that is being made. Without `config` it gives them back. */
+  setMaking(name: string, config?: StreamConfig): void {
+    if (config === undefined) this.making.delete(name);
+    else this.making.set(name, config);
+    this.reservations.set(`making ${name}`, config === undefined ? [] : [config]);
   }
 
   *configsHere(): Generator<StreamConfig> {

@@ -59,14 +59,17 @@ async function openStreams(account: JsAccount): Promise<void> {
   if (found.length === 0) return;
   host.logger.debug(`Recovering JetStream state for account ${goQuote(account.name)}`);
   const definitions = found.sort(byName).map(readDefinition);
-  account.expected = definitions.flatMap(({ config }) => (config === undefined ? [] : [config]));
+  account.reservations.set(
+    'found',
+    definitions.flatMap(({ config }) => config ?? []),
+  );
   life.list();
   const isServedAlone = js.cluster === undefined && host.options.onlyFolds !== true;
   const held = isServedAlone ? new HeldReplicas(account) : undefined;
   const opened = await Promise.all(
     definitions.map((one) => turns.run(account, () => recoverStream(account, one, held))),
   );
-  account.expected = [];
+  account.reservations.set('found', []);
   // Mirrors and sources look for the others: all are there before the first one begins.
   const all = opened.filter((stream) => stream !== undefined);
   for (const stream of all) streams.set(stream.name, stream);

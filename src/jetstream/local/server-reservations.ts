@@ -1,18 +1,37 @@
-/** Monitoring needs this at every start. It has a file of its own so that a server without JetStream does not load the table of errors. */
+/** What `max_bytes` of streams reserves of the server. The sums are kept up to date, so a new stream or account need not add them up. */
 
 import type { StorageType, StreamConfig } from '../config/stream-config.ts';
-import type { JetStream } from './jetstream.ts';
 
-/** What max_bytes of all streams reserve of the server. */
-export function reservedOfServer(js: JetStream, storage: StorageType): bigint {
-  let reserved = 0n;
-  const count = (config: StreamConfig): void => {
-    if (config.max_bytes > 0n && config.storage === storage) reserved += config.max_bytes;
-  };
-  for (const account of js.accounts.values()) {
-    reserved += account.streams.reserved[storage];
-    account.making.forEach(count);
-    account.expected.forEach(count);
+export type Reserved = Record<StorageType, bigint>;
+
+/** The part of one account. */
+export class Reservations {
+  /** Undefined: the account has gone. */
+  private ofServer: Reserved | undefined;
+  private readonly held = new Map<string, readonly StreamConfig[]>();
+
+  constructor(ofServer: Reserved) {
+    this.ofServer = ofServer;
   }
-  return reserved;
+
+  /** Replaces what was reserved under this key. */
+  set(key: string, configs: readonly StreamConfig[]): void {
+    const limited = configs.filter(({ max_bytes }) => max_bytes > 0n);
+    this.add(this.held.get(key) ?? [], -1n);
+    this.add(limited, 1n);
+    if (limited.length === 0) this.held.delete(key);
+    else this.held.set(key, limited);
+  }
+
+  /** Nothing counts any more, whatever becomes of the streams. */
+  close(): void {
+    for (const configs of this.held.values()) this.add(configs, -1n);
+    this.ofServer = undefined;
+  }
+
+  private add(configs: readonly StreamConfig[], sign: bigint): void {
+    const { ofServer } = this;
+    if (ofServer === undefined) return;
+    for (const { storage, max_bytes } of configs) ofServer[storage] += sign * max_bytes;
+  }
 }

@@ -40,11 +40,11 @@ export async function createStream(
   config: StreamConfig,
   birth: StreamBirth = {},
 ): Promise<Stream> {
-  account.making.set(config.name, config);
+  account.setMaking(config.name, config);
   try {
     return await makeStream(account, config, birth);
   } finally {
-    account.making.delete(config.name);
+    account.setMaking(config.name);
   }
 }
 
@@ -67,7 +67,7 @@ async function makeStream(
     if (config.storage === 'file') {
       await writeStreamMeta(account.storeParts(config.name), definitionOf(stream));
     }
-    account.making.delete(config.name);
+    account.setMaking(config.name);
     if (begins) begin(stream);
   } catch (error) {
     await discard(stream);

@@ -1,15 +1,20 @@
-/** The streams of one account on this server, by name. It keeps the sums that every new stream is checked against. */
+/** The streams of one account on this server, by name. It keeps track of the subjects and bytes that they take. */
+
 import { ClaimedSubjects } from '../../subject/claimed-subjects.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
+import type { Reservations } from './server-reservations.ts';
 
 export class StreamTable<Stream extends { readonly config: StreamConfig }> extends Map<
   string,
   Stream
 > {
   readonly subjects = new ClaimedSubjects();
-  /** The sum of `max_bytes`. */
-  readonly reserved = { file: 0n, memory: 0n };
-  private readonly counted = new Map<string, StreamConfig>();
+  private readonly reservations: Reservations;
+
+  constructor(reservations: Reservations) {
+    super();
+    this.reservations = reservations;
+  }
 
   override set(name: string, stream: Stream): this {
     super.set(name, stream);
@@ -26,15 +31,7 @@ export class StreamTable<Stream extends { readonly config: StreamConfig }> exten
   /** The stream of this name has another configuration. */
   recount(name: string): void {
     const config = this.get(name)?.config;
-    this.reserve(this.counted.get(name), -1n);
-    this.reserve(config, 1n);
-    if (config === undefined) this.counted.delete(name);
-    else this.counted.set(name, config);
+    this.reservations.set(`stream ${name}`, config === undefined ? [] : [config]);
     this.subjects.set(name, config?.subjects);
-  }
-
-  private reserve(config: StreamConfig | undefined, sign: bigint): void {
-    if (config !== undefined && config.max_bytes > 0n)
-      this.reserved[config.storage] += sign * config.max_bytes;
   }
 }

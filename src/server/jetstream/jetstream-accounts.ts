@@ -34,7 +34,7 @@ export class JetStreamAccounts {
   private readonly disk: Disk;
   private readonly current: () => JetStream | undefined;
   private followed: readonly Account[] = [];
-  /** With which limits each was admitted. The check looks at all other accounts, so it is made only for new limits. */
+  /** With which limits each was admitted. Only new limits are checked. */
   private readonly admittedWith = new WeakMap<JsAccount, AccountSpec | undefined>();
 
   constructor(server: Server, disk: Disk, current: () => JetStream | undefined) {
@@ -99,24 +99,20 @@ export class JetStreamAccounts {
       if (shown !== undefined) served.push(shown);
     }
     let listed = 0;
-    let looked = 0;
+    let error: string | undefined;
     for (const [i, shown] of served.entries()) {
       if (this.needsCheck(shown)) {
         // As for nats-server counts what the streams of accounts before it reserve.
         await Promise.all(served.slice(listed, i).map(({ life }) => life.listed));
         listed = i;
-        looked += jetstream.accounts.size;
       }
-      looked += turns.share / accountsPerPiece;
-      if (looked > turns.share) {
-        looked = 0;
-        await turns.next();
-      }
+      // A refusal has looked at all other accounts.
+      if (i > 0 && (i % accountsPerPiece === 0 || error !== undefined)) await turns.next();
       if (jetstream.closing) break;
-      const error = this.admit(jetstream, shown);
+      error = this.admit(jetstream, shown);
       ends.push(error === undefined ? this.recover(shown) : Promise.resolve(error));
     }
-    return (await Promise.all(ends)).find((error) => error !== undefined);
+    return (await Promise.all(ends)).find((one) => one !== undefined);
   }
 
   /** The account as JetStream has it from now on; undefined: it has none. `left`: one that had to go. */

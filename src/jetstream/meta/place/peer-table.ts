@@ -11,7 +11,6 @@ import type { PeerId } from '../../../raft/words.ts';
 import { scopes } from '../../../subject/subscription.ts';
 import { tokenAt } from '../../../subject/tokens.ts';
 import type { JetStream } from '../../local/jetstream.ts';
-import { reservedOfServer } from '../../local/server-reservations.ts';
 import type { JetStreamClusterHost } from '../cluster-host.ts';
 import type { MetaGroup } from '../group/meta-group.ts';
 import { decodeStatsz, freeBytes, type Peer, type ReportedPeer } from './peer.ts';
@@ -194,10 +193,10 @@ function ownPeer(cluster: PeerTableParts): Peer {
     },
     free: {
       get file() {
-        return freeBytes(js.maxStore, js.usedStore, Number(reservedOfServer(js, 'file')));
+        return freeBytes(js.maxStore, js.usedStore, Number(js.reserved.file));
       },
       get memory() {
-        return freeBytes(js.maxMemory, js.usedMemory, Number(reservedOfServer(js, 'memory')));
+        return freeBytes(js.maxMemory, js.usedMemory, Number(js.reserved.memory));
       },
     },
   };

@@ -2,6 +2,7 @@
  * The time limits of what the simulated network does not have: TLS and PROXY headers. Sockets are real, and the timers of
  * the server are simulated: they fire when a test moves the clock, however busy the machine is.
  */
+
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -9,6 +10,7 @@ import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { NodeClock } from '../../src/platform/node/node-clock.ts';
 import { nodeTimers } from '../../src/platform/node/node-timers.ts';
 import { freePort } from '../free-port.ts';
 import { simMachineOf } from '../sim/sim-server.ts';
@@ -17,13 +19,15 @@ import { tlsBlock } from './tls-peer.ts';
 
 const newTime = () => simMachineOf(1, { headroom: 0, capacity: 0 }).platform.time;
 
-/** Starts a server whose timers stand still. */
+/** Starts a server whose timers and clock stand still. */
 async function stopped(t: TestContext, config: string, time = newTime()) {
   const after = t.mock.method(nodeTimers, 'after', time.after.bind(time));
+  const clock = t.mock.method(NodeClock.prototype, 'monotonicMs', () => time.monotonicMs());
   const store = mkdtempSync(join(tmpdir(), 'tnatsd-timeouts-'));
   const core = await startCore(config.replace('@STORE@', store));
   t.after(async () => {
     after.mock.restore();
+    clock.mock.restore();
     await core.close();
     rmSync(store, { recursive: true });
   });

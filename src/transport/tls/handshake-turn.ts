@@ -2,24 +2,28 @@
  * The answer to a peer's first TLS record costs a signature. Node would compute it as soon as the record is read, for any number of
  * sockets in one turn, and also for peers that have left. So the record is held back here until the handshake has its turn.
  */
+
 import type * as net from 'node:net';
 import { handshakeTurns } from '../../auth/login-turns.ts';
+import { NodeClock } from '../../platform/node/node-clock.ts';
 import { nodeScheduler, nodeTimers } from '../../platform/node/node-timers.ts';
 import { readRoute } from '../addresses/socket-route.ts';
 import { HandshakeError, handshakeError } from './handshake-error.ts';
 import { resetError } from './tls-context.ts';
+
+const clock = new NodeClock();
 
 /**
  * Resolves with the time that is left for the handshake; the wait for a turn does not count. That wait may take half of `timeoutMs`,
  * because a client that has waited longer is likely to give up before it is in. Rejects with HandshakeError, the socket destroyed.
  */
 export async function awaitHandshakeTurn(socket: net.Socket, timeoutMs: number): Promise<number> {
-  const startMs = performance.now();
+  const startMs = clock.monotonicMs();
   try {
     await firstBytes(socket, timeoutMs);
-    const heardMs = performance.now();
+    const heardMs = clock.monotonicMs();
     const turns = handshakeTurns(nodeScheduler);
-    const isGone = (): boolean => hasLeft(socket) || performance.now() - heardMs > timeoutMs / 2;
+    const isGone = (): boolean => hasLeft(socket) || clock.monotonicMs() - heardMs > timeoutMs / 2;
     if (!turns.startsNow() && !(await turns.wait(socket.remoteAddress ?? '', isGone))) {
       throw new HandshakeError('too many handshakes at once', 'EBUSY', true);
     }

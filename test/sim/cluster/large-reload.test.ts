@@ -161,11 +161,14 @@ test('a shutdown ends a reload at any of its pieces, and nothing is started agai
 test('the limits of many accounts are checked without adding up all others for each', async (t) => {
   const configOf = (megabytes: number) =>
     `jetstream { store_dir: "/store", max_mem: 1000MB }\n${accountsOf(500, () => `jetstream { max_mem: ${megabytes}MB }`)}`;
-  const { accounts, reload } = await start(t, configOf(1));
+  const { accounts, reload, log } = await start(t, configOf(1));
+  const isRefused = () => log.some((line) => line.includes('insufficient memory resources'));
   let looks = 0;
   const first = accounts.get('A0')!;
   Object.defineProperty(first, 'expired', { get: () => looks++ < 0, set() {} });
   await reload(configOf(2));
   assert.ok(looks < 20, `${looks} looks`);
-  await assert.rejects(reload(configOf(3)), /insufficient memory resources/);
+  assert.ok(!isRefused());
+  await reload(configOf(3));
+  assert.ok(isRefused());
 });

@@ -246,8 +246,10 @@ export class SimTime implements Clock, Timers, Scheduler {
     promise.then(finish, finish);
     const until = this.elapsedMs + limitMs;
     await this.settle();
-    while (!done) {
-      if (!this.turn(until)) throw new Error(`nothing settles the promise in ${limitMs} ms`);
+    for (let idle = 0; !done; ) {
+      // A long chain of microtasks may still be under way when no turn is left.
+      idle = this.turn(until) ? 0 : idle + 1;
+      if (idle > idleRoundsMax) throw new Error(`nothing settles the promise in ${limitMs} ms`);
       await this.settle();
     }
     return promise;
@@ -256,6 +258,7 @@ export class SimTime implements Clock, Timers, Scheduler {
 
 /** Lets microtasks run, this many in a chain; a longer chain goes on in the next turn. */
 const microtaskChain = 24;
+const idleRoundsMax = 8;
 
 async function settle(): Promise<void> {
   for (let i = 0; i < microtaskChain; i++) await Promise.resolve();

@@ -45,6 +45,8 @@ export class Block {
   mustCompact = false;
   /** Compression was tried. */
   compressed = false;
+  /** It was found at the start, so nobody knows whether that was tried. */
+  isOfEarlierRun = false;
   /** Nothing died since it was written anew. */
   compact = false;
   /** Writing it anew failed. */

@@ -9,10 +9,13 @@
  * If something is written to the block meanwhile (an erasure), the result is discarded, and the next round begins
  * again.
  */
+
 import { invariant } from '../../base/invariant.ts';
-import { compressBlockInSteps } from '../format/block-compression.ts';
+import { encodeS2Block } from '../../codec/s2-block.ts';
+import { compressBlockInSteps, isCompressedBlock } from '../format/block-compression.ts';
 import type { Block } from './block.ts';
 import { SubjectCounter } from './block-subjects.ts';
+import type { GoneKeeper } from './gone-keeper.ts';
 import type { Loader } from './loader.ts';
 import { kindAt, recordKinds, sequenceAt, sizeAt, timeHiAt, timeLoAt } from './record.ts';
 import type { Remover } from './remover.ts';
@@ -22,6 +25,7 @@ import { filePermissions } from './store-parts.ts';
 
 /** Below this nothing is won. */
 const compactBytesMin = 16 << 10;
+const sampleBytes = 64 << 10;
 const encryptStep = 256 << 10;
 
 interface Rewritten {
@@ -40,8 +44,10 @@ export class Compaction {
   private readonly core: StoreCore;
   private readonly loader: Loader;
   private readonly remover: Remover;
+  private readonly gone: GoneKeeper;
 
-  constructor(core: StoreCore, loader: Loader, remover: Remover) {
+  constructor(core: StoreCore, loader: Loader, remover: Remover, gone: GoneKeeper) {
+    this.gone = gone;
     this.core = core;
     this.remover = remover;
     this.loader = loader;
@@ -49,7 +55,9 @@ export class Compaction {
 
   /** The block that should be written anew first; undefined: none. `tail` is never. */
   candidate(tail: Block): Block | undefined {
-    return this.core.blocks.find((block) => block !== tail && this.wants(block));
+    const { blocks } = this.core;
+    const isWanted = (block: Block): boolean => block !== tail && this.wants(block);
+    return blocks.find((block) => block.mustCompact && isWanted(block)) ?? blocks.find(isWanted);
   }
 
   private wants(block: Block): boolean {
@@ -65,25 +73,35 @@ export class Compaction {
 
   /** False: the block changed meanwhile, or nothing was won. */
   async run(block: Block): Promise<boolean> {
+    if (block.isOfEarlierRun) await this.sample(block);
+    if (!this.wants(block)) return true;
     await this.loader.completeTable(block);
     // It may be compressed already.
     if (!this.wants(block)) return true;
     const must = block.mustCompact;
     // What is to go from now on waits for the next round.
     block.mustCompact = false;
-    const done = await this.rewrite(block);
+    const done = await this.rewrite(block, must);
     if (!done && must) block.mustCompact = true;
     return done;
   }
 
-  private async rewrite(block: Block): Promise<boolean> {
+  /** No file says that compression was tried in vain, and a start must not try all such blocks again. */
+  private async sample(block: Block): Promise<void> {
+    block.isOfEarlierRun = false;
+    if (this.core.config.compression !== 's2' || block.fileSize >= 0 || block.mustCompact) return;
+    const head = await this.loader.read(block, 0, Math.min(block.size, sampleBytes));
+    block.compressed = isCompressedBlock(head) || encodeS2Block(head).length > head.length * 0.95;
+  }
+
+  private async rewrite(block: Block, must: boolean): Promise<boolean> {
     const { generation, overwrites, msgs } = block;
     const same = () =>
       !block.removed && block.generation === generation && block.overwrites === overwrites;
     const made = await this.copy(block);
     if (made === undefined || !same()) return false;
     const bytes = await this.encode(block, made);
-    if (!same()) return false;
+    if (!same() || !((await this.gone.beforeDropping()) || must)) return false;
     return this.replace(block, bytes.file, same, () => {
       this.install(block, made, bytes);
       // Only what died since is left to win.

@@ -7,10 +7,10 @@
  *   Questions are answered from there (reader.ts, queries.ts).
  * - Files of blocks without live messages are removed in the background (remover.ts).
  */
+
 import { runAll } from '../../base/run-all.ts';
 import { removeTree } from '../../platform/files/read-if-there.ts';
 import type { CommitBatch, CommitParticipant } from '../committer.ts';
-import { storeNames } from '../format/meta-files.ts';
 import type { StoredMsg } from '../stored-msg.ts';
 import type {
   ConfigChange,
@@ -31,9 +31,11 @@ import { Applier } from './apply.ts';
 import type { Block } from './block.ts';
 import { BlockLife, nextBlock } from './block-life.ts';
 import { blockBytesFor } from './block-size.ts';
+import { Compaction } from './compaction.ts';
 import { Damage } from './damage.ts';
 import { Expiry } from './expiry.ts';
-import { encodeGone, goneName, isLooser } from './gone-file.ts';
+import { isLooser } from './gone-file.ts';
+import { GoneKeeper } from './gone-keeper.ts';
 import { LimitFloors } from './limit-floors.ts';
 import { Loader } from './loader.ts';
 import { Maintenance } from './maintenance.ts';
@@ -82,6 +84,7 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
   private readonly life: BlockLife;
   private readonly purger: Purger;
   private readonly rollups: Rollups;
+  private readonly gone: GoneKeeper;
   private readonly maintenance: Maintenance;
   private enlisted = false;
   /** Work that `settled` and `close` wait for. */
@@ -121,7 +124,7 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     this.pages = new SubjectPages(core.subjects.index, this.reader.questions, () =>
       clock.monotonicMs(),
     );
-    this.remover = new Remover(core);
+    this.remover = new Remover(core, () => this.gone.beforeDropping());
     this.tail = new Tail(
       { cache: core.cache, nextBlock: (last) => nextBlock(core, keys, last, this.keyFiles) },
       core.tailBlock() ?? nextBlock(core, keys, core.lastSequence, this.keyFiles),
@@ -132,7 +135,9 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
       enlist: () => this.enlist(),
       later: (work) => this.later(work),
       warm: (sequence) => this.warm(sequence),
+      rewrite: (block) => this.later(() => this.maintenance.rewrite(block)),
     });
+    this.gone = new GoneKeeper(core, this.staging, this.floors);
     this.expiry = new Expiry(core, this.reader, this.loader, {
       isRemoving: (sequence) => this.staging.removing.has(sequence),
       stageRemove: (sequence, reason) => this.staging.remove(sequence, reason, false),
@@ -158,7 +163,7 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
       core,
       keys,
       this.loader,
-      this.remover,
+      new Compaction(core, this.loader, this.remover, this.gone),
       () => this.tail.block,
     );
   }
@@ -174,6 +179,7 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
   /** First steps of a store that was opened: the first sequence it must have, what limits and age say. */
   async begin(): Promise<void> {
     const { core } = this;
+    await this.gone.begin();
     const first = core.config.firstSequence;
     if (first > 1 && core.lastSequence < first - 1) this.staging.position(first - 1, 0, 0);
     const { prior } = core;
@@ -530,7 +536,8 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     await done;
     await this.applier.settled();
     if (config.allowMsgTtl && !before.allowMsgTtl) await this.followTtls();
-    if (isLooser(before, config) && core.lastSequence > core.msgs) await this.keepGone();
+    // The change is durable, and is answered with that, also when this fails.
+    if (isLooser(before, config) && core.lastSequence > core.msgs) await this.gone.save();
   }
 
   /** What cannot be read now keeps its messages. */
@@ -541,15 +548,6 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     );
     core.changes++;
     core.listener.onCommitted();
-  }
-
-  /** The change is durable, and is answered with that, also when this fails. */
-  private async keepGone(): Promise<void> {
-    const { core, staging } = this;
-    const done = staging.act(() => {});
-    const path = `${core.parts.path}/${storeNames.messages}/${goneName}`;
-    staging.collectWith((batch) => batch.replace(path, encodeGone(core)));
-    await done.catch(() => {});
   }
 
   private applyConfig(config: StoreConfig): void {

@@ -1,12 +1,12 @@
 /**
- * Which messages were missing when a limit of a stream was raised or removed: `tnatsd-gone.db` beside index.db.
- * nats-server ignores this file.
+ * Which messages of a stream are gone: `tnatsd-gone.db` beside index.db. nats-server ignores this file.
  *
- * Limits write no tombstones. As long as a limit holds, a rebuild removes the same messages again; after it was raised
- * they would come back without this file. A message that is gone stays gone, so the file is right as long as the
- * stream exists, for everything up to its last sequence. Per block it has the number, the first and the last live
- * message, and the missing ones between.
+ * Limits write no tombstones, so a rebuild has to find out again what they took. It cannot do that after a limit was raised, or
+ * after the records that tell of it (limit-floors.ts) were dropped. The file is written before either can happen. A message that
+ * is gone stays gone, so the file is right as long as the stream exists, for everything up to its last sequence. Per block it
+ * has the number, the first and the last live message, and the missing ones between.
  */
+
 import { HighwayKey, hashedContent, withHash } from '../../codec/highway-hash.ts';
 import { ByteReader } from '../format/byte-reader.ts';
 import { ByteWriter } from '../format/byte-writer.ts';
@@ -16,6 +16,7 @@ import { SequenceSet } from '../format/sequence-set.ts';
 import type { StoreConfig } from '../stream-store.ts';
 import type { StoreCore } from './store-core.ts';
 import { readIfThere } from './store-keys.ts';
+import type { FileStoreParts } from './store-parts.ts';
 
 export const goneName = 'tnatsd-gone.db';
 const magic = 0x31474e54;
@@ -36,13 +37,27 @@ function keyOf(name: string): HighwayKey {
   return HighwayKey.from(`${name}/${goneName}`);
 }
 
-export function encodeGone(core: StoreCore): Buffer {
+interface LivePart {
+  readonly number: number;
+  readonly firstSequence: number;
+  readonly lastSequence: number;
+  readonly deleted: SequenceSet | undefined;
+}
+
+export function encodeGone({ parts, lastSequence, blocks }: StoreCore): Buffer {
+  return encode(
+    parts.name,
+    lastSequence,
+    blocks.filter((block) => block.msgs > 0),
+  );
+}
+
+function encode(name: string, through: number, parts: readonly LivePart[]): Buffer {
   const to = new ByteWriter(4096);
-  const blocks = core.blocks.filter((block) => block.msgs > 0);
   to.u32(magic);
-  to.uvarint(core.lastSequence);
-  to.uvarint(blocks.length);
-  for (const { number, firstSequence, lastSequence, deleted } of blocks) {
+  to.uvarint(through);
+  to.uvarint(parts.length);
+  for (const { number, firstSequence, lastSequence, deleted } of parts) {
     to.uvarint(number);
     to.uvarint(firstSequence);
     to.uvarint(lastSequence);
@@ -50,21 +65,17 @@ export function encodeGone(core: StoreCore): Buffer {
     to.u8(isWhole ? 0 : 1);
     if (!isWhole) deleted.encode(to);
   }
-  return Buffer.concat(withHash(keyOf(core.parts.name), to.chunks()));
-}
-
-interface LivePart {
-  readonly first: number;
-  readonly last: number;
-  readonly deleted: SequenceSet | undefined;
+  return Buffer.concat(withHash(keyOf(name), to.chunks()));
 }
 
 export class GoneMessages {
-  private through = 0;
-  private readonly blocks = new Map<number, LivePart>();
+  /** The file says nothing about later messages. */
+  through = 0;
+  /** Ascending. */
+  private readonly live: LivePart[] = [];
 
   /** Knows nothing when there is no such file, or a damaged one. */
-  static async read({ parts }: StoreCore): Promise<GoneMessages> {
+  static async read(parts: FileStoreParts): Promise<GoneMessages> {
     const path = `${parts.directory}/${storeNames.messages}/${goneName}`;
     const file = await readIfThere(parts, path);
     const gone = new GoneMessages();
@@ -84,19 +95,52 @@ export class GoneMessages {
     const through = from.uvarint();
     for (let left = from.uvarint(); left > 0; left--) {
       const number = from.uvarint();
-      const first = from.uvarint();
-      const last = from.uvarint();
+      const firstSequence = from.uvarint();
+      const lastSequence = from.uvarint();
       const deleted = from.u8() === 0 ? undefined : SequenceSet.decode(from);
-      this.blocks.set(number, { first, last, deleted });
+      this.live.push({ number, firstSequence, lastSequence, deleted });
     }
     this.through = through;
   }
 
-  /** `block`: the number of the one that the message lies in. */
-  has(block: number, sequence: number): boolean {
+  encode(name: string): Buffer {
+    return encode(name, this.through, this.live);
+  }
+
+  /** It goes by the sequence alone, because a replica that was filled again has its messages in other blocks. */
+  has(sequence: number): boolean {
     if (sequence > this.through) return false;
-    const live = this.blocks.get(block);
-    if (live === undefined || sequence < live.first || sequence > live.last) return true;
-    return live.deleted?.has(sequence) === true;
+    const part = this.live[this.indexFrom(sequence)];
+    if (part === undefined || sequence < part.firstSequence) return true;
+    return part.deleted?.has(sequence) === true;
+  }
+
+  /** A message that was lost by damage is put back into this block. Call it in ascending order. */
+  restore(number: number, sequence: number): void {
+    if (!this.has(sequence)) return;
+    const { live } = this;
+    const at = this.indexFrom(sequence);
+    const [before, part] = [live[at - 1], live[at]];
+    if (part !== undefined && part.firstSequence <= sequence) part.deleted?.delete(sequence);
+    else if (before?.lastSequence === sequence - 1)
+      live[at - 1] = { ...before, lastSequence: sequence };
+    else
+      live.splice(at, 0, {
+        number,
+        firstSequence: sequence,
+        lastSequence: sequence,
+        deleted: undefined,
+      });
+  }
+
+  /** Of the first part that ends at or after the sequence. */
+  private indexFrom(sequence: number): number {
+    let low = 0;
+    for (let high = this.live.length; low < high; ) {
+      const middle = (low + high) >>> 1;
+      if (this.live[middle]!.lastSequence < sequence) low = middle + 1;
+      else high = middle;
+    }
+    return low;
   }
 }

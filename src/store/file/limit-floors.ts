@@ -7,8 +7,7 @@
  * is known.
  *
  * The floor of a subject is found through the message that the tombstone names, which keeps its subject even when it
- * is erased. Once that record is gone with its block, older messages of the subject may come back after a crash, as
- * with nats-server.
+ * is erased. Before that record or the tombstone is dropped, gone-keeper.ts writes down which messages are gone.
  */
 import type { ReadResult } from '../stream-store.ts';
 import type { Reader } from './reader.ts';
@@ -30,6 +29,8 @@ export interface FloorHost {
 export class LimitFloors {
   /** Grows with every message that a limit takes. */
   taken = 0;
+  /** Grows with every other removal. */
+  removals = 0;
   /** What `find` found, as the time of a tombstone. */
   hi = 0;
   lo = 0;
@@ -83,6 +84,7 @@ export class LimitFloors {
 
   /** A removal was applied; it was staged when limits had taken `taken`. */
   removed(subject: string, sequence: number, taken: number): void {
+    this.removals++;
     if (taken === this.taken >>> 0) return;
     this.due.set(this.core.config.maxMsgsPerSubject > 0 ? subject : '', sequence);
   }

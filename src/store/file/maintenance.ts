@@ -1,17 +1,18 @@
 /**
  * What a store does in the background, one thing after the other: compaction, compression, index.db now and then. It
- * begins a moment after something gave cause, and stops when the store is closed.
+ * begins within two minutes after something gave cause, at once for an erasure, and stops when the store is closed.
  */
 import type { Timer } from '../../platform/clock.ts';
 import type { Block } from './block.ts';
-import { Compaction } from './compaction.ts';
+import type { Compaction } from './compaction.ts';
 import type { Loader } from './loader.ts';
-import type { Remover } from './remover.ts';
 import type { StoreCore } from './store-core.ts';
 import type { StoreKeys } from './store-keys.ts';
 import { subjectsAtOnceMax, writeIndex } from './write-index.ts';
 
 const delayMs = 1000;
+/** A block that changes while it is written anew is tried so often in one round. */
+const triesMax = 3;
 /** index.db is written so long after a change, and not more often. */
 const indexDelayMs = 120_000;
 
@@ -26,19 +27,21 @@ export class Maintenance {
   private stopped = false;
   private indexMs: number;
   private indexed = 0;
+  /** Called after each block, and when a round ends. */
+  private onProgress: (() => void)[] = [];
 
   constructor(
     core: StoreCore,
     keys: StoreKeys,
     loader: Loader,
-    remover: Remover,
+    compaction: Compaction,
     tail: () => Block,
   ) {
     this.core = core;
     this.keys = keys;
     this.loader = loader;
     this.tail = tail;
-    this.compaction = new Compaction(core, loader, remover);
+    this.compaction = compaction;
     this.indexMs = core.parts.clock.monotonicMs();
   }
 
@@ -62,7 +65,8 @@ export class Maintenance {
       .catch(() => {})
       .finally(() => {
         this.running = undefined;
-        if (this.wantsIndex() && !this.stopped) this.wakeAfter(indexDelayMs);
+        this.notify();
+        if (this.wantsIndex() || this.next() !== undefined) this.wakeAfter(indexDelayMs);
       });
   }
 
@@ -72,12 +76,34 @@ export class Maintenance {
     return core.changes !== this.indexed && core.subjects.size <= subjectsAtOnceMax;
   }
 
+  private next(): Block | undefined {
+    return this.stopped ? undefined : this.compaction.candidate(this.tail());
+  }
+
+  private notify(): void {
+    for (const resolve of this.onProgress.splice(0)) resolve();
+  }
+
+  /** The block has bytes that must go. Resolves when they have, or when that was tried in vain. */
+  async rewrite(block: Block): Promise<void> {
+    block.mustCompact = true;
+    // The first round may have been about to end.
+    for (let rounds = 0; rounds < 2 && block.mustCompact; rounds++) {
+      this.start();
+      const round = this.running;
+      while (round !== undefined && this.running === round) {
+        await new Promise<void>((resolve) => this.onProgress.push(resolve));
+        if (!block.mustCompact || block.removed) return;
+      }
+    }
+  }
+
   private async run(): Promise<void> {
-    for (;;) {
-      const block = this.stopped ? undefined : this.compaction.candidate(this.tail());
+    for (let failures = 0; failures < triesMax; this.notify()) {
+      const block = this.next();
       if (block === undefined) break;
       try {
-        if (!(await this.compaction.run(block))) break;
+        if (!(await this.compaction.run(block))) failures++;
       } catch {
         // Not again before the store is opened anew: its file cannot be read, or the disk is full.
         block.unfit = true;

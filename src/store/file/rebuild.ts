@@ -80,7 +80,7 @@ export class Rebuild {
   /** How many more sequences may be missing inside blocks. */
   private missingLeft = missingMax;
   private readonly limited: boolean;
-  /** What limits took that are not in force any more. */
+  /** What limits took, where the blocks do not tell that any more. */
   private gone = new GoneMessages();
   private highestTombstone = { sequence: 0, hi: 0, lo: 0 };
   private readonly wanted: { readonly ttls: boolean; readonly schedules: boolean };
@@ -104,7 +104,8 @@ export class Rebuild {
   async run(): Promise<void> {
     const { core } = this;
     core.rebuilt = true;
-    this.gone = await GoneMessages.read(core);
+    this.gone = await GoneMessages.read(core.parts);
+    core.goneThrough = this.gone.through;
     const numbers = await this.blockNumbers();
     core.highestBlock = numbers[0] ?? 0;
     const blocks: Block[] = [];
@@ -238,7 +239,7 @@ export class Rebuild {
       const live =
         sequence > this.purged &&
         !this.tombstones.has(sequence) &&
-        !this.gone.has(block.number, sequence) &&
+        !this.gone.has(sequence) &&
         !this.isBelowFloor(segment, at, sequence);
       if (live && kind === recordKinds.message) {
         this.addMessage(block, segment, at, sequence, size);

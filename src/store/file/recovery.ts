@@ -14,6 +14,14 @@ import type { StoreKeys } from './store-keys.ts';
 
 /** Rejects when the disk fails. */
 export async function recoverStore(core: StoreCore, keys: StoreKeys): Promise<void> {
+  await findState(core, keys);
+  for (const block of core.blocks) {
+    block.isOfEarlierRun = true;
+    if (block !== core.blocks.at(-1)) block.closed = true;
+  }
+}
+
+async function findState(core: StoreCore, keys: StoreKeys): Promise<void> {
   await finishPurge(core.parts.disk, core.parts.directory);
   const suspect = (block: Block): void => void core.suspects.add(block);
   const loader = new Loader(core, { onBadSegment: suspect, onCutBlock: suspect });

@@ -14,8 +14,11 @@ export class Remover {
   /** The highest sequence of a block whose file may still be there after a crash; 0: none. */
   pendingThrough = 0;
   private running: Promise<void> | undefined = undefined;
+  private readonly beforeDropping: () => Promise<unknown>;
 
-  constructor(core: StoreCore) {
+  /** `beforeDropping` is awaited before a block goes that has older ones in front of it. */
+  constructor(core: StoreCore, beforeDropping: () => Promise<unknown>) {
+    this.beforeDropping = beforeDropping;
     this.core = core;
   }
 
@@ -37,6 +40,8 @@ export class Remover {
     const { committer } = this.core.parts;
     while (this.queue.length > 0) {
       const batch = [...this.left.splice(0), ...this.queue.splice(0)];
+      const first = this.core.blocks[0]?.number ?? Number.POSITIVE_INFINITY;
+      if (batch.some(({ number }) => number > first)) await this.beforeDropping();
       const paths = batch.map(({ file }) => file.path);
       await committer
         .remove(paths, () => this.unlink(batch))

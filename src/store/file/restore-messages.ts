@@ -10,6 +10,7 @@ import { workTurns } from '../../platform/work-turns.ts';
 import { isCompressedBlock } from '../format/block-compression.ts';
 import { blockFileName, blockKeyFileName, storeNames } from '../format/meta-files.ts';
 import { decodeBlockFile } from './block-file.ts';
+import { GoneMessages, goneName } from './gone-file.ts';
 import { companionName } from './index-companion.ts';
 import { findRecord } from './loader.ts';
 import {
@@ -50,6 +51,7 @@ export async function restoreMessages(
     for (const name of indexes) await removeIfThere(disk, `${folder}/${name}`);
     await disk.syncDirectory(folder);
   });
+  const gone = await GoneMessages.read(parts);
   let from = 0;
   for (const block of blocks) {
     let end = from;
@@ -58,9 +60,14 @@ export async function restoreMessages(
       (block === blocks.at(-1) || messages[end]!.sequence <= block.lastSequence)
     )
       end++;
-    if (end > from) await rewriteBlock(parts, block.number, messages.slice(from, end));
+    const own = messages.slice(from, end);
+    for (const { sequence } of own) gone.restore(block.number, sequence);
+    if (own.length > 0) await rewriteBlock(parts, block.number, own);
     from = end;
   }
+  if (gone.through === 0) return;
+  await committer.retire(`${parts.path}/${storeNames.messages}/${goneName}`);
+  await replaceFile(disk, `${folder}/${goneName}`, gone.encode(parts.name), filePermissions);
 }
 
 async function rewriteBlock(

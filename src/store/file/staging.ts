@@ -6,6 +6,7 @@
  * There are two last sequences: `lastGiven` is never used again, even if its commit failed; `lastRecord` is the last
  * one that has a record, staged or applied.
  */
+
 import { InvariantError } from '../../base/invariant.ts';
 import type { CommitBatch } from '../committer.ts';
 import { isDeleteMarker } from '../delete-marker.ts';
@@ -16,6 +17,7 @@ import type {
   StoreConfig,
   StoreRefusal,
 } from '../stream-store.ts';
+import type { Block } from './block.ts';
 import type { LimitFloors } from './limit-floors.ts';
 import type { Reader } from './reader.ts';
 import {
@@ -38,6 +40,8 @@ import type { StoreCore } from './store-core.ts';
 import type { Tail } from './tail.ts';
 
 export interface StagingHost {
+  /** Writes the block anew without its dead records. Others wait for that. */
+  rewrite(block: Block): void;
   enlist(): void;
   /** Runs something that must load first. */
   later(work: () => Promise<void>): void;
@@ -319,10 +323,7 @@ export class Staging {
     const isMoving = block.swapping !== undefined || block.unsettled;
     if (block.fileSize >= 0 || isMoving || this.core.parts.committer.refusal !== undefined) {
       // No place in the file, or no room for so much: writing the block anew, once the message is gone, drops the record.
-      const compact = () => {
-        block.mustCompact = true;
-      };
-      this.erasing = compact;
+      this.erasing = () => this.host.rewrite(block);
       return;
     }
     const noise = this.core.parts.random.bytes(size);

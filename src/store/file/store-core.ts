@@ -49,6 +49,8 @@ export class StoreCore {
   lastsKnown = true;
   /** The state was rebuilt from the blocks. */
   rebuilt = false;
+  /** The last sequence that the file of gone messages speaks of, if the store was rebuilt. */
+  goneThrough = 0;
   /** No message below has an id, as a rebuild has seen. */
   msgIdsFrom = 0;
   /** What an index.db that could not be used remembered. */

@@ -25,7 +25,7 @@ test('finds the same overlaps as a comparison with every claim', () => {
         const expected = [...model].some(
           ([other, all]) => other !== except && all.some((one) => subjectsCollide(asked, one)),
         );
-        assert.equal(claimed.collides(asked, except ?? undefined), expected, asked);
+        assert.equal(claimed.collides([asked], except ?? undefined), expected, asked);
       }
       for (const name of model.keys()) claimed.set(name);
       assert.ok(!Reflect.get(claimed, 'root').children?.size, 'nothing is left');
@@ -33,3 +33,27 @@ test('finds the same overlaps as a comparison with every claim', () => {
     { numRuns: 1000 },
   );
 });
+
+const deep = 'a.b.c.d.e.f.g.h';
+const shapes: Record<string, [(i: number) => string, (i: number) => string, string]> = {
+  'wildcards in different places': [(i) => `t.${i}.*`, (i) => `t.*.u${i}.x`, 't.*.u'],
+  'a long common beginning': [(i) => `${deep}.t${i}.*`, (i) => `${deep}.*.u${i}.x`, `${deep}.t7.u`],
+};
+for (const [name, [taken, asked, overlapping]] of Object.entries(shapes)) {
+  test(`many subjects with ${name} are not compared each with each`, (t) => {
+    const count = 300;
+    const claimed = new ClaimedSubjects();
+    const filters = Array.from({ length: count }, (_, i) => asked(i));
+    const claims = Array.from({ length: count }, (_, i) => taken(i));
+    claimed.set('T', claims);
+    claimed.set('U', filters);
+    const spies = [t.mock.method(String.prototype, 'split'), t.mock.method(Map.prototype, 'get')];
+    const collides = claimed.collides(filters, 'U');
+    const steps = spies.reduce((sum, spy) => sum + spy.mock.callCount(), 0);
+    t.mock.restoreAll();
+    assert.equal(collides, false);
+    assert.ok(steps < 40 * count, `${steps} steps`);
+    assert.ok(claimed.collides([...filters, overlapping], 'U'));
+    assert.ok(claimed.collides(filters, undefined));
+  });
+}

@@ -1,11 +1,16 @@
 /**
  * The subjects that the streams of an account listen on. It finds an overlap without looking at every stream. A tree of the
- * first tokens narrows the candidates, and `subjectsCollide` decides.
+ * first tokens narrows the candidates, and `subjectsCollide` decides. Where the tree narrows too little, or many filters
+ * are asked for, they are compared with all claims in one pass.
  */
+import { anyCollide } from './any-collide.ts';
 import { subjectsCollide } from './match.ts';
 
 /** Deeper tokens get no nodes, so a very long subject costs no more than a short one. */
 const depthMax = 8;
+/** A search of the tree is given up before it costs as much as a pass over all claims. */
+const stepsPerClaim = 1 / 4;
+const stepsMin = 64;
 
 class Node {
   children: Map<string, Node> | undefined;
@@ -18,10 +23,13 @@ const pathOf = (filter: string): string[] => filter.split('.', depthMax);
 export class ClaimedSubjects {
   private readonly root = new Node();
   private readonly byOwner = new Map<string, readonly string[]>();
+  private count = 0;
 
   /** Replaces what the owner has claimed. */
   set(owner: string, filters: readonly string[] = []): void {
-    for (const filter of this.byOwner.get(owner) ?? []) release(this.root, pathOf(filter), owner);
+    const before = this.byOwner.get(owner) ?? [];
+    for (const filter of before) release(this.root, pathOf(filter), owner);
+    this.count += filters.length - before.length;
     if (filters.length === 0) this.byOwner.delete(owner);
     else this.byOwner.set(owner, filters);
     for (const filter of filters) {
@@ -36,13 +44,45 @@ export class ClaimedSubjects {
     }
   }
 
-  /** Is there a subject that matches both `filter` and a claim of another owner than `except`? */
-  collides(filter: string, except: string | undefined): boolean {
+  /** Is there a subject that matches both one of `filters` and a claim of another owner than `except`? */
+  collides(filters: readonly string[], except: string | undefined): boolean {
+    const search = new Search(except, stepsMin + this.count * stepsPerClaim);
+    for (const filter of filters) {
+      if (search.finds(this.root, filter)) return true;
+      if (search.stepsLeft < 0) return anyCollide(filters, this.claimsBut(except));
+    }
+    return false;
+  }
+
+  private claimsBut(except: string | undefined): string[] {
+    const claims: string[] = [];
+    for (const [owner, filters] of this.byOwner)
+      if (owner !== except) for (const filter of filters) claims.push(filter);
+    return claims;
+  }
+}
+
+/** Looks for overlaps in the tree. When it has run out of steps, it may have missed one. */
+class Search {
+  stepsLeft: number;
+  private readonly except: string | undefined;
+
+  constructor(except: string | undefined, steps: number) {
+    this.except = except;
+    this.stepsLeft = steps;
+  }
+
+  finds(root: Node, filter: string): boolean {
     const path = pathOf(filter);
     const tailAt = path.indexOf('>');
     const visit = ({ claims, children }: Node, depth: number): boolean => {
-      for (const [owner, filters] of claims ?? [])
-        if (owner !== except && filters.some((one) => subjectsCollide(filter, one))) return true;
+      if (--this.stepsLeft < 0) return false;
+      for (const [owner, filters] of claims ?? []) {
+        if (owner === this.except) continue;
+        this.stepsLeft -= filters.length;
+        if (this.stepsLeft < 0) return false;
+        if (filters.some((one) => subjectsCollide(filter, one))) return true;
+      }
       if (children === undefined) return false;
       const token = path[depth];
       const next =
@@ -52,7 +92,7 @@ export class ClaimedSubjects {
       for (const child of next) if (visit(child, depth + 1)) return true;
       return false;
     };
-    return visit(this.root, 0);
+    return visit(root, 0);
   }
 }
 

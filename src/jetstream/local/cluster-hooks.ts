@@ -11,8 +11,8 @@ export interface ClusterHooks extends ConsumerCluster {
   /** As assigned or proposed, to whatever servers. */
   streamConfig(account: string, stream: string): StreamConfig | undefined;
   streamConfigs(account: string): Iterable<StreamConfig>;
-  /** Does the filter overlap a subject of a stream other than `except`? */
-  isSubjectTaken(account: string, filter: string, except: string | undefined): boolean;
+  /** Does one of the filters overlap a subject of a stream other than `except`? */
+  isSubjectTaken(account: string, filters: readonly string[], except: string | undefined): boolean;
   /** Adds what the assignments know: the group, and consumers on other servers. */
   completeInfo(stream: StreamContext, info: StreamInfo): StreamInfo;
   /** Mirrors that can answer for the stream, the nearest to the client first. */

@@ -12,7 +12,7 @@ import { StoredDelivery } from '../../deliver/stored-delivery.ts';
 import { pacedJobs } from '../../platform/paced-jobs.ts';
 import type { FileStoreParts, StoreEncryption } from '../../store/file/store-parts.ts';
 import type { DamageReport } from '../../store/stream-store.ts';
-import { subjectsCollide } from '../../subject/match.ts';
+import { anyCollide } from '../../subject/any-collide.ts';
 import { isValidLiteralSubject } from '../../subject/validate.ts';
 import type { StreamCheckContext } from '../config/check-stream-config.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
@@ -119,13 +119,13 @@ export class JsAccount implements AccountContext {
     else yield* cluster.streamConfigs(this.name);
   }
 
-  /** Does the filter overlap a subject of a stream other than `except`, on whatever server? */
-  isSubjectTaken(filter: string, except: string | undefined): boolean {
+  /** Does one of the filters overlap a subject of a stream other than `except`, on whatever server? */
+  isSubjectTaken(filters: readonly string[], except: string | undefined): boolean {
     const { cluster } = this.js;
-    if (cluster !== undefined) return cluster.isSubjectTaken(this.name, filter, except);
+    if (cluster !== undefined) return cluster.isSubjectTaken(this.name, filters, except);
     for (const { name, subjects } of this.making.values())
-      if (name !== except && subjects?.some((taken) => subjectsCollide(filter, taken))) return true;
-    return this.streams.subjects.collides(filter, except);
+      if (name !== except && anyCollide(filters, subjects ?? [])) return true;
+    return this.streams.subjects.collides(filters, except);
   }
 
   /** Takes the name, subjects and bytes of a stream that is being made. Without `config` it gives them back. */

@@ -92,7 +92,7 @@ function checkOverlap(
   { subjects }: StreamConfig,
   self: StreamConfig | undefined,
 ): void {
-  if (subjects?.some((subject) => account.isSubjectTaken(subject, self?.name)))
+  if (subjects?.length && account.isSubjectTaken(subjects, self?.name))
     throw apiError('JSStreamSubjectOverlap');
 }
 

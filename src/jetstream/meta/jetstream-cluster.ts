@@ -237,8 +237,8 @@ function hooksOf(cluster: JetStreamCluster): ClusterHooks {
     *streamConfigs(account) {
       for (const { config } of meta.proposed.streams(account)) yield config;
     },
-    isSubjectTaken: (account, filter, except) =>
-      meta.proposed.isSubjectTaken(account, filter, except),
+    isSubjectTaken: (account, filters, except) =>
+      meta.proposed.isSubjectTaken(account, filters, except),
     completeInfo: (stream, info) => infos.complete(stream, info),
     alternates({ account, name }, client) {
       const assignment = meta.applied.stream(account.name, name);

@@ -49,15 +49,15 @@ export class Assignments {
     return this.entry(account, stream)?.consumers.size ?? 0;
   }
 
-  /** Does the filter overlap a subject of a stream other than `except`? */
-  isSubjectTaken(account: string, filter: string, except: string | undefined): boolean {
+  /** Does one of the filters overlap a subject of a stream other than `except`? */
+  isSubjectTaken(account: string, filters: readonly string[], except: string | undefined): boolean {
     if (!this.accounts.has(account)) return false;
     let claimed = this.subjects.get(account);
     if (claimed === undefined) {
       this.subjects.set(account, (claimed = new ClaimedSubjects()));
       for (const { stream, config } of this.streams(account)) claimed.set(stream, config.subjects);
     }
-    return claimed.collides(filter, except);
+    return claimed.collides(filters, except);
   }
 
   /** Of all accounts; each stream before its consumers. */

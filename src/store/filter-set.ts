@@ -2,10 +2,13 @@
  * The filters of one reader, compiled once. They also remember a range in which nothing matches: a reader with a rare
  * subject must not search it again after each piece that was loaded from disk.
  */
-import { SubjectFilter } from './format/subject-filter.ts';
+import { FilterIndex } from './format/filter-index.ts';
+import { SubjectFilter, type SubjectTest } from './format/subject-filter.ts';
 
 /** From so many literals on they are looked up instead of compared one by one. */
 const literalsCompared = 8;
+/** More filters than these are put into an index. */
+const comparedMax = 8;
 
 export class FilterSet {
   /** Everything matches. */
@@ -30,7 +33,7 @@ export class FilterSet {
   last = 0;
   lastThrough = 0;
   /** Those that are compared with the bytes of subjects. */
-  private readonly compared: readonly SubjectFilter[];
+  private readonly compared: readonly SubjectTest[];
   private readonly lookup: boolean;
 
   constructor(filters: readonly string[], key: string) {
@@ -45,7 +48,8 @@ export class FilterSet {
     this.literal = !this.wild && this.literals.size === 1 ? filters[0] : undefined;
     this.literalBytes = Buffer.from(this.literal ?? '', 'latin1');
     this.lookup = this.literals.size > literalsCompared;
-    this.compared = this.lookup ? compiled.filter((one) => !one.isLiteral) : compiled;
+    const compared = this.lookup ? compiled.filter((one) => !one.isLiteral) : compiled;
+    this.compared = compared.length > comparedMax ? [new FilterIndex(compared)] : compared;
   }
 
   matches(buffer: Buffer, start: number, end: number): boolean {

@@ -36,3 +36,14 @@ test('each of 20,000 filters is compared with a few others only', () => {
   assert.ok(!filters.some((one, index) => tree.isCovered(index) || tree.collides(one, index)));
   assert.ok(reads < 10 * filters.length, `${reads} reads`);
 });
+
+test('literal filters are checked for repeats without being split', (t) => {
+  const filters = Array.from({ length: 2000 }, (_, i) => `s.${i % 250}.${i}`);
+  const tree = new FilterTree([...filters, 's.7.7']);
+  const split = t.mock.method(String.prototype, 'split');
+  const covered = filters.filter((_, index) => tree.isCovered(index));
+  const splits = split.mock.callCount();
+  t.mock.restoreAll();
+  assert.deepEqual(covered, ['s.7.7']);
+  assert.ok(splits < 10, `${splits} splits`);
+});

@@ -3,7 +3,7 @@
  * candidates, and the matchers of match.ts decide. A branch is split when it is first visited, and only if it has many filters.
  */
 import { isSubsetMatch, subjectsCollide } from './match.ts';
-import { splitTokens } from './tokens.ts';
+import { hasWildcard, splitTokens } from './tokens.ts';
 
 /** So many filters are compared one by one. */
 const comparedMax = 8;
@@ -15,10 +15,31 @@ interface Branch {
   children: Map<string, Branch> | undefined;
 }
 
+/** A filter is covered only by one with wildcards, or by its like. */
+interface Covering {
+  /** Of the filters with wildcards. */
+  readonly root: Branch;
+  /** The literal filters that are there more than once. */
+  readonly repeated: ReadonlySet<string>;
+}
+
+function coveringOf(filters: readonly string[]): Covering {
+  const indexes: number[] = [];
+  const seen = new Set<string>();
+  const repeated = new Set<string>();
+  filters.forEach((filter, index) => {
+    if (hasWildcard(filter)) indexes.push(index);
+    else if (seen.has(filter)) repeated.add(filter);
+    else seen.add(filter);
+  });
+  return { root: { depth: 0, indexes, children: undefined }, repeated };
+}
+
 export class FilterTree {
   private readonly filters: readonly string[];
   private readonly tokens: (readonly string[] | undefined)[] = [];
   private readonly root: Branch;
+  private covering: Covering | undefined;
 
   constructor(filters: readonly string[]) {
     this.filters = filters;
@@ -28,27 +49,30 @@ export class FilterTree {
   /** Is the filter with this index a subset of another one? */
   isCovered(index: number): boolean {
     const filter = this.filters[index]!;
-    for (const other of this.candidates(filter, false))
+    const { root, repeated } = (this.covering ??= coveringOf(this.filters));
+    if (repeated.has(filter) && isSubsetMatch(filter, filter)) return true;
+    for (const other of this.candidates(root, filter, false))
       if (other !== index && isSubsetMatch(filter, this.filters[other]!)) return true;
     return false;
   }
 
   /** Is there a subject that matches both `filter` and one of the tree, other than that with the index `except`? */
   collides(filter: string, except = -1): boolean {
-    const isFew = this.filters.length <= comparedMax;
-    for (const other of isFew ? this.root.indexes : this.candidates(filter, true))
+    for (const other of this.candidates(this.root, filter, true))
       if (other !== except && subjectsCollide(filter, this.filters[other]!)) return true;
     return false;
   }
 
   /** `widens`: the wildcards of `filter` stand for every token, and not only for themselves. */
-  private *candidates(filter: string, widens: boolean): Generator<number> {
+  private candidates(root: Branch, filter: string, widens: boolean): readonly number[] {
+    if (this.split(root) === undefined) return root.indexes;
+    const found: number[] = [];
     const tokens = splitTokens(filter);
     const tailAt = widens ? tokens.indexOf('>') : -1;
-    const open = [this.root];
+    const open = [root];
     for (let branch = open.pop(); branch !== undefined; branch = open.pop()) {
       const children = this.split(branch);
-      yield* branch.indexes;
+      for (const index of branch.indexes) found.push(index);
       if (children === undefined) continue;
       const token = tokens[branch.depth];
       if ((tailAt >= 0 && branch.depth >= tailAt) || (widens && token === '*')) {
@@ -60,6 +84,7 @@ export class FilterTree {
         }
       }
     }
+    return found;
   }
 
   private split(branch: Branch): Map<string, Branch> | undefined {

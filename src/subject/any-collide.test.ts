@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimRandom } from '../platform/sim/sim-random.ts';
-import { anyCollide } from './any-collide.ts';
+import { anyCollide, anyCollideWithin } from './any-collide.ts';
 import { subjectsCollide } from './match.ts';
 
-test('two lists overlap exactly if a filter of one overlaps a filter of the other', () => {
+test('finds the same overlaps as a comparison of each filter with each', () => {
   const random = new SimRandom(1);
   const token = () => (random.below(5) === 0 ? '*' : ['a', 'b', 'c', 'ab', '*a'][random.below(5)]!);
   const filter = () =>
@@ -15,6 +15,8 @@ test('two lists overlap exactly if a filter of one overlaps a filter of the othe
     const [some, others] = [list(), list()];
     const expected = some.some((a) => others.some((b) => subjectsCollide(a, b)));
     assert.equal(anyCollide(some, others), expected, `${some} and ${others}`);
+    const within = some.some((a, i) => some.some((b, j) => i !== j && subjectsCollide(a, b)));
+    assert.equal(anyCollideWithin(some), within, `${some}`);
     if (expected) overlaps++;
   }
   assert.ok(overlaps > 2000 && overlaps < 8000, `${overlaps} overlaps`);

@@ -43,9 +43,31 @@ const whole = (filter: string): Rest => ({ filter, at: 0 });
 const anyPair = (left: readonly Rest[], right: readonly Rest[]): boolean =>
   left.some((a) => right.some((b) => subjectsCollide(a.filter, b.filter)));
 
+const anyTwo = (list: readonly Rest[]): boolean =>
+  list.some((a) => list.some((b) => a !== b && subjectsCollide(a.filter, b.filter)));
+
 /** Of valid filters: is there a subject that matches one of each list? */
 export function anyCollide(some: readonly string[], others: readonly string[]): boolean {
-  const open: [Rest[], Rest[]][] = [[some.map(whole), others.map(whole)]];
+  return anyBetween(some.map(whole), others.map(whole));
+}
+
+/** Of valid filters: is there a subject that matches two of the filters? */
+export function anyCollideWithin(filters: readonly string[]): boolean {
+  const open = [filters.map(whole)];
+  for (let list = open.pop(); list !== undefined; list = open.pop()) {
+    if (list.length <= 1) continue;
+    const { ended, tails, stars, literals, byLiteral } = new Step(list);
+    if (anyTwo(ended) || anyTwo(tails) || anyPair(tails, stars) || anyPair(tails, literals))
+      return true;
+    if (anyBetween(stars, literals)) return true;
+    open.push(stars);
+    for (const alike of byLiteral.values()) open.push(alike);
+  }
+  return false;
+}
+
+function anyBetween(some: Rest[], others: Rest[]): boolean {
+  const open: [Rest[], Rest[]][] = [[some, others]];
   for (let lists = open.pop(); lists !== undefined; lists = open.pop()) {
     const [left, right] = lists;
     if (left.length * right.length <= pairsMax) {

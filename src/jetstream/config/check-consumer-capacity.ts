@@ -1,6 +1,6 @@
 /** Whether a stream has room for one more consumer: limits of their number, and the rules of work queues. */
 
-import { FilterTree } from '../../subject/filter-tree.ts';
+import { anyCollide } from '../../subject/any-collide.ts';
 import { apiError } from '../errors/error-table.ts';
 import { filtersOfConfig } from './check-consumer-config.ts';
 import type { ConsumerConfig } from './consumer-config.ts';
@@ -64,10 +64,8 @@ export function isFilterUnique(config: ConsumerConfig, others: readonly Neighbou
   const name = config.durable_name || config.name;
   const filters = filtersOfConfig(config);
   if (filters.length === 0) return true;
-  const tree = new FilterTree(filters);
-  return others.every((other) => {
-    if (other.name === name || other.config.direct || other.config.sourcing) return true;
-    const theirs = filtersOfConfig(other.config);
-    return theirs.length > 0 && !theirs.some((their) => tree.collides(their));
-  });
+  const theirs = others
+    .filter((other) => other.name !== name && !other.config.direct && !other.config.sourcing)
+    .map((other) => filtersOfConfig(other.config));
+  return theirs.every((list) => list.length > 0) && !anyCollide(filters, theirs.flat());
 }

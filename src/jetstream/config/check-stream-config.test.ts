@@ -179,3 +179,16 @@ test('a first sequence beyond 2^53 is refused', () => {
     /first sequence is too large, maximum allowed is 9007199254740991/,
   );
 });
+
+test('subjects with wildcards in different places are not compared each with each', (t) => {
+  const subjects = Array.from({ length: 400 }, (_, i) => (i % 2 ? `t.${i}.*` : `t.*.u${i}.x`));
+  const split = t.mock.method(String.prototype, 'split');
+  check(JSON.stringify({ name: 'S', subjects }));
+  const splits = split.mock.callCount();
+  t.mock.restoreAll();
+  assert.ok(splits < 10 * subjects.length, `${splits} splits`);
+  assert.match(
+    refusal(JSON.stringify({ name: 'S', subjects: [...subjects, 't.7.u8.x'] })),
+    /"t\.\*\.u8\.x" overlaps with "t\.7\.u8\.x"/,
+  );
+});

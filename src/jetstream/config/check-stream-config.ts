@@ -6,6 +6,7 @@
 import { formatDuration, minute, second } from '../../base/duration.ts';
 import { goQuote } from '../../base/go-quote.ts';
 import type { Random } from '../../platform/clock.ts';
+import { anyCollideWithin } from '../../subject/any-collide.ts';
 import { FilterTree } from '../../subject/filter-tree.ts';
 import { isSubsetMatch, subjectsCollide } from '../../subject/match.ts';
 import { wireSubject } from '../../subject/tokens.ts';
@@ -211,12 +212,15 @@ function checkSubjects(config: StreamConfig): void {
   }
   if (config.mirror) throw apiError('JSMirrorWithSubjects');
   const subjects = config.subjects ?? [];
-  const tree = new FilterTree(subjects);
+  const isValid = (subject: string): boolean => isValidSubject(wireSubject(subject));
+  // The tree is needed only to tell which fault comes first.
+  const hasFault = !subjects.every(isValid) || anyCollideWithin(subjects);
+  const tree = hasFault ? new FilterTree(subjects) : undefined;
   subjects.forEach((subject, i) => {
-    if (!isValidSubject(wireSubject(subject))) throw invalidConfig('invalid subject');
+    if (!isValid(subject)) throw invalidConfig('invalid subject');
     checkEverything(config, subject);
     if (!config.no_ack) checkApiOverlap(subject);
-    if (!tree.collides(subject, i)) return;
+    if (!tree?.collides(subject, i)) return;
     const other = subjects.slice(i + 1).find((later) => subjectsCollide(later, subject));
     if (other !== undefined)
       throw invalidConfig(`subject ${goQuote(subject)} overlaps with ${goQuote(other)}`);

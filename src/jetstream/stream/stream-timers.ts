@@ -12,6 +12,7 @@ import { StoredMsg } from '../../store/stored-msg.ts';
 import type { DueSchedule } from '../../store/stream-store.ts';
 import type { IngestContext } from './ingest-context.ts';
 import { produce, readSchedule } from './scheduled-msg.ts';
+import { settledSoon } from './settled-soon.ts';
 import type { StreamContext, StreamPart } from './stream-context.ts';
 
 type StreamView = Pick<
@@ -30,7 +31,7 @@ const scheduleDelayMs = 250;
 const msgIdsGapMs = 1000;
 const msgIdsPerPiece = 4096;
 const timerMaxMs = 3_600_000;
-const schedulesPerRun = 256;
+const schedulesPerPiece = 256;
 
 /** A timer that is moved only when something is due earlier. */
 class Alarm {
@@ -86,6 +87,8 @@ export class StreamTimers implements StreamPart {
   /** The last call of `expire` left something. */
   private expiring = false;
   private producing = false;
+  /** Commits that failed, ever. */
+  private failures = 0;
   private isStarted = false;
   private readonly time = { hi: 0, lo: 0 };
   private readonly read = new StoredMsg();
@@ -119,6 +122,7 @@ export class StreamTimers implements StreamPart {
   }
 
   onFailed(): void {
+    this.failures++;
     this.expiring = false;
     this.arm();
   }
@@ -216,14 +220,11 @@ export class StreamTimers implements StreamPart {
   // ---- schedules ----
 
   private async runSchedules(): Promise<void> {
-    const { store } = this.stream;
     if (this.producing || this.stream.closed) return;
     this.producing = true;
     try {
-      this.readTime();
-      const due = store.dueSchedules(this.time.hi, this.time.lo, schedulesPerRun);
-      const ordered = [...due].sort((a, b) => a.sequence - b.sequence);
-      for (const schedule of ordered) await this.runSchedule(schedule);
+      let hasMore = true;
+      while (hasMore) hasMore = await this.runSomeSchedules();
     } catch (error) {
       this.stream.host.logger.error(
         `JetStream schedules of stream '${this.stream.account.name} > ${this.stream.name}': ${(error as Error).message}`,
@@ -231,6 +232,21 @@ export class StreamTimers implements StreamPart {
     }
     this.producing = false;
     this.arm();
+  }
+
+  /** True: more may be due, and this is their turn. A failed commit makes its schedules due again, so they wait for the timer. */
+  private async runSomeSchedules(): Promise<boolean> {
+    const { stream, failures } = this;
+    this.readTime();
+    const due = stream.store.dueSchedules(this.time.hi, this.time.lo, schedulesPerPiece);
+    const ordered = [...due].sort((a, b) => a.sequence - b.sequence);
+    for (const schedule of ordered) await this.runSchedule(schedule);
+    if (due.length < schedulesPerPiece) return false;
+    await settledSoon(stream);
+    await turnsOfAccount(stream.account).next();
+    const isTimeKnown = stream.host.clock.doubtMs !== Number.POSITIVE_INFINITY;
+    const isLeader = stream.replica?.group.leads !== false;
+    return isLeader && !stream.closed && isTimeKnown && this.failures === failures;
   }
 
   /** Produces the message of one schedule; what is on disk is waited for. */

@@ -3,6 +3,7 @@
  * goes at the pace of the client, one SUBSCRIBE after the other.
  */
 
+import { workTurns } from '../../platform/work-turns.ts';
 import { pause, within } from '../mqtt-host.ts';
 import type { Retained } from '../stored/retained.ts';
 import { Span } from '../wire/span.ts';
@@ -11,6 +12,7 @@ import type { MqttSubscription } from './mqtt-subscriptions.ts';
 import type { Receiver } from './receiver.ts';
 
 const lookAgainMs = 5;
+const subscriptionsPerPiece = 16;
 /** So long the client's next packets wait for its retained messages. */
 const precedenceMs = 500;
 
@@ -41,7 +43,10 @@ export class Replay {
   private async run(onWaiting: () => void): Promise<void> {
     const { window } = this.receiver;
     this.isRunning = true;
+    let count = 0;
     for (const subscription of this.due) {
+      if (++count % subscriptionsPerPiece === 0)
+        await workTurns(window.parts.channel.host.scheduler).next();
       this.due.delete(subscription);
       await this.sendTo(subscription, onWaiting);
       if (window.parts.channel.connection.closed) return;

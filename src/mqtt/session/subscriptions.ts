@@ -6,6 +6,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { errorText } from '../../base/error-text.ts';
 import { quoteSubject } from '../../client/quote-subject.ts';
+import { workTurns } from '../../platform/work-turns.ts';
 import type { Channel } from '../channel.ts';
 import { subjectBytesMax } from '../mqtt-host.ts';
 import type { MqttSubscription } from '../outbound/mqtt-subscriptions.ts';
@@ -26,6 +27,10 @@ import { FilterRules, inboxOwnerOf } from './filter-rules.ts';
 import { fewFilters, type SessionRecord } from './record.ts';
 import { conflicts, type SessionStore } from './session-store.ts';
 import type { Sessions } from './sessions.ts';
+
+const filtersPerPiece = 512;
+
+const beginsPiece = (index: number): boolean => index > 0 && index % filtersPerPiece === 0;
 
 interface Change {
   readonly filter: Filter;
@@ -82,13 +87,16 @@ export class Subscriptions {
   }
 
   async subscribe(requests: readonly FilterRequest[]): Promise<Subscribed> {
-    const names = requests.map(({ text }) => parseFilter(text, this.channel));
+    const names = await this.mapInTurns(requests, ({ text }) => parseFilter(text, this.channel));
     const inboxes = await this.inboxesAmong(names);
-    const results = requests.map((request, i) => this.begin(request, names[i], inboxes));
+    const results = await this.mapInTurns(requests, (request, i) =>
+      this.begin(request, names[i], inboxes),
+    );
     const changes = results.filter((result) => typeof result !== 'number');
     await this.carryOut(changes.filter(({ filter, before }) => !isDeepStrictEqual(filter, before)));
     const subscriptions = new Map<MqttSubscription, boolean>();
-    for (const { filter, replays, code } of changes) {
+    for (const [i, { filter, replays, code }] of changes.entries()) {
+      if (beginsPiece(i)) await this.nextTurn();
       for (const subscription of this.follow(filter))
         subscriptions.set(
           subscription,
@@ -123,6 +131,22 @@ export class Subscriptions {
     });
     await this.trim(removed);
     return codes;
+  }
+
+  private async mapInTurns<From, To>(
+    items: readonly From[],
+    map: (item: From, index: number) => To,
+  ): Promise<To[]> {
+    const results: To[] = [];
+    for (const [i, item] of items.entries()) {
+      if (beginsPiece(i)) await this.nextTurn();
+      results.push(map(item, i));
+    }
+    return results;
+  }
+
+  private nextTurn(): Promise<void> {
+    return workTurns(this.channel.host.scheduler).next();
   }
 
   /** The hashes of other clients whose inboxes the filters name. */

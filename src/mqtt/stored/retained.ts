@@ -36,7 +36,7 @@ interface Load {
 const ahead = { countMax: 1024, bytesMax: 1024 * 1024 };
 /** Of all subscriptions together: JetStream drops requests when they are too many. */
 const fetchingMax = 2048;
-const loadsPerTurn = 32;
+const stepsPerPiece = 32;
 /** A stream takes 64 KiB of headers. Servers make the topic from the subject, and do without this one. */
 const topicLineMax = 16 * 1024;
 
@@ -99,8 +99,10 @@ export class Retained {
     const loads: Load[] = [];
     let bytes = 0;
     let count = 0;
-    for (const [subject, sequence] of subjects.matching(filter)) {
-      if (++count % loadsPerTurn === 0) await workTurns(this.js.host.scheduler).next();
+    for (const match of subjects.matching(filter)) {
+      if (++count % stepsPerPiece === 0) await workTurns(this.js.host.scheduler).next();
+      if (match === undefined) continue;
+      const [subject, sequence] = match;
       if (!wants(subject)) continue;
       loads.push(this.beginLoad(subject, sequence));
       bytes += loads.at(-1)!.bytes;

@@ -19,6 +19,8 @@ interface TreeNode {
   children: Map<string, TreeNode> | undefined;
 }
 
+const missesPerStep = 64;
+
 const nodeOf = (subject: string): TreeNode => ({
   subject,
   sequence: 0,
@@ -83,8 +85,9 @@ export class SubjectTree {
     return sequence;
   }
 
-  /** The tree may change between two results. */
-  *matching(filter: string): Generator<[subject: string, sequence: number], void> {
+  /** Undefined stands for many nodes that did not match, so that the caller can pause. The tree may change between two results. */
+  *matching(filter: string): Generator<[subject: string, sequence: number] | undefined, void> {
+    let misses = 0;
     const tokens = splitTokens(filter);
     const open = [{ from: 0, depth: 0, children: childrenFor(this.root, tokens, 0) }];
     for (let top = open.at(-1); top !== undefined; top = open.at(-1)) {
@@ -94,11 +97,12 @@ export class SubjectTree {
         continue;
       }
       const own = splitTokens(child.subject.slice(top.from));
-      if (!fits(own, tokens, top.depth)) continue;
+      const isOnTheWay = fits(own, tokens, top.depth);
       const { subject, sequence } = child;
-      if (sequence > 0 && matchesSubject(filter, subject)) yield [subject, sequence];
+      if (isOnTheWay && sequence > 0 && matchesSubject(filter, subject)) yield [subject, sequence];
+      else if (++misses % missesPerStep === 0) yield undefined;
       const depth = top.depth + own.length;
-      if (child.children === undefined) continue;
+      if (!isOnTheWay || child.children === undefined) continue;
       open.push({ from: endOf(child), depth, children: childrenFor(child, tokens, depth) });
     }
   }

@@ -19,6 +19,7 @@ import type { PurgeRequest, RemovalReason } from '../../store/stream-store.ts';
 import { isSubsetMatch } from '../../subject/match.ts';
 import { Sublist } from '../../subject/sublist.ts';
 import { Subscription } from '../../subject/subscription.ts';
+import { isLiteral } from '../../subject/tokens.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
 import { definitionJson } from '../config/consumer-definition.ts';
 import type { StreamContext, StreamPart } from '../stream/stream-context.ts';
@@ -26,6 +27,7 @@ import { Consumer } from './consumer.ts';
 import type { ConsumerCluster } from './consumer-cluster.ts';
 import { abstainWhileLacking, streamCaughtUp } from './consumer-cluster.ts';
 import { deliveryTurns } from './leader/delivery-turns.ts';
+import { PurgeNotices } from './purge-notices.ts';
 import { Retention } from './retention.ts';
 import { recoveredStart, restoreState } from './state/recovered-state.ts';
 import { firstMatch, startPosition } from './state/start-position.ts';
@@ -60,6 +62,7 @@ export class StreamConsumers implements StreamPart {
   /** Those whose files are being removed. */
   private readonly ending = new Map<string, Promise<void>>();
   readonly retention: Retention;
+  private readonly purgeNotices: PurgeNotices;
   /** Why consumers that are on disk do nothing, by name; see recover-consumers.ts. */
   readonly offline = new Map<string, string>();
   /** Messages that were removed, ever. */
@@ -72,6 +75,7 @@ export class StreamConsumers implements StreamPart {
     this.stream = stream;
     this.filtered = new Sublist(stream.host.random.below(2 ** 32));
     this.retention = new Retention(stream, this, cluster);
+    this.purgeNotices = new PurgeNotices(stream);
   }
 
   /** The stream begins, and with it the consumers that it has. */
@@ -395,19 +399,34 @@ export class StreamConsumers implements StreamPart {
     const first = store.state().firstSequence;
     const isInside = ({ settings }: Consumer): boolean =>
       settings.filters.every((one) => isSubsetMatch(one, filter));
-    const matters = filter !== '' && [...this.all].some(isInside);
+    const matters = filter !== '' && this.filteredNear(filter).some(isInside);
     const left = matters ? await firstMatch(store, first, [filter]) : first;
     if (this.stream.closed) return;
     const { firstSequence, lastSequence } = this.stream.store.state();
-    for (const consumer of this.all) {
+    if (filter === '') {
+      for (const consumer of this.all) consumer.leader?.onPurged(firstSequence);
+      return;
+    }
+    const wider: Consumer[] = [];
+    for (const consumer of this.filteredNear(filter)) {
       const { filters } = consumer.settings;
-      if (filter === '') consumer.leader?.onPurged(firstSequence);
-      else if (isInside(consumer)) {
+      // At once, because the next message may be for it.
+      if (isInside(consumer)) {
         consumer.leader?.onPurged(left === 0 ? lastSequence + 1 : left);
       } else if (filters.some((one) => isSubsetMatch(one, filter) || isSubsetMatch(filter, one))) {
-        consumer.leader?.onPurged(firstSequence);
+        wider.push(consumer);
       }
     }
+    const moving = this.purgeNotices.tell(this.unfiltered, wider);
+    if (moving !== undefined) await moving;
+  }
+
+  /** The consumers with filters that a purge of this filter may concern. */
+  private filteredNear(filter: string): Consumer[] {
+    if (this.filtered.count === 0) return [];
+    if (!isLiteral(filter)) return [...this.subs.keys()];
+    const { subs } = this.filtered.matchString(filter).plain;
+    return [...new Set(subs.map(({ owner }) => owner as Consumer))];
   }
 
   onConfig(): void {

@@ -53,11 +53,13 @@ export class LocalCommitLog implements CommitLog {
   ackAll(sequence: number, delivery: number, reply: string): void {
     const before: number[] = [];
     const { retention } = this.consumer;
-    const onAcked = retention.active ? (acked: number) => before.push(acked) : undefined;
+    const onAcked = retention.active
+      ? (acked: number) => acked === sequence || before.push(acked)
+      : undefined;
     const removes = this.state.ackAll(sequence, delivery, onAcked) && retention.active;
     if (reply === '' && !removes) this.consumer.changed();
     else this.commit('ackAll', sequence, reply);
-    for (const acked of before) if (acked !== sequence) retention.onAcked(acked);
+    if (before.length > 0) void retention.onManyAcked(before);
   }
 
   ackByDelivery(sequence: number): void {

@@ -16,6 +16,8 @@ import { PendingSweeps, type SweepKind } from './pending-sweeps.ts';
 const askedMax = 8;
 /** Messages looked at before the loop has its turn. */
 const sliceMax = 256;
+/** Of the messages that one acknowledgement covers, so many are removed in one commit. */
+const ackedPerPiece = 2048;
 
 /** Those of the stream. */
 interface RetainingConsumers {
@@ -70,6 +72,23 @@ export class Retention {
       }
     }
     this.checkBySubject(sequence);
+  }
+
+  /** The first piece is judged at once. What a stream that closes leaves undone is found when it is recovered. Never rejects. */
+  async onManyAcked(sequences: readonly number[]): Promise<void> {
+    const { stream } = this;
+    for (let at = 0; at < sequences.length && !stream.closed; at += ackedPerPiece) {
+      try {
+        if (at > 0) {
+          await stream.store.settled();
+          await this.yield();
+        }
+        for (const sequence of sequences.slice(at, at + ackedPerPiece)) this.onAcked(sequence);
+      } catch (error) {
+        this.sweeps.onSweepFailed('acked', sequences[at]!, error);
+        return;
+      }
+    }
   }
 
   private remove(kind: SweepKind, sequence: number): void {

@@ -46,6 +46,8 @@ export interface StateListener {
 
 /** nats-server fires the timer of pending messages this much late, to take bursts together. */
 export const ackWaitDelayMs = 1;
+/** So many are queued or given up in one look. The others stay due, and the next look follows at once. */
+const expiredPerLook = 16_384;
 
 export class DeliveryState {
   readonly policy: AckPolicy;
@@ -304,23 +306,34 @@ export class DeliveryState {
       else if (!this.queue.has(sequence)) expired.push(sequence);
     }
     for (const sequence of over) this.ack(sequence);
-    this.queueExpired(expired, nowMs, rules);
+    if (!this.queueExpired(expired, nowMs, rules, expiredPerLook)) next = 1;
     if (this.sentCount > 0) return Math.max(1, next);
     this.queue.clear();
     return 0;
   }
 
-  /** `expired` ascends. Their stamps keep their distances, so that they come due in order again. */
-  private queueExpired(expired: readonly number[], nowMs: number, rules: ExpiryRules): void {
+  /** `expired` ascends. Their stamps keep their distances, so that they come due in order again. False: some are left. */
+  private queueExpired(
+    expired: readonly number[],
+    nowMs: number,
+    rules: ExpiryRules,
+    max: number,
+  ): boolean {
     let shift = -1;
+    let count = 0;
     for (const sequence of expired) {
-      if (rules.keeps?.(sequence) === true || this.exceeded(sequence, rules)) continue;
+      if (count === max) return false;
+      // One that is kept is due in every look, and must not use up the share of the others.
+      if (rules.keeps?.(sequence) === true) continue;
+      count++;
+      if (this.exceeded(sequence, rules)) continue;
       const slot = this.pending.find(sequence);
       const stamp = this.pending.stamp(slot);
       if (shift < 0) shift = nowMs - stamp;
       this.pending.setStamp(slot, stamp + shift);
       this.queue.add(sequence);
     }
+    return true;
   }
 
   private exceeded(sequence: number, rules: ExpiryRules): boolean {
@@ -342,7 +355,7 @@ export class DeliveryState {
       const sequence = this.pending.sequence(slot);
       if (!this.queue.has(sequence)) all.push(sequence);
     }
-    this.queueExpired(all, nowMs, rules);
+    this.queueExpired(all, nowMs, rules, all.length);
   }
 
   /**

@@ -51,7 +51,9 @@ export class BlockCache {
       return Buffer.allocUnsafeSlow(segmentBytes).subarray(0, bytes);
     }
     this.spares.shift();
-    return spare.buffer.length === bytes ? spare.buffer : Buffer.from(spare.buffer.buffer, 0, bytes);
+    return spare.buffer.length === bytes
+      ? spare.buffer
+      : Buffer.from(spare.buffer.buffer, 0, bytes);
   }
 
   /** Has `endTurn` called, for those who fill the cache outside of a commit. */

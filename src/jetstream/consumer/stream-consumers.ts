@@ -9,7 +9,7 @@
 
 import { nameHash } from '../../base/name-hash.ts';
 import { runAll } from '../../base/run-all.ts';
-import { inTurns, type Pieces, turnsOfAccount } from '../../platform/work-turns.ts';
+import { eachInPieces, inTurns, type Pieces, turnsOfAccount } from '../../platform/work-turns.ts';
 import { openConsumerStore } from '../../store/consumer/file-consumer-store.ts';
 import { MemoryConsumerStore } from '../../store/consumer/memory-consumer-store.ts';
 import type { ConsumerStore } from '../../store/consumer-store.ts';
@@ -458,18 +458,13 @@ export class StreamConsumers implements StreamPart {
 
   /** None is forgotten while another one runs: an acknowledgement would remove messages that only the forgotten one needs. */
   private *stopEach(consumers: readonly Consumer[], deleted: boolean): Pieces<void> {
-    let count = 0;
-    for (const consumer of consumers) {
+    yield* eachInPieces(consumers, pieceConsumers, (consumer) => {
       if (deleted) consumer.events.deleted();
       else if (this.stream.account.life.isClosed) consumer.leader?.pull?.sayShutdown();
       consumer.stop(deleted);
-      if (++count % pieceConsumers === 0) yield;
-    }
+    });
     this.unfiltered = [];
-    for (const consumer of consumers) {
-      this.forget(consumer);
-      if (++count % pieceConsumers === 0) yield;
-    }
+    yield* eachInPieces(consumers, pieceConsumers, (consumer) => this.forget(consumer));
   }
 }
 

@@ -59,9 +59,9 @@ function runNode(args: readonly string[], place: string): void {
 
 const programs = blocksOfManual('ts');
 
-test('a page that says what to install installs all that its programs import', () => {
+test('the README installs all that its programs and those of the embedding page import', () => {
+  const install = commandsOf('README.md').find(({ text }) => text.startsWith('npm install'))?.text;
   for (const page of ['README.md', 'docs/EMBEDDING.md']) {
-    const install = commandsOf(page).find(({ text }) => text.startsWith('npm install'))?.text;
     for (const { place, text } of blocksOf(page, 'ts')) {
       for (const [, name = ''] of text.matchAll(/from '(?!node:)((?:@[^/]+\/)?[^/']+)/g)) {
         assert.ok(install?.includes(name), `${place}: ${name}`);

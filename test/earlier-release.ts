@@ -4,13 +4,14 @@ import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Cleanup, temporaryFolder } from './conformance/spawned-server.ts';
 
+export const firstRelease = '686b493';
 export const release = 'c15bc64';
 export const lastRelease = '06a3ca16';
 export const hasHistory =
-  spawnSync('git', ['cat-file', '-e', release], { cwd: __PROJECT_ROOT__ }).status === 0;
+  spawnSync('git', ['cat-file', '-e', firstRelease], { cwd: __PROJECT_ROOT__ }).status === 0;
 
-/** Returns what runs it in the place of this version, with the same arguments. */
-export function buildRelease(t: Cleanup, commit = release): string[] {
+/** Builds a release, and returns the command that runs it. */
+export function releasedProgram(t: Cleanup, commit: string): [node: string, script: string] {
   const cwd = temporaryFolder(t);
   const input = execFileSync('git', ['archive', commit], {
     cwd: __PROJECT_ROOT__,
@@ -18,6 +19,14 @@ export function buildRelease(t: Cleanup, commit = release): string[] {
   });
   execFileSync('tar', ['-x'], { cwd, input });
   symlinkSync(join(__PROJECT_ROOT__, 'node_modules'), join(cwd, 'node_modules'));
-  execFileSync(process.execPath, ['scripts/build.mjs'], { cwd });
-  return ['sh', '-c', 'node=$1; shift 2; exec "$node" "$0" "$@"', join(cwd, 'bin/nats-server.cjs')];
+  // The build script would install packages again, and so empty the directory behind the link.
+  const build = "import('./scripts/bundle.mjs').then(({ buildDist }) => buildDist())";
+  execFileSync(process.execPath, ['-e', build], { cwd });
+  return [process.execPath, join(cwd, 'bin/nats-server.cjs')];
+}
+
+/** Returns what runs it in the place of this version, with the same arguments. */
+export function buildRelease(t: Cleanup, commit = release): string[] {
+  const [, script] = releasedProgram(t, commit);
+  return ['sh', '-c', 'node=$1; shift 2; exec "$node" "$0" "$@"', script];
 }

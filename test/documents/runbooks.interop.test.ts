@@ -1,11 +1,11 @@
 /* The pages for operators, followed command by command. */
 import assert from 'node:assert/strict';
-import { execFileSync, spawnSync } from 'node:child_process';
-import { copyFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { spawnSync } from 'node:child_process';
+import { copyFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
-import { temporaryFolder } from '../conformance/spawned-server.ts';
 import { findReference } from '../conformance/target.ts';
+import { firstRelease, hasHistory, releasedProgram } from '../earlier-release.ts';
 import { PackageUser } from '../embed/package-user.ts';
 import { blocksOf, commandsOf, runbooks } from './blocks.ts';
 import { blocksRun, ensureTool, type Machine, Site } from './runbook.ts';
@@ -59,25 +59,6 @@ async function single(
 
 const hasOrders = (site: Site, count: number): Promise<string> =>
   site.type('nats stream info ORDERS --json', `"messages": ${count},`);
-
-const release = '686b493';
-const hasHistory =
-  spawnSync('git', ['cat-file', '-e', release], { cwd: __PROJECT_ROOT__ }).status === 0;
-
-/** 0.4.0, built from the history. */
-function releasedProgram(t: TestContext): string[] {
-  const cwd = temporaryFolder(t);
-  const input = execFileSync('git', ['archive', release], {
-    cwd: __PROJECT_ROOT__,
-    maxBuffer: 1 << 30,
-  });
-  execFileSync('tar', ['-x'], { cwd, input });
-  symlinkSync(join(__PROJECT_ROOT__, 'node_modules'), join(cwd, 'node_modules'));
-  // Not its build script: that would install anew, and so empty the folder behind the link.
-  const build = "import('./scripts/bundle.mjs').then(({ buildDist }) => buildDist())";
-  execFileSync(process.execPath, ['-e', build], { cwd });
-  return [process.execPath, join(cwd, 'bin/tnatsd.cjs')];
-}
 
 const canMount = spawnSync('unshare', ['--mount', 'true']).status === 0;
 
@@ -161,7 +142,7 @@ describe('the pages for operators', { concurrency: 3 }, () => {
   });
 
   test('a single server of 0.4.0 is upgraded, and goes back', { skip: !hasHistory }, async (t) => {
-    const released = releasedProgram(t);
+    const released = releasedProgram(t, firstRelease);
     let ours: readonly string[] = [];
     const [site, n1] = await single(t, (machine) => {
       [ours, machine.program] = [machine.program, released];

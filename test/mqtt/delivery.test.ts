@@ -10,14 +10,18 @@ const numbers = (count: number) => Array.from({ length: count }, (_, i) => i + 1
 scenarios('delivery', {}, (it) => {
   it('a third connection within a second of a takeover is held, and turned away', async (w) => {
     let tries = 0;
-    // On a busy machine the second may be over.
+    // On a busy machine the second may be over before the third CONNECT arrives.
     await eventually('a connection that is turned away', async () => {
       const hello = kept(`flapping${++tries}`);
-      await w.connect(hello);
-      const [second, began] = [await w.connect(hello), performance.now()];
-      if ((await w.verdict(hello)) !== 'closed') return false;
+      const first = await w.connect(hello);
+      // The time starts when the first connection is closed. The CONNACK may come much later.
+      const second = w.connect(hello).catch(() => undefined);
+      const third = w.dial();
+      await first.end();
+      const began = performance.now();
+      if ((await third.verdict(w.hello(hello))) !== 'closed') return false;
       assert.ok(performance.now() - began > 900, 'too early');
-      return second.ping();
+      return (await second)?.ping();
     });
   });
 

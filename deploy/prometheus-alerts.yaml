@@ -37,7 +37,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The clock of {{ $labels.server_name }} differs from those of the other servers"
-          description: Set the clock that is wrong. No restart is needed.
+          description: Correct the clock that is wrong. No restart is needed.
       - alert: NatsServerUnhealthy
         expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="server_unhealthy"})
         for: 1m
@@ -50,7 +50,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "The server {{ $labels.server_name }} has no keys of an OIDC provider, and accepts none of its tokens"
+          summary: "The server {{ $labels.server_name }} has no keys of an OIDC provider, and accepts no tokens from that provider"
           description: Check the provider, the network to it, and the oidc block.
       - alert: NatsReplicasMissing
         expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="replicas_missing"})

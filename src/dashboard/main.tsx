@@ -79,7 +79,7 @@ const listedOnTop = new Map([
 function View({ name, ...props }: { name: string; status: Status; args: URLSearchParams }) {
   const [error] = useErrorBoundary();
   const Chosen = views.get(name)!;
-  return error ? <Problem text={`This cannot be shown: ${error}`} /> : <Chosen {...props} />;
+  return error ? <Problem text={`This page cannot be shown: ${error}`} /> : <Chosen {...props} />;
 }
 
 render(<App />, document.getElementById('app')!);

@@ -56,7 +56,7 @@ test('a user has their own permissions and account, and credentials are not stor
   assert.doesNotMatch(await tab.page.evaluate<string>(stored), /secret|reader/);
   await tab.press('Log out');
   await tab.logIn('data?account=SHOP&stream=KEPT', 'other');
-  await tab.sees('is in the account SHOP, and you are in OTHER');
+  await tab.sees('is for the account SHOP, but you are logged in to OTHER');
 });
 
 test('with an NKey: a request with headers, and a subscription that gives up in a flood', async (t) => {
@@ -77,7 +77,9 @@ test('with an NKey: a request with headers, and a subscription that gives up in 
   // However slow the machine is, all of it comes within one second of the page.
   await tab.page.evaluate('void (performance.now = () => 0)');
   for (let i = 0; i < 30_000; i++) client.publish(`flood.${i}`);
-  await tab.sees(/10,001 received .*Stopped at more than .*\(all others\) \S+ 9,001/);
+  await tab.sees(
+    /10,001 received .*stopped because it received more than .*\(all others\) \S+ 9,001/,
+  );
   assert.equal(await tab.page.getByLabel('Received messages').locator('tbody tr').count(), 50);
 });
 
@@ -92,7 +94,7 @@ test('a credentials file and a bearer JWT log in to the server of an operator; n
   const tab = await openTab(t, `${server.monitoringUrl}/ui`);
   const method = tab.page.getByLabel('Log in with');
   await tab.go('messages');
-  await method.selectOption('Nothing (the server asks for no login)');
+  await method.selectOption('No credentials (the server does not require a login)');
   await tab.press('Log in');
   await tab.sees('Authorization Violation');
   await method.selectOption('Credentials file');

@@ -27,9 +27,9 @@ test('a JetStream cluster: leaders, the lag that a follower counts, and a server
   const [watched, lost] = cluster.servers.filter(({ server }) => server.name !== leader);
   const tab = await openTab(t, `${watched!.server.monitoringUrl}/ui`);
   await tab.press('Streams');
-  await tab.sees(/ORDERS \$G orders.\* 5 .* n\d leads ?n\d ?n\d/);
+  await tab.sees(/ORDERS \$G orders.\* 5 .* n\d leader ?n\d ?n\d/);
   await tab.press('ORDERS');
-  await tab.sees(new RegExp(`eu ORDERS \\$G follower 2 [\\d -]+:\\d\\d:.* ${leader} leads`));
+  await tab.sees(new RegExp(`eu ORDERS \\$G follower 2 [\\d -]+:\\d\\d:.* ${leader} leader`));
   await lost!.stop();
   const { name } = lost!.server;
   await tab.sees(

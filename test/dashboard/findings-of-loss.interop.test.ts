@@ -38,7 +38,7 @@ test('three servers that lose data or redundancy', async (t) => {
         /A copy of the stream A > OLD is in the quarantine of n2\. Run tnatsd store list/,
         /The stream A > FULL has refused the last 2 messages: maximum messages exceeded\. Remove/,
         /A > SHORT > slow has lost 3 messages to the limits of its stream, the last one \d+ seconds? ago\. Make/,
-        /A > POISON > failing has given up its last 9 messages at max_deliver, and none was acknowledged\. Fix/,
+        /A > POISON > failing has given up on its last 9 messages at max_deliver, and none was acknowledged\. Fix/,
       ]);
       await tab.audit();
       rmSync(join(n2.storeDir, 'jetstream.quarantine'), { recursive: true });

@@ -90,7 +90,7 @@ test('three servers with JetStream', async (t) => {
     n3.config = config.replace('name: C', `name: C\npermissions { import ${deny} }`);
     await n3.reload();
     await seesAll(tab, [
-      /The streams and consumers on n3 were not examined: it cannot be reached in the system account\. Look/,
+      /The streams and consumers on n3 were not examined: it cannot be reached in the system account\. Check/,
     ]);
     n3.config = config;
     await n3.reload();
@@ -109,7 +109,7 @@ test('three servers with JetStream', async (t) => {
       await cluster.connect(n3);
       n3.target!.signal('SIGUSR2');
       await seesAll(tab, [
-        /Needs a look .* The server n3 is in lame duck mode, and is closing its client connections\. Start/,
+        /Needs attention .* The server n3 is in lame duck mode, and is closing its client connections\. Start/,
       ]);
       await n3.stop();
       await seesAll(tab, [
@@ -156,7 +156,7 @@ test('three servers with JetStream', async (t) => {
       const other = `/proc/${n3.target!.pid}/root${disk}/other`;
       writeFileSync(other, Buffer.alloc(40 * 2 ** 20));
       await seesAll(tab, [
-        /The disk of n3 has \d\d(\.\d)? MiB left, and its streams take 97.7 KiB\. Enlarge/,
+        /The disk of n3 has \d\d(\.\d)? MiB of free space, and its streams use 97.7 KiB\. Enlarge/,
       ]);
       assert.throws(() => writeFileSync(other, Buffer.alloc(140 * 2 ** 20)), /ENOSPC/);
       const isStored = () => a.store('DISK.x', Buffer.alloc(900_000)).catch(() => false);

@@ -44,7 +44,7 @@ test('three servers of tnatsd', async (t) => {
     work('JOBS', 'mailer', unlessMended(''));
     work('JOBS', 'resize', () => '+TERM');
     await seesAll(tab, [
-      /A > ORDERS > invoices has 5 messages waiting, and nobody pulls\. Start its client/,
+      /A > ORDERS > invoices has 5 messages waiting, and no client is pulling\. Start its client/,
       /shipping has been at its max_ack_pending of 2 for \d+ seconds; the oldest unacknowledged is message 1, delivered \d+ times\. Make/,
       /archive is paused for another 3 hours, with 5 messages waiting\. Resume/,
       /ledger holds 4 messages behind the key of message 1, which is not acknowledged/,
@@ -56,13 +56,13 @@ test('three servers of tnatsd', async (t) => {
 
     await tab.press('Overview');
     await tab.sees(
-      /Needs a look .* All 6 findings .* Streams 3 Consumers 6 .* shipping ORDERS A acks missing 3/,
+      /Needs attention .* All 6 findings .* Streams 3 Consumers 6 .* shipping ORDERS A acks missing 3/,
     );
     await tab.audit();
     await tab.picture('overview-findings');
     await tab.press('Open the consumer', tab.page.locator('li', { hasText: 'shipping' }));
     await tab.sees(
-      /max_ack_pending of 2 .* Limit of unacked 2 .* Replicas n2 Progress Lag 3 Behind since .* Unacked 2 Oldest unacked message 1, delivered \d+ times .* Ack floor 0 .* Waiting pulls 1 .* Delivered\/s \d.* lag 3 unacked 2 Who consumes .* c\d+ n3 127\.0\.0\.1:\d+/,
+      /max_ack_pending of 2 .* Max unacknowledged 2 .* Replicas n2 Progress Lag 3 Behind since .* Unacked 2 Oldest unacked message 1, delivered \d+ times .* Ack floor 0 .* Waiting pulls 1 .* Delivered\/s \d.* lag 3 unacked 2 Consuming clients .* c\d+ n3 127\.0\.0\.1:\d+/,
     );
     assert.doesNotMatch(await tab.text(), /resize/);
     if (makesManual) await pause(45_000);
@@ -73,13 +73,13 @@ test('three servers of tnatsd', async (t) => {
       colorScheme: 'dark',
     });
     await passedOn.go(new URL(tab.page.url()).hash.slice(1));
-    await passedOn.sees(/Consumer shipping .* Lag 3 .* a client behind that server n3/);
+    await passedOn.sees(/Consumer shipping .* Lag 3 .* a client connected through that server n3/);
     await passedOn.audit();
     await passedOn.picture('consumer-phone-dark');
     await passedOn.page.close();
     await tab.press('ORDERS');
     await tab.sees(
-      /Stream ORDERS .* Limit of age none Replicas n2 Stored\/s 0 Largest lag of a consumer 5 .* invoices/,
+      /Stream ORDERS .* Age limit none Replicas n2 Stored\/s 0 Largest lag of a consumer 5 .* invoices/,
     );
     await tab.audit();
     await tab.picture('stream');
@@ -220,7 +220,7 @@ test('three servers of tnatsd', async (t) => {
     'a lost server is named within five seconds, with what is down with it',
     async () => {
       for (const [lose, how] of [
-        [() => n2.pause(), 'it does not answer'],
+        [() => n2.pause(), 'it does not respond'],
         [() => n2.kill(), 'there is no route to it'],
       ] as const) {
         const lostMs = performance.now();
@@ -240,7 +240,7 @@ test('three servers of tnatsd', async (t) => {
       await tab.picture('cluster');
       await tab.press('4 consumers');
       await tab.sees(
-        /Consumers that are down with n2 .* shipping ORDERS A offline – – – – – n2 offline/,
+        /Consumers unavailable because n2 is offline .* shipping ORDERS A offline – – – – – n2 offline/,
       );
       await tab.audit();
       await n2.start();
@@ -285,7 +285,7 @@ test('what nats-server members run is shown and examined, too', async (t) => {
   await seesAll(tab, [
     /failing delivers 3 messages repeatedly; the oldest is the first message after 0/,
     /spare has delivered none of 3 messages for \d+ seconds, although a client is waiting/,
-    /idle has 3 messages waiting, and nobody pulls/,
+    /idle has 3 messages waiting, and no client is pulling/,
     /full has been at its max_ack_pending of 1 .* the first message after 0/,
     /asleep is paused for another 2 days/,
     /The server n3 uses 91 % of its max_memory_store/,
@@ -293,10 +293,10 @@ test('what nats-server members run is shown and examined, too', async (t) => {
   await tab.press('Servers');
   await tab.sees(/n2 up nats-server 2\.15\.4 .* n3 up nats-server/);
   await tab.press('Streams');
-  await tab.sees(/FAR A FAR.\* 3 .* 6 3 n[23] leads ?n[23]/);
+  await tab.sees(/FAR A FAR.\* 3 .* 6 3 n[23] leader ?n[23]/);
   await tab.press('FAR');
   await tab.press('pushed');
-  await tab.sees(/durable, push .* Delivered up to 3 .* Who consumes .* c\d+ n2 127/);
+  await tab.sees(/durable, push .* Delivered up to 3 .* Consuming clients .* c\d+ n2 127/);
   reply = '+ACK';
   work('FAR', 'idle', () => reply);
   work('FAR', 'spare', () => reply, a, { group: 'g' });
@@ -357,5 +357,5 @@ test('JWTs of the operator, an account and a user that end soon', async (t) => {
   await Promise.all(cluster.nodes.map((node) => node.stop()));
   for (const node of cluster.nodes) node.config = node.config.replace(soon, later);
   await cluster.startAll();
-  await tab.sees('Nothing was found');
+  await tab.sees('No problems were found');
 });

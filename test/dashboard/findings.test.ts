@@ -78,7 +78,7 @@ test('stalled_after: a minute by default, and known at the first look', async ()
   await client.store('S');
   assert.deepEqual(await causesOn(cluster), []);
   await cluster.sleep(2500);
-  const cause = 'The consumer A > S > c has 2 messages waiting, and nobody pulls.';
+  const cause = 'The consumer A > S > c has 2 messages waiting, and no client is pulling.';
   const leader = await cluster.leaderOf('S', 'c');
   const metrics = await cluster.time.drive(buildFindingsMetrics(inspectionOf(leader)));
   assert.match(metrics, /kind="consumer_not_pulled".*consumer_name="c"\} 1\n/);
@@ -217,7 +217,10 @@ test('pulls that are refused stall a consumer; a minute after the last one, nobo
     /c has delivered none of 1 message .* a client is waiting/,
   );
   await cluster.sleep(3000);
-  assert.match((await causesOn(cluster)).join(), /c has 1 message waiting, and nobody pulls/);
+  assert.match(
+    (await causesOn(cluster)).join(),
+    /c has 1 message waiting, and no client is pulling/,
+  );
 });
 
 test('a server in lame duck mode is one warning: it is not unhealthy, and its replicas are not behind', async () => {
@@ -243,7 +246,7 @@ test('a disk that others fill is a finding', async (t) => {
   const cluster = await SimJsCluster.alone();
   const free = t.mock.method(cluster.platform.machine, 'availableBytes', () => 100 * 2 ** 20);
   assert.deepEqual(await causesOn(cluster), [
-    'The disk of n1 has 100 MiB left, and its streams take 0 B.',
+    'The disk of n1 has 100 MiB of free space, and its streams use 0 B.',
   ]);
   free.mock.restore();
   await cluster.sleep(beatMs);

@@ -57,7 +57,7 @@ test('with -ui, a stored message is three clicks away, and no form is asked for'
   await tab.press('Data');
   await tab.press('Log in');
   await tab.press('MQTT');
-  await tab.sees(/MQTT devices .*There are none. Retained topics There are none./);
+  await tab.sees(/MQTT devices .*No devices were found. Retained topics No entries were found./);
 });
 
 test('with -ui and a password, the page asks for it', async (t) => {
@@ -66,13 +66,13 @@ test('with -ui and a password, the page asks for it', async (t) => {
   await tab.submit('Log in', { User: 'ann', Password: 'wrong' });
   await tab.sees('Authorization Violation');
   await tab.logIn('data', 'ann');
-  await tab.sees('There are none.');
+  await tab.sees('No streams were found.');
 });
 
 test('without the flag, the page names it', async (t) => {
   const tab = await openTab(t, (await run(t)).url);
   await tab.press('Messages');
-  await tab.sees('Start it with the flag -ui');
+  await tab.sees('Start it with both the -ui and -m flags');
   await tab.audit();
 });
 

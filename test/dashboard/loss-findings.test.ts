@@ -72,7 +72,7 @@ test('a consumer that gives up five messages in a row is a finding until one is 
   assert.deepEqual(await causes(), []);
   await answer('-NAK');
   assert.deepEqual(await causes(), [
-    'The consumer A > S > c has given up its last 5 messages at max_deliver, and none was acknowledged.',
+    'The consumer A > S > c has given up on its last 5 messages at max_deliver, and none was acknowledged.',
   ]);
   await answer('+ACK');
   assert.deepEqual(await causes(), []);
@@ -180,7 +180,7 @@ test('tnatsd.stalled_after gives one consumer its own time, and a bad value is r
   assert.deepEqual(await causes(), []);
   await cluster.sleep(60_000);
   assert.deepEqual(await causes(), [
-    'The consumer A > S > batch has 1 message waiting, and nobody pulls.',
+    'The consumer A > S > batch has 1 message waiting, and no client is pulling.',
   ]);
 });
 

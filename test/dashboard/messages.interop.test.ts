@@ -23,7 +23,7 @@ test('JSON is formatted, and a message is published again, changed or byte for b
   const payload = await tab.page.locator('dialog pre').last().textContent();
   assert.ok(payload?.startsWith(`{\n  "id": 12345678901234567890,\n  "note": "${markup}",\n`));
   await inspect(tab, 'message');
-  await tab.press('As it was sent');
+  await tab.press('Raw');
   await tab.page.context().grantPermissions(['clipboard-read', 'clipboard-write']);
   await tab.press('Copy');
   await tab.sees('Copied', 'dialog');
@@ -38,7 +38,7 @@ test('JSON is formatted, and a message is published again, changed or byte for b
   assert.ok(binary.equals((await shop.stored('AGAIN', 4)).data));
   await shop.jsm.streams.update('AGAIN', { max_msgs: 4, discard: 'new' });
   await tab.press('Publish again', tab.row('again.json'));
-  await tab.answer('Publish', {}, /AGAIN has refused it: maximum messages/);
+  await tab.answer('Publish', {}, /AGAIN refused the message: maximum messages/);
   const heard = shop.client.subscribe('elsewhere', { max: 1 });
   await shop.client.flush();
   await tab.answer('Publish', { 'To subject': 'elsewhere', 'New payload': 'mended' });
@@ -58,7 +58,7 @@ test('a time, a sequence and a link lead to their message; a consumer is reset t
   await tab.submit('Show', { 'From time': '1h ago' });
   await tab.sees('Actions 1 ', list);
   await tab.submit('Show', { 'From time': '2200-01-01' });
-  await tab.sees('Nothing was stored since 2200-01-01');
+  await tab.sees('No messages were stored since 2200-01-01');
   await tab.submit('Show', { 'From time': '', 'From sequence': '33' });
   await tab.sees('Actions 33 ', list);
   for (const [fields, seq] of [
@@ -98,7 +98,7 @@ test('a search by subject and text shows its progress, halts at its bound, and c
   await tab.submit('Show', { Subject: '' });
   await tab.sees(/2 found in [\d,]+ messages, up to sequence [\d,]+ of 10,050 Stop/);
   await tab.press('Stop');
-  await tab.sees(/2 found in (\d,)?\d+ messages.* Search on/);
+  await tab.sees(/2 found in (\d,)?\d+ messages.* Continue search/);
   const stopped = await tab.text('[role=status]');
   await pause(500);
   assert.equal(await tab.text('[role=status]'), stopped);
@@ -110,7 +110,7 @@ test('a search by subject and text shows its progress, halts at its bound, and c
     .waitFor({ timeout: 120_000 });
   t.diagnostic(`10,000 messages were searched in ${Date.now() - startMs} ms`);
   await inspect(tab, 'search');
-  await tab.press('Search on');
+  await tab.press('Continue search');
   await tab.sees(/1 found in 50 messages.* 10020 hay.common last needle/);
 });
 
@@ -234,9 +234,11 @@ test('MQTT devices are listed by their client ids, with sessions and retained to
   await tab.press('MQTT');
   await tab.sees(`${markup} connected clean`);
   await tab.sees(
-    /boiler connected kept house\/\+\/set, all\/# 0 0 odd .*quiet away or on another server/,
+    /boiler connected kept house\/\+\/set, all\/# 0 0 odd .*quiet offline or on another server/,
   );
-  await tab.sees(/valve away since \S+ kept for 2h 0m house\/valve\/set, \$share\/pool\/jobs 1 0/);
+  await tab.sees(
+    /valve offline since \S+ kept for 2h 0m house\/valve\/set, \$share\/pool\/jobs 1 0/,
+  );
   await tab.sees(/Retained topics .*\/Living Room\/v1\.2\/\/t 21.5 .* house\/valve\/set 21.5/);
   assert.doesNotMatch(await tab.text(), /stranger/);
   await inspect(tab, 'mqtt');
@@ -255,7 +257,7 @@ test('MQTT devices are listed by their client ids, with sessions and retained to
 test('there is a sign while messages load', async (t) => {
   await shop.jsm.streams.add({ name: 'EMPTY' });
   const tab = await shop.open(t, 'data?stream=EMPTY');
-  await tab.sees('There are none from sequence 1 on.');
+  await tab.sees('No messages were found at or after sequence 1.');
   await tab.page.evaluate('void (WebSocket.prototype.send = () => {})');
   await tab.press('Oldest');
   await tab.sees('Loading…', '[role=status]');

@@ -9,7 +9,7 @@ import { inspect, Workshop } from './workshop.ts';
 const shop = new Workshop('monitor_cluster: true, stalled_after: 1s');
 const list = 'section[aria-label=Consumers]';
 
-test('consumers of MQTT are hidden and counted, unless they are asked for or have a finding', async (t) => {
+test('MQTT consumers are hidden and counted, unless they are asked for or have a finding', async (t) => {
   await shop.jsm.streams.add({ name: 'ORDERS' });
   await shop.jsm.consumers.add('ORDERS', { durable_name: 'invoices', ack_policy: 'explicit' });
   const login = { clientId: 'boiler', username: 'admin', password: 'secret', reconnectPeriod: 0 };
@@ -23,7 +23,7 @@ test('consumers of MQTT are hidden and counted, unless they are asked for or hav
     const all = await Promise.all(
       ['msgs', 'out', 'rmsgs'].map((one) => consumersOf(`$MQTT_${one}`)),
     );
-    return `${all.flat().length} consumers of MQTT are hidden.`;
+    return `${all.flat().length} MQTT consumers are hidden.`;
   };
 
   const tab = await openTab(t, shop.url);
@@ -37,7 +37,7 @@ test('consumers of MQTT are hidden and counted, unless they are asked for or hav
   assert.doesNotMatch(await tab.text(list), /\$MQTT_/);
   await inspect(tab, 'consumers-mqtt-hidden');
   await tab.fill({ 'Search consumers': '$MQTT_msgs' });
-  await tab.sees('1 consumer of MQTT is hidden.');
+  await tab.sees('1 MQTT consumer is hidden.');
   await tab.fill({ 'Search consumers': '' });
   await tab.page.getByLabel('MQTT consumers').check();
   await tab.sees('boiler device $MQTT_msgs', list);
@@ -54,6 +54,6 @@ test('consumers of MQTT are hidden and counted, unless they are asked for or hav
   await tab.go('consumers');
   await tab.sees(/boiler device \$MQTT_msgs SHOP paused/i, list);
   await tab.press('boiler', tab.page.locator(list));
-  await tab.sees(/What is wrong here .* is paused for another/);
+  await tab.sees(/Problems found .* is paused for another/);
   await shop.jsm.consumers.resume('$MQTT_msgs', queue!.name);
 });

@@ -13,11 +13,11 @@ test('on a phone the menu and the findings leave room on the first screen', asyn
     await shop.jsm.consumers.add('ORDERS', { durable_name: `c${i}`, ack_policy: 'explicit' });
   const viewport = { width: 375, height: 667 };
   const tab = await openTab(t, shop.url, { viewport });
-  await tab.sees(/nobody pulls.* All 5 findings/, '.health');
+  await tab.sees(/no client is pulling.* All 5 findings/, '.health');
   const { y, height } = (await tab.page.locator('.health').boundingBox())!;
   assert.ok(y + height < (viewport.height * 2) / 3, `${y + height}`);
   await tab.audit();
   await tab.page.setViewportSize({ width: 1360, height: 720 });
-  await tab.sees(/(nobody pulls.*){5}/, '.health');
+  await tab.sees(/(no client is pulling.*){5}/, '.health');
   assert.doesNotMatch(await tab.text('.health'), /All 5 findings/);
 });

@@ -42,7 +42,7 @@ test('a cluster of three', async (t) => {
   await t.test('the doctor finds nothing, and says what it has not examined', async () => {
     assert.deepEqual(await doctor(urlOf(n1)), {
       code: 0,
-      out: 'No findings on n1.\nNot examined: n2, n3. Add their addresses, or set monitor_cluster: true.\n',
+      out: 'No findings on n1.\nServers not checked: n2, n3. Add their addresses, or set monitor_cluster: true.\n',
       err: '',
     });
   });
@@ -106,7 +106,7 @@ test('a cluster of three', async (t) => {
           account: 'A',
           stream: 'FAR',
           consumer: oddName,
-          cause: `The consumer A > FAR > ${oddName} has 1 message waiting, and nobody pulls.`,
+          cause: `The consumer A > FAR > ${oddName} has 1 message waiting, and no client is pulling.`,
           remedy: 'Start its client and check its permissions, or delete the consumer.',
         },
       ]);
@@ -123,7 +123,7 @@ test('a cluster of three', async (t) => {
       assert.equal(code, 1);
       assert.equal(
         out,
-        `WARNING   The consumer A > FAR > <b&"\\u001b[31m\\u202e has 1 message waiting, and nobody pulls.
+        `WARNING   The consumer A > FAR > <b&"\\u001b[31m\\u202e has 1 message waiting, and no client is pulling.
           Start its client and check its permissions, or delete the consumer.
 1 finding on n1, n2, n3.\n`,
       );
@@ -174,8 +174,8 @@ test('a cluster of three', async (t) => {
       [['--fast', urlOf(n1)], /^Usage: /],
       [[nobody], /connection refused/],
       [[urlOf(n3), nobody], /connection refused/],
-      [[`${urlOf(n1)}/varz`], /has no findings \(404 Not Found\)/],
-      [[n1.url], /give the address of a monitoring port/],
+      [[`${urlOf(n1)}/varz`], /did not return a list of findings \(404 Not Found\)/],
+      [[n1.url], /specify the address of a monitoring port/],
     ] as const;
     for (const [args, reason] of refusals) {
       const { code, err } = await doctor(...args);

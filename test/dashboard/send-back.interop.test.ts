@@ -71,10 +71,14 @@ test('a letter stays while its stream refuses it, and is not sent twice if it ca
   const counts = async () => [await shop.messagesIn('FULL'), await shop.messagesIn('DLQ')];
   const tab = await shop.open(t, 'data?stream=DLQ', 'keeper');
   await tab.press('Send back');
-  await tab.answer('Send back', {}, /FULL has refused it: maximum messages/);
+  await tab.answer('Send back', {}, /FULL refused the message: maximum messages/);
   assert.deepEqual(await counts(), [1, 1]);
   await shop.jsm.streams.update('FULL', { max_msgs: 10 });
-  await tab.answer('Send back', {}, /back in FULL, but also still here: Permissions Violation/);
+  await tab.answer(
+    'Send back',
+    {},
+    /back to FULL, but the dead letter could not be deleted: Permissions Violation/,
+  );
   assert.deepEqual(await counts(), [2, 1]);
   await tab.answer('Cancel');
   await tab.press('Log out');
@@ -102,7 +106,7 @@ test('all go back in their order, but for those that would be lost or lead elsew
   await tab.answer(
     'Send back',
     {},
-    /25 sent back, 3 left here .*Letter \d+: The consumer work is gone/,
+    /25 sent back, 3 not sent .*Dead letter \d+: The consumer work no longer exists/,
   );
   await inspect(tab, 'send-all-back');
   for (const payload of payloads) assert.equal((await worker.next())?.string(), payload.toString());
@@ -136,6 +140,6 @@ test('a letter that has taken the sequence of the one on the page is not removed
   const tab = await shop.open(t, 'data?stream=DLQ');
   await tab.press('Send back');
   await remake('LATER');
-  await tab.answer('Send back', {}, /not stored any more/);
+  await tab.answer('Send back', {}, /no longer stored/);
   assert.equal(await shop.messagesIn('DLQ'), 1);
 });

@@ -141,9 +141,10 @@ test('the server does not start if the option would be a way around TLS, or has 
   const verify = `tls { ${pair}, ca_file: "${pem('ca')}", verify: true }`;
   const refusals = {
     '': /needs a monitoring port/,
-    [`https: -1\n${verify}`]: /cannot ask for the certificates/,
-    [`http: -1\nwebsocket { port: -1, ${verify} }`]: /cannot ask for the certificates/,
-    [`http: "0.0.0.0:-1"\ntls { ${pair} }`]: /would let clients in without TLS/,
+    [`https: -1\n${verify}`]: /cannot be used when clients must present certificates/,
+    [`http: -1\nwebsocket { port: -1, ${verify} }`]:
+      /cannot be used when clients must present certificates/,
+    [`http: "0.0.0.0:-1"\ntls { ${pair} }`]: /would let clients connect without TLS/,
   };
   for (const [config, refusal] of Object.entries(refusals))
     await assert.rejects(start(t, { config }), refusal);

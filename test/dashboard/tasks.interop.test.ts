@@ -133,7 +133,7 @@ test('consumers of MQTT have the client id, for those who may know it', async (t
   await tab.logIn('data', 'admin');
   await task(t, tab, 'see the devices', 1, async () => {
     await browse(tab, 'MQTT devices');
-    await tab.sees(/boiler connected .* valve away .* Retained topics/);
+    await tab.sees(/boiler connected .* valve offline .* Retained topics/);
   });
   await task(t, tab, 'see the consumer of a device', 3, async () => {
     await tab.press('Consumers');
@@ -178,7 +178,7 @@ test('find what is wrong', async (t) => {
   const tab = await shop.open(t, 'data');
 
   await task(t, tab, 'is all well?', 0, () =>
-    tab.sees(/^Overview Needs a look .* mailer has been at its max_ack_pending of 2/),
+    tab.sees(/^Overview Needs attention .* mailer has been at its max_ack_pending of 2/),
   );
   await task(t, tab, 'which consumers lag?', 0, () =>
     tab.sees('mailer JOBS SHOP acks missing 32', '[aria-label="Largest lag"]'),
@@ -214,6 +214,6 @@ test('find what is wrong', async (t) => {
       .row(`${name}offline`)
       .getByRole('link', { name: /stream/ })
       .click();
-    await tab.sees(new RegExp(`Streams that are down with ${name} .* SINGLE`));
+    await tab.sees(new RegExp(`Streams unavailable because ${name} is offline .* SINGLE`));
   });
 });

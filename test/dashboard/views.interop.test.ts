@@ -144,11 +144,13 @@ test('offline it keeps what it has and says so; after a restart it goes on, stil
   await tab.logIn('messages', 'admin');
   await tab.submit('Subscribe', { 'Subscribe to': 'again' });
   await shop.kill();
-  await tab.sees(/Offline The server does not answer. What you see is from .* connection is lost/);
+  await tab.sees(
+    /Offline The server does not respond. The data shown is from .* connection was lost/,
+  );
   await tab.submit('Publish', { 'Publish to': 'again', Payload: 'too early' });
-  await tab.sees('connection is lost', 'form');
+  await tab.sees('connection was lost', 'form');
   await shop.start();
-  await tab.sees(/The server was restarted at(?!.*connection is lost.*Subscribe to)/);
+  await tab.sees(/The server was restarted at(?!.*connection was lost.*Subscribe to)/);
   await tab.submit('Publish', { Payload: 'back' });
   await tab.sees(/1 received .* again back/);
   await tab.press('Streams');

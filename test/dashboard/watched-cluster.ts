@@ -28,7 +28,7 @@ export async function open(t: TestContext, kinds: TargetKind[]) {
   const [n1, n2, n3] = cluster.nodes as [ProcessJsNode, ProcessJsNode, ProcessJsNode];
   const [a, b] = [await cluster.connect(n1), await cluster.connect(n1, 'B')];
   const tab = await openTab(t, pageOf(n1));
-  await tab.sees(/Healthy on this server .* other servers of the cluster are not examined/);
+  await tab.sees(/Healthy on this server .* other servers of the cluster are not checked/);
   await tab.logIn('messages', 'admin');
   await tab.press('Findings');
   const stream = (name: string, more: object = {}, client = a) =>

@@ -6,7 +6,7 @@ import { Note } from '../parts/layout.tsx';
 import type { Config, ConfigField } from './config-fields.ts';
 import { checkedName, parseExactly } from './jetstream-api.ts';
 
-const warning = 'Lower limits take effect at once, and can remove messages.';
+const warning = 'Lower limits take effect immediately, and can remove messages.';
 
 export function NewConfig({
   label,
@@ -54,7 +54,7 @@ function EditJson({ title, config, save }: EditProps) {
   return (
     <Action label="Edit all as JSON" title={title} verb="Save" run={run}>
       <Field name="Configuration" rows={18} value={JSON.stringify(config, null, 2)} />
-      <Note>Here durations are nanoseconds. {warning}</Note>
+      <Note>Durations in JSON are in nanoseconds. {warning}</Note>
     </Action>
   );
 }

@@ -67,15 +67,15 @@ function Chosen({ status, args }: ViewProps) {
   if (meant && meant !== own)
     return (
       <Problem
-        text={`This is in the account ${meant}, and you are in ${own}. Log out, and log in as a user of ${meant}.`}
+        text={`This link is for the account ${meant}, but you are logged in to ${own}. Log out, and log in as a user of ${meant}.`}
       />
     );
   if (own !== undefined && own === status.systemAccount)
     return (
       <Note>
-        The system account has no streams of its own, and cannot read those of others. It shows the
-        whole cluster under Findings, Streams, Consumers and Servers. To read messages, log out, and
-        in as a user of their account.
+        The system account has no streams of its own, and cannot read the streams of other accounts.
+        It shows the whole cluster under Findings, Streams, Consumers and Servers. To read messages,
+        log out and then log in as a user of the account that has the stream.
       </Note>
     );
   const start = /^[1-9]\d{0,14}$/.exec(args.get('seq') ?? '')?.[0];
@@ -122,7 +122,7 @@ function StreamList({ kind }: { kind: StreamKind }) {
         label={kind.label}
         columns={columns}
         rows={names && shown.map(rowOf)}
-        empty="There are none."
+        empty={`No ${kind.noun}s were found.`}
       />
       <Pager {...pager} />
     </Card>

@@ -49,10 +49,11 @@ export async function sendBack(holder: string, message: Message): Promise<void> 
   const letter = letterOf(message);
   if (letter === undefined) throw new Unsendable('This message is not a dead letter');
   await checkTarget(letter).catch((error: Error) => {
-    if (error.cause === noStreamCode) throw new Unsendable(`The stream ${letter.stream} is gone`);
+    if (error.cause === noStreamCode)
+      throw new Unsendable(`The stream ${letter.stream} no longer exists`);
     if (error.cause !== noConsumerCode) throw error;
     throw new Unsendable(
-      `The consumer ${letter.consumer} is gone, so ${letter.stream} may drop it`,
+      `The consumer ${letter.consumer} no longer exists, so ${letter.stream} may drop the message`,
     );
   });
   const { sequence: seq, time } = message;
@@ -62,7 +63,9 @@ export async function sendBack(holder: string, message: Message): Promise<void> 
   const headers = ownHeaders(original, added);
   await storeMessage(letter.stream, letter.subject, original.data, { headers });
   await api(`STREAM.MSG.DELETE.${holder}`, { seq, no_erase: true }).catch((error) => {
-    throw new Error(`It is back in ${letter.stream}, but also still here: ${reasonOf(error)}`);
+    throw new Error(
+      `The message was sent back to ${letter.stream}, but the dead letter could not be deleted: ${reasonOf(error)}`,
+    );
   });
 }
 
@@ -73,7 +76,9 @@ async function checkTarget({ stream, consumer, subject }: Letter): Promise<void>
   const { subject_transform: transform, retention } = info.config;
   const isChanged = transform !== undefined && matchesSubject(transform.src || '>', subject);
   if (!acknowledges(info, subject) || isChanged)
-    throw new Unsendable(`${stream} does not store what is published to ${subject} as it is`);
+    throw new Unsendable(
+      `${stream} does not store and acknowledge messages on ${subject} unchanged`,
+    );
   if (retention !== 'interest') return;
   // Such a stream acknowledges, and drops, what no consumer wants.
   const { config } = await api<ConsumerInfo>(`CONSUMER.INFO.${stream}.${consumer}`);
@@ -90,7 +95,7 @@ async function originalOf(message: Message, { stream, subject }: Letter): Promis
     ? await getMessage(stream, { seq }, Number.POSITIVE_INFINITY)
     : undefined;
   if (found?.subject === subject && found.time === factOf(message, 'Time')) return found;
-  throw new Unsendable(`It has no payload, and ${stream} no longer has the message`);
+  throw new Unsendable(`The dead letter has no payload, and ${stream} no longer has the message`);
 }
 
 /** Those of the publisher, byte for byte; the library would refuse some, and change others. */

@@ -68,11 +68,11 @@ export async function request<Answer>(
     .request(checkedSubject(subject), payload, options)
     .catch((error) => {
       if (error instanceof TimeoutError)
-        throw new Error('No response: its server is down, or it has no leader');
+        throw new Error('No response: the server is down, or there is no leader');
       const isUnheard = error instanceof RequestError && error.isNoResponders();
       throw isUnheard
         ? new Error(
-            `JetStream does not answer on ${subject}. Is JetStream enabled for this account?`,
+            `JetStream does not respond on ${subject}. Is JetStream enabled for this account?`,
           )
         : error;
     });
@@ -97,7 +97,7 @@ export function parseExactly(text: string) {
 /** A name becomes one token of a subject. */
 export function checkedName(name: string): string {
   if (/^[^ \t\r\n.*>/\\]+$/.test(name)) return name;
-  throw new Error(`"${name}" is not a valid name: leave out spaces and . * > / \\`);
+  throw new Error(`"${name}" is not a valid name: it cannot contain spaces or . * > / \\`);
 }
 
 export async function streamNames(): Promise<string[]> {
@@ -136,7 +136,7 @@ export async function getMessage(
 export async function readAgain({ stream, sequence: seq, time }: Message): Promise<Message> {
   const whole = stream && (await getMessage(stream, { seq }, Number.POSITIVE_INFINITY));
   if (whole && whole.time === time) return whole;
-  throw new Error('This message is not stored any more');
+  throw new Error('This message is no longer stored');
 }
 
 /** All of the payload, of which the page may have kept the beginning only. */

@@ -20,7 +20,7 @@ export async function writeKey(
     if ((error as Error).cause !== wrongSequenceCode) throw error;
     throw new Error(
       sequence === 0
-        ? 'This key exists. Edit it in the list.'
+        ? 'This key already exists. Edit it in the list.'
         : 'This key was changed in the meantime. Refresh, and try again.',
     );
   }

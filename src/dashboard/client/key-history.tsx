@@ -29,7 +29,7 @@ const restoreColumn = (newest: Message | undefined): Column<Message> =>
       !isDeleted(entry) && (
         <Action
           verb="Restore"
-          title={`Give the key ${keyOf(entry.subject)} the value of revision ${entry.sequence}?`}
+          title={`Restore the key ${keyOf(entry.subject)} to revision ${entry.sequence}?`}
           run={async () => writeKey(newest, await wholeData(entry))}
         />
       ),
@@ -48,7 +48,7 @@ export function KeyHistory({ stream, subject }: { stream: string; subject: strin
   });
   return (
     <>
-      <Note>The key is watched: new revisions appear while this is open.</Note>
+      <Note>New revisions appear automatically while this dialog is open.</Note>
       <Problem text={error} />
       <Loading when={entries === undefined && error === undefined} />
       <Table
@@ -56,7 +56,7 @@ export function KeyHistory({ stream, subject }: { stream: string; subject: strin
         columns={[revisionColumn, ...contentColumns, restoreColumn(entries?.[0])]}
         rows={entries}
         keyOf={(entry) => entry.sequence}
-        empty="It has none."
+        empty="This key has no revisions."
       />
     </>
   );

@@ -49,12 +49,12 @@ export function LastMessages({ label, stream, prefix, nameOf, columns, tools, is
         label={label}
         columns={columns}
         rows={isLoading ? undefined : rows}
-        empty="There are none."
+        empty="No entries were found."
       />
       <Pager {...pager} />
       {total > subjects.length && (
         <Note>
-          These are the first {count(subjects.length)} of {count(total)}.
+          Showing the first {count(subjects.length)} of {count(total)}.
         </Note>
       )}
     </Card>

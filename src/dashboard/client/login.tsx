@@ -24,7 +24,7 @@ interface Method {
 
 const secret = (name: string) => <Field key={name} name={name} type="password" />;
 
-const withoutLogin = 'Nothing (the server asks for no login)';
+const withoutLogin = 'No credentials (the server does not require a login)';
 
 const methods: Record<string, Method> = {
   'User and password': {
@@ -117,7 +117,7 @@ function NoListener() {
   return (
     <>
       <Note>
-        This server has no WebSocket port for this page. Start it with the flag -ui beside -m, or
+        This server has no WebSocket port for this page. Start it with both the -ui and -m flags, or
         with this line in its configuration:
       </Note>
       <pre>dashboard_login: true</pre>
@@ -158,7 +158,7 @@ function explained(error: unknown, address: string): Error {
   if (/auth|nkey|credentials|inbox|maximum/i.test(reason)) return new Error(reason);
   if (address === ownAddress() && !/^(localhost|[\d.]+|\[.*\])$/.test(location.hostname))
     return new Error(
-      `No connection to ${address} (${reason}). Open this page by the server's IP address, or add ${location.hostname} to dashboard_hosts in its configuration. A proxy must pass on WebSockets and the Host header.`,
+      `No connection to ${address} (${reason}). Open this page by the server's IP address, or add ${location.hostname} to dashboard_hosts in its configuration. A proxy must forward WebSocket connections and the Host header.`,
     );
   return new Error(
     `No connection to ${address} (${reason}). Check the address, the certificate, and that the server allows the origin ${location.origin}.`,

@@ -50,7 +50,7 @@ function MessageDetails({ message }: { message: Message }) {
       <Facts of={facts} />
       <div class="actions message-tools">
         {formatted !== undefined && (
-          <Button onClick={() => setRaw(!isRaw)}>{isRaw ? 'Formatted' : 'As it was sent'}</Button>
+          <Button onClick={() => setRaw(!isRaw)}>{isRaw ? 'Formatted' : 'Raw'}</Button>
         )}
         {isSecureContext && <Copy key={isRaw} text={shown} />}
         <PublishAgain message={message} />
@@ -58,7 +58,7 @@ function MessageDetails({ message }: { message: Message }) {
       </div>
       {headers && <pre>{visible(headers)}</pre>}
       <pre>{visible(shown)}</pre>
-      {size > keptBytesMax && <Note>These are the first {bytes(keptBytesMax)}.</Note>}
+      {size > keptBytesMax && <Note>Showing the first {bytes(keptBytesMax)}.</Note>}
     </>
   );
 }

@@ -109,5 +109,7 @@ export function payloadOf(message: Message, bytesMax = keptBytesMax): string {
 /** White space would end the subject in the protocol's line. */
 export function checkedSubject(subject: string): string {
   if (/^[^ \t\r\n.]+(\.[^ \t\r\n.]+)*$/.test(subject)) return subject;
-  throw new Error(`"${subject}" is not a valid subject: write tokens without spaces between dots`);
+  throw new Error(
+    `"${subject}" is not a valid subject: use tokens separated by dots, without spaces`,
+  );
 }

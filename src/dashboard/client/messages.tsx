@@ -60,7 +60,7 @@ function Console() {
           columns={messageColumns}
           rows={tap?.messages}
           keyOf={(message) => message.sequence}
-          empty="No message yet."
+          empty="No messages received yet."
         />
       </Card>
       <div class="stack">
@@ -71,7 +71,7 @@ function Console() {
               label="Busiest subjects"
               columns={subjectColumns}
               rows={busiest}
-              empty="None yet."
+              empty="No subjects seen yet."
             />
           </Card>
         )}

@@ -116,11 +116,11 @@ export function MqttDevices({ tools }: { tools: ComponentChildren }) {
         label="Devices"
         columns={deviceColumns}
         rows={rows.length > 0 || scan.state === 'ended' || isUnused ? rows : undefined}
-        empty="There are none."
+        empty="No devices were found."
       />
       <Pager {...pager} />
       {!isRunning && scan.state !== 'ended' && scan.read > 0 && (
-        <Note>These are the first {count(scan.read)} sessions.</Note>
+        <Note>Showing the first {count(scan.read)} sessions.</Note>
       )}
     </Card>
   );
@@ -138,8 +138,8 @@ async function presenceOf(device: Device): Promise<Presence> {
   const isConnected =
     infos.length > 0 ? infos.some((info) => info.push_bound) : await isConnectedHere(device.id);
   const isKnown = infos.length > 0 || leftMs > 0 || !connected().info?.cluster;
-  const away = leftMs > 0 ? `away since ${time(leftMs)}` : 'away';
-  const state = isConnected ? 'connected' : isKnown ? away : 'away or on another server';
+  const away = leftMs > 0 ? `offline since ${time(leftMs)}` : 'offline';
+  const state = isConnected ? 'connected' : isKnown ? away : 'offline or on another server';
   return { state, queued: sum('num_pending'), unacknowledged: sum('num_ack_pending') };
 }
 

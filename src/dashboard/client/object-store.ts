@@ -46,7 +46,7 @@ export function objectInfoOf(message: Message): ObjectInfo | undefined {
 
 function checkSize(size: number): void {
   if (size > objectBytesMax)
-    throw new Error(`For more than ${bytes(objectBytesMax)}, use the nats CLI`);
+    throw new Error(`For objects larger than ${bytes(objectBytesMax)}, use the nats CLI`);
 }
 
 async function digestOf(blob: Blob): Promise<string> {
@@ -85,7 +85,7 @@ export async function writeObject(bucket: string, file: File): Promise<void> {
   const subject = `$O.${bucket}.M.${toBase64Url(encode(file.name))}`;
   const last = await getMessage(`OBJ_${bucket}`, { last_by_subj: subject });
   if (last && !objectInfoOf(last)?.deleted)
-    throw new Error(`${file.name} exists. Delete it first.`);
+    throw new Error(`${file.name} already exists. Delete it first.`);
   const step = info.options.max_chunk_size;
   try {
     for (let at = 0; at < file.size; at += step) {

@@ -32,13 +32,13 @@ export function PublishAgain({ message }: { message: Message }) {
       <Field name="To subject" value={subject} />
       <Field name="New headers" value={lines.join('\n')} rows={3} optional />
       {text === undefined ? (
-        <Note>Its payload of {bytes(size)} is sent as it is.</Note>
+        <Note>The payload of {bytes(size)} is sent unchanged.</Note>
       ) : (
         <Field name="New payload" value={text} rows={8} optional />
       )}
       <Note>
-        Every subscriber and consumer of the subject gets it. Headers that begin with Nats- were
-        left out.
+        Every subscriber and consumer of the subject receives the message. Headers that begin with
+        Nats- were removed.
       </Note>
     </Action>
   );

@@ -16,7 +16,7 @@ interface Progress {
 }
 
 const promise =
-  'Every consumer of the subject gets it again. A letter is removed here only after its stream has stored it.';
+  'Every consumer of the subject receives the message again. A dead letter is deleted only after the original stream has stored the message.';
 
 export const holdsDeadLetters = ({ config }: StreamInfo): boolean =>
   (config.subjects ?? []).some((subject) => subject.startsWith('_DLQ.'));
@@ -27,11 +27,11 @@ export function SendBack({ message }: { message: Message }) {
   return (
     <Action
       verb="Send back"
-      title={`Send this letter back to ${letter.stream}?`}
+      title={`Send this dead letter back to ${letter.stream}?`}
       run={async () => sendBack(holder, await readAgain(message))}
     >
       <Note>
-        It is published to <Text of={letter.subject} />. {promise}
+        The message is published to <Text of={letter.subject} />. {promise}
       </Note>
     </Action>
   );
@@ -40,17 +40,18 @@ export function SendBack({ message }: { message: Message }) {
 export function SendAllBack({ stream, filter }: { stream: string; filter: string }) {
   const progress = new Shared<Progress | undefined>(undefined);
   const run = (values: Values) =>
-    sendAllBack(stream, checkedSubject(values('Letters').trim()), progress);
+    sendAllBack(stream, checkedSubject(values('Subject filter').trim()), progress);
   return (
     <Action
       label="Send all back"
-      title={`Send the letters of ${stream} back?`}
+      title={`Send the dead letters in ${stream} back?`}
       verb="Send back"
       run={run}
     >
-      <Field name="Letters" value={filter === '>' ? '_DLQ.>' : filter} />
+      <Field name="Subject filter" value={filter === '>' ? '_DLQ.>' : filter} />
       <Note>
-        Those of one consumer are {'_DLQ.<stream>.<consumer>.>'}. {promise} Cancel stops it.
+        To select one consumer, use {'_DLQ.<stream>.<consumer>.>'}. {promise} Press Cancel to stop
+        sending.
       </Note>
       <Sent progress={progress} />
     </Action>
@@ -62,7 +63,7 @@ function Sent({ progress }: { progress: Shared<Progress | undefined> }) {
   return (
     <p role="status">
       {sent !== undefined && `${count(sent)} sent back`}
-      {left > 0 && `, ${count(left)} left here`}
+      {left > 0 && `, ${count(left)} not sent`}
     </p>
   );
 }
@@ -86,7 +87,7 @@ async function sendAllBack(
     reload();
   }
   if (done.reason !== undefined) throw new Error(done.reason);
-  if (done.sent === 0) throw new Error(`There are no letters on ${filter}`);
+  if (done.sent === 0) throw new Error(`There are no dead letters on ${filter}`);
 }
 
 async function sendOne(stream: string, message: Message, done: Progress): Promise<void> {
@@ -94,7 +95,7 @@ async function sendOne(stream: string, message: Message, done: Progress): Promis
     await sendBack(stream, message);
     done.sent++;
   } catch (error) {
-    const reason = `Letter ${message.sequence}: ${reasonOf(error)}`;
+    const reason = `Dead letter ${message.sequence}: ${reasonOf(error)}`;
     if (!(error instanceof Unsendable)) throw new Error(reason);
     done.left++;
     done.reason ??= reason;

@@ -51,7 +51,7 @@ async function follow(client: NatsConnection): Promise<void> {
   for await (const status of client.status()) {
     if (status.type === 'error') refusal = status.error;
     if (status.type === 'disconnect')
-      tell({ ...session.value, problem: 'The connection is lost. Trying again.' });
+      tell({ ...session.value, problem: 'The connection was lost. Reconnecting.' });
     if (status.type !== 'reconnect') continue;
     tell({ ...session.value, problem: undefined });
     reload();

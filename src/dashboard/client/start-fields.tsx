@@ -15,11 +15,12 @@ export function StartFields() {
 /** Undefined: both fields are empty. */
 export async function startOf(stream: string, values: Values): Promise<number | undefined> {
   const [sequence, time] = [values('From sequence').trim(), values('From time').trim()];
-  if (sequence && time) throw new Error('Give a sequence or a time, not both');
+  if (sequence && time) throw new Error('Enter a sequence or a time, not both');
   if (sequence) return Math.max(1, parseCount(sequence));
   if (!time) return undefined;
   const date = parseTime(time);
   const first = await getMessage(stream, { start_time: date.toISOString(), next_by_subj: '>' }, 0);
-  if (first === undefined) throw new Error(`Nothing was stored since ${date.toLocaleString('sv')}`);
+  if (first === undefined)
+    throw new Error(`No messages were stored since ${date.toLocaleString('sv')}`);
   return first.sequence;
 }

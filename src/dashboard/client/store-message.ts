@@ -28,10 +28,10 @@ export async function storeMessage(
   for await (const reply of replies) {
     const { stream: named, seq, error } = acknowledgementOf(reply);
     if (named !== stream) continue;
-    if (error) throw new Error(`${stream} has refused it: ${error.description}`);
+    if (error) throw new Error(`${stream} refused the message: ${error.description}`);
     if (typeof seq === 'number' && seq > 0) return;
   }
-  throw new Error(`${stream} has not acknowledged it`);
+  throw new Error(`${stream} did not acknowledge the message`);
 }
 
 function acknowledgementOf(reply: Msg): Acknowledgement {

@@ -105,14 +105,14 @@ export function StoredMessages({ info, hasActions, start }: Props) {
         <div class="actions note">
           <SearchProgress scan={scan} from={Math.max(from, state.first_seq)} to={state.last_seq} />
           {isRunning && <Button onClick={() => scan.halt()}>Stop</Button>}
-          {hasMore && <Button onClick={goOn}>Search on</Button>}
+          {hasMore && <Button onClick={goOn}>Continue search</Button>}
         </div>
       )}
       <Table
         label="Stored messages"
         columns={columns}
         rows={scan.found.length > 0 || scan.state === 'ended' ? scan.found : undefined}
-        empty={`There are none from sequence ${from} on.`}
+        empty={`No messages were found at or after sequence ${from}.`}
       />
     </Card>
   );

@@ -52,7 +52,7 @@ export function StreamConsumers({ stream }: { stream: string }) {
       <Problem
         text={
           page?.missing &&
-          `Unavailable, as their server does not answer: ${page.missing.join(', ')}`
+          `These consumers are unavailable because their server does not respond: ${page.missing.join(', ')}`
         }
       />
       <Loading when={!page && !error} />
@@ -60,7 +60,9 @@ export function StreamConsumers({ stream }: { stream: string }) {
         label="Consumers"
         columns={columns}
         rows={page?.consumers.slice(0, rowsPerPage)}
-        empty={page?.missing ? 'It has no others.' : 'It has none.'}
+        empty={
+          page?.missing ? 'This stream has no other consumers.' : 'This stream has no consumers.'
+        }
       />
       <Pager page={page} onTurn={setOffset} />
     </Card>
@@ -96,9 +98,9 @@ function ResetConsumer({ stream_name: stream, name, ack_floor: floor }: Consumer
   return (
     <Action verb="Reset" title={`Reset the consumer ${name}?`} run={reset}>
       <Note>
-        It delivers everything from there on again, and skips all before it: a work queue or an
-        interest stream removes what is skipped. With both fields empty, it begins behind its ack
-        floor, which was {count(floor.stream_seq)}.
+        The consumer delivers all messages again from the position that you enter, and skips earlier
+        messages. A work queue or interest stream removes the skipped messages. If both fields are
+        empty, delivery starts after the ack floor, which was {count(floor.stream_seq)}.
       </Note>
       <StartFields />
     </Action>
@@ -134,7 +136,7 @@ function ConsumerActions(info: ConsumerInfo) {
         title={`Delete the consumer ${name}?`}
         run={() => api(`CONSUMER.DELETE.${stream}.${name}`)}
       >
-        <Note>Its position in the stream is lost.</Note>
+        <Note>The position of the consumer in the stream will be lost.</Note>
       </Action>
     </>
   );

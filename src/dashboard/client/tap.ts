@@ -55,7 +55,7 @@ export class Tap {
     this.second.bytes += msg.data.length;
     if (++this.second.msgs <= perSecondMax.msgs && this.second.bytes <= perSecondMax.bytes) return;
     this.stop(
-      `Stopped at more than ${count(perSecondMax.msgs)} messages or ${bytes(perSecondMax.bytes)} a second. Choose a narrower subject.`,
+      `The subscription was stopped because it received more than ${count(perSecondMax.msgs)} messages or ${bytes(perSecondMax.bytes)} per second. Choose a narrower subject.`,
     );
   }
 

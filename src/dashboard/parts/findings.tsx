@@ -50,7 +50,7 @@ export function FindingList({ rows }: { rows: readonly Finding[] }) {
 export function FindingsOf({ args }: { args: Record<string, string> }) {
   const rows = useDocument('findings', args).value?.rows ?? [];
   return rows.length === 0 ? null : (
-    <Card title="What is wrong here">
+    <Card title="Problems found">
       <FindingList rows={rows} />
     </Card>
   );
@@ -60,9 +60,9 @@ export function FindingsOf({ args }: { args: Record<string, string> }) {
 export function ScopeNote() {
   return useShared(findings)?.isPartial ? (
     <Note>
-      The other servers of the cluster are not examined, and what runs only on them is not shown. To
-      see all, <a href={linkTo('messages')}>log in</a> as a user of the system account, or set{' '}
-      <code>monitor_cluster: true</code>.
+      The other servers of the cluster are not checked, and streams and consumers that run only on
+      them are not shown. To see the whole cluster, <a href={linkTo('messages')}>log in</a> as a
+      user of the system account, or set <code>monitor_cluster: true</code>.
     </Note>
   ) : null;
 }

@@ -66,7 +66,7 @@ export function Health({ server, findings, always, listedMax, isOfAsset }: Props
 
 function verdictOf({ status, error }: Server, findings: Loaded<Findings>): Verdict {
   if (error !== undefined) {
-    const age = status ? ` What you see is from ${time(status.nowMs)}.` : '';
+    const age = status ? ` The data shown is from ${time(status.nowMs)}.` : '';
     return {
       tone: 'bad',
       word: 'Offline',
@@ -78,10 +78,10 @@ function verdictOf({ status, error }: Server, findings: Loaded<Findings>): Verdi
     return { tone: 'plain', word: 'Loading', reasons: [] };
   const hasSlow = rows.some(({ kind }) => kind === 'slow_consumers');
   const reasons = [...recentEvents(status, hasSlow)];
-  if (findings.error) reasons.push(`The findings are not current: ${visible(findings.error, 200)}`);
+  if (findings.error) reasons.push(`The findings are out of date: ${visible(findings.error, 200)}`);
   if (found === 'critical') return { tone: 'bad', word: 'Unhealthy', reasons };
   if (found === 'warning' || reasons.length > 0)
-    return { tone: 'warn', word: 'Needs a look', reasons };
+    return { tone: 'warn', word: 'Needs attention', reasons };
   return { tone: 'good', word: isPartial ? 'Healthy on this server' : 'Healthy', reasons };
 }
 

@@ -14,7 +14,7 @@ export function Replicas({ group, self }: { group: Group; self: string }) {
   return (
     <span class="badges">
       {leader ? (
-        <Member name={leader} state={['good', 'leads']} />
+        <Member name={leader} state={['good', 'leader']} />
       ) : (
         <Badge tone="bad">no leader</Badge>
       )}

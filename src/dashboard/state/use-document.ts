@@ -31,7 +31,7 @@ export async function fetchDocument<Name extends keyof Documents>(
   }
   const url = withArguments(`${location.pathname.replace(/\/$/, '')}/${name}`, args);
   const response = await fetch(url, { signal }).catch(() => {
-    throw new Error('The server does not answer');
+    throw new Error('The server does not respond');
   });
   if (!response.ok) throw new Error((await response.text()).trim() || `HTTP ${response.status}`);
   return response.json();

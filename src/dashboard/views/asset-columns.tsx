@@ -9,7 +9,9 @@ import { Copies } from '../parts/replicas.tsx';
 import { type Column, numberColumn, textColumn } from '../parts/table.tsx';
 
 export const noneOf = (things: string, { jetstream }: Status): string =>
-  jetstream ? `There are no ${things} here.` : 'JetStream is off. The flag -js turns it on.';
+  jetstream
+    ? `There are no ${things} here.`
+    : 'JetStream is disabled. Start the server with -js to enable it.';
 
 export const limitOf = (max: number, format: (value: number) => string = count): string =>
   max > 0 ? format(max) : 'none';

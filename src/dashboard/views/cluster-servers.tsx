@@ -9,7 +9,7 @@ import { linkTo } from '../state/route.ts';
 
 const states = {
   examined: ['good', 'up'],
-  unasked: ['plain', 'not examined'],
+  unasked: ['plain', 'not checked'],
   missing: ['warn', 'no report'],
   offline: ['bad', 'offline'],
 } as const;
@@ -43,12 +43,12 @@ function columnsOf({ nowMs }: Status): Column<ServerRow>[] {
   return [
     textColumn('Server', (row) => row.name, 'name'),
     textColumn('State', stateOf),
-    textColumn('Down with it', downOf),
+    textColumn('Unavailable as a result', downOf),
     minorColumn('Version', (row) => row.version),
-    examined('Up', (row) => duration(nowMs - row.startMs)),
+    examined('Uptime', (row) => duration(nowMs - row.startMs)),
     examined('Clients', (row) => count(row.connections)),
-    examined('Leads streams', (row) => count(row.streams)),
-    examined('Leads consumers', (row) => count(row.consumers)),
+    examined('Stream leaders', (row) => count(row.streams)),
+    examined('Consumer leaders', (row) => count(row.consumers)),
   ];
 }
 
@@ -59,7 +59,7 @@ export function ClusterServers({ status }: { status: Status }) {
       label="Servers of the cluster"
       columns={columnsOf(status)}
       sort="name"
-      empty="There are none."
+      empty="No servers were found."
     />
   );
 }

@@ -93,7 +93,7 @@ export function Connections({ args }: ViewProps) {
       columns={closed ? closedColumns : openColumns}
       keyOf={({ info }) => info.cid}
       sort={closed ? '-stop' : 'cid'}
-      empty={closed ? 'No connection was closed yet.' : 'Nobody is connected.'}
+      empty={closed ? 'There are no closed connections.' : 'No clients are connected.'}
       tools={<Tabs label="State" links={tabs} current={closed ? 'Closed' : 'Open'} />}
     />
   );
@@ -118,7 +118,7 @@ function Connection({ cid }: { cid: string }) {
         args={{ cid }}
         columns={subscriptionColumns}
         sort="subject"
-        empty="It has none."
+        empty="This connection has no subscriptions."
       />
     </>
   );

@@ -73,7 +73,7 @@ export function behindOf({ behindSinceMs, reportedMs }: ConsumerRow) {
 
 function hiddenOf({ hidden }: Consumers): string | undefined {
   if (hidden === 0) return undefined;
-  return `${count(hidden)} ${hidden === 1 ? 'consumer of MQTT is' : 'consumers of MQTT are'} hidden.`;
+  return `${count(hidden)} ${hidden === 1 ? 'MQTT consumer is' : 'MQTT consumers are'} hidden.`;
 }
 
 /** The list of one stream, or of what is down with a server, is always complete. */
@@ -89,7 +89,7 @@ export function ConsumerList({ status, args }: { status: Status; args: Arguments
   return (
     <ServerList
       name="consumers"
-      label={args.down ? `Consumers that are down with ${args.down}` : 'Consumers'}
+      label={args.down ? `Consumers unavailable because ${args.down} is offline` : 'Consumers'}
       args={{ ...args, hide_mqtt: mayHide && !showsMqtt }}
       tools={mayHide && choice}
       hiddenOf={hiddenOf}
@@ -110,7 +110,7 @@ export function FurthestBehind({ status }: { status: Status }) {
         columns={columnsOf(status)}
         rows={page?.rows.slice(0, furthestMax)}
         keyOf={pageOf}
-        empty={(page && hiddenOf(page)) ?? 'There are none.'}
+        empty={(page && hiddenOf(page)) ?? 'There are no consumers.'}
       />
     </Card>
   );

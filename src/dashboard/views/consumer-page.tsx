@@ -50,7 +50,9 @@ export function ConsumerPage({ status, args }: Props) {
       <Card title={`Consumer ${args.consumer}`} tools={tools}>
         <Problem text={error} />
         {row && <Facts of={settingsOf(row, status, device)} />}
-        {value && !row && <Note>There is no such consumer in what this page shows.</Note>}
+        {value && !row && (
+          <Note>This consumer was not found on the servers that this page shows.</Note>
+        )}
       </Card>
       {row?.presence === 'reported' && (
         <>
@@ -77,9 +79,9 @@ function settingsOf(row: ConsumerRow, status: Status, device: string | undefined
     Account: account,
     Kind: `${row.isDurable ? 'durable' : 'ephemeral'}, ${row.isPush ? 'push' : 'pull'}`,
     Filter: row.filters.join(', '),
-    'Wait for an ack': ackWaitMs > 0 && (ackWaitMs < 1000 ? millis : duration)(ackWaitMs),
-    'Limit of unacked': limitOf(row.maxAckPending),
-    'Limit of deliveries': limitOf(row.maxDeliver),
+    'Ack wait': ackWaitMs > 0 && (ackWaitMs < 1000 ? millis : duration)(ackWaitMs),
+    'Max unacknowledged': limitOf(row.maxAckPending),
+    'Max deliveries': limitOf(row.maxDeliver),
     'Paused until': row.pausedUntilMs > 0 && time(row.pausedUntilMs),
     Replicas: status.cluster && <Copies row={row} />,
   };
@@ -106,7 +108,7 @@ function progressOf(row: ConsumerRow) {
 }
 
 function oldestOf({ oldest, unacked, ackFloor, account, stream }: ConsumerRow) {
-  if (oldest === undefined) return unacked > 0 && `the first after ${count(ackFloor)}`;
+  if (oldest === undefined) return unacked > 0 && `the first message after ${count(ackFloor)}`;
   const { sequence, deliveries } = oldest;
   return (
     <>

@@ -19,7 +19,7 @@ export function Findings() {
       <Problem text={error} />
       <FindingList rows={page?.rows ?? []} />
       {page?.status && page.total === 0 && (
-        <Note>{asked.search ? 'Nothing matches the search.' : 'Nothing was found.'}</Note>
+        <Note>{asked.search ? 'Nothing matches the search.' : 'No problems were found.'}</Note>
       )}
       <Pager page={page} onTurn={(offset) => ask({ ...asked, offset })} />
     </Card>

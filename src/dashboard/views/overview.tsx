@@ -74,9 +74,10 @@ export function Overview({ status }: ViewProps) {
       {status.cluster && (
         <Note>
           {isPartial === false
-            ? 'Streams and consumers are those of the whole cluster. All other'
+            ? 'The stream and consumer counts cover the whole cluster. All other'
             : 'All'}{' '}
-          figures are of this server. Its rates include the messages that servers send each other.
+          figures are for this server only. The rates include the messages that servers send each
+          other.
         </Note>
       )}
       <DataLinks status={status} streams={streams} />

@@ -15,7 +15,7 @@ const keyOf = ({ cid, server }: ReceiverRow): string => `${cid} ${server}`;
 
 function columnsOf(status: Status): Column<Seen>[] {
   const nameOf = ({ cid, name, server }: Seen) => {
-    if (cid === 0) return 'a client behind that server';
+    if (cid === 0) return 'a client connected through that server';
     const text = name || `connection ${cid}`;
     return server === status.name ? <Link to={linkTo('connections', { cid })} text={text} /> : text;
   };
@@ -30,7 +30,7 @@ function columnsOf(status: Status): Column<Seen>[] {
 function emptyText({ leads, waiting, isPush }: ConsumerRow): string {
   if (!leads) return 'Only the leader has this information.';
   if (waiting > 0) return 'A client is waiting, but its server does not report which one.';
-  return isPush ? 'Nobody listens.' : 'No pull waits.';
+  return isPush ? 'No client is subscribed.' : 'No pull requests are waiting.';
 }
 
 export function Receivers({ status, row }: { status: Status; row: ConsumerRow }) {
@@ -43,7 +43,7 @@ export function Receivers({ status, row }: { status: Status; row: ConsumerRow })
     return [...latest.values()].filter((one) => seenMs - one.seenMs < keptMs).slice(-rowsPerPage);
   });
   return (
-    <Card title="Who consumes">
+    <Card title="Consuming clients">
       <Problem text={error} />
       <Table
         label="Clients"

@@ -32,7 +32,7 @@ export function ServerMap({ status, links }: { status: Status; links: Links }) {
           class="map"
           viewBox={`${left} ${top} ${-2 * left} ${-2 * top}`}
           role="img"
-          aria-label="The links of the table below"
+          aria-label="Map of the links in the table below"
         >
           {placed.map((node) => (
             <Linked key={`${node.kind} ${node.name}`} {...node} />
@@ -48,7 +48,7 @@ export function ServerMap({ status, links }: { status: Status; links: Links }) {
         </svg>
       </section>
       {links.total > nodesMax && (
-        <Note>{count(links.total - nodesMax)} more are in the table.</Note>
+        <Note>{count(links.total - nodesMax)} more links are in the table.</Note>
       )}
     </>
   );

@@ -46,7 +46,9 @@ export function StreamPage({ status, args }: Props) {
       <Card title={`Stream ${args.stream}`} tools={tools}>
         <Problem text={error} />
         {row && <Facts of={factsOf(row, status)} />}
-        {value && !row && <Note>There is no such stream in what this page shows.</Note>}
+        {value && !row && (
+          <Note>This stream was not found on the servers that this page shows.</Note>
+        )}
       </Card>
       {row?.presence === 'reported' && (
         <div class="plots">
@@ -74,9 +76,9 @@ function factsOf(row: StreamRow, status: Status) {
     Size: isReported && sizeOf(row),
     Sequences: row.msgs > 0 && `${count(row.firstSequence)} to ${count(row.lastSequence)}`,
     'Last message': row.lastMs > 0 && time(row.lastMs),
-    'Limit of messages': limitOf(row.maxMsgs),
-    'Limit of size': limitOf(row.maxBytes, bytes),
-    'Limit of age': limitOf(row.maxAgeMs, duration),
+    'Message limit': limitOf(row.maxMsgs),
+    'Size limit': limitOf(row.maxBytes, bytes),
+    'Age limit': limitOf(row.maxAgeMs, duration),
     Replicas: status.cluster && <Copies row={row} />,
   };
 }

@@ -43,7 +43,7 @@ export function Streams({ status, args }: ViewProps) {
   return (
     <ServerList
       name="streams"
-      label={down ? `Streams that are down with ${down}` : 'Streams'}
+      label={down ? `Streams unavailable because ${down} is offline` : 'Streams'}
       args={down ? { down } : {}}
       columns={columnsOf(status)}
       keyOf={({ account, name }) => `${account} ${name}`}

@@ -28,7 +28,7 @@ export function Subjects({ args }: ViewProps) {
   const subject = args.get('subject') ?? '';
   return (
     <>
-      <Card title="Who listens?">
+      <Card title="Find subscribers">
         <Form
           inline
           verb="Find"

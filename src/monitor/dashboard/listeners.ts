@@ -18,7 +18,9 @@ export function buildListeners(from: Dashboard, query: Query) {
   const { context } = from;
   const subject = query.latin1('subject');
   if (!isValidSubject(subject)) {
-    throw new BadArgumentError('A subject is tokens without spaces between dots, like orders.eu.1');
+    throw new BadArgumentError(
+      'A subject consists of tokens separated by dots, without spaces, such as orders.eu.1',
+    );
   }
   function* piecesOf(account: Account) {
     yield* account.sublist.pieces();

@@ -125,7 +125,7 @@ function notPulled(one: ConsumerCase): Diagnosis | undefined {
     return lag > 0 ? stalled(one) : undefined;
   // The one ends by itself, and a device may sleep.
   if (!isDurable || stream.startsWith('$MQTT_')) return undefined;
-  const nobody = isPush ? 'no client is subscribed to its deliver subject' : 'nobody pulls';
+  const nobody = isPush ? 'no client is subscribed to its deliver subject' : 'no client is pulling';
   return [
     'consumer_not_pulled',
     `has ${counted(lag + unacked, 'message')} waiting, and ${nobody}`,

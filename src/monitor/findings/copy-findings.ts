@@ -65,7 +65,7 @@ export function* replicasBehind(
     if (current || offline || isLeaving(name)) continue;
     const asset = assetText(place);
     if (!lasting.hasSettled(`behind ${asset} ${name} ${lag < farBehind ? position : ''}`)) continue;
-    const how = lag > 0 ? `is ${digits(lag)} behind` : 'does not answer';
+    const how = lag > 0 ? `is ${digits(lag)} behind` : 'is not responding to';
     yield finding(
       'replica_behind',
       { ...place, server: name },

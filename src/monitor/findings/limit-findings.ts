@@ -9,7 +9,7 @@ const fullShare = 0.9;
 const freeBytesMin = 128 * 2 ** 20;
 
 const renewals = new Map([
-  ['operator', 'put it into the configuration'],
+  ['operator', 'add it to the configuration'],
   ['user', 'give it to its clients'],
 ]);
 
@@ -43,8 +43,9 @@ function isNear({ name, used, max }: LimitFacts): boolean {
 
 function nearLimit(server: string, { name, account, used, max }: LimitFacts): Finding {
   if (name === 'disk') {
-    const cause = `The disk of ${server} has ${sizeText(Math.max(0, max - used))} left, and its streams take ${sizeText(used)}.`;
-    const remedy = 'Enlarge the disk, or remove messages; never delete files of the store.';
+    const cause = `The disk of ${server} has ${sizeText(Math.max(0, max - used))} of free space, and its streams use ${sizeText(used)}.`;
+    const remedy =
+      'Enlarge the disk, or remove messages; never delete files in the store directory.';
     return finding('server_near_limit', { server }, cause, remedy);
   }
   const isCount = name === 'max_connections';

@@ -88,7 +88,7 @@ export function* consumerLosses(row: ConsumerRow, stalledAfterMs: number): Gener
   yield finding(
     'consumer_gives_up',
     place,
-    `The ${assetText(place)} has given up its last ${counted(givenUp.count, 'message')} at max_deliver, and none was acknowledged.`,
+    `The ${assetText(place)} has given up on its last ${counted(givenUp.count, 'message')} at max_deliver, and none was acknowledged.`,
     'Fix the client that fails on these messages, or increase ack_wait.',
   );
 }

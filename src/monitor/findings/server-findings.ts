@@ -24,7 +24,7 @@ export function reportMissing(server: string, reason: string): Finding {
     'report_missing',
     { server },
     `The streams and consumers on ${server} were not examined: ${reason}.`,
-    'Look at the monitoring port of that server.',
+    'Check the monitoring port of that server.',
   );
 }
 
@@ -51,7 +51,7 @@ export function* serverFindings(
   else yield* unhealthy(server, facts, lasting);
   if (facts.clockError !== '') {
     const cause = `The clock of ${server} is not trusted: ${facts.clockError.split('. ')[0]}.`;
-    const remedy = 'Set the clock that is wrong, for example with NTP; no restart is needed.';
+    const remedy = 'Correct the clock that is wrong, for example with NTP; no restart is needed.';
     yield finding('clock_wrong', { server }, cause, remedy);
   }
   for (const { account, stream } of facts.quarantined)
@@ -91,7 +91,7 @@ function* lostProviders(server: string, facts: ServerFacts): Generator<Finding> 
   for (const { issuer, error, hasKeys } of facts.lostProviders) {
     const effect = hasKeys
       ? 'uses the cached keys for up to 24 hours'
-      : 'accepts none of its tokens';
+      : 'accepts no tokens from that issuer';
     yield finding(
       hasKeys ? 'oidc_unreachable' : 'oidc_no_keys',
       { server },

@@ -92,7 +92,9 @@ export class Backlogs {
       if (!consumer.closed) this.looks.set(consumer, { ...(await lookAt(consumer)), validAtMs });
     } catch (error) {
       // The stream was deleted meanwhile, or is damaged, which the store reports itself.
-      logger.debug(`Monitoring: no backlog of '${consumer.name}': ${(error as Error).message}`);
+      logger.debug(
+        `Monitoring: cannot read the backlog of '${consumer.name}': ${(error as Error).message}`,
+      );
     }
   }
 }

@@ -44,8 +44,8 @@ test('a report that is late, has a gap or is too large is missing, with the reas
     for (let part = 0; part <= assetsMax / itemsPerTurn + 1; part++) yield { part, streams };
   }
   const cases: [Iterable<unknown>, RegExp][] = [
-    [[], /did not come within 6 s/],
-    [[{ part: 0, streams: [] }], /did not come/],
+    [[], /did not arrive within 6 s/],
+    [[{ part: 0, streams: [] }], /did not arrive/],
     [[{ part: 0 }, { part: 2, facts: {} }], /cannot be read/],
     [[Buffer.from('{"part":')], /cannot be read/],
     [[{ error: { code: 500 } }], /cannot be read/],
@@ -111,7 +111,7 @@ test('servers beyond those that are asked are shown as missing', async () => {
   const { findings } = await new Surveyor(context, new RollCall(context), 'cluster').current();
   assert.deepEqual(
     findings.map(({ cause }) => cause),
-    ['The streams and consumers on n164 were not examined: only 64 servers are asked.'],
+    ['The streams and consumers on n164 were not examined: only 64 servers are queried.'],
   );
 });
 

@@ -75,7 +75,7 @@ export async function fetchReport(
   const arrival = new Arrival();
   const outcome = await askServer(context, question, reportTimeoutMs, (part) => arrival.take(part));
   if (outcome === 'unasked') return 'it cannot be reached in the system account';
-  if (outcome === 'late') return `its report did not come within ${reportTimeoutMs / 1000} s`;
+  if (outcome === 'late') return `its report did not arrive within ${reportTimeoutMs / 1000} s`;
   if (arrival.jsz !== undefined) {
     const assets = assetsOfJsz(name, arrival.jsz, assigned);
     await inTurns(context.scheduler, untilFailed(assets, arrival), (facts) => arrival.add(facts));
@@ -99,6 +99,6 @@ async function fetchServer(context: MonitorContext, id: string): Promise<ServerF
     askDocument(context, requestSubject(id, 'HEALTHZ'), { details: true }),
     askDocument(context, requestSubject(id, 'CONNZ'), closedLast),
   ]);
-  const unknown = { errors: [{ error: 'Its /healthz did not answer, or has too many errors' }] };
+  const unknown = { errors: [{ error: 'Its /healthz did not respond, or has too many errors' }] };
   return varz && serverOfVarz(varz, healthz ?? unknown, closed ?? {});
 }

@@ -102,7 +102,7 @@ export class RollCall {
       // The meta group knows when it has left for good.
       this.routedMs.delete(name);
       if (isFar && table.isOnline(peer)) yield { name, id: known.serverId, loss: undefined };
-      else yield { name, id: '', loss: isFar ? 'it is not heard' : noRoute };
+      else yield { name, id: '', loss: isFar ? 'it has not been heard from' : noRoute };
     }
   }
 
@@ -125,7 +125,7 @@ export class RollCall {
     const ageMs = this.ageMsOf(id);
     if (ageMs >= callEveryMs) void this.calling(member);
     const isSilent = ageMs < validMs && this.responses.get(id)?.isSilent === true;
-    return isSilent ? { name, id, loss: 'it does not answer' } : member;
+    return isSilent ? { name, id, loss: 'it does not respond' } : member;
   }
 
   private calling(member: Member): Promise<void> {

@@ -106,7 +106,7 @@ export class Surveyor {
   private async addOthers(survey: Survey, members: readonly Member[]): Promise<void> {
     const there = members.filter(({ loss }) => loss === undefined);
     for (const { name } of there.slice(askedServersMax))
-      survey.addMissing(name, `only ${askedServersMax} servers are asked`);
+      survey.addMissing(name, `only ${askedServersMax} servers are queried`);
     await mapConcurrently(there.slice(0, askedServersMax), askedAtOnce, async (member) => {
       const report = await fetchReport(this.context, member);
       if (typeof report !== 'string') return survey.addReport(member.name, report);

@@ -5,7 +5,7 @@ import { parseGoUrl, redactUrl } from './go-url.ts';
 import { loginProblem, withoutLogin } from './url-login.ts';
 
 const one = (escaped: string) =>
-  `its user or password has a character that must be written as ${escaped}`;
+  `the user or password in the URL has a character that must be written as ${escaped}`;
 
 test('a character that a URL cannot have in a password is named by its escape', () => {
   const escapes = {

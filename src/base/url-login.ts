@@ -23,7 +23,7 @@ export function loginProblem(text: string): string | undefined {
   if (wrong === '') return undefined;
   const escapes = [...new Set([...wrong].map(escaped))];
   const characters = escapes.length === 1 ? 'a character' : 'characters';
-  return `its user or password has ${characters} that must be written as ${escapes.join(', ')}`;
+  return `the user or password in the URL has ${characters} that must be written as ${escapes.join(', ')}`;
 }
 
 function escaped(char: string): string {

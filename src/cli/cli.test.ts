@@ -81,8 +81,8 @@ test('tnatsd says in one line what is wrong with a flag, and what was meant', ()
     [['-x'], 'unknown flag -x'],
     [['---x'], 'unknown flag ---x'],
     [['-p', 'abc'], '-p takes a whole number (-p <port>)'],
-    [['--config'], '--config takes a text (--config <file>)'],
-    [['--debug=maybe'], '--debug takes true or false, behind "="'],
+    [['--config'], '--config takes a string (--config <file>)'],
+    [['--debug=maybe'], '--debug takes true or false, after "="'],
     [['nats.conf'], 'unrecognized command: "nats.conf" (did you mean -c nats.conf?)'],
     [['mkpaswd'], 'unrecognized command: "mkpaswd" (did you mean mkpasswd?)'],
   ];
@@ -95,7 +95,7 @@ test('tnatsd says in one line what is wrong with a flag, and what was meant', ()
 
 test('a password in a URL on the command line is in no message', () => {
   const { stderr } = exitOf('--cluster', 'nats://route:blue#42@127.0.0.1:6222');
-  const cause = 'its user or password has a character that must be written as %23';
+  const cause = 'the user or password in the URL has a character that must be written as %23';
   assert.equal(stderr, `nats-server: parse "nats://[REDACTED]@127.0.0.1:6222": ${cause}\n`);
   const { portOrigins } = optionsOf('--cluster', 'nats://a:b@127.0.0.1:6222', '--port=7');
   assert.deepEqual(portOrigins, {

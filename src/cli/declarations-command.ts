@@ -13,11 +13,11 @@ const pagesMax = 4096;
 
 const usageOf = (program: string): string => `Usage: ${program} declarations [--json] <url>...
 
-Prints the streams, durable consumers and buckets that exist, as a file for the option "declarations".
+Prints the existing streams, durable consumers and buckets as a file for the option "declarations".
 
     <url>     The monitoring port of a tnatsd or nats-server, such as http://127.0.0.1:8222.
-              Each server shows only what it holds, so name all servers of a cluster.
-    --json    Print JSON in place of the configuration language
+              Each server reports only its own data, so list all servers of a cluster.
+    --json    Print JSON instead of the configuration file format
 `;
 
 export async function declarationsCommand(
@@ -68,7 +68,7 @@ async function collect(
   }
   if (asked.size < clusterSize)
     warn(
-      `${asked.size} of ${clusterSize} servers were asked, so streams and consumers may be missing: name them all`,
+      `only ${asked.size} of ${clusterSize} servers were queried, so streams and consumers may be missing: list all servers of the cluster`,
     );
   return existing.buildFile();
 }
@@ -77,7 +77,7 @@ async function fetchJsz(client: NodeHttpClient, given: string, offset: number): 
   const text = given.includes('://') ? given : `http://${given}`;
   const url = URL.canParse(text) ? new URL(text) : undefined;
   if (url === undefined || !/^https?:$/.test(url.protocol))
-    throw new Error('give the address of a monitoring port, such as http://127.0.0.1:8222');
+    throw new Error('specify the address of a monitoring port, such as http://127.0.0.1:8222');
   url.pathname = url.pathname.replace(/(\/(ui|jsz))?\/*$/, '/jsz');
   url.search = `accounts=1&streams=1&consumers=1&config=1&limit=${accountsAtOnce}&offset=${offset}`;
   const question = 'is it the monitoring port of a server?';
@@ -89,8 +89,9 @@ async function fetchJsz(client: NodeHttpClient, given: string, offset: number): 
   const jsz = status === 200 ? parseObject(body.toString()) : undefined;
   if (jsz === undefined || textOf(jsz.server_id) === '')
     throw new Error(
-      `${url.host}${url.pathname} does not describe JetStream (${statusText}): ${question}`,
+      `${url.host}${url.pathname} did not return JetStream information (${statusText}): ${question}`,
     );
-  if (jsz.disabled === true) throw new Error(`${url.host} runs without JetStream: leave it out`);
+  if (jsz.disabled === true)
+    throw new Error(`${url.host} does not have JetStream enabled: remove it from the list`);
   return jsz;
 }

@@ -20,7 +20,7 @@ Starts three servers on 127.0.0.1, with JetStream, a system account and the dash
     --port <port>            The first of three ports for clients (4222)
     --http_port <port>       The first of three monitoring ports (8222)
     --cluster_port <port>    The first of three ports for routes (6222)
-    --restart_after <s>      Seconds after which a server that has ended is started again (30)
+    --restart_after <s>      Seconds to wait before a server that has exited is restarted (30)
 `;
 
 interface Settings extends DemoPorts {
@@ -95,7 +95,7 @@ class DemoCluster {
     if (this.state === 'ready') this.restartLater(name);
     else if (this.state === 'stopping' || code === 0) this.stop(0);
     else {
-      print(2, `${name} could not start. The end of its log:\n${this.lastLinesOf(name)}\n`);
+      print(2, `${name} could not start. The last lines of its log:\n${this.lastLinesOf(name)}\n`);
       this.stop(1);
     }
   }
@@ -104,7 +104,7 @@ class DemoCluster {
     const { restartMs } = this.settings;
     // After Ctrl-C, a server may end before this process has seen the signal.
     nodeTimers.after(100, () =>
-      print(1, `${name} has ended. It starts again in ${restartMs / 1000} s.\n`),
+      print(1, `${name} has exited. It will be restarted in ${restartMs / 1000} s.\n`),
     );
     nodeTimers.after(restartMs, () => {
       if (this.state !== 'ready') return;
@@ -144,7 +144,7 @@ class DemoCluster {
       if (performance.now() > endMs) {
         print(
           2,
-          `The cluster has not become healthy. The end of a log:\n${this.lastLinesOf('n1')}\n`,
+          `The cluster did not become healthy. The last lines of the log of n1:\n${this.lastLinesOf('n1')}\n`,
         );
         return this.stop(1);
       }

@@ -87,13 +87,13 @@ export function verdictText({ examined, unasked, findings, unlisted }: Verdict):
     `${severity.toUpperCase().padEnd(9)} ${cause}`,
     `${' '.repeat(9)} ${remedy}`,
   ]);
-  if (unlisted > 0) lines.push(`${unlisted} more are not listed.`);
+  if (unlisted > 0) lines.push(`${unlisted} more findings are not listed.`);
   const total = findings.length + unlisted;
   const counted = `${total === 0 ? 'No' : total} finding${total === 1 ? '' : 's'}`;
   lines.push(`${counted} on ${examined.join(', ')}.`);
   if (unasked.length > 0)
     lines.push(
-      `Not examined: ${unasked.join(', ')}. Add their addresses, or set monitor_cluster: true.`,
+      `Servers not checked: ${unasked.join(', ')}. Add their addresses, or set monitor_cluster: true.`,
     );
   return lines.map((line) => `${printable(line)}\n`).join('');
 }

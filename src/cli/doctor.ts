@@ -59,7 +59,7 @@ export function findingsUrl(given: string): string {
   const text = given.includes('://') ? given : `http://${given}`;
   const url = URL.canParse(text) ? new URL(text) : undefined;
   if (url === undefined || !/^https?:$/.test(url.protocol))
-    throw new Error('give the address of a monitoring port, such as http://127.0.0.1:8222');
+    throw new Error('specify the address of a monitoring port, such as http://127.0.0.1:8222');
   url.pathname = url.pathname.replace(/(\/(ui|findings))?\/*$/, '/findings');
   url.hash = '';
   url.search = '';
@@ -84,6 +84,6 @@ async function fetchCheckup(client: NodeHttpClient, url: string): Promise<Checku
   if (checkup !== undefined) return checkup;
   const { host, pathname } = new URL(url);
   throw new Error(
-    `${host}${pathname} has no findings (${statusText}): is it the monitoring port of a tnatsd?`,
+    `${host}${pathname} did not return a list of findings (${statusText}): is it the monitoring port of a tnatsd server?`,
   );
 }

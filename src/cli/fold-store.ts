@@ -42,8 +42,8 @@ export async function foldStore(parts: FoldParts): Promise<Folded> {
   if (await isStoreLocked(platform.disk, directory, keys)) {
     throw new Error(
       keys === undefined
-        ? 'the store is encrypted: name its configuration with -c'
-        : 'the store is encrypted with another key than that of the configuration',
+        ? 'the store is encrypted: specify its configuration file with -c'
+        : 'the store is encrypted with a different key than the one in the configuration file',
     );
   }
   const options = optionsFor(parts, accounts);

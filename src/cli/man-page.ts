@@ -38,13 +38,13 @@ function optionItem(row: (typeof optionGroups)[number]['rows'][number]): string 
 }
 
 const signals = [
-  item('`SIGTERM`, `SIGINT`, `SIGQUIT`', 'Stop. SIGTERM lets lame duck mode finish.'),
-  item('`SIGHUP`', 'Read the configuration file again.'),
-  item('`SIGUSR1`', 'Open the log file again.'),
   item(
-    '`SIGUSR2`',
-    'Lame duck mode: close the connections of clients little by little, then stop.',
+    '`SIGTERM`, `SIGINT`, `SIGQUIT`',
+    'Shut down. In lame duck mode, SIGTERM waits for that mode to finish.',
   ),
+  item('`SIGHUP`', 'Reload the configuration file.'),
+  item('`SIGUSR1`', 'Reopen the log file.'),
+  item('`SIGUSR2`', 'Enter lame duck mode: close client connections gradually, then shut down.'),
 ];
 
 function manPage(program: string): string[] {
@@ -58,7 +58,7 @@ function manPage(program: string): string[] {
     roff(
       `Serves NATS clients, with the flags, configuration files and stores of nats-server ${natsVersion}.`,
     ),
-    'Without options it listens on port 4222 of all addresses and asks for no password.',
+    'Without options, the server listens on port 4222 of all addresses and does not require a password.',
     '.SH OPTIONS',
     ...flagGroups.flatMap(({ title, rows }) => [`.SS ${title}`, ...rows.map(flagItem)]),
     '.SH COMMANDS',
@@ -67,9 +67,9 @@ function manPage(program: string): string[] {
     ...signals,
     '.SH CONFIGURATION',
     roff(
-      'The keys of the file that `-c` names. `--json-schema` also explains those inside of blocks.',
+      'These are the keys of the configuration file (`-c`). `--json-schema` also describes the keys inside blocks.',
     ),
-    'A reload applies a change (hot), applies some changes (partly), or refuses it (restart).',
+    'The word after Reload says whether a reload applies a change (hot), applies only some changes (partly), or refuses the change (restart).',
     ...optionGroups.flatMap(({ title, rows }) => [`.SS ${title}`, ...rows.map(optionItem)]),
   ];
 }

@@ -21,7 +21,7 @@ const PASSWORD_BYTES_MAX = 72;
 
 const usage = `Usage: tnatsd mkpasswd [-p] [-c <cost>]
 
-    -p           Read the password from standard input instead of making one
+    -p           Read the password from standard input instead of generating one
     -c <cost>    Cost of the hash, 4 to 31 (default: ${DEFAULT_COST})
 `;
 

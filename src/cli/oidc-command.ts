@@ -27,7 +27,7 @@ const usageOf = (program: string): string => `Usage: ${program} oidc check -c <f
     -c, --config <file>    The configuration file with the oidc block
 
 Reads a token from standard input, and prints the checks, the rule and the permissions.
-Exit code: 0 accepted, 1 refused, 2 wrong command or configuration, 3 the keys could not be fetched.
+Exit code: 0 accepted, 1 refused, 2 invalid command or configuration, 3 the keys could not be fetched.
 `;
 
 const io: KeyIo = {

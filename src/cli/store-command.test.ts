@@ -86,9 +86,9 @@ test('tnatsd store lists, restores and deletes what is in quarantine', (t) => {
   ]);
 
   assert.match(run('restore', raft), /^failed: .*only streams and consumers/);
-  assert.match(run('restore', consumer), /^failed: .*its stream S is not in the store/);
+  assert.match(run('restore', consumer), /^failed: .*the consumer's stream S is not in the store/);
   put('jetstream/A/streams/S/meta.inf', 'empty');
-  assert.match(run('restore', stream), /^failed: .*exists: --replace/);
+  assert.match(run('restore', stream), /^failed: .*exists: use --replace/);
   mkdirSync(join(folder, 'jetstream', journalDirectoryName));
   assert.match(run('restore', '--replace', stream), /^failed: .*store fold/);
   rmSync(join(folder, 'jetstream', journalDirectoryName), { recursive: true });

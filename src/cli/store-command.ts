@@ -20,24 +20,25 @@ const usage = `Usage: tnatsd store fold -sd <dir>
        tnatsd store detach -sd <dir> <account> <stream>
        tnatsd store adopt -sd <dir> [--leave-cluster]
 
-fold     Writes what a crash left in the journal into the files, and removes the journal, so that nats-server finds
-         everything that was acknowledged. A server that was stopped in order has left no journal.
-list     Shows what is in quarantine: streams, consumers and Raft logs that their cluster does not know, and copies
-         of damaged files. Streams that were deleted while the server was down stay there for 24 hours.
-restore  Moves a stream or consumer from quarantine back into the store. A stream is detached.
-delete   Removes entries from quarantine for good.
-detach   Takes a stream out of its cluster. A single server then serves it. In a cluster it becomes the stream of
-         its name if this server has the only replica of that; otherwise it goes to quarantine.
-adopt    Has the cluster in which the server starts next adopt all its streams and
-         consumers, with one replica. A name that the cluster has is refused.
+fold     Applies the journal that a crash left behind to the store files, and removes the journal. nats-server then
+         finds all acknowledged data. There is no journal after a clean shutdown.
+list     Lists the quarantine: streams, consumers and Raft logs that their cluster does not know, and copies of
+         damaged files. Streams that were deleted while the server was down are kept there for 24 hours.
+restore  Moves a stream or consumer from quarantine back into the store. A restored stream is detached.
+delete   Permanently deletes entries from quarantine.
+detach   Detaches a stream from its cluster, so that a standalone server can serve it. If the server starts in a
+         cluster, the files are used only if this server has the only replica of the stream with that name.
+         Otherwise they are moved to quarantine.
+adopt    Marks all streams and consumers for adoption. The next cluster that the server starts in adopts them with
+         one replica. A stream is refused if the cluster already has a stream with the same name.
 
-All but list and delete are refused while a server has the directory.
+Only list and delete can be used while a server is running on the directory.
 
-    -sd, --store_dir <dir>    The store directory, as configured (its streams are below <dir>/jetstream)
-    -c, --config <file>       fold: configuration with the key of an encrypted store
-    --replace                 restore: what has the name in the store goes to quarantine
-    --leave-cluster           adopt: the server forgets the cluster that it was in
-    -h, --help                Show this text
+  -sd, --store_dir <dir>    The store directory, as configured (the streams are in <dir>/jetstream)
+  -c, --config <file>       fold: the configuration file with the key of an encrypted store
+  --replace                 restore: move an existing stream or consumer with the same name to quarantine
+  --leave-cluster           adopt: leave the cluster that the server was a member of
+  -h, --help                Show this text
 `;
 
 /** How many words each takes beside its flags, and how they are called. */
@@ -141,9 +142,9 @@ async function manage(command: Exclude<Command, 'fold'>, args: StoreArgs): Promi
       return;
     case 'adopt': {
       const offered = (await store.adopt(leavesCluster)).map(
-        (label) => `Stream '${label}' is offered.\n`,
+        (label) => `Stream '${label}' is marked for adoption by the cluster.\n`,
       );
-      return print(1, `${offered.join('')}Start the server in its cluster now.\n`);
+      return print(1, `${offered.join('')}Now start the server as a member of the cluster.\n`);
     }
     case 'detach':
       await store.detach(first, second);
@@ -171,10 +172,13 @@ async function fold(storeDir: string, configFile: string): Promise<number> {
     encryption,
   });
   if (folded === 'left') {
-    print(2, 'Changes of consumers that cannot be read stay in the journal.\n');
+    print(
+      2,
+      'Some consumer changes could not be applied, because the consumers cannot be read. These changes remain in the journal.\n',
+    );
     return 1;
   }
   const done = folded === 'done';
-  print(1, done ? 'The journal is in the files now.\n' : 'There is no journal.\n');
+  print(1, done ? 'The journal was applied to the store files.\n' : 'There is no journal.\n');
   return 0;
 }

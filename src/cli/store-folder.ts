@@ -109,9 +109,12 @@ export class StoreFolder {
     await this.whileStopped(async (disk) => {
       const stream = dirname(dirname(to));
       if (kind === 'consumer' && (await disk.stat(`${stream}/${storeNames.meta}`)) === undefined)
-        throw new Error(`its stream ${basename(stream)} is not in the store`);
+        throw new Error(`the consumer's stream ${basename(stream)} is not in the store`);
       if ((await disk.stat(to)) !== undefined) {
-        if (!replaces) throw new Error(`${to} exists: --replace takes it into quarantine`);
+        if (!replaces)
+          throw new Error(
+            `${to} already exists: use --replace to move it to quarantine and restore this entry`,
+          );
         await moveTree(disk, to, orphanPlace(this.directory, home, this.platform.clock.nowNs()));
       }
       if (kind === 'stream') await writeOwner(disk, from, encodeOwner('detached'));
@@ -165,12 +168,12 @@ export class StoreFolder {
     }
     if (homes.length > 0 && !leavesCluster)
       throw new Error(
-        'the server is a member of a cluster: --leave-cluster makes it forget that one',
+        'the server is already a member of a cluster: use --leave-cluster to leave that cluster',
       );
     const replicated = homes.find((home) => basename(home) !== storeNames.metaGroup);
     if (replicated !== undefined && !(await this.areStreamsWhole()))
       throw new Error(
-        `it has replicas, such as ${basename(replicated)}, which may lack messages: start the cluster and scale its streams to one replica first. If the cluster is gone, detach them and start the server alone once`,
+        `the store has replicas, such as ${basename(replicated)}, which may be missing messages: start the cluster and scale its streams to one replica first. If the cluster no longer exists, detach the streams and start the server once in standalone mode`,
       );
     return homes;
   }
@@ -189,7 +192,7 @@ export class StoreFolder {
     try {
       // The next start would write it over what is changed here.
       if ((await lock.disk.stat(`${this.directory}/${journalDirectoryName}`)) !== undefined)
-        throw new Error('the server has not stopped in order: run "tnatsd store fold" first');
+        throw new Error('the server was not shut down cleanly: run "tnatsd store fold" first');
       await work(lock.disk);
     } finally {
       await lock.release();

@@ -9,8 +9,8 @@ import type { FlagError } from './go-flags.ts';
  */
 
 const kinds = {
-  bool: 'true or false, behind "="',
-  string: 'a text',
+  bool: 'true or false, after "="',
+  string: 'a string',
   int: 'a whole number',
   int64: 'a whole number',
   duration: 'a duration such as 30s',

@@ -27,5 +27,5 @@ function pastedAdvice(lines: readonly string[]): string | undefined {
   if (fence > 0) return fenceAdvice(fence);
   const control = lines.findIndex((line) => line.includes('\0') || line.includes('\x1b')) + 1;
   if (control === 0) return undefined;
-  return `line ${control} has a NUL byte or the colour codes of a terminal: remove them`;
+  return `line ${control} has a NUL byte or the color codes of a terminal: remove them`;
 }

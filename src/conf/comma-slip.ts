@@ -13,7 +13,7 @@ const rest = /^(?:,\d+)+(?:\.\d+)?[a-z]*(?=[\s,;}\]]|$)(?![ \t]*[:={])/i;
 export function commaAdvice(digits: string, after: string, isSecret: boolean): string | undefined {
   const tail = rest.exec(after)?.[0];
   if (tail === undefined) return undefined;
-  if (isSecret) return 'a comma ends a value: write this one in quotes';
+  if (isSecret) return 'a comma ends a value: put this value in quotes';
   const isGrouped = /^(,\d{3})+(?!\d)/.test(tail);
   const meant = digits + (isGrouped ? tail.replaceAll(',', '') : tail.replace(',', '.'));
   return `the comma in ${digits}${tail} ends the value: write ${meant}`;

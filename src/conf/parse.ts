@@ -187,7 +187,7 @@ class Parser {
       'CONF_SYNTAX',
       `config is invalid (${place})`,
       item,
-      'its last word has no value',
+      'the last key has no value',
     );
   }
 
@@ -258,7 +258,7 @@ class Parser {
       const shown = this.isSecret()
         ? scalar.problem.replace(/'.*'/s, `'${REDACTED}'`)
         : scalar.problem;
-      throw this.error('CONF_VALUE', shown, item, 'a text of digits needs quotes');
+      throw this.error('CONF_VALUE', shown, item, 'a string of digits needs quotes');
     }
     const node = this.set(item, scalar.value);
     const isNumber = typeof scalar.value === 'bigint' || typeof scalar.value === 'number';
@@ -355,7 +355,7 @@ class Parser {
     const node = this.lookUpEnvironment(name, item, about);
     if (node !== undefined) return node;
     const hint =
-      'neither the file nor the environment has it; a text that begins with $ needs quotes';
+      'the variable is not defined in the file or the environment; a string that begins with $ needs quotes';
     throw this.error('CONF_VARIABLE', `${about} can not be found`, item, hint);
   }
 
@@ -370,7 +370,8 @@ class Parser {
 
   private lookUpEnvironment(name: string, item: Item, about: string): ConfNode | undefined {
     const { budget, source } = this.context;
-    const hint = 'what a variable holds is read like a value of the file: a text needs quotes';
+    const hint =
+      'the content of a variable is parsed like a value in the file, so a string needs quotes';
     const fail = (code: ConfErrorCode, why: string): ConfError =>
       this.error(code, `${about} could not be parsed: ${why}`, item, hint);
     if (budget.expanding.has(name)) {

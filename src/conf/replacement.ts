@@ -26,7 +26,7 @@ export function replacementWarning({ key, earlier, later }: Replacement): string
   return (
     `"${key}" (${placeOf(later)}) replaces the earlier ${kind} (${placeOf(earlier)}), ` +
     `which drops ${lost.slice(0, shownMax).join(', ')}${more}. Write both as one ${kind}` +
-    (declares ? ', or name the files with streams in the option "declarations"' : '')
+    (declares ? ', or list the files with streams in the option "declarations"' : '')
   );
 }
 

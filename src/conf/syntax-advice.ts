@@ -4,14 +4,14 @@ const advice: readonly [RegExp, string][] = [
     /^Expected a(n array| top-level| block-level| map) value.* got '[\p{L}\p{N}]' instead/u,
     'a value with spaces needs quotes',
   ],
-  [/^Expected value but found new line/, 'give it a value, or leave it out'],
+  [/^Expected value but found new line/, 'give the key a value, or remove it'],
   [
     /^Invalid escape character/,
-    'in double quotes a backslash is written twice, in single quotes once',
+    'write a backslash twice inside double quotes, or once inside single quotes',
   ],
   [
     /ISO8601 date|^Floats must|^Expected a digit but/,
-    'a text that begins like a number needs quotes',
+    'a string that begins like a number needs quotes',
   ],
   [/^Unexpected EOF/, 'a quote or bracket is not closed'],
 ];

@@ -39,9 +39,9 @@ test('all errors of a file are reported together, after its warnings', () => {
   const lines = error.message.trimEnd().split('\n');
   assert.deepEqual(lines.slice(0, 4), [
     '/etc/nats.conf:2:1: invalid use of field "ping_interval": ping_interval should be converted to a duration',
-    '/etc/nats.conf:1:0: "port" takes a whole number, not a text',
+    '/etc/nats.conf:1:0: "port" takes a whole number, not a string',
     '/etc/nats.conf:3:1: unknown field "foo"',
-    '/etc/nats.conf:4:17: "user" takes a text, not a number: write it in quotes',
+    '/etc/nats.conf:4:17: "user" takes a string, not a number: write it in quotes',
   ]);
   assert.equal(error.warnings.length, 1);
 });
@@ -50,26 +50,29 @@ test('a value of the wrong kind is described by what the option takes, without s
   const cases: [text: string, message: string][] = [
     [
       'authorization { user: a, password: 482913 }',
-      '1:25: "password" takes a text, not a number: write it in quotes',
+      '1:25: "password" takes a string, not a number: write it in quotes',
     ],
-    ['port: "4222"', '1:0: "port" takes a whole number, not a text: write it without quotes'],
-    ['debug: "yes"', '1:0: "debug" takes true or false, not a text: write it without quotes'],
+    ['port: "4222"', '1:0: "port" takes a whole number, not a string: write it without quotes'],
+    ['debug: "yes"', '1:0: "debug" takes true or false, not a string: write it without quotes'],
     [
       'max_payload: "1MB"',
-      '1:0: "max_payload" takes a number of bytes such as 64KB, not a text: write it without quotes',
+      '1:0: "max_payload" takes a number of bytes such as 64KB, not a string: write it without quotes',
     ],
     [
       'max_payload: 1.5',
       '1:0: "max_payload" takes a number of bytes such as 64KB, not a number with a fraction',
     ],
-    ['cluster { routes: "nats://a:b@h:1" }', '1:10: "routes" takes a list of texts, not a text'],
+    [
+      'cluster { routes: "nats://a:b@h:1" }',
+      '1:10: "routes" takes a list of strings, not a string',
+    ],
     [
       'leafnodes { remotes: [ { url: 5 } ] }',
-      '1:25: "url" takes a text or a list of texts, not a number: write it in quotes',
+      '1:25: "url" takes a string or a list of strings, not a number: write it in quotes',
     ],
     [
       'authorization { users: [ { user: 7, password: x } ] }',
-      '1:27: "user" takes a text, not a number: write it in quotes',
+      '1:27: "user" takes a string, not a number: write it in quotes',
     ],
     [
       'ping_interval: true',
@@ -88,14 +91,14 @@ test('a value of the wrong kind is described by what the option takes, without s
 test('what the language stumbles over comes with what to do about it', () => {
   const cases = [
     ['server_name: my server', 'a value with spaces needs quotes'],
-    ['port:\nhost: a', 'give it a value, or leave it out'],
+    ['port:\nhost: a', 'give the key a value, or remove it'],
     [
       'store_dir: "C:\\data"',
-      'in double quotes a backslash is written twice, in single quotes once',
+      'write a backslash twice inside double quotes, or once inside single quotes',
     ],
-    ['server_name: 2024-a', 'a text that begins like a number needs quotes'],
+    ['server_name: 2024-a', 'a string that begins like a number needs quotes'],
     ['server_name: "a', 'a quote or bracket is not closed'],
-    ['port: 1\ndebug', 'its last word has no value'],
+    ['port: 1\ndebug', 'the last key has no value'],
     ['port: 1\n```', 'line 2 is a Markdown fence'],
   ] as const;
   for (const [text, advice] of cases) {
@@ -114,7 +117,7 @@ test('a number in a variable is to be quoted there: in quotes a variable is none
   const text = 'authorization { user: a, password: $PASS }';
   assert.throws(
     () => read(text, { PASS: '482913' }),
-    /"password" takes a text, not a number: the value of \$PASS needs quotes of its own/,
+    /"password" takes a string, not a number: the value of \$PASS needs quotes of its own/,
   );
   assert.equal(read(text, { PASS: '"482913"' }).password, '482913');
 });

@@ -54,7 +54,7 @@ async function carry(t: TestContext, jetstream: string): Promise<void> {
     return look(client);
   });
   if (jetstream !== '') {
-    assert.throws(() => foldStore(store, ''), /the store is encrypted: name its configuration/);
+    assert.throws(() => foldStore(store, ''), /the store is encrypted: specify its configuration/);
   }
   foldStore(store, `jetstream { ${jetstream} }`);
   assert.deepEqual(await visit([reference as string], look), left);

@@ -145,16 +145,16 @@ test('the servers of a cluster add up, and a warning says when some were not ask
     streams: streams.map((one) => ({ ...one, subjects: [one.name] })),
   });
   assert.equal(err, '');
-  assert.match((await run(urls[0]!)).err, /1 of 3 servers were asked/);
+  assert.match((await run(urls[0]!)).err, /1 of 3 servers were queried/);
 });
 
 test('what is no monitoring port of JetStream is an error that says so', async (t) => {
   const server = await startTestServer({ http: -1, jetstream: false });
   t.after(() => server.close());
   const cases: [string, RegExp][] = [
-    [server.server.monitoringUrl!, /runs without JetStream/],
+    [server.server.monitoringUrl!, /does not have JetStream enabled/],
     [`127.0.0.1:${new URL(server.url).port}`, /is it the monitoring port of a server\?/],
-    [server.url, /give the address of a monitoring port/],
+    [server.url, /specify the address of a monitoring port/],
   ];
   for (const [url, expected] of cases) {
     const { code, out, err } = await run(url);

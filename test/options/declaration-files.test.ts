@@ -30,7 +30,7 @@ test('a block that replaces another keeps its meaning, and a warning names what 
   assert.deepEqual([options.storeDir, options.jetstream.key], ['', '']);
   assert.deepEqual(optionWarnings(options), [
     '"jetstream" (etc/s.conf:1:0) replaces the earlier block (etc/main.conf:1:0), which drops store_dir, key. ' +
-      'Write both as one block, or name the files with streams in the option "declarations"',
+      'Write both as one block, or list the files with streams in the option "declarations"',
   ]);
 });
 

@@ -187,7 +187,7 @@ test('post-quantum keys are refused, by name', ours, (t) => {
   ]) {
     const { status, stderr } = check(t, { file: text }, '-t', '-c', 'file');
     assert.equal(status, 1);
-    assert.match(stderr, /tnatsd has no post-quantum keys/);
+    assert.match(stderr, /tnatsd does not support post-quantum keys/);
   }
 });
 

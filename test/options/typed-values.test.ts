@@ -170,5 +170,5 @@ test('what exports and terminals leave in a file is read, or named', () => {
   assert.deepEqual([...(metadata as Map<string, string>).keys()], ['équipe', 'b/c', 'e\\g']);
   assert.match(said('jetstream { streams: [{ "name": null }] }'), /"name" .* is the word "null"/);
   for (const text of ['\x1b[32m# my streams here\x1b[0m\nport: 1', '# streams\0\nport: 1'])
-    assert.match(said(text), /line 1 has a NUL byte or the colour codes of a terminal/);
+    assert.match(said(text), /line 1 has a NUL byte or the color codes of a terminal/);
 });

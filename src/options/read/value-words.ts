@@ -18,7 +18,7 @@ type ValueKind = 'text' | 'whole' | 'fraction' | 'boolean' | 'date' | 'list' | '
 
 export const fileWords: ValueWords = {
   shapes: {
-    string: 'a text',
+    string: 'a string',
     boolean: 'true or false',
     integer: 'a whole number',
     number: 'a number',
@@ -30,9 +30,9 @@ export const fileWords: ValueWords = {
     'free durations': 'a list of durations such as ["30s", "5m"]',
     seconds: 'seconds or a duration such as "2s"',
     listen: 'a port or "host:port"',
-    strings: 'a text or a list of texts',
-    'string array': 'a list of texts',
-    'string map': 'a block of names and texts',
+    strings: 'a string or a list of strings',
+    'string array': 'a list of strings',
+    'string map': 'a block of names and strings',
     'boolean map': 'a block of names with true or false',
     map: 'a block { … }',
     block: 'a block { … }',
@@ -41,7 +41,7 @@ export const fileWords: ValueWords = {
     any: 'another value',
   },
   kinds: {
-    text: 'a text',
+    text: 'a string',
     whole: 'a number',
     fraction: 'a number with a fraction',
     boolean: 'true or false',

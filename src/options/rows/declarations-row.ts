@@ -39,7 +39,7 @@ const fileRows: OptionRow<Options>[] = [
 const form = {
   unknown: (key: string): string =>
     `unknown field ${goQuote(key)}: a file of declarations has only the lists streams, buckets and object_stores, ` +
-    'at its top or in accounts { NAME { … } }, without a block jetstream',
+    'at the top level or in accounts { NAME { … } }, without a jetstream block',
 };
 
 export const declarationsRow: OptionRow<Options> = {
@@ -76,7 +76,7 @@ function parseFile(context: ParseContext, item: ConfNode, name: string): ConfMap
     context.noteParsed(parsed);
     if (parsed.root.entries.size === 0)
       context.slips.push(
-        `The file of declarations ${path} is empty: if that is meant, write "streams: []" into it`,
+        `The file of declarations ${path} is empty: if that is intended, write "streams: []" into it`,
       );
     return asLists(parsed.root, { ...item, file: path, line: 1, column: 0 });
   } catch (error) {
@@ -110,7 +110,7 @@ function accountNamed(name: string, node: ConfNode, { accounts }: Options): Acco
   );
   throw new ConfigError(
     node,
-    `the configuration has no account ${goQuote(name)}: add it there, with JetStream`,
+    `the configuration has no account ${goQuote(name)}: add the account there, with JetStream enabled`,
     nearest === undefined ? '' : ` (did you mean ${goQuote(nearest)}?)`,
   );
 }

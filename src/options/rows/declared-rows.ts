@@ -21,7 +21,7 @@ const { republish, ...ofAllBuckets } = sharedFields;
 
 const revision = count(
   'revision',
-  'Asks for [updates](DECLARED.md#updates): what exists with a lower revision gets the declared values.',
+  'Enables [updates](DECLARED.md#updates): an existing stream, consumer or bucket with a lower revision is updated to the declared values.',
 );
 
 export const objectStoreFields: Field[] = [

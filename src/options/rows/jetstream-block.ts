@@ -492,7 +492,7 @@ export const jetstreamRows: Row[] = [
   boolRow(
     ['meta_compact_sync'],
     {
-      doc: 'Compact the meta log in the foreground, not beside other work.',
+      doc: 'Compact the meta log in the foreground, not in the background.',
       byDefault: 'false',
     },
     ({ jetstream }, value) => {

@@ -59,7 +59,7 @@ function readCondition(key: string, node: ConfNode): ClaimCondition {
       : [],
   );
   if (values.length > 0 && values.length === items.length) return { claim, values };
-  const wanted = 'a text, a whole number, a boolean or a list of these';
+  const wanted = 'a string, a whole number, a boolean or a list of these';
   const advice = isConfMap(node.value) ? `; write a nested claim as "/${claim}/name"` : '';
   throw new ConfigError(node, `oidc: the match of ${goQuote(claim)} must be ${wanted}${advice}`);
 }

@@ -39,7 +39,7 @@ const rateRows: OptionRow<Draft>[] = [
   },
   freeDurationRow(
     ['burst'],
-    { doc: 'For how long unused allowance is saved up, from 100ms to 1h.', byDefault: '1s' },
+    { doc: 'How long unused rate can accumulate for a burst, from 100ms to 1h.', byDefault: '1s' },
     (limit, ns) => {
       limit.burstMs = Number(ns) / 1e6;
     },

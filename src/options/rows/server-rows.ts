@@ -209,7 +209,7 @@ export const serverRows: OptionRow<Options>[] = [
       if (!/^([a-zA-Z_]\w*)?$/.test(options.metricsPrefix))
         throw new ConfigError(
           node,
-          'metrics_prefix takes letters, digits and "_", and no digit first',
+          'metrics_prefix takes letters, digits and "_", and cannot start with a digit',
         );
     },
   },

@@ -56,7 +56,7 @@ export const unsupportedOptions: readonly Unsupported[] = [
     'it does not apply to a connection to a proxy',
   ),
   ignored(['prof_port', 'prof_block_rate'], 'tnatsd has no Go profiler'),
-  ignored(['jetstream.meta_compact_sync'], 'there is one way to take a snapshot'),
+  ignored(['jetstream.meta_compact_sync'], 'tnatsd takes all snapshots in the same way'),
   ignored(['jetstream.max_concurrent_io'], 'Node limits disk operations itself'),
   ignored(['accounts.nkey'], 'accounts in a configuration file are identified by their names'),
 
@@ -87,7 +87,7 @@ export const unsupportedOptions: readonly Unsupported[] = [
   ),
   ignored(
     within(tlsBut('tls', hubTls, remoteTls), 'handshake_first'),
-    'it is for the client port and for leaf nodes',
+    'it applies only to the client port and to leaf nodes',
   ),
   ignored(within(diallingTls, 'connection_rate_limit'), 'it belongs in the block of the listener'),
   ignored(
@@ -108,7 +108,8 @@ export function unsupportedNote(path: string): string {
 
 export const fateWords = { ignored: 'No effect', refused: 'Refused' } as const;
 
-const protects = 'it protects or restricts, so the server does not start without honouring it';
+const protects =
+  'the server does not start, because ignoring this option could weaken security or remove a restriction';
 
 /** An option that this version cannot honour and must not ignore. */
 export class UnsupportedOptionError extends Error {

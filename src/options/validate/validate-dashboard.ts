@@ -8,11 +8,11 @@ export function dashboardLoginProblem(options: Options): string | undefined {
   const { httpPort, httpsPort, tls, websocket } = options;
   if (httpPort === 0 && httpsPort === 0) return `${option} needs a monitoring port, as in -m 8222`;
   if (demandsCertificate(tls) || demandsCertificate(websocket.tls)) {
-    return `${option} cannot ask for the certificates that clients must show: let the dashboard use a websocket block`;
+    return `${option} cannot be used when clients must present certificates: add a websocket block for the dashboard instead`;
   }
   const isTlsRequired = (tls !== undefined && !options.allowNonTls) || websocket.tls !== undefined;
   if (isTlsRequired && httpsPort === 0 && !isLoopback(options.httpHost || options.host)) {
-    return `${option} would let clients in without TLS: use https_port (-ms), or monitor on 127.0.0.1`;
+    return `${option} would let clients connect without TLS: use https_port (-ms), or bind the monitoring port to 127.0.0.1`;
   }
   return undefined;
 }

@@ -6,7 +6,7 @@ export function oidcProblem(options: Options): string | undefined {
   const { oidc, operatorJwts, trustedKeys, accounts, systemAccount, noSystemAccount } = options;
   if (oidc.length === 0) return undefined;
   if (operatorJwts.length > 0 || trustedKeys.length > 0)
-    return 'oidc cannot be used in operator mode, where only user JWTs are logins';
+    return 'oidc cannot be used in operator mode, where clients log in only with user JWTs';
   const system = systemAccount || '$SYS';
   const known = new Set(['$G', ...accounts.map(({ name }) => name)]);
   if (systemAccount === '' && !noSystemAccount) known.add(system);

@@ -67,7 +67,7 @@ export class ClaimAccounts {
     if (this.pending.size >= crowdMin)
       this.crowdedUntilMs = this.parts.clock.monotonicMs() + crowdedForMs;
     if (this.pending.size >= fetchesMax) {
-      this.parts.logger.warn(`Account fetch failed: ${fetchesMax} are under way`);
+      this.parts.logger.warn(`Account fetch failed: ${fetchesMax} fetches are already in flight`);
       return Promise.resolve(undefined);
     }
     const asked = this.fetchNow(name, new Set()).finally(() => this.pending.delete(name));

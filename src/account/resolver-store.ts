@@ -344,7 +344,7 @@ export class JwtStore {
   /** Runs `work` when everything before it is done. Refuses when too much waits. */
   private async change<T>(bytes: number, work: () => Promise<T>): Promise<T> {
     if (this.pendingChanges >= pendingChangesMax || this.pendingBytes + bytes > pendingBytesMax) {
-      throw new JwtStoreError('STORE_BUSY', 'too many changes wait for the disk');
+      throw new JwtStoreError('STORE_BUSY', 'too many changes are waiting to be written to disk');
     }
     this.pendingChanges++;
     this.pendingBytes += bytes;

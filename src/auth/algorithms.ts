@@ -6,7 +6,7 @@ const classical = ['ed25519', 'ed25519-nkey'];
 const postQuantum = ['ML-DSA-44', 'ML-DSA-65', 'ML-DSA-87'];
 
 export const noPostQuantum =
-  'tnatsd has no post-quantum keys (ML-DSA, X-Wing): use Ed25519 and X25519';
+  'tnatsd does not support post-quantum keys (ML-DSA, X-Wing): use Ed25519 and X25519';
 
 export const isPostQuantumAlgorithm = (name: string): boolean => postQuantum.includes(name);
 

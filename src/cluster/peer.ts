@@ -175,7 +175,7 @@ export abstract class Peer implements StreamHandler, PeerOperations {
 
   private readInfo(json: string): void {
     const info = decodePeerInfo(json);
-    if (info === undefined) this.violate('INFO cannot be understood');
+    if (info === undefined) this.violate('INFO cannot be parsed');
     else {
       const link = this.connection.link!;
       if (info.proto >= tracingProtocol) link.traces = true;

@@ -60,7 +60,7 @@ export class Faults {
     const { containsFaults, logger } = this.parts;
     if (!containsFaults || error instanceof InvariantError) throw error;
     if (!this.mayLog()) return;
-    const more = this.unlogged === 0 ? '' : ` (${this.unlogged} earlier ones were not logged)`;
+    const more = this.unlogged === 0 ? '' : ` (${this.unlogged} earlier errors were not logged)`;
     this.unlogged = 0;
     const [first = '', ...rest] = linesOf(error);
     logger.error(`${label} - Internal error, closing the connection${more}: ${first}`);

@@ -123,7 +123,7 @@ export class InternalGate {
       goQuote(Buffer.from(subject.slice(0, 200), 'latin1')),
     );
     from.logNotice(
-      `Dropped a message to ${to} with the reply subject ${reply}, because this connection may not use an internal subject in this way. Further ones are not logged`,
+      `Dropped a message to ${to} with the reply subject ${reply}, because this connection may not use an internal subject in this way. Further dropped messages are not logged`,
     );
   }
 }

@@ -29,7 +29,7 @@ export const notDelivered = {
   clientClosed: 'Not delivered because client is closed',
   publishDenied: 'Not delivered because publish denied for this subject',
   notTraced: 'Not delivered because remote does not support message tracing',
-  tooLong: 'Not delivered because the subjects exceed the control line of servers',
+  tooLong: 'Not delivered because the subjects exceed the maximum control line between servers',
   notStalled: 'Not delivered because fast producer not stalled and consumer is slow',
 } as const;
 

@@ -46,7 +46,7 @@ export class SystemLookups implements AccountLookups {
     if (this.closed) return Promise.reject(shutDown());
     if (this.pending.size >= lookupsMax) {
       return Promise.reject(
-        new AccountFetchError('RESOLVER_BUSY', 'too many accounts are asked for'),
+        new AccountFetchError('RESOLVER_BUSY', 'too many account lookups are in flight'),
       );
     }
     return new Promise((resolve, reject) => {

@@ -143,7 +143,11 @@ export class ClaimsRequests {
     const jwt = payload.toString('latin1');
     const taken = this.line.add(payload.length, async () => this.respond(reply, await run(jwt)));
     if (taken) return;
-    this.respond(reply, { account: '', message: 'jwt update', error: 'too many requests wait' });
+    this.respond(reply, {
+      account: '',
+      message: 'jwt update',
+      error: 'too many requests are waiting',
+    });
   }
 
   private async list({ jwts }: DirectoryResolver, reply: string): Promise<void> {

@@ -124,7 +124,7 @@ export class Responder {
         await workTurns(scheduler).next();
       }
     } catch (error) {
-      logger.error(`The answer to "${request.subject}" failed: ${(error as Error).message}`);
+      logger.error(`The response to "${request.subject}" failed: ${(error as Error).message}`);
       return;
     }
     this.publish(request, [...parts, encodePart(text, encoding)], encoding);

@@ -61,7 +61,7 @@ export class Call {
     try {
       this.client.publishMessage(subject, inbox.subject, payload, encodeHeader(fields));
       const response = await inbox.next(this.timeoutMs);
-      if (response === undefined) throw new HttpError(504, 'no response came in time');
+      if (response === undefined) throw new HttpError(504, 'no response arrived in time');
       if (response.status === 503 && response.payload.length === 0)
         throw new HttpError(503, 'no responders');
       return response;

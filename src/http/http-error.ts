@@ -9,14 +9,14 @@ export const errorStatuses = {
   404: 'There is no such route, stream, consumer, bucket or key.',
   405: 'The route does not have this method.',
   408: 'The request did not arrive in time.',
-  409: 'The expected revision or sequence is wrong, or the consumer cannot serve this pull.',
+  409: 'The expected revision or sequence is wrong, or the consumer cannot serve this pull request.',
   413: 'The message is too large.',
   429: 'A rate limit, or a limit on connections or subscriptions, is reached.',
   431: 'The URL and the headers are too large.',
-  500: 'The server has a bug.',
+  500: 'An internal server error occurred.',
   502: 'The response did not come from JetStream.',
-  503: 'Nobody listens on the subject, or the server or JetStream cannot serve the request now.',
-  504: 'No response came in time. The request may still have taken effect.',
+  503: 'The subject has no subscribers, or the server or JetStream cannot serve the request now.',
+  504: 'No response arrived in time. The request may still have taken effect.',
 } as const;
 
 export type ErrorStatus = keyof typeof errorStatuses;
@@ -50,7 +50,7 @@ export class HttpError extends Error {
 export const badRequest = (description: string): HttpError => new HttpError(400, description);
 
 /** Nobody will read it. It only ends the work for the request. */
-export const callerGone = (): HttpError => new HttpError(503, 'the caller has left');
+export const callerGone = (): HttpError => new HttpError(503, 'the client has disconnected');
 
 export function tooMany(description: string, waitMs = 0): HttpError {
   const seconds = Math.max(1, Math.ceil(waitMs / 1000));

@@ -44,7 +44,7 @@ export class Inbox implements Receiver {
   onMessage(message: Message): void {
     if (this.error !== undefined) return;
     if (this.queue.length >= queuedMax || this.queuedBytes > this.connection.outbound.maxPending) {
-      this.onEnd(new HttpError(502, 'more responses came than were asked for'));
+      this.onEnd(new HttpError(502, 'more responses arrived than were requested'));
       return;
     }
     this.queue.push(message);

@@ -44,16 +44,17 @@ const schemas = {
 const results: Record<Result, object> = {
   nothing: { description: 'The message is published.' },
   reply: {
-    description: 'The payload of the response, or with Accept: application/json all of it.',
+    description: 'The payload of the response. With Accept: application/json, the whole message.',
     content: { ...bytes, ...json(schemaRef('Message')) },
   },
   events: {
-    description: 'Events named msg with a Message each, and a last one named closed with an Error.',
+    description:
+      'One event named msg for each Message, and a final event named closed with an Error.',
     content: { 'text/event-stream': { schema: string } },
   },
   pubAck: { description: 'The message is stored.', content: json(schemaRef('PubAck')) },
   messages: {
-    description: 'The messages that came in time. The list may be empty.',
+    description: 'The messages that arrived in time. The list may be empty.',
     content: json({ type: 'array', items: schemaRef('Message') }),
   },
   value: {

@@ -35,7 +35,10 @@ export function checkAnonymousHost({ peer, headers }: HttpExchange, options: Htt
   const host = (headers.host ?? '').toLowerCase();
   if (/^(?:[\d.]+|\[[^\]]+\]|[^.:]*|[^:]+\.localhost)(?::\d+)?$/.test(host)) return;
   if (allowsOrigin(options, `http://${host}`) || allowsOrigin(options, `https://${host}`)) return;
-  throw new HttpError(403, 'a request without credentials needs a Host that is in allowed_origins');
+  throw new HttpError(
+    403,
+    'a request without credentials must have a Host header that is in allowed_origins',
+  );
 }
 
 /**
@@ -45,5 +48,5 @@ export function checkAnonymousHost({ peer, headers }: HttpExchange, options: Htt
 export function checkNotEmbedded({ headers }: HttpExchange): void {
   const site = headers['sec-fetch-site'];
   if (headers.origin === undefined && (site === 'cross-site' || site === 'same-site'))
-    throw new HttpError(403, 'a page of another origin must ask for events with its Origin');
+    throw new HttpError(403, 'a cross-origin request for events must have an Origin header');
 }

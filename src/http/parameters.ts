@@ -101,7 +101,9 @@ export function decodeQuery(query: string, known: readonly ParameterName[], into
     const [given = ''] = pair.split('=', 1);
     const name = known.find((one) => one === given);
     if (name === undefined)
-      throw badRequest(`unknown query parameter; this route has: ${known.join(', ') || 'none'}`);
+      throw badRequest(
+        `unknown query parameter; this route accepts: ${known.join(', ') || 'none'}`,
+      );
     if (into[name] !== undefined) throw badRequest(`${name} is given twice`);
     into[name] = decodeArgument(name, pair.slice(given.length + 1));
   }

@@ -29,7 +29,7 @@ export function findRoute(method: string, path: string, query: string): [Route, 
     return [route, args];
   }
   const allowed = methodsOf(path);
-  throw new HttpError(405, `this route has: ${allowed}`, { headers: ['Allow', allowed] });
+  throw new HttpError(405, `this route allows: ${allowed}`, { headers: ['Allow', allowed] });
 }
 
 /** As the header `Allow` lists them. Throws for a path that has no route. */

@@ -92,7 +92,7 @@ export class StreamReader {
       const position = positionOf(message);
       if (position === undefined) throw notJetStream();
       if (position.consumerSequence !== ++this.delivered)
-        throw new HttpError(503, 'a message was lost on its way from the stream');
+        throw new HttpError(503, 'a message from the stream was lost in transit');
       onMessage(message, position);
     });
   }

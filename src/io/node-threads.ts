@@ -17,7 +17,7 @@ export function nodeThreads(workers: Workers): StartThread {
       onMessage: onBell,
       onExit(cause) {
         // Its connections are gone, and nobody knows what they had sent. Like any unhandled error, this ends the process.
-        throw new Error(`An I/O worker has ended: ${cause?.stack ?? 'no reason is known'}`);
+        throw new Error(`An I/O worker has exited: ${cause?.stack ?? 'unknown reason'}`);
       },
     });
     link.keepAlive?.(true);

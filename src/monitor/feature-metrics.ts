@@ -28,7 +28,7 @@ export function addStrongReads(
   text.add(
     `${name}_waiting`,
     'gauge',
-    'Strong reads that wait for a majority',
+    'Strong reads that are waiting for a majority',
     counts.waiting,
     labels,
   );
@@ -44,10 +44,14 @@ export function addConsumerFeatures(
   const gauge = (name: string, help: string, value: number): void =>
     text.add(`tnatsd_consumer_${name}`, 'gauge', help, value, labels);
   if (order !== undefined) {
-    gauge('order_held', 'Messages that are held behind their keys', state.pending.unsent);
+    gauge(
+      'order_held',
+      'Messages that are waiting for an earlier message with the same key',
+      state.pending.unsent,
+    );
     gauge(
       'order_stalled',
-      'Whether it reads no further because no more can be held',
+      'Whether the consumer has stopped reading because it cannot hold back more messages',
       Number(order.isStalled),
     );
   }

@@ -7,7 +7,7 @@ type Link = readonly [label: string, path: string, about: string];
 const dashboardLink: Link = [
   'Dashboard',
   '/ui',
-  'Traffic, connections, subjects and streams at a glance.',
+  'Traffic, connections, subjects and streams in one overview.',
 ];
 
 const links: readonly Link[] = [
@@ -19,7 +19,7 @@ const links: readonly Link[] = [
   [
     'Subscriptions',
     '/subsz',
-    'Interest and its cache; who would get a subject: ?subs=1&amp;test=foo',
+    'Subscriptions and their cache. To see which ones match a subject: ?subs=1&amp;test=foo',
   ],
   ['Routes', '/routez', 'Connections to the other servers of the cluster.'],
   ['LeafNodes', '/leafz', 'Leaf nodes that are connected.'],
@@ -32,7 +32,7 @@ const links: readonly Link[] = [
   ],
   ['Findings', '/findings', 'What is wrong, why, and what to do.'],
   ['Expvar', '/debug/vars', 'Memory of the process.'],
-  ['Prometheus Metrics', '/metrics', 'Everything that is a number, for Prometheus.'],
+  ['Prometheus Metrics', '/metrics', 'All metrics, in the Prometheus format.'],
 ];
 
 const style = `

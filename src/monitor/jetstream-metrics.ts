@@ -52,14 +52,14 @@ export function* addJetStream(text: MetricsText, context: MonitorContext): Gener
     text.add(
       'jetstream_replica_checks_total',
       'counter',
-      'Comparisons of a replica here with its peers',
+      'Comparisons of a replica on this server with its peers',
       checks,
       labels,
     );
     text.add(
       'jetstream_replica_differences_total',
       'counter',
-      'Times that a replica here was found to differ',
+      'Times that a replica on this server differed from its peers',
       differences,
       labels,
     );
@@ -161,7 +161,7 @@ function addGroup(add: Add, kind: 'meta' | 'stream', group: GroupView, labels: L
   const { core, isCurrent, applied } = group;
   add(
     `${kind}_raft_current`,
-    'Whether this member leads, or keeps up with a leader',
+    'Whether this member is the leader, or is up to date with the leader',
     Number(isCurrent),
     labels,
   );
@@ -169,7 +169,7 @@ function addGroup(add: Add, kind: 'meta' | 'stream', group: GroupView, labels: L
   add(`${kind}_raft_term`, 'Raft term, which rises with each election', core.term, labels);
   add(
     `${kind}_raft_unapplied`,
-    'Entries of the Raft log that are not applied here',
+    'Entries of the Raft log that this server has not applied yet',
     Math.max(0, core.lastIndex - applied),
     labels,
   );
@@ -194,8 +194,8 @@ function addStream(add: Add, stream: Stream, labels: Labels): void {
   add('stream_last_seq', 'Last sequence from a stream', state.lastSequence, labels);
   add('stream_consumer_count', 'Total number of consumers from a stream', count, labels);
   add('stream_subject_count', 'Total number of subjects in a stream', state.numSubjects, labels);
-  add('stream_limit_messages', 'max_msgs of a stream; -1: none', config.max_msgs, labels);
-  add('stream_limit_bytes', 'max_bytes of a stream; -1: none', config.max_bytes, labels);
+  add('stream_limit_messages', 'max_msgs of a stream; -1 means no limit', config.max_msgs, labels);
+  add('stream_limit_bytes', 'max_bytes of a stream; -1 means no limit', config.max_bytes, labels);
   // Only the leader reads from them.
   if (!stream.leads) return;
   if (stream.mirror !== undefined) addUpstream(add, 'mirror', [stream.mirror.info()], labels);
@@ -223,10 +223,10 @@ function addUpstream(
     worst.set(key, known);
   }
   for (const { labels, lag, active } of worst.values()) {
-    add(`stream_${kind}_lag`, `Messages that a ${kind} has yet to get`, lag, labels);
+    add(`stream_${kind}_lag`, `Messages that a ${kind} has not received yet`, lag, labels);
     add(
       `stream_${kind}_active_duration_ns`,
-      `Since the origin of a ${kind} was heard; -1: never`,
+      `Nanoseconds since the last contact with the origin of a ${kind}; -1 means never`,
       active,
       labels,
     );

@@ -201,7 +201,7 @@ function addProcess(text: MetricsText, context: MonitorContext, labels: Labels):
   gauge('external_memory_bytes', 'Memory of buffers outside the heap, in bytes.', memory.external);
   gauge(
     'start_time_seconds',
-    'Start of the process since 1970, in seconds.',
+    'Start time of the process since 1970, in seconds.',
     process.startMs / 1000,
   );
   const stalls = process.stalls?.();

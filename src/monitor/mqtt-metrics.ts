@@ -2,17 +2,14 @@ import type { Labels, MetricsText } from './metrics-text.ts';
 
 const metrics = {
   connections: ['gauge', 'connected MQTT clients'],
-  connections_v5: ['gauge', 'of these, clients of MQTT 5'],
+  connections_v5: ['gauge', 'connected MQTT 5 clients'],
   unacknowledged_messages: [
     'gauge',
     'QoS 1 and 2 messages that connected clients have not acknowledged',
   ],
   retained_messages: ['gauge', 'retained messages in the accounts that use MQTT on this server'],
-  dropped_messages_total: ['counter', 'messages that were dropped for max_queued_messages'],
-  expired_messages_total: [
-    'counter',
-    'stored messages that were removed when their expiry had passed',
-  ],
+  dropped_messages_total: ['counter', 'messages that were dropped because of max_queued_messages'],
+  expired_messages_total: ['counter', 'stored messages that were removed because they expired'],
   takeovers_total: [
     'counter',
     'connections that were closed because their client id connected again',

@@ -22,7 +22,7 @@ export async function dryStart(
   const folder = temporaryFolder();
   if (folder === undefined) {
     // Containers may have none; the file itself was read.
-    logger.warn('the start was not tried: there is no folder for temporary files');
+    logger.warn('the startup check was skipped: there is no directory for temporary files');
     return;
   }
   const hidden = storeDirectory(options, platform.machine.tempDir());

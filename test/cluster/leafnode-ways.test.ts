@@ -182,5 +182,7 @@ test('who dials another port by a WebSocket hears what is wrong', async (t) => {
   await startNode(t, 'tnatsd', `server_name: h\nleafnodes { listen: "127.0.0.1:${port}" }`);
   const remotes = `remotes: [{ url: "ws://127.0.0.1:${port}" }]`;
   const leaf = await startNode(t, 'tnatsd', `leafnodes { reconnect: 50ms, ${remotes} }`);
-  await until(leaf.log, (log) => /malformed HTTP response "INFO .*: no websocket port/.test(log));
+  await until(leaf.log, (log) =>
+    /malformed HTTP response "INFO .*: this is not a websocket port/.test(log),
+  );
 });

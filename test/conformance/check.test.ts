@@ -119,7 +119,7 @@ test('tnatsd -t judges the file alone where nothing can be written', async (t) =
   });
   assert.match(
     stderr,
-    /^tnatsd: warning: the start was not tried.*\n.* is valid \(sha256:\w+\)\n$/,
+    /^tnatsd: warning: the startup check was skipped.*\n.* is valid \(sha256:\w+\)\n$/,
   );
   assert.equal(code, 0);
 });

@@ -147,7 +147,7 @@ test('a port in use of any other listener is a ListenError too, and says where i
       const [block = '', inner] = key.split('.');
       const setting = `${inner ?? block}: 127.0.0.1:${port}`;
       const typed = inner === undefined ? setting : `${block} { ${setting} }`;
-      assert.ok(error.advice.startsWith(`"${typed}": something listens there already`));
+      assert.ok(error.advice.startsWith(`"${typed}": another process is already listening there`));
       return true;
     });
   }
@@ -163,13 +163,19 @@ test('a port in use names the option of the program, and another listener that h
     assert.ok(error instanceof ListenError);
     return error.advice;
   };
-  assert.match(await advice({ port }), new RegExp(`^"port: ${port}": something listens`));
+  assert.match(
+    await advice({ port }),
+    new RegExp(`^"port: ${port}": another process is already listening`),
+  );
   const websocket = { host: '127.0.0.1', port, noTls: true };
-  assert.match(await advice({ websocket }), new RegExp(`^"websocket.port: ${port}": something`));
+  assert.match(
+    await advice({ websocket }),
+    new RegExp(`^"websocket.port: ${port}": another process`),
+  );
   const free = await freePort();
   assert.equal(
     await advice({ port: free, websocket: { ...websocket, port: free } }),
-    `"port: ${free}": "websocket.port: ${free}" has the same port: give each its own`,
+    `"port: ${free}": "websocket.port: ${free}" has the same port: use a different port for each`,
   );
   assert.match(
     await advice({ port: 70_000 }),

@@ -345,7 +345,7 @@ test('the log has a bound, and says how many exceptions it has left out', () => 
   assert.ok(logger.lines.every((line) => line.length < lineLength + 100 && !/[\r\n]/.test(line)));
   clock.offsetMs = 60_000;
   faults.contain('later', 'c');
-  assert.match(logger.lines.at(-1)!, /\(990 earlier ones were not logged\): later/);
+  assert.match(logger.lines.at(-1)!, /\(990 earlier errors were not logged\): later/);
 });
 
 test('a broken invariant is not contained, and the simulator contains nothing', () => {

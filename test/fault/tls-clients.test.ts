@@ -243,7 +243,7 @@ test('of too many handshakes at once the oldest must go; who is secured does not
       waiting.map(({ closed }) => closed),
       [true, false, false, false],
     );
-    assert.ok(log.some((line) => line.endsWith('Too many connections are being secured')));
+    assert.ok(log.some((line) => line.endsWith('Too many TLS handshakes are in progress')));
     const late = await secure(port);
     assert.equal(await late.until('PONG'), 'PONG\r\n');
     await waiting[1]!.untilClosed();

@@ -142,7 +142,9 @@ test('an account whose name can not be a folder has no JetStream', async () => {
     await withJetStream(
       async (server, client) => {
         refused(await client.ask('INFO'), 10039);
-        const said = server.log.filter((line) => /can not be a directory of the store/.test(line));
+        const said = server.log.filter((line) =>
+          /cannot be used as a directory name in the store/.test(line),
+        );
         assert.equal(said.length, 1, name);
       },
       { config },

@@ -124,7 +124,7 @@ test('the info of a sealed stream is a declaration, and the stream stays sealed'
   const { config } = await jsm.streams.info('S');
   assert.deepEqual([config.sealed, config.description], [true, 'old']);
   const log = await reload('streams: [{ name: S, revision: 2, max_age: 1h }]');
-  assert.match(log, /WRN.*it is sealed, so max_age cannot change/);
+  assert.match(log, /WRN.*the stream is sealed, so max_age cannot change/);
 });
 
 test('an ack_wait that a backoff overrides is not logged as updated, and the warning says why', async (t) => {

@@ -151,7 +151,7 @@ test('a reload creates what is new, and neither updates nor deletes: a differenc
   assert.deepEqual([config.max_msgs, state.consumer_count], [5, 2]);
   assert.deepEqual(
     server.log.flatMap(
-      (line) => /JetStream (.* does not match .*), and stays/.exec(line)?.[1] ?? [],
+      (line) => /JetStream (.* does not match .*), and was not changed/.exec(line)?.[1] ?? [],
     ),
     [
       "stream 'A > S' does not match its declaration in max_msgs, metadata.team",

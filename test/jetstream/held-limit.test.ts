@@ -57,7 +57,7 @@ test('the limit of the server bounds the default look_ahead too, and the log nam
   );
   await create(client, ordered);
   await assertHolds(client, 10);
-  await until(() => /raise the limit max_ack_pending .* which is 10/.test(server.log()));
+  await until(() => /raise the max_ack_pending limit .* which is 10/.test(server.log()));
 });
 
 test('a smaller look_ahead stays what it is', async (t) => {
@@ -93,7 +93,7 @@ for (const [whose, text] of Object.entries(withLimit)) {
     const got: string[] = [];
     client.subscribe('out', { callback: (_error, { subject }) => void got.push(subject) });
     client.publish('$JS.API.CONSUMER.MSG.NEXT.S.c', '5', { reply: 'out' });
-    await until(() => server.log().includes('reads no further'));
+    await until(() => server.log().includes('has stopped reading'));
     await server.reload(text(20));
     await until(() => got.join() === 's,other');
   });

@@ -74,7 +74,7 @@ test('mirrors and sources read through an imported API, and follow its coming an
     await world.sleep(30_000);
     await world.until(all, 2, 500);
     const { mirror } = await world.ask('B', 'STREAM.INFO.MIRROR');
-    assert.match(mirror?.error?.description ?? '', /nobody answers on A\.API\.CONSUMER\.CREATE\.M/);
+    assert.match(mirror?.error?.description ?? '', /no responders on A\.API\.CONSUMER\.CREATE\.M/);
     await world.reload([exporter, importer(...api, deliveries)]);
     await world.until(all, 3, 3000);
   }));

@@ -148,7 +148,7 @@ test('the deletion is repeated while the origin is away, and the log says when i
   await w.cluster.sleep(900_000);
   assert.match(
     w.complaints.join('\n'),
-    /^[^\n]*'A > COPY'.*far.CONSUMER.DELETE.O.JS_MIRROR_\w+\): nobody answers[^\n]*$/,
+    /^[^\n]*'A > COPY'.*far.CONSUMER.DELETE.O.JS_MIRROR_\w+\): no response[^\n]*$/,
   );
 });
 

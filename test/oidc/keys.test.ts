@@ -49,7 +49,10 @@ test('a response that cannot be trusted is reported, and the old keys stay', asy
   const login = () => outcome(server.clientPort, { auth_token: issuer.token() });
   assert.equal(await login(), 'ok');
   const faults: [RequestListener, string][] = [
-    [json({ issuer: elsewhere.url, jwks_uri: `${elsewhere.url}/keys` }), 'names another issuer'],
+    [
+      json({ issuer: elsewhere.url, jwks_uri: `${elsewhere.url}/keys` }),
+      'reports a different issuer',
+    ],
     [json({ issuer: issuer.url, jwks_uri: 'ftp://127.0.0.1/keys' }), 'must be an https URL'],
     [json({ issuer: issuer.url, jwks_uri: `${issuer.url}/keys` }), 'not a JSON Web Key Set'],
     [json([]), 'is not a JSON object'],

@@ -64,7 +64,7 @@ test('a server restarts while oidc-provider is down, and nats.js returns when it
   const server = await startServer(t, configOf(provider), '-p', port);
   assert.equal(await outcome(server.clientPort, { auth_token: token }), 'closed');
   const [finding] = await hasFindings(server, 'oidc_no_keys');
-  assert.match(finding!.cause, /accepts none of its tokens: .*connection refused/);
+  assert.match(finding!.cause, /accepts no tokens from that issuer: .*connection refused/);
   assert.match(await page(server, '/metrics'), /^tnatsd_finding\{.*kind="oidc_no_keys"/m);
 
   const attempts = async () => /"unavailable"\} (\d+)/.exec(await page(server, '/metrics'))?.[1];

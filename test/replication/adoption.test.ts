@@ -110,9 +110,9 @@ test('a name or subject that the cluster has is refused, and the stream waits wi
   await single.start();
   await cluster.sleep(10_000);
   const warnings = single.log.filter((line) => line.startsWith('[WRN]')).join('\n');
-  assert.match(warnings, /'A > SAME': the cluster has another stream of this name/);
+  assert.match(warnings, /'A > SAME': the cluster already has a different stream with this name/);
   assert.match(warnings, /'A > OVERLAPS': subjects overlap/);
-  assert.match(adoptionError(single) ?? '', /is not adopted/);
+  assert.match(adoptionError(single) ?? '', /has not been adopted/);
   const messages = async (name: string) =>
     (await client.tryApi(`STREAM.INFO.${name}`))?.state?.messages;
   assert.deepEqual([await messages('SAME'), await messages('FREE')], [0, 1]);

@@ -139,7 +139,7 @@ export async function playCell({
   }
   const isServed = await promised.publish(cluster.client(n1));
   if (others === 'whole') assert.ok(isServed, 'two whole members serve');
-  if (!isServed) assert.match(ailmentOf(n1) ?? 'healthy', /waits for a leader among n2, n3/);
+  if (!isServed) assert.match(ailmentOf(n1) ?? 'healthy', /is waiting for a leader among n2, n3/);
 
   await cluster.startAll();
   await cluster.until('the cluster heals', () => ailmentOfCluster(cluster) === undefined);

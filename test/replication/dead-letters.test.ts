@@ -187,7 +187,7 @@ test('while the target is full or gone the message stays, keeps its key, and is 
       const letters = (await jobs.leader()).consumer.leader?.features.deadLetters;
       assert.deepEqual(
         [letters?.waitingCount, letters?.firstWaiting, letters?.error],
-        [1, 1, 'no stream answers on _DLQ.JOBS.work.>'],
+        [1, 1, 'no stream responds on _DLQ.JOBS.work.>'],
       );
       assert.deepEqual([await jobs.counts(), await inSource(jobs), answers.length], [[1, 1], 2, 0]);
       await jobs.stream('DLQ', target);
@@ -269,7 +269,10 @@ test('no copy is larger than max_payload: it is stored without the message, or w
         const sizes = (await lettersOf(jobs, 1000)).map(({ payload }) => payload.length).sort();
         if (retention === 'limits') return assert.deepEqual(sizes, [0, maxPayload - 400]);
         assert.deepEqual([sizes, await inSource(jobs)], [[maxPayload - 400], 1]);
-        assert.equal(jobs.warnings(/it has \d+ bytes, and max_payload is 1048576/).length, 1);
+        assert.equal(
+          jobs.warnings(/the dead letter has \d+ bytes, and max_payload is 1048576/).length,
+          1,
+        );
       },
       { retention },
     );
@@ -561,7 +564,10 @@ test('a work queue keeps a message that has come back too often for another lett
   jobs.say((await jobs.fetch())[0], '+TERM');
   assert.deepEqual(await lettersOf(jobs, 5000), []);
   assert.deepEqual([await inSource(jobs), await jobs.counts()], [1, [1, 0]]);
-  assert.equal(jobs.warnings(/has been a dead letter 10 times.*delete the message/).length, 1);
+  assert.equal(
+    jobs.warnings(/has already been a dead letter 10 times.*delete the message/).length,
+    1,
+  );
   await jobs.client.api('STREAM.MSG.DELETE.JOBS', { seq: 1 });
   await jobs.cluster.sleep(10_000);
   assert.deepEqual(await jobs.counts(), [0, 0]);

@@ -105,8 +105,8 @@ describe('beside nats-server', { concurrency: 3 }, () => {
     for (let i = 0; i < 2; i++) await client.store('JOBS', '', slowly);
     assert.equal((await fetch(client, 2)).length, 2);
     for (const warning of [
-      /Stream .* refused now: metadata "tnatsd.other" is unknown/,
-      /Consumer .* refused now: metadata tnatsd.order takes/,
+      /Stream .* no longer valid: metadata "tnatsd.other" is not supported/,
+      /Consumer .* no longer valid: metadata tnatsd.order takes/,
     ])
       assert.ok(
         node.log.some((line) => warning.test(line)),
@@ -169,7 +169,9 @@ describe('beside nats-server', { concurrency: 3 }, () => {
     );
     for (const feature of ['order', 'read_consistency'])
       await cluster.until('the warning', () =>
-        ours.log.some((line) => line.includes(`on a server without tnatsd.${feature}`)),
+        ours.log.some((line) =>
+          line.includes(`on a server that does not support tnatsd.${feature}`),
+        ),
       );
     const { config } = await client.api('STREAM.INFO.JOBS');
     assert.equal(config.metadata['_nats.tnatsd.active'], undefined);

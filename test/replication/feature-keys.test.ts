@@ -18,8 +18,11 @@ function assertRefused({ error }: Json, errCode: number, text: RegExp): void {
 test('a key or value that a consumer cannot have is refused with its name and what it takes', (t) =>
   onOneAndThree(t, async (jobs) => {
     const cases: [metadata: object, text: RegExp, more?: object][] = [
-      [{ 'tnatsd.ordre': 'subject' }, /"tnatsd.ordre" is unknown here; tnatsd has tnatsd.order, /],
-      [strong, /"tnatsd.read_consistency" is unknown here/],
+      [
+        { 'tnatsd.ordre': 'subject' },
+        /"tnatsd.ordre" is not supported here; the supported keys are tnatsd.order, /,
+      ],
+      [strong, /"tnatsd.read_consistency" is not supported here/],
       ...[
         '',
         'Subject',
@@ -72,12 +75,12 @@ test('an update does not switch a promise off by leaving it out', (t) =>
       assertRefused(
         await update({ 'tnatsd.dead_letter': 'all' }),
         10012,
-        /lacks metadata tnatsd.order: keep it at "subject", or set it to "none"/,
+        /is missing metadata tnatsd.order: keep it at "subject", or set it to "none"/,
       );
       assertRefused(
         await update({ 'tnatsd.order': 'subject' }),
         10012,
-        /lacks metadata tnatsd.dead_letter/,
+        /is missing metadata tnatsd.dead_letter/,
       );
       assertRefused(
         await update({ ...both, 'tnatsd.order': 'tokens:2' }),
@@ -97,7 +100,7 @@ test('an update does not switch a promise off by leaving it out', (t) =>
       assertRefused(
         await jobs.client.tryApi('STREAM.UPDATE.JOBS', stream),
         10052,
-        /lacks metadata tnatsd.read_consistency: keep it at "strong", or set it to "default"/,
+        /is missing metadata tnatsd.read_consistency: keep it at "strong", or set it to "default"/,
       );
       await jobs.stream(
         'JOBS',
@@ -116,7 +119,7 @@ test('no mirror answers for a stream with strong reads, and a bad key of a strea
     assertRefused(
       await ask('CREATE', 'S', { metadata: { 'tnatsd.order': 'subject' } }),
       10052,
-      /unknown here; tnatsd has tnatsd.read_consistency/,
+      /not supported here; the supported keys are tnatsd.read_consistency/,
     );
     assertRefused(
       await ask('CREATE', 'S', { metadata: { 'tnatsd.read_consistency': 'weak' } }),
@@ -127,9 +130,17 @@ test('no mirror answers for a stream with strong reads, and a bad key of a strea
     assertRefused(await ask('CREATE', 'M', { ...mirror, metadata: strong }), 10052, /on a mirror/);
     await ask('CREATE', 'M', mirror);
     const origin = { allow_direct: true, metadata: strong };
-    assertRefused(await ask('CREATE', 'S', origin), 10052, /while mirror M answers direct gets/);
+    assertRefused(
+      await ask('CREATE', 'S', origin),
+      10052,
+      /while mirror M responds to direct get requests/,
+    );
     await ask('CREATE', 'S', { allow_direct: false });
-    assertRefused(await ask('UPDATE', 'S', origin), 10052, /while mirror M answers direct gets/);
+    assertRefused(
+      await ask('UPDATE', 'S', origin),
+      10052,
+      /while mirror M responds to direct get requests/,
+    );
     await ask('UPDATE', 'M', mirror);
     assert.equal(
       (await ask('UPDATE', 'S', origin)).config.metadata['_nats.tnatsd.active'],

@@ -59,7 +59,7 @@ test('a new cluster waits for a server that has not answered, and says so', asyn
   await cluster.sleep(30_000);
   const reason =
     'JetStream cluster is waiting for a meta leader: a new cluster needs the votes of all 5 servers; ' +
-    'with JetStream: n1, n2, n3; without JetStream: n4; not heard: 1 of cluster C; no route to: 10.0.0.5:6222';
+    'with JetStream: n1, n2, n3; without JetStream: n4; not seen yet: 1 of cluster C; no route to: 10.0.0.5:6222';
   assert.equal(waitOf(n1), `[WRN] ${reason}`);
   assert.equal(
     await healthOf(cluster, n1),
@@ -91,7 +91,7 @@ test('a server of an old cluster says which members it lacks, and keeps their nu
   await cluster.sleep(15_000);
   assert.match(
     waitOf(n1),
-    /needs 2 of its 3 servers .*there: n1; missing, by peer id: \w{8}, \w{8}$/,
+    /needs 2 of the 3 servers .*online: n1; missing, by peer id: \w{8}, \w{8}$/,
   );
   assert.equal(metaOf(n1).group.core.members.size, 3);
 });

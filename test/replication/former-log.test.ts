@@ -398,7 +398,7 @@ test('a detached replica that was still fetching says what it lacks, and gives n
   for (const one of cluster.nodes) one.powerCut();
   await detach(world);
   const alone = cluster.client(node);
-  assert.ok(node.log.some((line) => /'A > S' lacks sequences 5 to 7/.test(line)));
+  assert.ok(node.log.some((line) => /'A > S' is missing sequences 5 to 7/.test(line)));
   assert.equal(atob((await alone.api('STREAM.MSG.GET.S', { seq: 8 })).message.data), 'in its log');
   assert.equal(await alone.store('S'), 9);
 });
@@ -425,9 +425,9 @@ test('replicas that were detached and have run alone can be adopted by a new clu
   const adopt = () => cluster.time.drive(folderOf(cluster, node).adopt(true));
   await node.stop();
   for (const other of cluster.others(node)) await other.wipe();
-  await assert.rejects(adopt(), /may lack messages/);
+  await assert.rejects(adopt(), /may be missing messages/);
   await cluster.time.drive(folderOf(cluster, node).detach('A', 'S'));
-  await assert.rejects(adopt(), /may lack messages/);
+  await assert.rejects(adopt(), /may be missing messages/);
   await checkAlone(world);
   assert.deepEqual(await adopt(), ['A > S']);
   node.config = config;

@@ -106,7 +106,10 @@ test('a follower that gets nothing of the log says so once a minute, and is not 
   );
   await n3.start();
   await cluster.sleep(90_000);
-  assert.equal(logged(n3, /Raft group S-.* is behind its leader .* has got nothing/).length, 2);
+  assert.equal(
+    logged(n3, /Raft group S-.* is behind its leader .* has received nothing/).length,
+    2,
+  );
   assert.equal(ailmentOf(n3), 'group node unhealthy');
   patches.undo();
   await untilHealthy(cluster, n3);
@@ -122,7 +125,8 @@ test('a replica that gets none of the messages it lacks says so', async (t) => {
   await n3.start();
   await cluster.sleep(30_000);
   assert.equal(
-    logged(n3, /stream 'A > S' lacks 1 sequences on this server, and has got none/).length,
+    logged(n3, /stream 'A > S' is missing 1 sequences on this server, and has received none/)
+      .length,
     1,
   );
   patches.undo();

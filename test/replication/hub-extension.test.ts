@@ -122,7 +122,7 @@ test('a leaf cluster that has its own meta group keeps it, and joins the hub wit
   );
   await cluster.sleep(10_000);
   assert.deepEqual(
-    leafs.map((node) => logged(node, /meta group of its own.*store adopt --leave-cluster/)),
+    leafs.map((node) => logged(node, /its own meta group.*store adopt --leave-cluster/)),
     [1, 2, 1],
   );
   assert.equal((await metaOf(cluster, hub[0]!)).cluster_size, 3);
@@ -130,7 +130,7 @@ test('a leaf cluster that has its own meta group keeps it, and joins the hub wit
   const adopt = (node: SimJsNode, leaves: boolean) =>
     cluster.time.drive(folderOf(cluster, node).adopt(leaves));
   await first.stop();
-  await assert.rejects(adopt(first, false), /member of a cluster: --leave-cluster/);
+  await assert.rejects(adopt(first, false), /member of a cluster: use --leave-cluster/);
   await assert.rejects(adopt(first, true), /scale its streams to one replica first/);
   await first.start();
   await cluster.sleep(5000);

@@ -231,13 +231,13 @@ test('at look_ahead it reads no further, and says which message is to blame', (t
     ]);
     await jobs.cluster.sleep(150_000);
     const warning =
-      /reads no further: 3 messages are held behind their keys, 2 of them behind sequence 2\./;
+      /has stopped reading: 3 messages are waiting for earlier messages with the same key, 2 of them for sequence 2\./;
     assert.equal(jobs.warnings(warning).length, 3);
     jobs.say(sent[1]);
     assert.deepEqual(sequencesOf(await jobs.fetch()), [3, 8]);
     assert.equal(order.isStalled, false);
     await jobs.cluster.sleep(150_000);
-    assert.equal(jobs.warnings(/reads no further/).length, 3);
+    assert.equal(jobs.warnings(/has stopped reading/).length, 3);
   }));
 
 test('the order is switched on for what is pending already, and off with "none"', (t) =>

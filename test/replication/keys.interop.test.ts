@@ -116,7 +116,7 @@ test('-t converts nothing; store fold converts, and refuses a wrong key', async 
   const program = join(__PROJECT_ROOT__, 'bin/tnatsd.cjs');
   const checked = spawnSync(process.execPath, [program, '-t', '-c', `${node.storeDir}.test.conf`]);
   assert.equal(checked.status, 0, checked.stderr.toString());
-  assert.throws(() => foldStore(node.storeDir, 'jetstream { key: two }'), /with another key/);
+  assert.throws(() => foldStore(node.storeDir, 'jetstream { key: two }'), /with a different key/);
   assert.deepEqual(contentOf(node), before);
   foldStore(node.storeDir, 'jetstream { key: two, prev_key: one }');
   await restart(node, 'nats-server', 'key: two');

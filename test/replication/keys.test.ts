@@ -106,7 +106,7 @@ test('a server of a cluster starts only with both keys while a rotation is not f
   node.mendDisk();
   for (const keys of ['key: one', 'key: two', '']) {
     setKeys(node, keys);
-    await assert.rejects(node.start(), /a change of keys is not finished/);
+    await assert.rejects(node.start(), /a key change was not finished/);
   }
   setKeys(node, 'key: two, prev_key: one');
   await node.start();

@@ -68,7 +68,7 @@ async function compare(cluster: SimJsCluster, node: SimJsNode): Promise<void> {
   const folders = await cluster.time.drive(namesIn(node.disk, '/data/jetstream/SYS/_js_'));
   assert.deepEqual(folders.sort(), ['_meta_', ...groups].sort());
   assert.deepEqual(
-    node.log.filter((line) => /could not|stops to apply|API request on|offline/.test(line)),
+    node.log.filter((line) => /could not|has stopped applying|API request on|offline/.test(line)),
     [],
   );
 }

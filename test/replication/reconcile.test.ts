@@ -309,7 +309,10 @@ for (const choice of ['serve the files', 'begin empty']) {
     await cluster.sleep(5000);
     assert.equal(await codeOf(client, 'STREAM.INFO.S'), 10194);
     assert.equal(await client.ask('S'), undefined);
-    assert.match(await healthOf(cluster, away), /may be of another stream.*tnatsd store detach/);
+    assert.match(
+      await healthOf(cluster, away),
+      /may belong to a different stream.*tnatsd store detach/,
+    );
     if (choice === 'begin empty') {
       await client.api('STREAM.DELETE.S');
       await addStream(client, 'S', onlyOn(away));

@@ -119,7 +119,7 @@ test('what an outvoted replica had is kept in quarantine', async (t) => {
   alter(t, n3, 7);
   await fill(client, 20);
   await assertRepaired(cluster, n3);
-  const [, kept] = /what it had is kept in (\S+)/.exec(logged(n3, / was repaired /)[0]!)!;
+  const [, kept] = /the previous files are kept in (\S+)/.exec(logged(n3, / was repaired /)[0]!)!;
   assert.ok(n3.disk.filesBelow(kept!).some((path) => n3.disk.readFileSync(path).includes('wrong')));
   assert.deepEqual(await quarantined(cluster, n3), ['stream S']);
 });

@@ -65,7 +65,7 @@ test('a majority of the servers with streams keeps them against a pair with a hi
     assert.ok(metaOf(node).applied.stream('A', 'S'));
     assert.equal(
       ailmentOf(node),
-      hasWon ? undefined : 'JetStream meta layer contradicts the log of the meta leader',
+      hasWon ? undefined : 'JetStream meta layer conflicts with the log of the meta leader',
     );
   }
 });
@@ -74,7 +74,7 @@ test('servers with streams do not follow a leader that has none of their log, an
   const { old } = await withPair({ old: 0, pair: 8 }, { isAlone: true });
   for (const node of old.filter(({ isUp }) => isUp)) {
     assert.ok(metaOf(node).applied.stream('A', 'S'));
-    assert.equal(ailmentOf(node), 'JetStream meta layer contradicts the log of the meta leader');
+    assert.equal(ailmentOf(node), 'JetStream meta layer conflicts with the log of the meta leader');
     assert.equal(logged(node, /\[ERR\] Raft group _meta_ cannot follow its leader/).length, 1);
   }
 });

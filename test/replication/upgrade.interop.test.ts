@@ -14,7 +14,9 @@ async function untilHealthy(cluster: ProcessJsCluster): Promise<void> {
 
 const alarms = ({ nodes }: ProcessJsCluster): string[] =>
   nodes.flatMap(({ log }) =>
-    log.filter((line) => /differs|assertion|stops to apply|panic|unknown.*entry/i.test(line)),
+    log.filter((line) =>
+      /differs|assertion|stops to apply|has stopped applying|panic|unknown.*entry/i.test(line),
+    ),
   );
 
 /** Under each leader: another limit, a message that expires, a delivery. Resolves with how many messages stay. */

@@ -43,7 +43,7 @@ for (const offsetMs of [2 * hourMs, -2 * hourMs]) {
         assert.notEqual(await cluster.leaderOf('S'), wrong);
         await cluster.client(wrong).store('S.a', 'after');
         assert.match(errorOf(wrong), new RegExp(`2h0m0s ${way}`));
-        assert.equal(logged(wrong, /Set the clock/).length, 1);
+        assert.equal(logged(wrong, /Correct the clock/).length, 1);
         assert.equal(errorOf(right), '');
         wrong.clockOffsetMs = 0;
         await cluster.startAll();
@@ -66,7 +66,7 @@ for (const offsetMs of [2 * hourMs, -2 * hourMs]) {
     await Promise.all([n1.start(), n2.start()]);
     await cluster.sleep(20_000);
     await cluster.client(await cluster.leaderOf('S')).store('S.a', 'meanwhile');
-    for (const node of [n1, n2]) assert.match(errorOf(node), /cannot tell the time/);
+    for (const node of [n1, n2]) assert.match(errorOf(node), /cannot determine the correct time/);
     await n3.start();
     await cluster.sleep(20_000);
     assert.deepEqual(cluster.nodes.map(countOn), [2, 2, 2]);

@@ -206,7 +206,7 @@ test('accounts that are asked for at a time are bounded', async () => {
   const asked = Array.from({ length: lookupsMax + 1 }, (_, i) => world.resolvers.fetch(keyOf(i)));
   const outcomes = await world.done(Promise.allSettled(asked));
   const texts = outcomes.map((one) => (one.status === 'rejected' ? one.reason.message : ''));
-  assert.equal(texts.filter((text) => text === 'too many accounts are asked for').length, 1);
+  assert.equal(texts.filter((text) => text === 'too many account lookups are in flight').length, 1);
   assert.equal(texts.filter((text) => text === 'fetching jwt timed out').length, lookupsMax);
 });
 

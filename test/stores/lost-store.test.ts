@@ -23,7 +23,7 @@ for (const shared of [false, true]) {
     for (const name of disk.namesSync(lock)) disk.unlinkSync(`${lock}/${name}`);
     disk.writeFileSync(`${lock}/7@other.1767225600..abc.beats`, '');
     const off =
-      'JetStream is off: "/data/jetstream" was taken by process 7 on other since 2026-01-01 00:00:00 UTC';
+      'JetStream is off: "/data/jetstream" was locked by process 7 on other since 2026-01-01 00:00:00 UTC';
     for (let ms = 0; ms < 2000 && !world.log.includes(`[ERR] ${off}`); ms++) await world.run(1);
     assert.ok(world.log.includes(`[ERR] ${off}`), world.log.join('\n'));
     const files = () =>

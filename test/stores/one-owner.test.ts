@@ -120,7 +120,7 @@ test('after kill -9 the next server has the store at once', async (t) => {
   const second = start(t, await freePort(), store);
   await second.ready();
   // Nobody was waited for.
-  assert.doesNotMatch(second.stderr, /looking whether/);
+  assert.doesNotMatch(second.stderr, /checking whether/);
 });
 
 test('where Unix sockets are forbidden a second server is refused, too, and nobody waits for one that was killed', {
@@ -153,7 +153,7 @@ test('where Unix sockets are forbidden a second server is refused, too, and nobo
   await first.exit;
   const third = begin();
   await third.ready();
-  assert.doesNotMatch(third.stderr, /looking whether/);
+  assert.doesNotMatch(third.stderr, /checking whether/);
   // Nor for one that had sockets.
   third.signal('SIGTERM');
   await third.exit;
@@ -227,5 +227,5 @@ test('two containers that share a volume cannot both have its store, though both
   await first.exit;
   const third = startInContainer(t, store);
   await third.ready();
-  assert.doesNotMatch(third.stderr, /looking whether/);
+  assert.doesNotMatch(third.stderr, /checking whether/);
 });

@@ -225,7 +225,7 @@ function checkHeader(chunk: string): string {
   const algorithm = alg.toLowerCase();
   if (['ed25519', 'ed25519-nkey'].includes(algorithm)) return algorithm;
   if (isPostQuantumAlgorithm(alg))
-    throw new JwtError(`it is signed with ${alg}, and ${noPostQuantum}`);
+    throw new JwtError(`the JWT is signed with ${alg}, and ${noPostQuantum}`);
   throw new JwtError(`unexpected ${goQuote(alg)} algorithm`);
 }
 

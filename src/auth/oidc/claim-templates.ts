@@ -55,7 +55,7 @@ function expandList(entries: readonly string[], claims: Json, isDeny: boolean): 
     const count = [...values.values()].reduce((product, { length }) => product * length, 1);
     if (count === 0) continue;
     if (values.size > 0 && expanded.length + count > expansionsMax)
-      throw new TemplateError(`${goQuote(entry)} gives more than ${expansionsMax} subjects`);
+      throw new TemplateError(`${goQuote(entry)} expands to more than ${expansionsMax} subjects`);
     // All templates are replaced in one pass, so a value that looks like a template stays as it is.
     for (const chosen of combinations(values))
       expanded.push(entry.replace(template, (source) => chosen.get(source)!));

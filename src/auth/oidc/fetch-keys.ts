@@ -45,7 +45,7 @@ async function discover(issuer: string, get: Get): Promise<string> {
   if (document === undefined) throw new Error(`${url} is not a JSON object`);
   if (document.issuer !== issuer)
     throw new Error(
-      `${url} names another issuer, ${goQuote(textOf(document.issuer).slice(0, 200))}`,
+      `${url} reports a different issuer: ${goQuote(textOf(document.issuer).slice(0, 200))}`,
     );
   const keysUrl = textOf(document.jwks_uri);
   const error = keyUrlError(keysUrl);

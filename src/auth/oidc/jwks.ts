@@ -6,8 +6,8 @@ export const keysMax = 100;
 /** The keys that can verify a signature. Throws if the text is not a key set. */
 export function decodeJwks(text: string): Json[] {
   const keys = parseObject(text)?.keys;
-  if (!Array.isArray(keys)) throw new Error('it is not a JSON Web Key Set');
-  if (keys.length > keysMax) throw new Error(`it has more than ${keysMax} keys`);
+  if (!Array.isArray(keys)) throw new Error('the document is not a JSON Web Key Set');
+  if (keys.length > keysMax) throw new Error(`the key set has more than ${keysMax} keys`);
   return keys.filter(isObject).filter(isPublicSigningKey);
 }
 

@@ -39,8 +39,8 @@ interface Unverified {
 export const waitingBytesMax = 64 * 1024 * 1024;
 
 export const signatureErrors = {
-  unknownKey: 'the provider has no key with its key id (kid)',
-  invalid: 'its signature is not valid',
+  unknownKey: "the provider has no key with the token's key id (kid)",
+  invalid: 'the signature is not valid',
 } as const;
 
 const sourceFields = ['jwksUrl', 'jwksFile', 'caFile', 'tokenFile'] satisfies (keyof KeySource)[];
@@ -119,7 +119,7 @@ export class OidcLogins implements TokenJudge {
   private checkClaims(text: string): Unverified | AuthResult {
     const token = readToken(text)!;
     const issuer = this.issuers.get(token.issuer);
-    if (issuer === undefined) return refused(token, 'its issuer is no longer configured');
+    if (issuer === undefined) return refused(token, 'the issuer is no longer configured');
     const error = checkToken(token, issuer.provider, this.host.clock.nowMs());
     if (error !== undefined) return refused(token, error);
     return { text, keyId: textOf(token.header.kid), issuer };

@@ -38,7 +38,7 @@ export function applyRules(
 ): Grant {
   const name = claimText(claimAt(token.claims, provider.userClaim)) ?? '';
   if (!userName.test(name))
-    return { error: `its claim ${goQuote(provider.userClaim)} is missing or is not a user name` };
+    return { error: `the claim ${goQuote(provider.userClaim)} is missing or is not a user name` };
   const rule = provider.rules.find(({ match }) =>
     match.every((condition) => conditionHolds(condition, token.claims)),
   );

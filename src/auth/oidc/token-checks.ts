@@ -15,22 +15,22 @@ export const tokenChecks = {
   header({ header }, { algorithms }) {
     const { alg, kid = '', crit } = header;
     if (typeof alg !== 'string' || !algorithms.includes(alg))
-      return 'its algorithm (alg) is not allowed';
+      return 'the algorithm (alg) is not allowed';
     if (typeof kid !== 'string' || kid.length > keyIdLengthMax)
-      return 'its key id (kid) is not valid';
+      return 'the key id (kid) is not valid';
     // An extension could change what the signature covers.
-    return crit === undefined ? undefined : 'it requires an extension (crit)';
+    return crit === undefined ? undefined : 'the token requires an unsupported extension (crit)';
   },
   audience({ claims: { aud } }, { audience }) {
     const named = isTexts(aud) ? aud : [aud];
     if (audience.some((one) => named.includes(one))) return undefined;
-    return 'its audience (aud) is not one of those in the configuration';
+    return 'the audience (aud) does not match any configured audience';
   },
   lifetime({ claims: { exp, nbf = 0 } }, { clockSkewMs }, nowMs) {
-    if (!isTime(exp)) return 'it has no valid expiry time (exp)';
-    if (!isTime(nbf)) return 'its start time (nbf) is not valid';
-    if (nowMs >= exp * 1000 + clockSkewMs) return 'it has expired (exp)';
-    return nowMs < nbf * 1000 - clockSkewMs ? 'it is not valid yet (nbf)' : undefined;
+    if (!isTime(exp)) return 'the token has no valid expiry time (exp)';
+    if (!isTime(nbf)) return 'the start time (nbf) is not valid';
+    if (nowMs >= exp * 1000 + clockSkewMs) return 'the token has expired (exp)';
+    return nowMs < nbf * 1000 - clockSkewMs ? 'the token is not valid yet (nbf)' : undefined;
   },
 } satisfies Record<string, Check>;
 

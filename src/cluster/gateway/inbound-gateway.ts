@@ -79,7 +79,7 @@ export class InboundGateway extends Peer {
     this.connection.clearAuthTimer();
     const connect = decodeConnect(json);
     if (connect === undefined || !this.awaitsConnect) {
-      this.violate('CONNECT cannot be understood');
+      this.violate('CONNECT cannot be parsed');
       return;
     }
     const { gateway: rules } = this.host.options;

@@ -127,7 +127,7 @@ export class AcceptedLeaf extends LeafNode {
     const { connection, host } = this;
     const connect = decodeLeafConnect(json);
     if (connect === undefined || connection.connectReceived) {
-      this.violate(`CONNECT ${connect === undefined ? 'cannot be understood' : 'came twice'}`);
+      this.violate(`CONNECT ${connect === undefined ? 'cannot be parsed' : 'was received twice'}`);
       return;
     }
     connection.clearAuthTimer();

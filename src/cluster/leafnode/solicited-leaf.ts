@@ -284,7 +284,7 @@ export class SolicitedLeaf extends LeafNode {
   }
 
   protected processConnect(): void {
-    this.violate('CONNECT from a server that was dialled');
+    this.violate('CONNECT received on an outgoing connection');
   }
 
   // ---- after CONNECT ----

@@ -157,7 +157,7 @@ export class Route extends Peer {
     if (!this.awaitsConnect) return;
     const connect = decodeRouteConnect(json);
     if (connect === undefined) {
-      this.violate('CONNECT cannot be understood');
+      this.violate('CONNECT cannot be parsed');
       return;
     }
     this.claim = { user: connect.user, pass: connect.pass };

@@ -48,7 +48,7 @@ export const subjectRoutes: readonly Route[] = [
     id: 'publish',
     method: 'PUT',
     path,
-    summary: 'Publish a message. Nothing confirms that anybody has received it.',
+    summary: 'Publish a message. There is no confirmation that a subscriber received it.',
     query: ['reply'],
     hasBody: true,
     result: 'nothing',

@@ -29,7 +29,7 @@ export const streamSnapshot: ApiHandler = {
     const stream = call.stream(call.token(2));
     const request = decodeSnapshotRequest(call);
     if (call.account.snapshots >= snapshotsMax) {
-      throw apiError('JSStreamSnapshot', 'too many backups at a time');
+      throw apiError('JSStreamSnapshot', 'too many concurrent backups');
     }
     const state = streamState(stream);
     call.afterwards = () => void backUp(call, stream, request, state);

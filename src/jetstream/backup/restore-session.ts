@@ -84,7 +84,7 @@ export class RestoreSession {
     }
     this.queue.push({ payload, reply });
     this.queuedBytes += payload.length;
-    if (this.queuedBytes > waitingBytesMax) void this.fail(new Error('too many chunks at a time'));
+    if (this.queuedBytes > waitingBytesMax) void this.fail(new Error('too many chunks in flight'));
     else this.running ??= this.run();
   }
 
@@ -133,7 +133,7 @@ export class RestoreSession {
 
   /** The server stops, or the account loses JetStream. Resolves when nothing of it goes on. */
   cancel(): Promise<void> {
-    return this.fail(new Error('the server stops'));
+    return this.fail(new Error('the server is shutting down'));
   }
 
   private fail(error: Error): Promise<void> {

@@ -69,7 +69,8 @@ export class RestoreTarget implements ArchiveTarget {
   private readState({ name, payload }: ArchiveEntry): void {
     if (name !== archiveNames.state) throw new RestoreError('expected state.json first');
     const given: Partial<RestoredState> | undefined = parseObject(payload.toString('utf8'));
-    if (given === undefined) throw new RestoreError('invalid stream state: it is no JSON object');
+    if (given === undefined)
+      throw new RestoreError('invalid stream state: it is not a JSON object');
     const state = {
       messages: given.messages ?? 0,
       first_seq: given.first_seq ?? 0,

@@ -233,7 +233,7 @@ export class StreamRestore implements RestorePlan {
     } catch (failure) {
       const { message } = failure as Error;
       account.host.logger.error(
-        `Could not remove what was restored of stream ${label}: ${message}`,
+        `Could not remove the partly restored files of stream ${label}: ${message}`,
       );
     }
     account.restoring.delete(config.name);

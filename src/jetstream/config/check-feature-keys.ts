@@ -36,7 +36,9 @@ function checkValues(metadata: Metadata, keys: readonly FeatureKey[], refuse: Re
     const key = keys.find((one) => one.name === name);
     if (key === undefined) {
       const known = keys.map((one) => one.name).join(', ');
-      throw refuse(`metadata ${shown(name)} is unknown here; tnatsd has ${known}`);
+      throw refuse(
+        `metadata ${shown(name)} is not supported here; the supported keys are ${known}`,
+      );
     }
     if (text !== key.off && key.parse(text) === undefined) {
       throw refuse(`metadata ${name} takes ${key.takes}, not ${shown(text)}`);
@@ -49,7 +51,7 @@ function checkKept(key: FeatureKey, old: Metadata, next: Metadata, refuse: Refus
   if (next?.has(key.name) === true) return;
   const was = shown(old?.get(key.name) ?? '');
   throw refuse(
-    `the update lacks metadata ${key.name}: keep it at ${was}, or set it to "${key.off}"`,
+    `the update is missing metadata ${key.name}: keep it at ${was}, or set it to "${key.off}"`,
   );
 }
 
@@ -116,7 +118,7 @@ export function checkStreamKeys({ metadata, mirror }: StreamConfig): void {
   checkValues(metadata, [readConsistencyKey], ofStream);
   if (mirror === undefined || valueIn(readConsistencyKey, metadata) === undefined) return;
   throw ofStream(
-    `metadata ${readConsistencyKey.name} can not be "strong" on a mirror, which lags behind its origin: set it there`,
+    `metadata ${readConsistencyKey.name} can not be "strong" on a mirror, which lags behind its origin: set it on the origin stream`,
   );
 }
 
@@ -134,8 +136,8 @@ export function checkStrongReads(
   for (const { name, mirror, mirror_direct } of streams) {
     if (!mirror_direct || mirror?.name !== next.name) continue;
     throw ofStream(
-      `metadata ${readConsistencyKey.name} can not be "strong" while mirror ${name} answers direct gets for this stream: ` +
-        'delete the mirror, or update it while this stream has no allow_direct',
+      `metadata ${readConsistencyKey.name} can not be "strong" while mirror ${name} responds to direct get requests for this stream: ` +
+        'delete the mirror, or update the mirror while allow_direct is disabled on this stream',
     );
   }
 }

@@ -262,7 +262,9 @@ export class Consumer implements ConsumerContext {
   }
 
   complain(error: unknown): void {
-    this.host.logger.warn(`JetStream consumer ${this.label} after a change: ${errorText(error)}`);
+    this.host.logger.warn(
+      `JetStream consumer ${this.label} failed after a change: ${errorText(error)}`,
+    );
   }
 
   reset(sequence: bigint): Promise<bigint> {

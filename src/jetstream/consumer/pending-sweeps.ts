@@ -127,7 +127,7 @@ export class PendingSweeps {
     if (closed || this.hasComplained || error instanceof LeadershipLost) return;
     this.hasComplained = true;
     account.host.logger.warn(
-      `JetStream stream '${account.name} > ${name}' keeps messages that no consumer needs: ${errorText(error)}`,
+      `JetStream stream '${account.name} > ${name}' could not remove messages that no consumer needs: ${errorText(error)}`,
     );
   }
 

@@ -11,7 +11,7 @@ export type ApiOutcome =
   /** `errCode` 0: the API has not said it. */
   | { readonly error: string; readonly errCode: number };
 
-const unanswered: ApiOutcome = { error: 'the JetStream API does not answer', errCode: 0 };
+const unanswered: ApiOutcome = { error: 'the JetStream API does not respond', errCode: 0 };
 
 export class ApiRequests {
   private readonly withinMs: number;

@@ -58,8 +58,8 @@ export function checkDeclarations(
 
 function withoutJetStream(account: string): string {
   return account === globalAccountName
-    ? 'the global account has no JetStream where there are other accounts; declare it in the block jetstream of one of them'
-    : 'its account has no JetStream';
+    ? 'the global account has no JetStream when other accounts are configured; move the declaration to the jetstream block of one of those accounts'
+    : 'JetStream is not enabled for its account';
 }
 
 function decode({ config }: Declaration, shape: GoShape): GoStructValue {

@@ -16,7 +16,7 @@ export interface Declaration {
   readonly error?: string | undefined;
 }
 
-export const wrongStream = 'the declaration of its stream is wrong';
+export const wrongStream = 'the declaration of its stream is invalid';
 
 export function declarationsOf({ jetstream, accounts }: Options): Declaration[] {
   const owners = [{ name: globalAccountName, declared: jetstream.declared }, ...accounts];

@@ -74,7 +74,7 @@ export class DeclaredAssets implements DeclaredStatus {
 
   get missing(): string | undefined {
     const first = [...this.invalid, ...this.unsettled].find(([one]) => !this.found.has(one));
-    return first && failureText(first[0], first[1] || 'not asked for yet');
+    return first && failureText(first[0], first[1] || 'not requested yet');
   }
 
   /** For a single server. Afterwards `missing` says what has failed. */
@@ -86,9 +86,7 @@ export class DeclaredAssets implements DeclaredStatus {
     }
     if (this.isClosed) return;
     for (const failure of this.failures())
-      this.js.host.logger.error(
-        `${failure}. Remove the cause or change the declaration, and reload`,
-      );
+      this.js.host.logger.error(`${failure}. Fix the cause or change the declaration, and reload`);
   }
 
   /** Until all are settled, more and more seldom. `whenReady` resolves with whether there is a meta leader. */
@@ -102,7 +100,7 @@ export class DeclaredAssets implements DeclaredStatus {
       if (tries >= quietTries) {
         const failures = this.failures();
         for (const failure of failures)
-          if (!warned.has(failure)) logger.warn(`${failure}. It tries again`);
+          if (!warned.has(failure)) logger.warn(`${failure}. The server will retry`);
         warned = new Set(failures);
       }
       const waitMs = Math.min(retryMs.first * 2 ** tries, retryMs.most);
@@ -140,7 +138,8 @@ export class DeclaredAssets implements DeclaredStatus {
   private async settle(one: Declaration): Promise<void> {
     const account = this.js.account(one.account);
     const isConfirming = this.unconfirmed.delete(one);
-    if (account === undefined) return void this.unsettled.set(one, 'its account has no JetStream');
+    if (account === undefined)
+      return void this.unsettled.set(one, 'JetStream is not enabled for its account');
     const ask: Ask = (subject, body) => this.requests.ask(account, subject, body);
     const result = await settleDeclaration(one, ask, !isConfirming);
     if (result.kind === 'outdated') this.found.set(one, 'differs');
@@ -169,15 +168,15 @@ function updateNotice(one: Declaration, changes: readonly string[]): string {
 }
 
 function differenceWarning(one: Declaration, result: Settled): string {
-  return `JetStream ${labelOf(one)} does not match its declaration in ${result.differences.join(', ')}, and stays as it is: ${adviceOf(one, result)}`;
+  return `JetStream ${labelOf(one)} does not match its declaration in ${result.differences.join(', ')}, and was not changed: ${adviceOf(one, result)}`;
 }
 
 function adviceOf(one: Declaration, { kind, revision, causes }: Settled): string {
   if (revision > one.revision)
-    return `it has revision ${revision}, which is newer than this server's file`;
+    return `it has revision ${revision}, which is newer than the declaration on this server`;
   if (causes.length > 0)
     return `${causes.join('; ')}. A further change needs revision: ${revision + 1}`;
   return kind === 'found'
     ? `declare revision: ${revision + 1} to update it, or change the declaration`
-    : 'the API has accepted the declared values and set others, so change the declaration';
+    : 'the JetStream API accepted the declared values but stored different ones, so change the declaration';
 }

@@ -64,7 +64,9 @@ async function update(one: Declaration, ask: Ask, found: Json): Promise<Settleme
   const paused = await ask(`CONSUMER.PAUSE.${one.stream}.${one.consumer}`, { pause_until });
   if (paused.error === undefined)
     return settled('updated', one, { ...updated.config, pause_until }, before);
-  return settled('updated', one, updated.config, before, [`its pause has failed: ${paused.error}`]);
+  return settled('updated', one, updated.config, before, [
+    `the consumer could not be paused: ${paused.error}`,
+  ]);
 }
 
 function write(
@@ -98,8 +100,8 @@ function* overridesOf(
 ): Generator<string> {
   const backoff = listOf(declared.backoff ?? config.backoff);
   if (differences.includes('ack_wait') && backoff.length > 0)
-    yield 'ack_wait is always the first value of backoff, so change that, or declare backoff: []';
+    yield 'ack_wait is always the first value of backoff, so change that value, or declare backoff: []';
   const fixed = differences.filter((field) => fixedBySeal.includes(field));
   if (config.sealed === true && fixed.length > 0)
-    yield `it is sealed, so ${fixed.join(', ')} cannot change`;
+    yield `the stream is sealed, so ${fixed.join(', ')} cannot change`;
 }

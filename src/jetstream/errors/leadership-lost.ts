@@ -1,7 +1,7 @@
 /** What was proposed may be committed by the next leader, or not. Nobody can tell a client either: it hears nothing. */
 export class LeadershipLost extends Error {
   constructor() {
-    super('this server does not lead any more');
+    super('this server is no longer the leader');
     this.name = 'LeadershipLost';
   }
 }

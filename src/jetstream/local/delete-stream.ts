@@ -22,7 +22,7 @@ export async function deleteStream(stream: Stream): Promise<void> {
     }
     // It is gone; a start removes the rest of its files.
     const label = `'${account.name} > ${name}'`;
-    account.host.logger.warn(`Files of stream ${label} are left: ${errorText(error)}`);
+    account.host.logger.warn(`Files of stream ${label} could not be removed: ${errorText(error)}`);
   }
   cleanUp();
 }

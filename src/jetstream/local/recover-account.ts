@@ -115,7 +115,9 @@ function warnOfKeys({ config, host, label }: Stream): void {
   try {
     checkStreamKeys(config);
   } catch (error) {
-    host.logger.warn(`Stream ${label} would be refused now: ${(error as Error).message}`);
+    host.logger.warn(
+      `Stream ${label} has a configuration that is no longer valid: ${(error as Error).message}`,
+    );
   }
 }
 
@@ -175,7 +177,8 @@ function readDefinition({ name, definition, error: failure }: FoundStore): Defin
   try {
     if (definition === undefined) throw new Error(failure);
     const { config, createdNs } = decodeDefinition(definition);
-    if (config.name !== name) throw new Error('the definition has another name');
+    if (config.name !== name)
+      throw new Error('the stored stream configuration has a different name');
     return { name, config, createdNs, error: undefined };
   } catch (error) {
     return { name, config: undefined, createdNs: 0n, error: (error as Error).message };

@@ -137,6 +137,8 @@ function warnOfRules(stream: Stream, config: ConsumerConfig, label: string): voi
     checkConsumerConfig(config, rules);
   } catch (error) {
     const { message } = error as Error;
-    stream.host.logger.warn(`Consumer ${label} would be refused now: ${message}`);
+    stream.host.logger.warn(
+      `Consumer ${label} has a configuration that is no longer valid: ${message}`,
+    );
   }
 }

@@ -99,7 +99,7 @@ async function discard(stream: Stream): Promise<void> {
   await stream.stop(true).catch((error: unknown) => {
     const label = `'${account.name} > ${name}'`;
     account.host.logger.error(
-      `Could not remove what was made of stream ${label}: ${errorText(error)}`,
+      `Could not remove the partly created files of stream ${label}: ${errorText(error)}`,
     );
   });
 }

@@ -64,13 +64,15 @@ export class UnopenedReplicas {
     this.isMember ??= hasRaftGroups(js);
     if (await this.isMember) {
       throw new Error(
-        'it is a replica of a cluster, and this server runs alone: start the server in its cluster. ' +
+        'the stream is a replica from a cluster, but this server is running standalone: start the server in its cluster. ' +
           `To serve this copy without the cluster, stop the server and run "tnatsd store detach"`,
       );
     }
     // Somebody has copied it here. If it goes back, the cluster must know that it may have changed.
     const path = `${account.storeParts(name).path}/${ownerFileName}`;
     if (!(await commitFile(js.committer, path, encodeOwner('detached'))))
-      throw new Error('it is a replica of a cluster, and could not be detached from it');
+      throw new Error(
+        'the stream is a replica from a cluster, and could not be detached from that cluster',
+      );
   }
 }

@@ -64,7 +64,7 @@ export class CrashWatch {
     const loss = { name, lostMs: clock.monotonicMs() };
     if (this.ledBy(peer).length === 0 || !(await isGone())) return;
     logger.notice(
-      `JetStream cluster has lost ${JSON.stringify(name)}, which has led groups of this server`,
+      `JetStream cluster lost contact with ${JSON.stringify(name)}, which was the leader of Raft groups on this server`,
     );
     this.gone.set(peer, loss);
     const holds = (): boolean =>

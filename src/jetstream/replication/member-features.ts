@@ -49,8 +49,8 @@ export class MemberFeatures {
       if (lacking === undefined) return;
       this.hasWarned = true;
       logger.warn(
-        `JetStream ${label} has a replica on a server without ${featurePrefix}${lacking}, which does not keep that promise: ` +
-          'upgrade the server, or move the stream off it',
+        `JetStream ${label} has a replica on a server that does not support ${featurePrefix}${lacking}, so that feature is not guaranteed: ` +
+          'upgrade that server, or move the stream to other servers',
       );
     });
   }

@@ -95,7 +95,7 @@ class Cleanup {
   private readonly onEnd: () => void;
   private readonly sub: Subscription;
   private timer: Timer | undefined;
-  private error = 'nobody answers';
+  private error = 'no response';
 
   constructor(reader: Reader, source: StreamSource, subject: string, onEnd: () => void) {
     const { client } = reader.account;
@@ -124,16 +124,16 @@ class Cleanup {
     const response = parseObject(payload.toString('utf8'));
     const error = decodeApiError(response?.error);
     if (response?.success === true || goneCodes.includes(error?.err_code ?? 0)) this.end();
-    else this.error = error?.description ?? 'the answer cannot be read';
+    else this.error = error?.description ?? 'the response cannot be read';
   }
 
   private giveUp(): void {
     const { account, name } = this.reader;
     this.end();
     account.js.warnOfLimits(
-      `JetStream could not delete a consumer that stream '${account.name} > ${name}' has read with ` +
-        `(${utf8FromLatin1(this.subject)}): ${this.error}. If its stream is a work queue or ` +
-        'keeps messages by interest, delete it there',
+      `JetStream could not delete a consumer that stream '${account.name} > ${name}' used to read from its origin ` +
+        `(${utf8FromLatin1(this.subject)}): ${this.error}. If the origin stream has work queue or ` +
+        'interest retention, delete the consumer there',
     );
   }
 

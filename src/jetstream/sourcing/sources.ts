@@ -172,7 +172,9 @@ export class Sources implements StreamPart {
       this.recovered = undefined;
       const { logger } = account.host;
       const label = `'${account.name} > ${name}'`;
-      logger.error(`JetStream positions of sources of ${label}: ${(error as Error).message}`);
+      logger.error(
+        `JetStream could not recover the source positions of ${label}: ${(error as Error).message}`,
+      );
     }
   }
 

@@ -274,7 +274,7 @@ export class Upstream {
     if (receivers > 0) return;
     // A link or a reload may bring somebody in a moment; in the end somebody should know.
     if (this.pace.unheard >= unheardMax) {
-      this.error = this.setupFailed(`nobody answers on ${utf8FromLatin1(subject)}`);
+      this.error = this.setupFailed(`no responders on ${utf8FromLatin1(subject)}`);
     }
     this.again();
   }
@@ -415,7 +415,7 @@ export class Upstream {
     this.refusal = { reason: message, lag: this.pending + (this.inflow?.untaken ?? 1) };
     if (kind === 'mirror' || config.discard === 'old') {
       account.js.warnOfLimits(
-        `JetStream stream '${account.name} > ${config.name}' could not take a message of ${kind} '${source.name}': ${message}`,
+        `JetStream stream '${account.name} > ${config.name}' could not store a message from ${kind} '${source.name}': ${message}`,
       );
     }
     this.again();

@@ -167,7 +167,7 @@ export class PublishValidator implements LateHost {
   logBroken({ stack }: Error): void {
     const { account, name } = this.ingest.stream;
     account.host.logger.error(
-      `JetStream stream '${account.name} > ${name}' could not judge a message: ${stack}`,
+      `JetStream stream '${account.name} > ${name}' could not validate a message: ${stack}`,
     );
   }
 }

@@ -91,7 +91,7 @@ export class UnreleasedMessages {
     if (isNew && this.channel.v5 && this.open.size >= openMax) {
       throw new Refusal(
         reasons.receiveMaximumExceeded,
-        `more than ${openMax} QoS 2 messages wait for PUBREL`,
+        `more than ${openMax} QoS 2 messages are waiting for PUBREL`,
       );
     }
     const response = this.publisher.responses.add(packetTypes.pubrec, packetId, message.weight);
@@ -157,7 +157,7 @@ export class UnreleasedMessages {
       const there = await js.loadLast(streams.unreleased, subject);
       if (there !== undefined && !this.isOfOtherDomain(there.lines)) return 0;
       if (tries === storing.triesMax)
-        throw new JsError('another domain holds the packet identifier');
+        throw new JsError('another domain is using the packet identifier');
       // Without one here, the stream of another domain has refused before ours could answer.
       if (there === undefined) await pause(js.host, storing.pauseMs * tries);
       else await js.remove(streams.unreleased, there.sequence);

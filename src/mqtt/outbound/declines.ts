@@ -83,7 +83,7 @@ export class Declines {
       this.hasWarned = true;
       const { host, connection } = this.channel;
       host.logger.warn(
-        `${connection.label} - The session is another user's: messages that this one may not read are kept for it, until a clean start`,
+        `${connection.label} - The session belongs to another user. Messages that the current user may not read are kept for the owner until a clean start`,
       );
     }
   }

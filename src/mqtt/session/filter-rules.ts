@@ -107,8 +107,8 @@ export class FilterRules {
     // A session that an older version has stored may be above it. It keeps its filters, and may renew them.
     const more = memoryOf(filter) - memoryOf(before);
     if (more > 0 && this.memory + more > memoryMax)
-      return `the filters of a session may take ${memoryMax} bytes of memory: use wildcards`;
+      return `the filters of a session may use at most ${memoryMax} bytes of memory: use wildcards`;
     if (this.bytes + bytesOf(filter) - bytesOf(before) <= this.bytesMax) return undefined;
-    return `the filters of a session may have ${this.bytesMax} bytes together: use wildcards`;
+    return `the filters of a session may have at most ${this.bytesMax} bytes in total: use wildcards`;
   }
 }

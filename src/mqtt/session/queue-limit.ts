@@ -98,7 +98,7 @@ export class QueueLimit {
     if (connection === undefined || clock.monotonicMs() - sinceMs < ackWaitNs(options) / 1e6)
       return;
     logger.warn(
-      `${connection.label} - Closing because it acknowledges nothing, and its queue is above max_queued_messages`,
+      `${connection.label} - Closing because the client does not acknowledge messages, and its queue is above max_queued_messages`,
     );
     connection.close(closeReasons.slowConsumerPendingBytes);
   }

@@ -132,6 +132,6 @@ export class SessionStore {
 export function collision(id: string): Refusal {
   return new Refusal(
     reasons.badClientId,
-    `another session has the hash of client ID ${goQuote(id)}: choose another ID`,
+    `another session has the same hash as client ID ${goQuote(id)}: choose another ID`,
   );
 }

@@ -188,7 +188,7 @@ export class Session implements SubscribeTarget {
     const { sessionExpiry = this.expirySeconds } = properties;
     if (connection.trace) connection.traceIn('DISCONNECT', '');
     if (sessionExpiry > 0 && this.expirySeconds === 0)
-      throw protocolError('the session expiry was 0 in CONNECT');
+      throw protocolError('DISCONNECT cannot set a session expiry if it was 0 in CONNECT');
     this.expirySeconds = sessionExpiry;
     if (reason === reasons.success) this.will = undefined;
     connection.close(closeReasons.clientClosed);

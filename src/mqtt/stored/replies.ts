@@ -19,7 +19,7 @@ export interface Waiter {
 /** The members of an answer, or its error. */
 export function decodeReply(body: Span): Json | JsError {
   const reply = body.length === 0 ? {} : parseObject(body.bytes().toString());
-  if (reply === undefined) return new JsError('invalid answer of JetStream');
+  if (reply === undefined) return new JsError('invalid response from JetStream');
   if (reply.error === undefined || reply.error === null) return reply;
   const { description, err_code } = objectOf(reply.error);
   return new JsError(textOf(description), countOf(err_code));
@@ -73,7 +73,7 @@ export class Replies {
   private onTick(): void {
     this.marks.push(this.last);
     const through = this.marks.length > ticksPerTimeout ? this.marks.shift()! : 0;
-    this.failThrough(through, 'timeout: JetStream did not answer within js_api_timeout');
+    this.failThrough(through, 'timeout: JetStream did not respond within js_api_timeout');
   }
 
   private failThrough(through: number, why: string): void {

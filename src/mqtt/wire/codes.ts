@@ -69,22 +69,22 @@ const reasonTexts: Partial<Record<number, string>> = {
   [reasons.notAuthorized]: 'not authorized',
   [reasons.unavailable]: 'JetStream is not available',
   [reasons.shuttingDown]: 'the server is shutting down',
-  [reasons.keepAliveTimeout]: 'nothing came within one and a half times the keep-alive',
+  [reasons.keepAliveTimeout]: 'no packet arrived within one and a half times the keep-alive',
   [reasons.takenOver]: 'another connection has the same client ID',
   [reasons.badFilter]: 'the topic filter is invalid or too long',
   [reasons.badTopic]: 'the topic or response topic is reserved or too long',
-  [reasons.unknownPacketId]: 'no exchange has this packet identifier',
+  [reasons.unknownPacketId]: 'no message in flight has this packet identifier',
   [reasons.packetTooLarge]: 'the packet is too large',
   [reasons.quotaExceeded]: 'a limit of the server or the account is reached',
   [reasons.administrativeAction]: 'closed by an administrator',
-  [reasons.badPayloadFormat]: 'the payload is not UTF-8, as its format says',
+  [reasons.badPayloadFormat]: 'the payload is not UTF-8, although its format indicator says so',
   [reasons.useAnotherServer]: 'the server is in lame duck mode',
   [reasons.maximumConnectTime]: 'the credentials have expired',
 };
 
 /** The reason string for the code of a failure. */
 export const reasonText = (reason: number): string =>
-  reasonTexts[reason] ?? 'the log of the server has the cause';
+  reasonTexts[reason] ?? 'see the server log for the cause';
 
 /** The connection cannot go on. The message is for the log, and for a client of MQTT 5. */
 export class Refusal extends Error {

@@ -72,6 +72,6 @@ export class Cursor {
   }
 
   expectEnd(): void {
-    if (!this.isAtEnd) throw malformed(`${this.rest.length} bytes behind the end of the packet`);
+    if (!this.isAtEnd) throw malformed(`${this.rest.length} bytes after the end of the packet`);
   }
 }

@@ -67,7 +67,7 @@ export function decodeProperties(cursor: Cursor, place: Place): Readonly<Propert
   const end = cursor.rest.start + length;
   const properties: Properties = {};
   while (cursor.rest.start < end) decodeProperty(cursor, place, properties);
-  if (cursor.rest.start > end) throw malformed('a property ends behind the property length');
+  if (cursor.rest.start > end) throw malformed('a property extends beyond the property length');
   return properties;
 }
 

@@ -108,7 +108,7 @@ export class FileThread {
 
   /** Nobody knows which tasks were done: as after an error of the disk. */
   private onBroken(cause: unknown): void {
-    const error = Object.assign(new Error('the thread for files has ended', { cause }), {
+    const error = Object.assign(new Error('the file I/O thread has exited', { cause }), {
       code: 'EIO',
     });
     this.state = 'broken';

@@ -8,7 +8,7 @@ export function missingInCluster(servers: readonly Server[]): string | undefined
     const toEach = Math.max(1, cluster.poolSize) + cluster.pinnedAccounts.length;
     return [...links.routeConnections()].length < toEach * (servers.length - 1);
   });
-  if (lonely !== undefined) return `${lonely.serverName} lacks routes`;
+  if (lonely !== undefined) return `${lonely.serverName} is missing routes`;
   const members = servers.flatMap(({ jetstream }) => jetstream?.cluster ?? []);
   return members.length === 0 ? undefined : missingInJetStream(members);
 }
@@ -23,10 +23,11 @@ function missingInJetStream(members: readonly JetStreamCluster[]): string | unde
     if (!isKnown || !leader.meta.group.core.members.peers.includes(self))
       return `${serverName} has not joined`;
     if (!clockWatch.isChecked) return `${serverName} has not compared its clock`;
-    if (js.declared?.missing !== undefined) return `${serverName} lacks the ${js.declared.missing}`;
+    if (js.declared?.missing !== undefined)
+      return `${serverName} is missing the ${js.declared.missing}`;
     for (const { name, isCurrent } of groups.all.values()) {
       const isLed = members.some((member) => member.groups.all.get(name)?.leads);
-      if (!isLed || !isCurrent) return `${serverName} waits for a leader of ${name}`;
+      if (!isLed || !isCurrent) return `${serverName} is waiting for a leader of ${name}`;
     }
   }
   return undefined;

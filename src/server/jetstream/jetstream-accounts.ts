@@ -129,7 +129,7 @@ export class JetStreamAccounts {
     if (!mayUse) return left;
     if (isDirectoryName(name)) return { ...left, shown: jetstream.addAccount(account) };
     this.server.logger.error(
-      `JetStream is not enabled for account ${goQuote(name)}: its name can not be a directory of the store`,
+      `JetStream is not enabled for account ${goQuote(name)}: its name cannot be used as a directory name in the store`,
     );
     return left;
   }

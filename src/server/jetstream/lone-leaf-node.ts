@@ -15,12 +15,12 @@ export async function whyLeafNodeRunsAlone(
   storeDir: string,
 ): Promise<string | undefined> {
   if (options.serverName === '')
-    return "each start would add a member to the hub's meta group. Give it a 'server_name'";
+    return "each start would add a member to the hub's meta group. Set 'server_name' on this server";
   const meta = `${storeDir}/${systemAccountOf(options)}/${storeNames.groups}/${storeNames.metaGroup}`;
   if ((await disk.stat(meta)) !== undefined) return undefined;
   for (const { account, stream, path } of await storedStreams(disk, storeDir)) {
     if (decodeOwner(await readIfThere(disk, `${path}/${ownerFileName}`)) === 'offered') continue;
-    return `it has streams of its own, such as '${account} > ${stream}'. To stay apart, give it a domain of its own. To join the hub with them, stop it and run "tnatsd store adopt"`;
+    return `this server has its own streams, such as '${account} > ${stream}'. To keep this JetStream separate, give it its own domain. To join the hub with the existing streams, stop the server and run "tnatsd store adopt"`;
   }
   return undefined;
 }

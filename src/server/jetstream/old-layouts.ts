@@ -21,14 +21,14 @@ export async function refuseOldLayouts(
       const label = `stream '${account} > ${stream}'`;
       if (hasMqtt && /^\$MQTT_sess_\w{8}$/.test(stream)) {
         throw new JetStreamStartError(
-          `${label} is the MQTT session of one device, as nats-server before 2.7 has kept it. ${step}, and connect any device of that account`,
+          `${label} is the MQTT session of one device, in the format of nats-server before 2.7. ${step}, and connect any device of that account`,
         );
       }
       const names = await namesIn(disk, `${path}/msgs`);
       // Only these say which messages were deleted, until a newer server has written its index.
       if (!names.includes('index.db') && names.some((name) => /^\d+\.idx$/.test(name))) {
         throw new JetStreamStartError(
-          `${label} has index files of nats-server before 2.10. ${step}, and stop it in order`,
+          `${label} has index files of nats-server before 2.10. ${step}, and shut it down cleanly`,
         );
       }
     },

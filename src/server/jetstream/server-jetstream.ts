@@ -157,7 +157,7 @@ export class ServerJetStream {
       onLoss: async () => {
         if ((await doubtAllGroups(disk, storeDir)) === 0) return;
         logger.error(
-          'JetStream may have forgotten what this server confirmed to its Raft groups. Until a group has caught up, ' +
+          'JetStream may have lost entries or votes that this server confirmed to its Raft groups. Until a group has caught up, ' +
             'it elects a leader only with a majority of the other servers, or with the votes of all servers',
         );
       },
@@ -198,7 +198,8 @@ export class ServerJetStream {
     const { options, logger } = this.server;
     if (isOneOfMany(options) || !sharesJetStream(options)) return isOneOfMany(options);
     const why = await whyLeafNodeRunsAlone(options, disk, storeDir);
-    if (why !== undefined) logger.warn(`JetStream does not extend that of the hub: ${why}`);
+    if (why !== undefined)
+      logger.warn(`JetStream does not extend the JetStream of the hub: ${why}`);
     return why === undefined;
   }
 

@@ -22,16 +22,16 @@ export class ListenError extends Error {
 function adviceFor(code: string, other: string): string {
   switch (code) {
     case 'EADDRINUSE':
-      if (other !== '') return `${other} has the same port: give each its own`;
-      return 'something listens there already, perhaps another server: stop it, or choose another port (-1 takes a free one)';
+      if (other !== '') return `${other} has the same port: use a different port for each`;
+      return 'another process is already listening there: stop it, or choose another port (-1 selects a free port)';
     case 'EADDRNOTAVAIL':
-      return 'this machine has no such address: choose one of its own, or 0.0.0.0 for all';
+      return 'this machine does not have that address: choose one of its addresses, or 0.0.0.0 for all';
     case 'EACCES':
-      return 'the system reserves that port: start with more rights, or choose one above 1023';
+      return 'that port is privileged: start the server with more privileges, or choose a port above 1023';
     case 'ERR_SOCKET_BAD_PORT':
-      return 'a port is a number from 1 to 65535, or -1 for a free one';
+      return 'a port is a number from 1 to 65535, or -1 for a free port';
     case 'ENOTFOUND':
-      return 'nobody knows a machine of that name: choose an address of this one, or 0.0.0.0 for all';
+      return 'the host name cannot be resolved: choose an address of this machine, or 0.0.0.0 for all';
     default:
       return '';
   }

@@ -75,7 +75,7 @@ export class Negotiations {
     for (const oldest of this.open) {
       this.open.delete(oldest);
       if (oldest.closed) continue;
-      oldest.logDebug('Too many connections are being secured');
+      oldest.logDebug('Too many TLS handshakes are in progress');
       oldest.close(closeReasons.tlsHandshakeError);
       return;
     }

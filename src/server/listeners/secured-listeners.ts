@@ -126,7 +126,7 @@ export class SecuredListeners {
   private tellTrouble(address: string, reason: string): void {
     const advice =
       reason === 'too many open files'
-        ? ': new connections are closed until others end. Allow the process more open files (ulimit -n, LimitNOFILE)'
+        ? ': new connections are closed until existing ones close. Allow the process more open files (ulimit -n, LimitNOFILE)'
         : '';
     this.logger.error(`Temporary Accept Error (accept tcp ${address}: ${reason})${advice}`);
   }

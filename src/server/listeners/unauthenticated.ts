@@ -55,7 +55,7 @@ export class Unauthenticated {
   private refuse(client: AnyClient): void {
     this.waiting.delete(client);
     const { connection } = client;
-    connection.logDebug('Too many bytes are held before authentication');
+    connection.logDebug('Too many bytes are buffered for connections that have not authenticated');
     connection.fail(protocolErrors.authenticationTimeout.text, closeReasons.authenticationTimeout);
   }
 }

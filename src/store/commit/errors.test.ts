@@ -299,7 +299,10 @@ test('a journal that another version left in use is neither read nor removed', a
       if (later[at] !== 0) later[at + 3] = '2'.charCodeAt(0);
     }
     world.platform.disk.writeFileSync(path, later);
-    await assert.rejects(world.open('always'), /another version of tnatsd.*start and stop/);
+    await assert.rejects(
+      world.open('always'),
+      /another version of tnatsd.*start that version once and shut it down/,
+    );
     assert.deepEqual(world.platform.disk.readFileSync(path), later);
     world.platform.disk.writeFileSync(path, bytes);
     await world.open('always');

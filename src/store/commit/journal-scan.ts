@@ -88,7 +88,7 @@ export async function scanJournal(disk: Disk, directory: string): Promise<Journa
 export class JournalVersionError extends Error {
   constructor(directory: string) {
     super(
-      `another version of tnatsd did not stop in order and left a journal that this one cannot read (${directory}): start and stop that version once`,
+      `another version of tnatsd was not shut down cleanly, and left a journal that this version cannot read (${directory}): start that version once and shut it down cleanly`,
     );
   }
 }

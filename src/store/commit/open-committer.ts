@@ -86,7 +86,7 @@ export async function openCommitter(parts: CommitterParts): Promise<Committer> {
   else if ((await readWitness(disk, directory)) !== undefined) await removeWitness(disk, directory);
   if (access.losesEntries) {
     logger.warn(
-      'JetStream store: this file system cannot sync directories; a power cut may take new files, with acknowledged messages in them',
+      'JetStream store: this file system cannot sync directories; after a power failure, new files may be lost, including acknowledged messages',
     );
   }
   const { mode, syncIntervalMs, timers, scheduler } = parts;
@@ -171,7 +171,7 @@ function journalId({ random, clock }: CommitterParts): Buffer {
 
 function report(logger: Logger, scan: JournalScan, replayed: Replayed): void {
   for (const { name, isForeign } of scan.segments) {
-    if (isForeign) logger.error(`JetStream store: ${name} is not a journal, and is moved aside`);
+    if (isForeign) logger.error(`JetStream store: ${name} is not a journal, and was moved aside`);
   }
   for (const text of [...scan.damage, ...replayed.errors]) logger.error(`JetStream store: ${text}`);
   if (scan.batches.length === 0 || replayed.files === 0) return;

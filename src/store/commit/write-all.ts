@@ -5,7 +5,7 @@ export async function writeAll(handle: FileHandle, bytes: Buffer, position: numb
   let done = 0;
   while (done < bytes.length) {
     const count = await handle.write(bytes, done, bytes.length - done, position + done);
-    if (count === 0) throw new NoProgressError('the disk takes no bytes');
+    if (count === 0) throw new NoProgressError('no bytes could be written to the disk');
     done += count;
   }
 }
@@ -53,7 +53,7 @@ async function writePiece(
   let at = position;
   for (let left = parts; left.length > 0; ) {
     const count = await handle.writev(left, at);
-    if (count === 0) throw new NoProgressError('the disk takes no bytes');
+    if (count === 0) throw new NoProgressError('no bytes could be written to the disk');
     at += count;
     left = behind(left, count);
   }

@@ -434,7 +434,11 @@ export class Rebuild {
     block.mustCompact = true;
     core.listener.onDamage({
       file: block.file.path,
-      what: cut ? 'the block does not decompress' : tail ? 'the block ends badly' : 'bad records',
+      what: cut
+        ? 'the block cannot be decompressed'
+        : tail
+          ? 'the end of the block is damaged'
+          : 'bad records',
       lost: [],
       quarantine,
     });
@@ -460,6 +464,6 @@ export class Rebuild {
 /** Throws for sequences that numbers do not hold: such a stream is refused, not mangled. */
 function servedSequence(view: DataView, at: number): number {
   const sequence = sequenceAt(view, at);
-  if (sequence > Number.MAX_SAFE_INTEGER) throw new Error('sequences above 2^53 are not served');
+  if (sequence > Number.MAX_SAFE_INTEGER) throw new Error('sequences above 2^53 are not supported');
   return sequence;
 }

@@ -51,7 +51,8 @@ export class StoreKeys {
     const path = `${directory}/${storeNames.messages}/${blockKeyFileName(number)}`;
     const file = await readIfThere(this.parts, path);
     if (file === undefined) return undefined;
-    if (encryption === undefined) throw new Error('an encrypted file and no key');
+    if (encryption === undefined)
+      throw new Error('the file is encrypted, but no key is configured');
     return openKeyFile(this.blockKek(encryption, number), file);
   }
 

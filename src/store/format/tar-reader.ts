@@ -83,7 +83,7 @@ export class TarReader {
     this.path = undefined;
     this.size = undefined;
     if (type === types.file || type === types.oldFile) this.target.onFile(safe(path), this.left);
-    else if (this.left > 0) throw new StoreFormatError('snapshot: something else than a file');
+    else if (this.left > 0) throw new StoreFormatError('snapshot: an entry is not a file');
   }
 
   private readMeta(type: string, size: number): boolean {

@@ -174,7 +174,10 @@ test('a wrong key changes nothing, not even what is plain', async () => {
   const world = await KeysWorld.of(files);
   await world.convert({ ...two, previousKey: 'neither' });
   assertSameFiles(world.files, files);
-  assert.match(world.log.join('\n'), /no configured key opens stream '\$G > ENC'; nothing is conv/);
+  assert.match(
+    world.log.join('\n'),
+    /no configured key can decrypt stream '\$G > ENC'; nothing was conv/,
+  );
   const isLocked = (keys?: ConfiguredKeys) =>
     world.run(isStoreLocked(world.platform.disk, root, keys));
   assert.deepEqual(
@@ -216,7 +219,7 @@ test('files that still have the previous key are found, each by itself', async (
     const world = await KeysWorld.of(edited(rotated, { [path]: old.get(path) as Buffer }));
     await world.convert(rotation);
     assertSameFiles(decrypted(world.files, two), small, path);
-    assert.match(world.log.at(-1) ?? '', /nothing needs 'prev_key'/);
+    assert.match(world.log.at(-1) ?? '', /'prev_key' is no longer needed/);
   }
 });
 
@@ -310,7 +313,7 @@ test('a stream that the disk fails is left for the next start, and the others ar
   const world = await KeysWorld.of(small);
   world.platform.disk.fail('read', 'EIO', { path: 'ENC/msgs/2.blk', times: 100 });
   await world.convert({ ...one, previousKey: 'old' });
-  assert.match(world.log.at(-1) ?? '', /stream '\$G > ENC' cannot be brought .*EIO/);
+  assert.match(world.log.at(-1) ?? '', /stream '\$G > ENC' cannot be converted .*EIO/);
   world.platform.disk.clearFaults();
   assert.ok(world.files.has('SYS/_js_/_meta_/meta.key'));
   await world.convert(one);
@@ -338,7 +341,7 @@ test('the quarantine and damaged journals stay as they are, and the log names th
   const world = await KeysWorld.of(edited(stream, kept));
   await world.run(world.platform.disk.mkdir(`${root}.quarantine`));
   await world.convert(one);
-  const warnings = world.log.filter((line) => line.includes('may hold plain text'));
+  const warnings = world.log.filter((line) => line.includes('may contain unencrypted data'));
   assert.match(warnings.join('\n'), /1\.journal\.damaged .*\n.*js\.quarantine /);
   assertSameFiles(decrypted(world.files, one), edited(stream, kept));
 });

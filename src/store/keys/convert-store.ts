@@ -82,7 +82,7 @@ class StoreConversion {
     const due = folders.filter((_, i) => needsConversion(states[i] as FolderState));
     if (due.length > 0) await this.convert(due);
     if (keys.previousKey !== undefined && this.failed.size + locked.length === 0) {
-      logger.notice("JetStream store: nothing needs 'prev_key' any more");
+      logger.notice("JetStream store: 'prev_key' is no longer needed");
     }
   }
 
@@ -113,7 +113,7 @@ class StoreConversion {
       return 'locked';
     }
     this.parts.logger.warn(
-      `JetStream store: ${storeNames.key} of ${labelOf(folder)} was damaged or missing, and is replaced`,
+      `JetStream store: ${storeNames.key} of ${labelOf(folder)} was damaged or missing, and was replaced`,
     );
     return this.survey(folder);
   }
@@ -121,9 +121,9 @@ class StoreConversion {
   private reportLocked(first: KeyedFolder, count: number, isWrongKey: boolean): void {
     const which = labelOf(first) + (count > 1 ? ` and ${count - 1} more` : '');
     const hint = isWrongKey
-      ? "; nothing is converted. After a change of 'key', set 'prev_key'"
+      ? "; nothing was converted. If you changed 'key', set 'prev_key' to the old key"
       : '';
-    this.parts.logger.error(`JetStream store: no configured key opens ${which}${hint}`);
+    this.parts.logger.error(`JetStream store: no configured key can decrypt ${which}${hint}`);
   }
 
   private async convert(due: readonly KeyedFolder[]): Promise<void> {
@@ -169,7 +169,7 @@ class StoreConversion {
   private fail(folder: KeyedFolder, error: unknown): void {
     this.failed.add(folder);
     this.parts.logger.error(
-      `JetStream store: ${labelOf(folder)} cannot be brought to the configured key: ${errorText(error)}`,
+      `JetStream store: ${labelOf(folder)} cannot be converted to the configured key: ${errorText(error)}`,
     );
   }
 
@@ -184,7 +184,7 @@ class StoreConversion {
     if ((await disk.stat(quarantine)) !== undefined) kept.push(quarantine);
     for (const path of kept) {
       logger.warn(
-        `JetStream store: ${path} is not converted, and may hold plain text or need the previous key: delete it when it is not needed`,
+        `JetStream store: ${path} was not converted, and may contain unencrypted data or need the previous key: delete it when it is no longer needed`,
       );
     }
   }

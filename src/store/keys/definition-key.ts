@@ -51,7 +51,9 @@ export async function openDefinitionKey(
   }
   if (file === undefined) {
     if ((await disk.stat(`${directory}/${storeNames.meta}`)) === undefined) return undefined;
-    throw new StoreFormatError('not encrypted yet: the next start with the right key does that');
+    throw new StoreFormatError(
+      'not encrypted yet: it will be encrypted at the next start with the correct key',
+    );
   }
   try {
     return openKeyFile(keyEncryptingKey(encryption.key, encryption.account, context), file);
@@ -64,6 +66,6 @@ export async function openDefinitionKey(
 export async function refuseHalfConverted(disk: Disk, directory: string): Promise<void> {
   if ((await disk.stat(`${directory}/${stagedKeyName}`)) === undefined) return;
   throw new StoreFormatError(
-    "a change of keys is not finished: start with the 'key' and 'prev_key' that began it",
+    "a key change was not finished: start with the 'key' and 'prev_key' that were used for that change",
   );
 }

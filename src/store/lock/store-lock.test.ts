@@ -20,7 +20,7 @@ for (const place of places) {
     await assert.rejects(time.runUntil(second.take()), {
       ...taken,
       message:
-        /^"\/store\/jetstream" belongs to process 1 on sim since 2026-01-01 00:00:0\d UTC: stop/,
+        /^"\/store\/jetstream" is in use by process 1 on sim since 2026-01-01 00:00:0\d UTC: stop/,
     });
     await time.run(60_000);
     await time.runUntil(first.write());

@@ -111,7 +111,9 @@ export class StoreLock implements Guard {
     const [claim] = await claimsIn(this.parts).catch(() => []);
     if (this.lost !== undefined) return;
     const text =
-      claim === undefined ? 'is not locked any more' : `was taken by ${ownerText(claim)}`;
+      claim === undefined
+        ? 'is no longer locked by this server'
+        : `was locked by ${ownerText(claim)}`;
     this.lost = new StoreTakenError(`"${this.parts.directory}" ${text}`);
     this.timer.clear();
     this.onLost(this.lost);

@@ -97,7 +97,9 @@ async function removeFormerOwner(
 async function isBeating(parts: LockParts, claim: Claim): Promise<boolean> {
   const { directory, disk, logger, timers } = parts;
   const path = `${lockPath(parts)}/${claim.name}`;
-  logger.notice(`"${directory}" was taken by ${ownerText(claim)}: looking whether it is there`);
+  logger.notice(
+    `"${directory}" was locked by ${ownerText(claim)}: checking whether that process is still running`,
+  );
   const first = await readIfThere(disk, path);
   let latest = first;
   for (let look = 0; look < looks && latest !== undefined; look++) {
@@ -172,8 +174,10 @@ function takenError(
   isUnknown: boolean,
 ): StoreTakenError {
   const who = claim === undefined ? 'another process' : ownerText(claim);
-  const gone = isUnknown ? `. If it is gone, remove "${lockPath(parts)}"` : '';
+  const gone = isUnknown
+    ? `. If that process is no longer running, remove "${lockPath(parts)}"`
+    : '';
   return new StoreTakenError(
-    `"${parts.directory}" belongs to ${who}: stop that server first, or choose another store directory${gone}`,
+    `"${parts.directory}" is in use by ${who}: stop that server first, or choose another store directory${gone}`,
   );
 }

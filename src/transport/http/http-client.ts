@@ -195,7 +195,7 @@ async function readBody(response: http.IncomingMessage, bytesMax: number): Promi
   let size = 0;
   for await (const piece of response as AsyncIterable<Buffer>) {
     size += piece.length;
-    if (size > bytesMax) throw new Error(`answer is longer than ${bytesMax} bytes`);
+    if (size > bytesMax) throw new Error(`response is longer than ${bytesMax} bytes`);
     pieces.push(piece);
   }
   if (!response.complete) throw new Error('unexpected EOF');

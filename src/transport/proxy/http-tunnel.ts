@@ -83,7 +83,7 @@ function readStatus(socket: net.Socket, timeoutMs: number): Promise<string> {
       seen = Buffer.concat([seen, chunk]);
       const at = seen.indexOf('\r\n\r\n');
       if (at < 0) {
-        if (seen.length > answerBytesMax) fail(new Error('the answer is too long'));
+        if (seen.length > answerBytesMax) fail(new Error('the response is too long'));
         return;
       }
       end();

@@ -85,7 +85,7 @@ function readAnswer(
         const start = seen.latin1Slice(0, 5);
         if (!'HTTP/'.startsWith(start)) {
           const shown = JSON.stringify(seen.latin1Slice(0, 32));
-          fail(`malformed HTTP response ${shown}: no websocket port`);
+          fail(`malformed HTTP response ${shown}: this is not a websocket port`);
           return;
         }
         const end = seen.indexOf('\r\n\r\n');

@@ -31,5 +31,5 @@ export function foreignPageProblem(
   // In front of a name there may be a proxy that ends TLS.
   const schemes = secure ? ['https'] : isNamed ? ['http', 'https'] : ['http'];
   const isOwn = schemes.some((scheme) => `${scheme}://${host}`.toLowerCase() === origin);
-  return isOwn ? undefined : `the origin ${shown(origin)} is not that of the dashboard`;
+  return isOwn ? undefined : `the origin ${shown(origin)} is not the origin of the dashboard`;
 }

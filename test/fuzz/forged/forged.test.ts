@@ -8,11 +8,11 @@ import { type Tour, tours } from './tours.ts';
 
 /** Mostly texts of V8 and Node: a value was used unchecked, and something further on has stumbled over it. */
 const stumbled =
-  /is not a function|is not iterable|Cannot (read|convert|destructure|mix|use)|Maximum call stack|Invalid (array|string|typed array) length|must be of type|cannot be converted to a BigInt|is out of range\. It must|could not judge|rid:.*maximum control line/;
+  /is not a function|is not iterable|Cannot (read|convert|destructure|mix|use)|Maximum call stack|Invalid (array|string|typed array) length|must be of type|cannot be converted to a BigInt|is out of range\. It must|could not validate|rid:.*maximum control line/;
 
 /** Who may write Raft's messages is believed like a member. A group stops at an entry that it cannot read, the server goes on. */
 const isRaft = (reader: string): boolean => /^\$NRG\.(?!P\.)/.test(reader);
-const stopsGroup = /^\[ERR\] Raft group \S+ stops to apply/;
+const stopsGroup = /^\[ERR\] Raft group \S+ has stopped applying/;
 
 async function sendStrangers(cluster: SimJsCluster, forger: Forger, tour: Tour): Promise<void> {
   for (const account of tour.accounts) {

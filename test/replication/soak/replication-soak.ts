@@ -157,8 +157,8 @@ const checkedLines = new Map<string, number>();
 /** What servers repair by themselves is a finding too, unless the soak has just damaged their files. */
 function checkLogs({ nodes }: ProcessJsCluster, load: SoakLoad, doubles?: DoubleFaults): void {
   const alarm =
-    / differs (from|between) |lacks messages that|assertion failed|cannot follow its leader|stops to apply|served no client for/;
-  const repair = / differs from the majority |lacks messages that/;
+    / differs (from|between) |is missing messages that|assertion failed|cannot follow its leader|has stopped applying|served no client for/;
+  const repair = / differs from the majority |is missing messages that/;
   for (const node of nodes) {
     const { name, log } = node;
     for (const line of log.slice(checkedLines.get(name) ?? 0)) {

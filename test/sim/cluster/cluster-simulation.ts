@@ -40,7 +40,7 @@ const accountB = /^ {2}B \{.*\n/m;
 
 /** No fault excuses what servers would only say of each other when one of them is wrong. */
 const never =
-  /Loop detected|Parse Error|(Publish|Subscription) Violation|cannot be understood|without its end|Invalid|same cluster name/;
+  /Loop detected|Parse Error|(Publish|Subscription) Violation|cannot be parsed|without its end|Invalid|same cluster name/;
 
 /**
  * What was said that must never be. A link that was too slow to log in hears so, and closes with "Parse Error" like that

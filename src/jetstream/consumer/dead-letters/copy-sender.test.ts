@@ -32,12 +32,12 @@ async function askedForMissing(isReplica: boolean) {
 test('a message that the replica on this server does not have yet is not taken for gone', async () => {
   const { world, events } = await askedForMissing(true);
   assert.deepEqual(events.splice(0), [
-    '2 failed: the replica of its stream on this server does not have it yet',
+    '2 failed: the stream replica on this server does not have the message yet',
   ]);
   await world.store('b');
   await world.settle(1000);
   // This time the message was read, and only the target is missing.
-  assert.match(events.join('\n'), /^2 failed: no stream answers on \S+$/);
+  assert.match(events.join('\n'), /^2 failed: no stream responds on \S+$/);
 });
 
 test('a message that a stream without replicas does not have is gone', async () => {

@@ -41,7 +41,7 @@ interface Copy {
 
 /** One copy is sent whatever its size. */
 export const copiesInFlightMax = { count: 64, bytes: 8 << 20 } as const;
-const tooManyRounds = `it has been a dead letter ${roundsMax} times, and gets no more so that a loop ends; delete the message`;
+const tooManyRounds = `the message has already been a dead letter ${roundsMax} times, which indicates a loop; delete the message`;
 const responseMs = 5000;
 const restMs = { first: 1000, most: 30_000 } as const;
 
@@ -148,13 +148,13 @@ export class CopySender {
     this.isBusy = true;
     void this.consumer.stream.store
       .warm(copy.sequence)
-      .catch((error: unknown) => this.rest(copy, `it cannot be read: ${errorText(error)}`))
+      .catch((error: unknown) => this.rest(copy, `the message cannot be read: ${errorText(error)}`))
       .then(this.sendSome);
   }
 
   private onUnread(copy: Copy): void {
     if (!isAheadOfReplica(this.consumer.stream, copy.sequence)) this.end(copy, 'gone');
-    else this.rest(copy, 'the replica of its stream on this server does not have it yet');
+    else this.rest(copy, 'the stream replica on this server does not have the message yet');
   }
 
   /** False: too many bytes are in flight. */
@@ -167,7 +167,7 @@ export class CopySender {
     if (bytes > maxPayload) {
       this.onTooLarge(
         copy,
-        `with its headers it has ${bytes} bytes, and max_payload is ${maxPayload}`,
+        `with its headers the dead letter has ${bytes} bytes, and max_payload is ${maxPayload}`,
       );
       return true;
     }
@@ -191,10 +191,10 @@ export class CopySender {
     const { host, stream, name } = this.consumer;
     const target = this.link.findTarget();
     if (target === undefined) {
-      this.rest(copy, `no stream answers on ${deadLetterPrefix(stream.name, name)}>`);
+      this.rest(copy, `no stream responds on ${deadLetterPrefix(stream.name, name)}>`);
       return;
     }
-    const silence = `stream ${target} does not answer: it has no leader, or its leader is a nats-server or an older tnatsd`;
+    const silence = `stream ${target} does not respond: it has no leader, or its leader is a nats-server or an older tnatsd`;
     copy.timer = host.timers.after(responseMs, () => {
       copy.isNew = false;
       this.rest(copy, silence);

@@ -169,7 +169,7 @@ export class DeadLetters implements DeadLetterGate, CopyListener {
     this.warnedMs = steadyMs;
     host.logger.warn(
       `JetStream consumer ${label} cannot store the dead letter of sequence ${sequence}: ${error}. ` +
-        `It keeps the message and tries again; ${this.letters.size} wait. Check the limits and the leader of the stream that takes them`,
+        `The consumer keeps the message and will retry. Dead letters waiting: ${this.letters.size}. Check the limits and the leader of the dead-letter stream`,
     );
   }
 

@@ -23,6 +23,6 @@ export function decodeTargetResponse(payload: Buffer): TargetResponse | undefine
   const { err_code, description } = objectOf(error);
   return {
     kind: sizeErrors.includes(countOf(err_code)) ? 'tooLarge' : 'refused',
-    error: `stream ${stream} answers ${JSON.stringify(textOf(description).slice(0, errorTextMax))}`,
+    error: `stream ${stream} responded with ${JSON.stringify(textOf(description).slice(0, errorTextMax))}`,
   };
 }

@@ -42,19 +42,19 @@ export class StallWarning {
     // Below both limits, it is a member of the group that keeps messages from being held.
     if (state.pending.unsent < Math.min(limit, settings.order?.lookAhead ?? 0)) {
       host.logger.warn(
-        `JetStream consumer ${label} reads no further until sequence ${line.first} is acknowledged or terminated. It cannot hold ` +
-          `messages back, because a member of its group is not known to support ${featurePrefix}order. Start or upgrade that ` +
-          'server, or move the stream off it',
+        `JetStream consumer ${label} has stopped reading until sequence ${line.first} is acknowledged or terminated. It cannot hold ` +
+          `messages back, because a server of its group is not known to support ${featurePrefix}order. Start or upgrade that ` +
+          'server, or move the stream to other servers',
       );
       return;
     }
     const raised =
       state.pending.unsent < limit
         ? lookAheadKey.name
-        : `the limit max_ack_pending of the server, the account or the stream, which is ${limit}`;
+        : `the max_ack_pending limit of the server, the account or the stream, which is ${limit}`;
     host.logger.warn(
-      `JetStream consumer ${label} reads no further: ${state.pending.unsent} messages are held behind their keys, ` +
-        `${line.behind} of them behind sequence ${line.first}. Acknowledge or terminate that message, or raise ${raised}`,
+      `JetStream consumer ${label} has stopped reading: ${state.pending.unsent} messages are waiting for earlier messages with the same key, ` +
+        `${line.behind} of them for sequence ${line.first}. Acknowledge or terminate that message, or raise ${raised}`,
     );
   };
 }

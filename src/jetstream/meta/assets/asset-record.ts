@@ -98,7 +98,7 @@ export class AssetRecord<A extends Assignment = Assignment> {
     const failure = errorText(error);
     if (failure !== this.error)
       cluster.js.host.logger.warn(
-        `JetStream cluster could not follow the assignment of '${parts.label}': ${failure}`,
+        `JetStream cluster could not apply the assignment of '${parts.label}': ${failure}`,
       );
     this.error = failure;
     parts.retryLater();

@@ -61,7 +61,7 @@ export class AssignedRestore {
         {
           createdNs: createdNsOf(assignment),
           spread: (stream) => this.spread(stream),
-          onEnd: () => this.end(apiError('JSStreamRestore', 'the backup was not taken')),
+          onEnd: () => this.end(apiError('JSStreamRestore', 'the backup was not accepted')),
         },
       );
     } catch (error) {

@@ -98,9 +98,9 @@ export class LocalAssets implements AssetDirectory, ConsumerCluster, AssignmentF
       const {
         isOffered,
         label,
-        error = 'the meta leader is being asked',
+        error = 'waiting for a response from the meta leader',
       } = reconciler.streamRecord;
-      if (isOffered) return `JetStream stream '${label}' is not adopted: ${error}`;
+      if (isOffered) return `JetStream stream '${label}' has not been adopted: ${error}`;
     }
     return undefined;
   }

@@ -58,7 +58,8 @@ export async function offerStream(cluster: ClusterView, stream: Stream): Promise
   const account = stream.account.name;
   const consumers = unassignedConsumers(meta.applied, stream).slice(0, consumersMax);
   const offer = Buffer.from(goJson(offerOf(cluster, stream, consumers)));
-  let error = 'no meta leader has answered; nats-server and older versions adopt nothing';
+  let error =
+    'no meta leader has responded; nats-server and older versions of tnatsd do not adopt streams';
   const onResponse = (response: Buffer): boolean => {
     error = textOf(parseObject(response.toString())?.error);
     return true;
@@ -71,7 +72,7 @@ export async function offerStream(cluster: ClusterView, stream: Stream): Promise
     return consumers.every(({ name }) => meta.applied.consumer(account, stream.name, name));
   };
   await changes.until(isAssigned, timeoutMs);
-  if (!isAssigned()) throw new Error('the meta leader has not assigned it in time');
+  if (!isAssigned()) throw new Error('the meta leader did not assign the stream in time');
 }
 
 /** The assignments that it asks for. The leader names their groups. */
@@ -153,7 +154,7 @@ export class Adoptions implements ClusterPart {
       const isOnServer = !isReplicated(known.group) && known.group.peers[0] === group.peers[0];
       if (isOnServer && createdNsOf(known) === createdNsOf(offered)) return known;
       throw new Error(
-        'the cluster has another stream of this name. Delete that one, or move this directory out of the store',
+        'the cluster already has a different stream with this name. Delete that stream, or move the directory of this stream out of the store',
       );
     }
     const [peer = '', ...others] = group.peers;
@@ -199,7 +200,7 @@ export class Adoptions implements ClusterPart {
     checkNames(assignment);
     if (assignment.unsupported !== undefined) throw new Error(assignment.unsupported);
     if (parseRfc3339(assignment.created) === undefined)
-      throw new Error('it has no time of creation');
+      throw new Error('the stream has no creation time');
     this.cluster.meta.propose({ op: 'assign', assignment });
     return assignment;
   }

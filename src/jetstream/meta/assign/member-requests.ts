@@ -129,7 +129,7 @@ export class MemberRequests implements ClusterPart {
         });
       } catch (error) {
         js.warnOfLimits(
-          `JetStream cluster could not follow a request on "${subject}": ${errorText(error)}`,
+          `JetStream cluster could not process a request on "${subject}": ${errorText(error)}`,
         );
       }
     });
@@ -188,7 +188,7 @@ export class MemberRequests implements ClusterPart {
       return;
     const { config, unsupported } = decodeConsumerConfig(reported.config);
     if (!isAssetName(name) || !created || reported.config === undefined)
-      throw new Error('it is no consumer');
+      throw new Error('the request does not describe a valid consumer');
     if (unsupported !== undefined) throw new Error(unsupported);
     const group = peers.placeConsumer(ofStream, config);
     const { client } = ofStream;

@@ -16,7 +16,7 @@ export const rightAgainText =
 export function wrongText(aheadMs: number): string {
   return (
     `JetStream found that the clock of this server is ${differenceText(aheadMs)} the time of the cluster. ` +
-    'This server uses the time of the cluster and leaves leadership to others. Set the clock of this machine; no restart is needed'
+    'This server uses the time of the cluster and leaves leadership to other servers. Correct the clock of this machine; no restart is needed'
   );
 }
 
@@ -25,7 +25,7 @@ export function disputedText(aheadMs: number, other: string, isWaiting: boolean)
     ? 'this server does not start its streams'
     : 'messages may expire late and schedules may run late';
   return (
-    `JetStream cannot tell the time: this server is ${differenceText(aheadMs)} ${JSON.stringify(other)}, ` +
-    `and no other server answers. Set the wrong clock or start another server of the cluster. Until then ${meanwhile}`
+    `JetStream cannot determine the correct time: this server is ${differenceText(aheadMs)} ${JSON.stringify(other)}, ` +
+    `and no other server responds. Correct the wrong clock or start another server of the cluster. Until then ${meanwhile}`
   );
 }

@@ -64,7 +64,7 @@ export function describeFirstWait(
     `a new cluster needs the votes of all ${firstSize(listed, seen)} servers`,
     `with JetStream: ${namesOf(true)}`,
     namesOf(false) && `without JetStream: ${namesOf(false)}`,
-    missing.length > 0 && `not heard: ${missing.join(', ')}`,
+    missing.length > 0 && `not seen yet: ${missing.join(', ')}`,
     silentRoutes.length > 0 && `no route to: ${silentRoutes.join(', ')}`,
   ]
     .filter(Boolean)

@@ -24,7 +24,7 @@ const fileName = 'extension.tnatsd';
 const reason = 'extending';
 
 export const howToJoinHub =
-  'To stay apart, give it a domain of its own. To join the hub with its streams, stop it and run "tnatsd store adopt --leave-cluster"';
+  'To keep this JetStream separate, give it its own domain. To join the hub with the existing streams, stop the server and run "tnatsd store adopt --leave-cluster"';
 
 export class HubExtension implements ClusterPart {
   state: Extension = 'undecided';
@@ -53,13 +53,14 @@ export class HubExtension implements ClusterPart {
   get waitsFor(): string | undefined {
     const { hubDomain } = this;
     if (this.state === 'own') return undefined;
-    const alone = "To run a JetStream of its own, set 'extension_hint: no_extend'";
+    const alone = "To run a separate JetStream, set 'extension_hint: no_extend'";
     if (hubDomain === undefined) return `no hub is connected in the system account. ${alone}`;
-    if (this.state === 'extends') return 'it extends the JetStream of its hub, which has none';
+    if (this.state === 'extends')
+      return 'this server extends the JetStream of its hub, which has no meta leader';
     if (hubDomain === 'other') {
-      return 'it is a member of the JetStream of its hub, which has another domain now. Make them the same again, or stop it and run "tnatsd store adopt --leave-cluster"';
+      return 'this server is a member of the JetStream of its hub, but the hub now has a different domain. Use the same domain on both, or stop this server and run "tnatsd store adopt --leave-cluster"';
     }
-    return `it extends its hub unless its own cluster has a meta group, and some servers have not answered. ${alone}`;
+    return `this server extends its hub unless its own cluster has a meta group, and some servers have not responded yet. ${alone}`;
   }
 
   onHubConnected(): void {
@@ -143,7 +144,7 @@ export class HubExtension implements ClusterPart {
     if (this.hasWarned) return;
     this.hasWarned = true;
     this.cluster.js.host.logger.warn(
-      `JetStream does not extend that of the hub: this cluster has a meta group of its own. ${howToJoinHub}`,
+      `JetStream does not extend the JetStream of the hub: this cluster has its own meta group. ${howToJoinHub}`,
     );
   }
 }

@@ -113,8 +113,8 @@ export class LeaderWait {
     const missing = members.peers.filter((peer) => !names.has(peer));
     const silent = host.silentRoutes();
     return [
-      `it needs ${quorum} of its ${members.size} servers with their data, or all`,
-      `there: ${here.join(', ')}`,
+      `an election needs ${quorum} of the ${members.size} servers with their data intact, or all servers`,
+      `online: ${here.join(', ')}`,
       missing.length > 0 && `missing, by peer id: ${missing.join(', ')}`,
       silent.length > 0 && `no route to: ${silent.join(', ')}`,
     ]

@@ -77,7 +77,7 @@ export class Reassignments implements ClusterPart {
   private heal(stream: StreamAssignment): void {
     if (isStranded(this.planner, stream)) {
       this.cluster.js.host.logger.warn(
-        `JetStream stream '${labelOf(stream)}' has its last copy on a removed server: it is offline until that one joins again, or the stream is deleted`,
+        `JetStream stream '${labelOf(stream)}' is offline, because its last copy is on a removed server. Let that server join again, or delete the stream`,
       );
     } else this.propose(healStream(this.planner, stream));
   }

@@ -37,6 +37,9 @@ export function checkAddedFeatures(
   for (const id of [...peers, ...(desired?.peers ?? [])]) {
     const lack = lackOf(table.get(id), added);
     if (lack === undefined) continue;
-    throw apiError('JSClusterNoPeers', `${lack}: upgrade it, or move the stream off it`);
+    throw apiError(
+      'JSClusterNoPeers',
+      `${lack}: upgrade that server, or move the stream to other servers`,
+    );
   }
 }

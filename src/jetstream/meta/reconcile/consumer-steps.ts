@@ -38,7 +38,7 @@ export interface ConsumerStepsParts {
 export class ConsumerSteps implements Steps<ConsumerAssignment> {
   readonly kind = 'consumer';
   readonly advice =
-    'its files may be of another consumer of this name. Delete the consumer and create it again';
+    'its files may belong to a different consumer with the same name. Delete the consumer and create it again';
   readonly history: History;
   readonly scope: string;
   private readonly parts: ConsumerStepsParts;

@@ -68,9 +68,9 @@ export class StreamSteps implements Steps<StreamAssignment> {
     const place = account.storeParts(name).directory;
     const remedy =
       record.wanted && isReplicated(record.wanted.group)
-        ? 'They go to quarantine when another server runs the stream, or it is deleted'
-        : 'To serve them, stop this server and run "tnatsd store detach". To begin empty, delete the stream and create it again';
-    return `the files in ${place} may be of another stream of this name, or were changed outside of the cluster. ${remedy}`;
+        ? 'The files are moved to quarantine when another server runs the stream, or when the stream is deleted'
+        : 'To serve these files, stop this server and run "tnatsd store detach". To start with an empty stream, delete the stream and create it again';
+    return `the files in ${place} may belong to a different stream with the same name, or were changed outside of the cluster. ${remedy}`;
   }
 
   private get stream(): Stream | undefined {
@@ -239,11 +239,11 @@ export class StreamSteps implements Steps<StreamAssignment> {
     const { logName } = this;
     const cleanUp = prepareCleanup(stream);
     try {
-      await this.stop('it was deleted, and its files could not be taken into quarantine yet');
+      await this.stop('the stream was deleted, and its files could not be moved to quarantine yet');
       if (logName !== undefined) await replayLogs(account, { config, createdNs, logName });
     } catch (error) {
       account.host.logger.warn(
-        `The files of the deleted stream ${label} may lack its last changes: ${errorText(error)}`,
+        `The files of the deleted stream ${label} may be missing its last changes: ${errorText(error)}`,
       );
     }
     cleanUp();
@@ -259,11 +259,11 @@ export class StreamSteps implements Steps<StreamAssignment> {
     const { record, quarantine } = this.parts;
     const { stream, logName } = this;
     // Until its files are gone no other stream may be made over them.
-    await this.stop('its files have no assignment, and could not be taken into quarantine');
+    await this.stop('its files have no assignment, and could not be moved to quarantine');
     if (stream?.config.storage === 'file' && logName !== undefined)
       await this.applyLogs(stream, logName);
     await this.quarantineAssignedLogs();
-    const why = record.wanted ? 'is not the one that is assigned' : 'is not assigned';
+    const why = record.wanted ? 'is not the stream that is assigned' : 'is not assigned';
     await quarantine.takeStream(this.path, `Stream '${record.label}' ${why} to this server`);
     this.forgetOffline();
   }
@@ -280,7 +280,7 @@ export class StreamSteps implements Steps<StreamAssignment> {
     const { account } = this.parts;
     await completeCopy(account, { config, createdNs, logName }).catch((error: unknown) =>
       account.host.logger.warn(
-        `Stream ${label} may lack its last changes, which are in the log of Raft group ${logName}: ${errorText(error)}`,
+        `Stream ${label} may be missing its last changes, which are in the log of Raft group ${logName}: ${errorText(error)}`,
       ),
     );
   }

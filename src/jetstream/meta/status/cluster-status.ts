@@ -67,7 +67,7 @@ export class ClusterStatus {
     if (group.isClosed) return 'JetStream meta layer is not running';
     if (meta.state === 'replaying') return 'JetStream is still recovering meta layer';
     if (group.core.conflict !== undefined)
-      return 'JetStream meta layer contradicts the log of the meta leader';
+      return 'JetStream meta layer conflicts with the log of the meta leader';
     if (group.core.leader === '')
       return `JetStream has not established contact with a meta leader${this.waitOf(group)}`;
     // Nothing is placed on a server before it is a member.
@@ -108,7 +108,7 @@ export class ClusterStatus {
     const names = others
       .map((peer) => this.table.nameOf(peer) || `the server that is down (${peer})`)
       .sort();
-    return `; this server may lack data, and waits for a leader among ${names.join(', ') || 'the other servers'}`;
+    return `; this server may be missing data, and is waiting for a leader among ${names.join(', ') || 'the other servers'}`;
   }
 
   /** The groups of one account, by default of the system account; `wanted`: only the group of this name. */

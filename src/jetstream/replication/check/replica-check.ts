@@ -171,21 +171,23 @@ export class ReplicaCheck {
     if (verdict === 'outvoted') {
       exchange.counts.differences++;
       logger.error(
-        `JetStream ${label} on this server differs from the majority of its replicas, and is repaired from them`,
+        `JetStream ${label} on this server differs from the majority of its replicas, and will be repaired from them`,
       );
     } else if (verdict === 'lacks') {
       exchange.counts.differences++;
-      logger.error(`JetStream ${label} on this server lacks messages that another replica has`);
+      logger.error(
+        `JetStream ${label} on this server is missing messages that another replica has`,
+      );
     } else if (verdict === 'disputed' && this.dispute === undefined) {
       exchange.counts.differences++;
       logger.error(
-        `JetStream ${label} differs between its replicas, and no majority has the same. ` +
-          'Let the server with the right data lead, scale to one replica, and then up again',
+        `JetStream ${label} differs between its replicas, and no majority has the same data. ` +
+          'Make the server with the correct data the leader, scale down to one replica, and then scale up again',
       );
     } else if (verdict === 'undecided' && !this.hasWarned) {
       this.hasWarned = true;
       logger.warn(
-        `JetStream ${label} differs between its replicas; one that did not answer will decide who is right`,
+        `JetStream ${label} differs between its replicas; a replica that has not responded yet is needed to decide which data is correct`,
       );
     }
   }

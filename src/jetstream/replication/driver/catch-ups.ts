@@ -61,8 +61,8 @@ export class CatchUps {
   private describe(): string {
     const { name, core } = this.parts;
     return (
-      `Raft group ${name} is behind its leader ${core.leader}, and has got nothing after entry ${core.lastIndex} ` +
-      `for ${stalledMs / 1000} s: look at the disks of both servers, and at the route between them`
+      `Raft group ${name} is behind its leader ${core.leader}, and has received nothing after entry ${core.lastIndex} ` +
+      `for ${stalledMs / 1000} s: check the disks of both servers and the route between them`
     );
   }
 

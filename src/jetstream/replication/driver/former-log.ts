@@ -39,7 +39,7 @@ export class FormerLog {
       await this.applyAll(machine, scheduler);
     } catch (cause) {
       throw new Error(
-        `the log of its former Raft group cannot be applied: ${errorText(cause)}. If that does not pass, stop the server ` +
+        `the log of its former Raft group cannot be applied: ${errorText(cause)}. If the error persists, stop the server ` +
           `and move ${this.files.directory} out of the store; the last changes before the server stopped are then lost`,
         { cause },
       );

@@ -67,7 +67,7 @@ export async function openFormerLog(
     await writes.settled();
     if (found.isDamaged) {
       store.logger.error(
-        `Raft group ${name} has a damaged log or snapshot, kept in ${groupQuarantine(store, name)}. ` +
+        `Raft group ${name} has a damaged log or snapshot, which is kept in ${groupQuarantine(store, name)}. ` +
           'No other server can repair it, so the last changes before the server stopped may be lost',
       );
     }

@@ -267,15 +267,15 @@ export class RaftGroup implements Sleeper {
     if (this.core.conflict === undefined || this.contradicted === leader) return;
     this.contradicted = leader;
     this.host.logger.error(
-      `Raft group ${this.name} cannot follow its leader ${leader}, whose log does not have entry ${conflict} as it is committed here. ` +
-        'Servers that did not know each other have each elected a leader, or the group was rescued without this one. ' +
+      `Raft group ${this.name} cannot follow its leader ${leader}, because the leader's log conflicts with entry ${conflict}, which is committed on this server. ` +
+        'Either servers that did not know each other elected separate leaders, or the group was rescued without this server. ' +
         'Stop the servers that have the wrong data, and start them with an empty store',
     );
   }
 
   private forgetLog(): void {
     this.host.logger.warn(
-      `Raft group ${this.name} had another leader before ${this.core.leader}, and has no data from it: it begins again`,
+      `Raft group ${this.name} had a different leader before ${this.core.leader}, and has no data from that leader: the log on this server is reset`,
     );
     this.files.clear();
     this.queue.restart();
@@ -477,7 +477,7 @@ export class RaftGroup implements Sleeper {
 
   private fail(error: Error): void {
     this.error = errorText(error);
-    this.host.logger.error(`Raft group ${this.name} stops to apply: ${this.error}`);
+    this.host.logger.error(`Raft group ${this.name} has stopped applying entries: ${this.error}`);
     void this.standAside('failed');
   }
 
@@ -486,7 +486,7 @@ export class RaftGroup implements Sleeper {
     this.isHalted = true;
     this.error = error.message;
     this.host.logger.error(
-      `Raft group ${this.name} is stopped until the next start of this server, by a fault of tnatsd. Please report it: ${error.stack}`,
+      `Raft group ${this.name} is stopped until this server restarts, because of a bug in tnatsd. Please report it: ${error.stack}`,
     );
     this.cease();
     void this.queue.stop();

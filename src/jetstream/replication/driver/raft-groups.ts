@@ -95,7 +95,7 @@ export class RaftGroups {
     const group = new RaftGroup(host, rules, { files: opened.files, found, machine });
     if (found.isDamaged) {
       this.parts.logger.error(
-        `Raft group ${name} has a damaged log or snapshot, kept in ${groupQuarantine(this.parts, name)}: it is repaired from its peers`,
+        `Raft group ${name} has a damaged log or snapshot, which is kept in ${groupQuarantine(this.parts, name)}: the group will be repaired from its peers`,
       );
     }
     this.all.set(name, group);

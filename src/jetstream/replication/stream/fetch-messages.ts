@@ -86,8 +86,8 @@ export class MessageFetch {
     const { stream, group } = this.host;
     const { leader } = group.core;
     return (
-      `JetStream stream ${stream.label} lacks ${this.lag} sequences on this server, and has got none for ${stalledMs / 1000} s: ` +
-      (leader === '' ? 'its group has no leader' : `look at the log of its leader ${leader}`)
+      `JetStream stream ${stream.label} is missing ${this.lag} sequences on this server, and has received none for ${stalledMs / 1000} s: ` +
+      (leader === '' ? 'its group has no leader' : `check the log of its leader ${leader}`)
     );
   }
 

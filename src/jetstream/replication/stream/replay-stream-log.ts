@@ -89,7 +89,7 @@ class StreamReplay implements ApplierHost {
     const { local } = this.store;
     const { host, label } = this.stream;
     host.logger.error(
-      `JetStream stream ${label} lacks sequences ${local.tailSequence + 1} to ${through}: ` +
+      `JetStream stream ${label} is missing sequences ${local.tailSequence + 1} to ${through}: ` +
         'this server had not fetched them from the other replicas when it left their group',
     );
     local.stageSkip(through, local.stagedLastTimeHi, local.stagedLastTimeLo);

@@ -88,8 +88,8 @@ export class StoreRepair {
     const { account, label } = this.host.stream;
     if (!this.mayBegin) return;
     account.host.logger.error(
-      `JetStream stream ${label} is damaged on this server, and is repaired as soon as a peer leads. ` +
-        `If all its peers are damaged too, stop one, remove ${this.files.directory}/${damageMarkName} and start it: it leads with what is left`,
+      `JetStream stream ${label} is damaged on this server, and will be repaired as soon as another replica is the leader. ` +
+        `If all replicas are damaged, stop one server, remove ${this.files.directory}/${damageMarkName} and start that server again. It then becomes the leader with the remaining messages`,
     );
     this.begin();
   }
@@ -198,7 +198,7 @@ export class StoreRepair {
     if (store.storage === 'file' && (await files.disk.stat(quarantined)) !== undefined)
       await removeTree(files.disk, quarantined);
     if (this.isOutvoted) this.noteRefilled(server.clock.monotonicMs());
-    return `all its messages were fetched${kept === undefined ? '' : `; what it had is kept in ${kept}`}`;
+    return `all its messages were fetched${kept === undefined ? '' : `; the previous files are kept in ${kept}`}`;
   }
 
   private noteRefilled(nowMs: number): void {

@@ -213,7 +213,7 @@ function encodeJson(op: number, body: object): Buffer {
 
 function decodeJson(op: Buffer): Json {
   const json = parseObject(op.toString('utf8', 1));
-  if (json === undefined) throw new TypeError(`the op ${op[0]} is no JSON object`);
+  if (json === undefined) throw new TypeError(`the op ${op[0]} is not a JSON object`);
   return json;
 }
 

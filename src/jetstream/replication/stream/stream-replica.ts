@@ -113,7 +113,8 @@ export class StreamReplica implements Replica, StateMachine {
    */
   static async open(stream: Stream, parts: StreamReplicaParts): Promise<StreamReplica> {
     const { committer } = stream;
-    if (!(committer instanceof DeferredCommitter)) throw new Error('the server is in no cluster');
+    if (!(committer instanceof DeferredCommitter))
+      throw new Error('the server is not in a cluster');
     const replica = new StreamReplica(stream, committer, parts);
     const inMemory = stream.config.storage === 'memory';
     replica.group = await parts.groups.open({ ...parts.rules, inMemory }, replica);
@@ -405,7 +406,7 @@ export class StreamReplica implements Replica, StateMachine {
       if (op[0] === streamOps.remove) this.store.stageRemove(decodeRemove(op).sequence, 'ack');
     } catch {
       this.stream.account.js.warnOfLimits(
-        `JetStream stream ${this.stream.label} was forwarded a removal that cannot be read`,
+        `JetStream stream ${this.stream.label} received a forwarded delete request that cannot be read`,
       );
     }
   }

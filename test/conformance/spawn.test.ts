@@ -99,7 +99,7 @@ test('a start that fails ends with [FTL] and exit code 1', async (t) => {
     ],
     [
       ['-a', '127.0.0.1', '-p', '-1', '--cluster', `nats://127.0.0.1:${port}`],
-      /\[ERR\] "--cluster nats:\S+": another process is already listening there, .* choose another port.*\n.*\[FTL\] Error listening on router port: \d+ - listen tcp 127\.0\.0\.1:\d+: bind: address already in use\n$/,
+      /\[ERR\] "--cluster nats:\S+": another process is already listening there: .* choose another port.*\n.*\[FTL\] Error listening on router port: \d+ - listen tcp 127\.0\.0\.1:\d+: bind: address already in use\n$/,
     ],
     [
       ['-p', '-5'],

@@ -178,7 +178,8 @@ test('while the target is full or gone the message stays, keeps its key, and is 
       const gaps = tries.slice(1).map((ms, at) => Math.round((ms - tries[at]!) / 1000));
       assert.deepEqual(gaps, [1, 2, 4, 8, 16, 30, 30]);
       assert.equal(
-        jobs.warnings(/dead letter of sequence 1: stream DLQ answers "maximum messages/).length,
+        jobs.warnings(/dead letter of sequence 1: stream DLQ responded with "maximum messages/)
+          .length,
         2,
       );
       end();

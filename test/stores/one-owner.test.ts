@@ -85,7 +85,7 @@ test('the same command typed twice leaves the store and the pid file of the firs
 function refusal(store: string, pid: number): RegExp {
   const host = hostname().slice(0, 32).replace(/\W/g, '.');
   return new RegExp(
-    `"${store}/jetstream" belongs to process ${pid} on ${host} since [-\\d]+ [:\\d]+ UTC: stop that server first`,
+    `"${store}/jetstream" is in use by process ${pid} on ${host} since [-\\d]+ [:\\d]+ UTC: stop that server first`,
   );
 }
 

@@ -20,6 +20,7 @@ export function optionsMarkdown(): string {
     'Upper and lower case of keys make no difference. Sizes may have a unit (`64KB`, `1.5GB`): `K` is 1000, `KB` and `KiB` are 1024.',
     'Durations are strings such as `"1h30m"`, with the units `ns`, `us`, `ms`, `s`, `m` and `h`. Minutes need quotes, because `30m` is 30 million.',
     'Declarations and the options that only tnatsd has take [more forms](DECLARED.md#values), such as `7d`, and `30m` without quotes.',
+    'The defaults of declared streams and consumers are [on the page about declarations](DECLARED.md).',
     'The column *Reload* says what `--signal reload` does with a change: *hot* applies it, *partly* applies some changes, *restart* refuses it.',
     'An option marked **No effect** gets a warning at the start and from `tnatsd -t`. With one marked **Refused** the server does not start.',
     '',

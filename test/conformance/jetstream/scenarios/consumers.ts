@@ -142,12 +142,12 @@ const updates: Scenario[] = [
     quiet(
       createConsumer('S', 'P', {
         deliver_subject: 'd.p',
-        idle_heartbeat: 200 * ms,
+        idle_heartbeat: 1000 * ms,
         pause_until: '2090-01-01T00:00:00Z',
       }),
     ),
     subscribe('p', 'd.p'),
-    take('p', 300),
+    take('p', 1300),
   ]),
 ];
 

@@ -78,7 +78,7 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.account }} > {{ $labels.stream_name }} > {{ $labels.consumer_name }} loses messages to the limits of its stream"
+          summary: "{{ $labels.account }} > {{ $labels.stream_name }} > {{ $labels.consumer_name }} loses messages because of the limits of its stream"
           description: Make its client faster, raise the limits of the stream, or set discard to new.
       - alert: NatsConsumerGivesUp
         expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="consumer_gives_up"})

@@ -49,7 +49,8 @@ export function demoSummary(
 
 ${rows.join('\n')}
 
-Clients need no login. For the system account, log in as admin with the password admin.
+Clients need no login. To read messages in the dashboard, log in as app with the password app.
+For the system account, log in as admin with the password admin.
 Configuration files, logs and data are in ${folder}
 Ctrl-C stops the servers and deletes that directory.
 `;

@@ -79,10 +79,13 @@ async function examine(client: NodeHttpClient, given: string): Promise<Checkup> 
 }
 
 async function fetchCheckup(client: NodeHttpClient, url: string): Promise<Checkup> {
-  const { status, statusText, body } = await client.get(url, limits);
+  const { host, pathname } = new URL(url);
+  const { status, statusText, body } = await client.get(url, limits).catch((error: Error) => {
+    if (!error.message.includes('Parse Error')) throw error;
+    throw new Error(`${host} does not speak HTTP: use the monitoring port, such as 8222`);
+  });
   const checkup = status === 200 ? decodeCheckup(body.toString()) : undefined;
   if (checkup !== undefined) return checkup;
-  const { host, pathname } = new URL(url);
   throw new Error(
     `${host}${pathname} did not return a list of findings (${statusText}): is it the monitoring port of a tnatsd server?`,
   );

@@ -12,7 +12,9 @@ test('store arguments are Go flags', () => {
   assert.deepEqual(parseStoreArgs(['fold', '--store_dir=x']), { directory: 'x', configFile: '' });
   assert.deepEqual(parseStoreArgs(['fold', '--help']), { help: true });
   assert.deepEqual(parseStoreArgs([]), { help: true });
-  assert.deepEqual(parseStoreArgs(['fold']), { problem: 'flag needs an argument: -sd' });
+  assert.deepEqual(parseStoreArgs(['fold']), {
+    problem: 'specify the store directory with -sd <dir>',
+  });
   assert.deepEqual(parseStoreArgs(['drop']), { problem: 'unknown command: store "drop"' });
 });
 
@@ -92,8 +94,11 @@ test('tnatsd store lists, restores and deletes what is in quarantine', (t) => {
   mkdirSync(join(folder, 'jetstream', journalDirectoryName));
   assert.match(run('restore', '--replace', stream), /^failed: .*store fold/);
   rmSync(join(folder, 'jetstream', journalDirectoryName), { recursive: true });
-  assert.match(run('restore', '--replace', stream), /^Restored to /);
-  assert.match(run('restore', consumer), /^Restored to /);
+  const [, replaced] = /^Restored to .*\n.* in quarantine as (.+)\n/.exec(
+    run('restore', '--replace', stream),
+  )!;
+  assert.ok(run('list').includes(`  ${replaced}\n`));
+  assert.match(run('restore', consumer), /^Restored to .*\n$/);
   assert.deepEqual(
     ['meta.inf', 'obs/C/meta.inf', 'owner.tnatsd'].map((name) => textOf(`A/streams/S/${name}`)),
     ['kept', 'kept', '{"detached":true}\n'],

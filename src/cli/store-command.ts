@@ -88,7 +88,7 @@ export function parseStoreArgs(args: readonly string[]): StoreRequest {
     else if (field === undefined) return { problem: `flag provided but not defined: ${flag}` };
     else given[field] = joined ?? rest[++i] ?? '';
   }
-  if (given.directory === '') return { problem: 'flag needs an argument: -sd' };
+  if (given.directory === '') return { problem: 'specify the store directory with -sd <dir>' };
   const { least, most, words } = commands[command];
   const count = given.words?.length ?? 0;
   return count < least || count > most ? { problem: `store ${command} takes ${words}` } : given;
@@ -132,8 +132,13 @@ async function manage(command: Exclude<Command, 'fold'>, args: StoreArgs): Promi
   switch (command) {
     case 'list':
       return print(1, tableOf(await store.list()));
-    case 'restore':
-      return print(1, `Restored to ${await store.restore(first, replaces)}\n`);
+    case 'restore': {
+      const { path, replaced } = await store.restore(first, replaces);
+      print(1, `Restored to ${path}\n`);
+      if (replaced === undefined) return;
+      const advice = 'If you do not need them, remove that entry with "tnatsd store delete".';
+      return print(1, `The replaced files are in quarantine as ${replaced}\n${advice}\n`);
+    }
     case 'delete':
       for (const id of words) {
         await store.delete(id);
@@ -148,7 +153,7 @@ async function manage(command: Exclude<Command, 'fold'>, args: StoreArgs): Promi
     }
     case 'detach':
       await store.detach(first, second);
-      return print(1, `Stream '${first} > ${second}' is detached from its cluster.\n`);
+      return print(1, `Stream '${first} > ${second}' now belongs to no cluster.\n`);
   }
 }
 

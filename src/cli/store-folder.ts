@@ -99,13 +99,17 @@ export class StoreFolder {
     await this.removeEmptyParents(id);
   }
 
-  /** Resolves with its path in the store. `replaces`: what has its name there goes to quarantine. */
-  async restore(id: string, replaces: boolean): Promise<string> {
+  /**
+   * Resolves with its path in the store. With `replaces`, whatever has its name there goes to quarantine, and `replaced` is
+   * the id of that new entry.
+   */
+  async restore(id: string, replaces: boolean): Promise<{ path: string; replaced?: string }> {
     const { kind } = await this.find(id);
     const home = homeOf(id);
     if (home === undefined || (kind !== 'stream' && kind !== 'consumer'))
       throw new Error('only streams and consumers can be restored');
     const [from, to] = [`${this.quarantine}/${id}`, `${this.directory}/${home}`];
+    let replaced: string | undefined;
     await this.whileStopped(async (disk) => {
       const stream = dirname(dirname(to));
       if (kind === 'consumer' && (await disk.stat(`${stream}/${storeNames.meta}`)) === undefined)
@@ -115,13 +119,15 @@ export class StoreFolder {
           throw new Error(
             `${to} already exists: use --replace to move it to quarantine and restore this entry`,
           );
-        await moveTree(disk, to, orphanPlace(this.directory, home, this.platform.clock.nowNs()));
+        const place = orphanPlace(this.directory, home, this.platform.clock.nowNs());
+        await moveTree(disk, to, place);
+        replaced = place.slice(this.quarantine.length + 1);
       }
       if (kind === 'stream') await writeOwner(disk, from, encodeOwner('detached'));
       await moveTree(disk, from, to);
     });
     await this.removeEmptyParents(id);
-    return to;
+    return { path: to, ...(replaced !== undefined && { replaced }) };
   }
 
   /** The next server that opens it applies the rest of its Raft log first. */

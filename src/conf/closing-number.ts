@@ -18,5 +18,5 @@ export function spacedJson(text: string): string | undefined {
 /** For the lines at which a list has failed to end. */
 export function closingNumberAdvice(text: string): string | undefined {
   if (!/[[\s,]\d+\]/.test(text)) return undefined;
-  return 'a number at the end of a list needs a unit, or a space before the closing bracket';
+  return 'a number at the end of a list needs a unit, quotes, or a space before the closing bracket';
 }

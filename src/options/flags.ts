@@ -131,7 +131,7 @@ const serverFlags: FlagRow[] = [
     names: ['t'],
     kind: 'bool',
     argument: '',
-    doc: 'Check the configuration file and exit; tnatsd also reports whether it would start',
+    doc: 'Check the configuration file and exit; tnatsd also simulates a start, and checks the declared streams',
     apply: bool((options, value) => (options.checkConfig = value)),
   },
   {

@@ -37,7 +37,7 @@ test('three servers that lose data or redundancy', async (t) => {
       await seesAll(tab, [
         /A copy of the stream A > OLD is in the quarantine of n2\. Run tnatsd store list/,
         /The stream A > FULL has refused the last 2 messages: maximum messages exceeded\. Remove/,
-        /A > SHORT > slow has lost 3 messages to the limits of its stream, the last one \d+ seconds? ago\. Make/,
+        /A > SHORT > slow has lost 3 messages because of the limits of its stream, the last one \d+ seconds? ago\. Make/,
         /A > POISON > failing has given up on its last 9 messages at max_deliver, and none was acknowledged\. Fix/,
       ]);
       await tab.audit();
@@ -92,7 +92,9 @@ test('three servers that lose data or redundancy', async (t) => {
     writeFileSync(path, readFileSync(path, 'latin1').replace('second', 'broken'), 'latin1');
     await n2.start();
     await cluster.until('a read', () => a.tryApi('STREAM.MSG.GET.SINGLE', { seq: 1 }));
-    await seesAll(tab, [/Unhealthy .* stream A > SINGLE on n2 has lost messages to damaged files/]);
+    await seesAll(tab, [
+      /Unhealthy .* stream A > SINGLE on n2 has lost messages because of damaged files/,
+    ]);
     await a.api('STREAM.DELETE.SINGLE');
     await isWell(tab);
   });

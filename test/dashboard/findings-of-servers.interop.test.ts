@@ -75,7 +75,7 @@ test('three servers with JetStream', async (t) => {
         /The account FEW uses 90 % of its max_connections: 9 of 10\. Raise the limit, or look for clients/,
         /The account FEW uses 92 % of its max_memory: 92.8 KiB of 100 KiB\. Raise/,
       ]);
-      await tab.press('Open the connections');
+      await tab.press('Show connections');
       await tab.sees('FEW / few');
       await few.api('STREAM.DELETE.CACHE');
       clients.pop()!.close();
@@ -113,7 +113,7 @@ test('three servers with JetStream', async (t) => {
       ]);
       await n3.stop();
       await seesAll(tab, [
-        /The server n3 is offline: .* unavailable as a result: 0 streams and 1 consumer\./,
+        /The server n3 is offline: .* As a result, 0 streams and 1 consumer are unavailable\./,
         /Unhealthy .* The consumer A > WIDE > single is offline: its only copy is on n3\. Start/,
       ]);
       await n3.start();

@@ -45,11 +45,11 @@ test('three servers of tnatsd', async (t) => {
     work('JOBS', 'resize', () => '+TERM');
     await seesAll(tab, [
       /A > ORDERS > invoices has 5 messages waiting, and no client is pulling\. Start its client/,
-      /shipping has been at its max_ack_pending of 2 for \d+ seconds; the oldest unacknowledged is message 1, delivered \d+ times\. Make/,
+      /shipping has been at its max_ack_pending of 2 for \d+ seconds; the oldest of its unacknowledged messages is message 1, delivered \d+ times\. Make/,
       /archive is paused for another 3 hours, with 5 messages waiting\. Resume/,
-      /ledger holds 4 messages behind the key of message 1, which is not acknowledged/,
+      /ledger has 4 messages waiting for message 1, which has the same key and is not acknowledged/,
       /mailer delivers 1 message repeatedly; the oldest is message 1, delivered \d+ times/,
-      /resize cannot store 1 dead letter, the first of message 1: .* Create the dead-letter stream/,
+      /resize cannot store 1 dead letter, starting with message 1: .* Create the dead-letter stream/,
     ]);
     await tab.audit();
     await tab.picture('findings');
@@ -79,7 +79,7 @@ test('three servers of tnatsd', async (t) => {
     await passedOn.page.close();
     await tab.press('ORDERS');
     await tab.sees(
-      /Stream ORDERS .* Age limit none Replicas n2 Stored\/s 0 Largest lag of a consumer 5 .* invoices/,
+      /Stream ORDERS .* Age limit unlimited Replicas n2 Stored\/s 0 Largest lag of a consumer 5 .* invoices/,
     );
     await tab.audit();
     await tab.picture('stream');
@@ -180,7 +180,9 @@ test('three servers of tnatsd', async (t) => {
     );
     await n3.reload();
     await cluster.until('a stored message', () => a.store('WIDE.x').catch(() => false));
-    await tab.sees(/The replica of the stream A > WIDE on n3 is \d+ behind its leader n[12]\. If/);
+    await tab.sees(
+      /The replica of the stream A > WIDE on n3 is \d+ entr(y|ies) behind its leader n[12]\. If/,
+    );
     n3.config = config;
     await n3.reload();
     await isWell(tab);
@@ -229,10 +231,10 @@ test('three servers of tnatsd', async (t) => {
         t.diagnostic(`${how}: named after ${Math.round(performance.now() - lostMs)} ms`);
         assert.ok(performance.now() - lostMs < 5000);
       }
-      await tab.sees(/unavailable as a result: \d streams and 4 consumers/);
+      await tab.sees(/As a result, \d streams and 4 consumers are unavailable/);
       await tab.sees('The stream A > ORDERS is offline: its only copy is on n2');
       await tab.sees('The stream B > TWIN has no leader: 1 of its 2 servers is offline (n2)');
-      await tab.press('Open the servers');
+      await tab.press('Show servers');
       await tab.sees(
         /n1 up tnatsd .* n2 offline there is no route to it \d streams 4 consumers .* n3 up/,
       );
@@ -309,7 +311,7 @@ test('what nats-server members run is shown and examined, too', async (t) => {
   assert.doesNotMatch(await tab.text(), /n3 fails its health check/);
   await n3.kill();
   await tab.sees(
-    /n3 is offline: .* unavailable as a result: 2 streams and 6 consumers.* CACHE is offline/,
+    /n3 is offline: .* As a result, 2 streams and 6 consumers are unavailable.* CACHE is offline/,
   );
 });
 

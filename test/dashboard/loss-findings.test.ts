@@ -52,8 +52,8 @@ test('a consumer that loses messages to limits is a finding for ten minutes; a w
   }
   await cluster.sleep(300_000);
   assert.deepEqual(await causes(), [
-    'The consumer A > S > c has lost 2 messages to the limits of its stream, the last one 5 minutes ago.',
-    'The consumer A > AGED > c has lost 5 messages to the limits of its stream, the last one 5 minutes ago.',
+    'The consumer A > S > c has lost 2 messages because of the limits of its stream, the last one 5 minutes ago.',
+    'The consumer A > AGED > c has lost 5 messages because of the limits of its stream, the last one 5 minutes ago.',
   ]);
   await cluster.sleep(300_000);
   assert.deepEqual(await causes(), []);
@@ -127,7 +127,7 @@ test('a key that has blocked for a minute is a finding at the first look, while 
     await client.ack((await client.fetch('S', 'c'))[0]!);
   }
   assert.deepEqual(await causes(), [
-    'The consumer A > S > c holds 1 message behind the key of message 1, which is not acknowledged.',
+    'The consumer A > S > c has 1 message waiting for message 1, which has the same key and is not acknowledged.',
   ]);
 });
 
@@ -149,8 +149,8 @@ test('a key that blocks is found beside an older message that blocks nothing, an
     }
   }
   assert.deepEqual((await causes()).sort(), [
-    'The consumer A > LONGER > c holds 1 message behind the key of message 1, which is not acknowledged.',
-    'The consumer A > OLDER > c holds 1 message behind the key of message 2, which is not acknowledged.',
+    'The consumer A > LONGER > c has 1 message waiting for message 1, which has the same key and is not acknowledged.',
+    'The consumer A > OLDER > c has 1 message waiting for message 2, which has the same key and is not acknowledged.',
   ]);
 });
 
@@ -219,7 +219,7 @@ test('a damaged replica is a finding until it is repaired', async () => {
   await n1.start();
   await cluster.sleep(15_000);
   assert.deepEqual(await causesOn(cluster, n1, 'stream_damaged'), [
-    'The replica of the stream A > S on n1 has lost messages to damaged files.',
+    'The replica of the stream A > S on n1 has lost messages because of damaged files.',
   ]);
   await cluster.startAll();
   await cluster.sleep(30_000);
@@ -234,7 +234,7 @@ for (const damage of ['bit flip', 'truncated', 'missing'] as const) {
     for (let i = 0; i < 5; i++) await client.store('S', 'x'.repeat(100));
     await node.stop();
     damageFile(node, filesOfKind(node, 'block')[0]!, damage, copyStore(node));
-    const lost = 'The stream A > S on n1 has lost messages to damaged files.';
+    const lost = 'The stream A > S on n1 has lost messages because of damaged files.';
     for (const end of ['stop', 'kill', 'stop'] as const) {
       await node.start();
       await cluster.client().tryApi('STREAM.MSG.GET.S', { seq: 3 });

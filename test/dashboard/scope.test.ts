@@ -175,6 +175,7 @@ test('a cluster of three', async (t) => {
       [[nobody], /connection refused/],
       [[urlOf(n3), nobody], /connection refused/],
       [[`${urlOf(n1)}/varz`], /did not return a list of findings \(404 Not Found\)/],
+      [[n1.url.replace('nats://', '')], /does not speak HTTP: use the monitoring port/],
       [[n1.url], /specify the address of a monitoring port/],
     ] as const;
     for (const [args, reason] of refusals) {
@@ -186,9 +187,25 @@ test('a cluster of three', async (t) => {
     const { code, out } = await doctor(urlOf(n1));
     assert.match(
       out,
-      /n2 is offline: there is no route to it; unavailable as a result: 1 stream and 102 consumers\.\n.*\nCRITICAL +The stream A > FAR is offline: its only copy is on n2/,
+      /n2 is offline: there is no route to it\. As a result, 1 stream and 102 consumers are unavailable\.\n.*\nCRITICAL +The stream A > FAR is offline: its only copy is on n2/,
     );
     assert.equal(code, 2);
   });
+
+  await t.test(
+    'a stream stays a finding when the server with its only copy is removed',
+    async () => {
+      await cluster.metaLeader();
+      const admin = await cluster.connect(n1, 'SYS');
+      await admin.api('SERVER.REMOVE', { peer: 'n2' });
+      const { code, out } = await until(
+        () => doctor(urlOf(n1)),
+        (report) => !report.out.includes('The server n2 is offline'),
+      );
+      assert.match(out, /^CRITICAL +The stream A > FAR is offline: its only copy is on n2/m);
+      assert.equal(code, 2);
+      admin.close();
+    },
+  );
   client.close();
 });

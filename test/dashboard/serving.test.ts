@@ -90,7 +90,7 @@ test('bad arguments are refused with what would be right', async (t) => {
   const refusals = {
     'streams?sort=constructor': /sort must be one of name, msgs/,
     'links?offset=-1': /'offset'/,
-    'listeners?subject=a..b': /like orders.eu.1/,
+    'listeners?subject=a..b': /such as orders.eu.1/,
     'connections?cid=x': /'cid'/,
     'subjects?system=maybe': /'system'/,
   };

@@ -6,7 +6,7 @@ import { Note } from '../parts/layout.tsx';
 import type { Config, ConfigField } from './config-fields.ts';
 import { checkedName, parseExactly } from './jetstream-api.ts';
 
-const warning = 'Lower limits take effect immediately, and can remove messages.';
+const warning = 'Changes take effect immediately. Lower limits of a stream can remove messages.';
 
 export function NewConfig({
   label,

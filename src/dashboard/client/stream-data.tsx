@@ -75,7 +75,7 @@ function StreamActions({ info: { config, state }, label }: { info: StreamInfo; l
       />
       <Action dangerous verb="Purge" title={`Purge the ${label}?`} run={purge}>
         <Note>
-          Without a subject, all of its messages ({count(state.messages)}) are removed permanently.
+          If you enter no subject, all messages ({count(state.messages)}) are removed permanently.
         </Note>
         <Field name="Only this subject" optional />
       </Action>

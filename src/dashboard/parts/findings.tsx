@@ -22,9 +22,9 @@ function targetOf({ kind, server, account = '', stream, consumer, cause }: Findi
   if (kind === 'slow_consumers')
     return ['Closed connections', linkTo('connections', { state: 'closed' })];
   if (/ of its max_connections: [^:]*$/.test(cause))
-    return ['Open the connections', linkTo('connections')];
+    return ['Show connections', linkTo('connections')];
   if (kind === 'account_near_limit') return ['Open the streams', linkTo('streams')];
-  return server && kind !== 'certificate_ends' ? ['Open the servers', linkTo('servers')] : [];
+  return server && kind !== 'certificate_ends' ? ['Show servers', linkTo('servers')] : [];
 }
 
 export function FindingList({ rows }: { rows: readonly Finding[] }) {

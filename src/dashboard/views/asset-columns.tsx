@@ -14,7 +14,7 @@ export const noneOf = (things: string, { jetstream }: Status): string =>
     : 'JetStream is disabled. Start the server with -js to enable it.';
 
 export const limitOf = (max: number, format: (value: number) => string = count): string =>
-  max > 0 ? format(max) : 'none';
+  max > 0 ? format(max) : 'unlimited';
 
 export function replicaColumns({ cluster }: Status): Column<AssetRow>[] {
   return cluster ? [textColumn('Replicas', (row) => <Copies row={row} />)] : [];

@@ -64,7 +64,7 @@ export class CrashWatch {
     const loss = { name, lostMs: clock.monotonicMs() };
     if (this.ledBy(peer).length === 0 || !(await isGone())) return;
     logger.notice(
-      `JetStream cluster lost contact with ${JSON.stringify(name)}, which was the leader of Raft groups on this server`,
+      `JetStream cluster lost contact with ${JSON.stringify(name)}, which led Raft groups that this server belongs to`,
     );
     this.gone.set(peer, loss);
     const holds = (): boolean =>

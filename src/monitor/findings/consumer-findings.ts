@@ -94,7 +94,7 @@ function deadLettersWait(one: ConsumerCase): Diagnosis | undefined {
   if (error === '' && !one.lasting.hasSettled(keyOf(one, `letter ${sequence}`))) return undefined;
   return [
     'dead_letters_waiting',
-    `cannot store ${counted(waiting, 'dead letter')}, the first of message ${digits(sequence)}: ${error || 'the dead-letter stream does not respond'}`,
+    `cannot store ${counted(waiting, 'dead letter')}, starting with message ${digits(sequence)}: ${error || 'the dead-letter stream does not respond'}`,
     'Create the dead-letter stream, or free up space in it.',
   ];
 }
@@ -111,7 +111,7 @@ function ackPending(one: ConsumerCase): Diagnosis {
   const { facts } = one;
   return [
     'consumer_ack_pending',
-    `has been at its max_ack_pending of ${digits(facts.maxAckPending)} for ${spanText(quietMsOf(one))}; the oldest unacknowledged is ${oldestText(facts)}`,
+    `has been at its max_ack_pending of ${digits(facts.maxAckPending)} for ${spanText(quietMsOf(one))}; the oldest of its unacknowledged messages is ${oldestText(facts)}`,
     'Make its client acknowledge or terminate these messages, or set max_deliver.',
   ];
 }
@@ -137,7 +137,7 @@ function keyBlocks({ sequence, held, isFull }: NonNullable<ConsumerFacts['blocki
   const others = isFull ? ', and no other key makes progress' : '';
   return [
     'consumer_key_blocks',
-    `holds ${counted(held, 'message')} behind the key of message ${digits(sequence)}, which is not acknowledged${others}`,
+    `has ${counted(held, 'message')} waiting for message ${digits(sequence)}, which has the same key and is not acknowledged${others}`,
     'Make its client acknowledge or terminate that message, or set max_deliver.',
   ];
 }

@@ -21,7 +21,7 @@ export function outage(row: AssetRow, place: Place, lasting: Lasting): Finding |
       place.consumer === undefined ? 'stream_offline' : 'consumer_offline',
       { ...place, server: holders[0] },
       `The ${asset} is offline: its only copy is on ${holders[0]}.`,
-      'Start that server. Use three replicas to stay available when one server fails.',
+      'Start that server, or restore a backup if the server is permanently lost. Use three replicas to stay available when one server fails.',
     );
   }
   const isLed = group === undefined || (group.leader !== '' && !lostHolders.includes(group.leader));
@@ -34,7 +34,8 @@ export function outage(row: AssetRow, place: Place, lasting: Lasting): Finding |
 export function noLeader(what: string, place: Place, size: number, lost: string[]): Finding {
   if (lost.length * 2 >= size) {
     const cause = `${digits(lost.length)} of its ${counted(size, 'server')} ${lost.length === 1 ? 'is' : 'are'} offline (${namesText(lost.toSorted())})`;
-    const remedy = 'Start the offline servers. Rescue the group only if they are permanently lost.';
+    const remedy =
+      'Start the offline servers. If they are permanently lost, see "The majority is lost" in TROUBLESHOOTING.md.';
     return finding('no_leader', place, `The ${what} has no leader: ${cause}.`, remedy);
   }
   return finding(
@@ -65,7 +66,10 @@ export function* replicasBehind(
     if (current || offline || isLeaving(name)) continue;
     const asset = assetText(place);
     if (!lasting.hasSettled(`behind ${asset} ${name} ${lag < farBehind ? position : ''}`)) continue;
-    const how = lag > 0 ? `is ${digits(lag)} behind` : 'is not responding to';
+    const how =
+      lag > 0
+        ? `is ${digits(lag)} ${lag === 1 ? 'entry' : 'entries'} behind`
+        : 'is not responding to';
     yield finding(
       'replica_behind',
       { ...place, server: name },

@@ -18,7 +18,7 @@ export function streamDamaged(place: Place, isReplica: boolean): Finding {
   return finding(
     'stream_damaged',
     place,
-    `The ${isReplica ? 'replica of the ' : ''}${assetText(place)} on ${place.server} has lost messages to damaged files.`,
+    `The ${isReplica ? 'replica of the ' : ''}${assetText(place)} on ${place.server} has lost messages because of damaged files.`,
     isReplica
       ? 'The replica is repaired as soon as another replica is the leader, so start the servers that are down. Then check the disk.'
       : `Read the log of that server to see what was lost, check its disk, and restore a backup. To accept the loss, stop the server and remove ${lostMarkName} from the directory of the stream.`,
@@ -64,7 +64,7 @@ export function* streamLosses(
   yield finding(
     'stream_refuses',
     place,
-    `The ${asset} has refused the last ${counted(refused.count, 'message')}: ${refused.error}.`,
+    `The ${asset} has refused the last ${refused.count === 1 ? 'message' : counted(refused.count, 'message')}: ${refused.error}.`,
     'Remove messages, raise the limit, or stop its publishers.',
   );
 }
@@ -79,8 +79,8 @@ export function* consumerLosses(row: ConsumerRow, stalledAfterMs: number): Gener
     yield finding(
       'consumer_loses_messages',
       place,
-      `The ${assetText(place)} has lost ${counted(missed.count, 'message')} to the limits of its stream, the last one ${spanText(reportedMs - missed.lastMs)} ago.`,
-      'Make its client faster, raise the limits of the stream, or set discard to new.',
+      `The ${assetText(place)} has lost ${counted(missed.count, 'message')} because of the limits of its stream, the last one ${spanText(reportedMs - missed.lastMs)} ago.`,
+      'Make its client faster, raise the limits of the stream, or set discard: new on the stream.',
     );
   }
   if (givenUp === undefined || givenUp.count < givenUpMin) return;

@@ -10,7 +10,7 @@ import { counted, digits, namesText, spanText } from './wording.ts';
 /** `row` has what is down with it, if that is known. */
 export function serverOffline(server: string, loss: string, row: ServerRow | undefined): Finding {
   const { downStreams = 0, downConsumers = 0 } = row ?? {};
-  const down = `; unavailable as a result: ${counted(downStreams, 'stream')} and ${counted(downConsumers, 'consumer')}`;
+  const down = `. As a result, ${counted(downStreams, 'stream')} and ${counted(downConsumers, 'consumer')} are unavailable`;
   return finding(
     'server_offline',
     { server },

@@ -41,6 +41,8 @@ export class Survey {
   readonly differing: { server: string; facts: StreamFacts | ConsumerFacts }[] = [];
   /** The same of those that are damaged. */
   readonly damaged: { server: string; facts: StreamFacts }[] = [];
+  /** Servers that were removed from the cluster, and still have the only copies of something. */
+  private readonly removed = new Set<string>();
   private readonly context: MonitorContext;
 
   constructor(context: MonitorContext, members: readonly Member[]) {
@@ -86,9 +88,11 @@ export class Survey {
         one.kind === 'stream'
           ? this.addStream(bareStream(account, stream, config), nobody)
           : this.addConsumer(bareConsumer(account, stream, one.name, config), nobody);
-      row.holders = holdersOf(group).map((peer) =>
-        peerName(cluster.peers.table.nameOf(peer), peer),
-      );
+      row.holders = holdersOf(group).map((peer) => {
+        const name = peerName(cluster.peers.table.nameOf(peer), peer);
+        if (!cluster.meta.group.core.members.peers.includes(peer)) this.removed.add(name);
+        return name;
+      });
     });
   }
 
@@ -132,7 +136,8 @@ export class Survey {
   }
 
   private place(row: AssetRow, kind: 'streams' | 'consumers'): void {
-    const isLost = (name: string): boolean => this.servers.get(name)?.state === 'offline';
+    const isLost = (name: string): boolean =>
+      this.removed.has(name) || this.servers.get(name)?.state === 'offline';
     if (row.holders.some(isLost)) row.lostHolders = row.holders.filter(isLost);
     if (row.server === '') row.presence = row.holders.every(isLost) ? 'offline' : 'missing';
     for (const replica of row.group?.replicas ?? []) {
@@ -141,8 +146,10 @@ export class Survey {
     }
     if (row.leads) this.servers.get(row.server)![kind]++;
     if (!isDown(row)) return;
-    for (const name of row.lostHolders)
-      this.servers.get(name)![kind === 'streams' ? 'downStreams' : 'downConsumers']++;
+    for (const name of row.lostHolders) {
+      const server = this.servers.get(name);
+      if (server !== undefined) server[kind === 'streams' ? 'downStreams' : 'downConsumers']++;
+    }
   }
 }
 

@@ -96,7 +96,8 @@ export class ServerJetStream {
     });
     await this.fetchStoredAccounts();
     const error = this.jetstream && (await this.declarations.follow(this.jetstream, true));
-    if (error !== undefined) throw new JetStreamStartError(`Can't start JetStream: ${error}`);
+    if (error !== undefined)
+      throw new JetStreamStartError(`The check of the declarations failed: ${error}`);
   }
 
   private async open(): Promise<void> {

@@ -263,7 +263,9 @@ export class StreamSteps implements Steps<StreamAssignment> {
     if (stream?.config.storage === 'file' && logName !== undefined)
       await this.applyLogs(stream, logName);
     await this.quarantineAssignedLogs();
-    const why = record.wanted ? 'is not the stream that is assigned' : 'is not assigned';
+    const why = record.wanted
+      ? 'differs from the stream of that name that is assigned'
+      : 'is not assigned';
     await quarantine.takeStream(this.path, `Stream '${record.label}' ${why} to this server`);
     this.forgetOffline();
   }

@@ -88,8 +88,8 @@ export class RaftGroups {
     const found = rules.isNew || rules.inMemory === true ? read : verified;
     if (found.hasForgotten) {
       this.parts.logger.error(
-        `Raft group ${name} has lost entries or a vote that this server confirmed. Until it has caught up, ` +
-          'the group elects a leader only with a majority of the other servers, or with the votes of all servers',
+        `Raft group ${name} has lost entries or a vote that this server confirmed. Keep the other servers running ` +
+          'until this server has caught up. Until then, the group elects a leader only with a majority of the other servers, or with the votes of all servers',
       );
     }
     const group = new RaftGroup(host, rules, { files: opened.files, found, machine });

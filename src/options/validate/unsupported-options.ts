@@ -109,7 +109,7 @@ export function unsupportedNote(path: string): string {
 export const fateWords = { ignored: 'No effect', refused: 'Refused' } as const;
 
 const protects =
-  'the server does not start, because ignoring this option could weaken security or remove a restriction';
+  'it protects or restricts access, so the server does not start instead of ignoring the option';
 
 /** An option that this version cannot honour and must not ignore. */
 export class UnsupportedOptionError extends Error {

@@ -264,7 +264,7 @@ export class StreamSteps implements Steps<StreamAssignment> {
       await this.applyLogs(stream, logName);
     await this.quarantineAssignedLogs();
     const why = record.wanted
-      ? 'differs from the stream of that name that is assigned'
+      ? 'is not the same stream as the one of that name that is assigned'
       : 'is not assigned';
     await quarantine.takeStream(this.path, `Stream '${record.label}' ${why} to this server`);
     this.forgetOffline();

@@ -14,9 +14,9 @@ export async function freePortsInARow(length: number): Promise<number> {
     const port = first + Math.floor(Math.random() * count);
     const ports = Array.from({ length }, (_, i) => port + i);
     if (ports.some((one) => given.has(one))) continue;
-    if ((await Promise.all(ports.map(isFree))).includes(false)) continue;
+    // Before the probe, because other calls run meanwhile.
     for (const one of ports) given.add(one);
-    return port;
+    if (!(await Promise.all(ports.map(isFree))).includes(false)) return port;
   }
 }
 

@@ -125,6 +125,11 @@ describe('beside nats-server', { concurrency: 3 }, () => {
     );
     assert.ok((await createConsumer(client, { 'tnatsd.order': 'subject' })).config);
     for (const key of ['a', 'a', 'b']) await client.store(`jobs.${key}`, key, slowly);
+    // A member that has not received the log of a new group yet cannot help to elect its leader.
+    await cluster.until('all replicas of the consumer are current', async () => {
+      const { replicas = [] } = (await client.api('CONSUMER.INFO.JOBS.work')).cluster;
+      return replicas.filter(({ current }: { current: boolean }) => current).length === 2;
+    });
     for (const node of [theirs, second, first]) await node.stop();
     await Promise.all([first.start(), second.start()]);
     await cluster.leaderOf('JOBS');

@@ -1,7 +1,7 @@
 /** Which servers there are, and what connects them: routes, gateways, leaf nodes. */
 
-import { createServer } from 'node:net';
 import type { Seeded } from '../../conformance/jetstream/random/seeded.ts';
+import { freePort } from '../../free-port.ts';
 
 export interface Place {
   /** Servers of one cluster have routes; empty: no cluster block. */
@@ -75,24 +75,14 @@ function clustersOf(places: readonly Place[]): string[] {
   return [...new Set(places.filter(({ hubs }) => !hubs).map(({ cluster }) => cluster))];
 }
 
-/** A free port that the system gives to no client: it must stay free until its server starts. */
-function quietPort(): Promise<number> {
-  return new Promise((resolve) => {
-    const port = 10_000 + Math.floor(Math.random() * 20_000);
-    const server = createServer();
-    server.on('error', () => resolve(quietPort()));
-    server.listen(port, '127.0.0.1', () => server.close(() => resolve(port)));
-  });
-}
-
 /** The links of each server, as text of its configuration. */
 export async function linksOf(
   places: readonly Place[],
   lines: readonly LinkLines[],
 ): Promise<string[]> {
-  const routes = await Promise.all(places.map(quietPort));
-  const gateways = await Promise.all(places.map(quietPort));
-  const leafs = await Promise.all(places.map(quietPort));
+  const routes = await Promise.all(places.map(freePort));
+  const gateways = await Promise.all(places.map(freePort));
+  const leafs = await Promise.all(places.map(freePort));
   const clusters = clustersOf(places);
   const known = clusters.map((name) => {
     const at = places.findIndex(({ cluster }) => cluster === name);

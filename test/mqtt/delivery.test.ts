@@ -15,13 +15,15 @@ scenarios('delivery', {}, (it) => {
       const hello = kept(`flapping${++tries}`);
       const first = await w.connect(hello);
       // The time starts when the first connection is closed. The CONNACK may come much later.
-      const second = w.connect(hello).catch(() => undefined);
+      const second = w.connect(hello);
+      // If the third connection takes over, the second may get no CONNACK, and is not awaited.
+      second.catch(() => {});
       const third = w.dial();
       await first.end();
       const began = performance.now();
       if ((await third.verdict(w.hello(hello))) !== 'closed') return false;
       assert.ok(performance.now() - began > 900, 'too early');
-      return (await second)?.ping();
+      return (await second).ping();
     });
   });
 

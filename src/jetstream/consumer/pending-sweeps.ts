@@ -35,6 +35,8 @@ export interface Retaining {
 type Sweep = (kind: SweepKind, from: number) => Promise<void>;
 
 const retryMs = 1000;
+/** How long after the deletion of a consumer stream infos may wait for the removal of its messages. */
+const deletionWaitMs = 500;
 
 const never = Number.POSITIVE_INFINITY;
 
@@ -78,6 +80,7 @@ export class PendingSweeps {
   private isRunning = false;
   /** Since the last sweep that worked. */
   private hasComplained = false;
+  private deletion: { readonly swept: Promise<void>; readonly end: () => void } | undefined;
 
   constructor(stream: StreamContext, cluster: ConsumerCluster | undefined, sweep: Sweep) {
     this.stream = stream;
@@ -131,6 +134,36 @@ export class PendingSweeps {
     );
   }
 
+  /**
+   * The cluster has deleted a consumer. Stream infos stop counting it at once, but this server still has to close it
+   * and to remove its messages.
+   */
+  onConsumerUnassigned(): void {
+    const { config, leads, closed, host } = this.stream;
+    if (config.retention !== 'interest' || !leads || closed || this.deletion !== undefined) return;
+    let resolve = (): void => {};
+    const swept = new Promise<void>((done) => {
+      resolve = done;
+    });
+    const end = (): void => {
+      timer.clear();
+      this.deletion = undefined;
+      resolve();
+    };
+    const timer = host.timers.after(deletionWaitMs, end);
+    this.deletion = { swept, end };
+  }
+
+  /** Resolves when the messages of deleted consumers are removed, or after a short time. Undefined: there are none. */
+  get afterDeletions(): Promise<void> | undefined {
+    return this.deletion?.swept;
+  }
+
+  private endDeletionIfSwept(): void {
+    if (this.deletion === undefined || this.isRunning) return;
+    if (this.due.isEmpty && this.mayRemove) this.deletion.end();
+  }
+
   ask(kind: SweepKind, from = 1): void {
     this.due.add(kind, from);
     this.resume();
@@ -148,6 +181,7 @@ export class PendingSweeps {
   /** What stood in the way may be gone. */
   resume(): void {
     const { config, account } = this.stream;
+    this.endDeletionIfSwept();
     if (this.due.isEmpty || this.isRunning || config.retention === 'limits') return;
     this.isRunning = true;
     account.host.scheduler.yieldThen(() => void this.run());
@@ -155,6 +189,7 @@ export class PendingSweeps {
 
   stop(): void {
     this.retry?.clear();
+    this.deletion?.end();
   }
 
   private async run(): Promise<void> {
@@ -162,6 +197,7 @@ export class PendingSweeps {
     while (!due.isEmpty && this.retry === undefined && this.mayRemove)
       for (const { kind, from } of due.takeAll()) await this.runSweep(kind, from);
     this.isRunning = false;
+    this.endDeletionIfSwept();
   }
 
   private async runSweep(kind: SweepKind, from: number): Promise<void> {

@@ -169,6 +169,8 @@ export class LocalAssets implements AssetDirectory, ConsumerCluster, AssignmentF
     this.mark(assignment)?.note(op, before, origin);
     if (before !== undefined) this.groupFolders.askForSweep();
     if (origin.age === 'replayed') return;
+    if (op.op === 'remove' && assignment.kind === 'consumer')
+      this.of(assignment)?.stream.consumers.retention.sweeps.onConsumerUnassigned();
     if (op.op === 'remove' && cluster.meta.leads && isOffline(cluster, assignment))
       respondToRemoval(cluster, assignment, true);
     const account = cluster.js.account(accountOf(assignment));

@@ -1,6 +1,6 @@
 /**
  * Has the state machine of a group apply what is committed, one index after the other, and takes its snapshots in
- * between. As long as the machine does not wait, that happens in the turn that committed.
+ * between. As long as the machine does not wait and the backlog is small, that happens in the turn that committed.
  */
 
 import { invariant } from '../../../base/invariant.ts';
@@ -28,6 +28,8 @@ const heldBytesMax = 16 << 20;
 const pieceBytes = 256 << 10;
 /** Ops that are applied before others have their turn. */
 const turnOpsMax = 4096;
+/** The same for their time: ops are slow if they are compressed, or just after a start. */
+const turnMsMax = 8;
 
 const sizeOf = (entry: AppendEntry): number => entry.encoded?.length ?? 0;
 
@@ -47,6 +49,7 @@ export class ApplyQueue {
   private waiting: Promise<void> | undefined;
   private isStopped = false;
   private turnOps = 0;
+  private turnMs = 0;
 
   constructor(host: ApplyHost, machine: StateMachine) {
     this.host = host;
@@ -132,10 +135,11 @@ export class ApplyQueue {
     try {
       while (this.between.length === 0) {
         if (this.isStopped || this.applied >= this.through) {
-          this.turnOps = 0;
+          this.beginTurn();
           return undefined;
         }
-        const waiting = this.turnOps >= turnOpsMax ? this.nextTurn() : this.applyNext();
+        const isTurnUsed = this.turnOps >= turnOpsMax || this.turnMs >= turnMsMax;
+        const waiting = isTurnUsed ? this.nextTurn() : this.applyNext();
         if (waiting !== undefined) return waiting;
       }
       return this.between.shift()!();
@@ -156,8 +160,13 @@ export class ApplyQueue {
     this.run();
   }
 
-  private nextTurn(): Promise<void> {
+  private beginTurn(): void {
     this.turnOps = 0;
+    this.turnMs = 0;
+  }
+
+  private nextTurn(): Promise<void> {
+    this.beginTurn();
     return workTurns(this.host.scheduler).nextOf(replication);
   }
 
@@ -176,7 +185,11 @@ export class ApplyQueue {
     invariant(entry.previousIndex === this.applied, 'entries are applied in a row');
     this.turnOps += entry.entries.length;
     this.appliedBytes += sizeOf(entry);
-    return this.reach(entry.previousIndex + 1, this.machine.apply(entry));
+    const { scheduler } = this.host;
+    const beganMs = scheduler.fineMs?.() ?? 0;
+    const done = this.machine.apply(entry);
+    this.turnMs += (scheduler.fineMs?.() ?? 0) - beganMs;
+    return this.reach(entry.previousIndex + 1, done);
   }
 
   private reach(index: number, done: void | Promise<void>): Promise<void> | undefined {

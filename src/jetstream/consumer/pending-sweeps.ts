@@ -13,6 +13,7 @@
 import { errorText } from '../../base/error-text.ts';
 import type { Timer } from '../../platform/clock.ts';
 import type { ConsumerSettings } from '../config/consumer-settings.ts';
+import { Condition } from '../context/condition.ts';
 import { LeadershipLost } from '../errors/leadership-lost.ts';
 import type { StreamContext } from '../stream/stream-context.ts';
 import type { ConsumerCluster } from './consumer-cluster.ts';
@@ -69,6 +70,8 @@ class DueMessages {
 export class PendingSweeps {
   /** Those whose state here is a guess: they neither serve alone, nor have they heard from their group. */
   readonly unsettled = new Set<Retaining>();
+  /** Resolves when the messages of deleted consumers are removed, or after a short time. Undefined: there are none. */
+  afterDeletions: Promise<void> | undefined = undefined;
   private readonly stream: StreamContext;
   private readonly cluster: ConsumerCluster | undefined;
   private readonly sweep: Sweep;
@@ -80,12 +83,13 @@ export class PendingSweeps {
   private isRunning = false;
   /** Since the last sweep that worked. */
   private hasComplained = false;
-  private deletion: { readonly swept: Promise<void>; readonly end: () => void } | undefined;
+  private readonly changes: Condition;
 
   constructor(stream: StreamContext, cluster: ConsumerCluster | undefined, sweep: Sweep) {
     this.stream = stream;
     this.cluster = cluster;
     this.sweep = sweep;
+    this.changes = new Condition(stream.host);
     if (cluster !== undefined) this.due.add('inherited', 1);
   }
 
@@ -139,29 +143,12 @@ export class PendingSweeps {
    * and to remove its messages.
    */
   onConsumerUnassigned(): void {
-    const { config, leads, closed, host } = this.stream;
-    if (config.retention !== 'interest' || !leads || closed || this.deletion !== undefined) return;
-    let resolve = (): void => {};
-    const swept = new Promise<void>((done) => {
-      resolve = done;
+    const { config, leads } = this.stream;
+    if (config.retention !== 'interest' || !leads) return;
+    const isSwept = (): boolean => !this.isRunning && this.due.isEmpty && this.mayRemove;
+    this.afterDeletions ??= this.changes.until(isSwept, deletionWaitMs).then(() => {
+      this.afterDeletions = undefined;
     });
-    const end = (): void => {
-      timer.clear();
-      this.deletion = undefined;
-      resolve();
-    };
-    const timer = host.timers.after(deletionWaitMs, end);
-    this.deletion = { swept, end };
-  }
-
-  /** Resolves when the messages of deleted consumers are removed, or after a short time. Undefined: there are none. */
-  get afterDeletions(): Promise<void> | undefined {
-    return this.deletion?.swept;
-  }
-
-  private endDeletionIfSwept(): void {
-    if (this.deletion === undefined || this.isRunning) return;
-    if (this.due.isEmpty && this.mayRemove) this.deletion.end();
   }
 
   ask(kind: SweepKind, from = 1): void {
@@ -181,7 +168,7 @@ export class PendingSweeps {
   /** What stood in the way may be gone. */
   resume(): void {
     const { config, account } = this.stream;
-    this.endDeletionIfSwept();
+    this.changes.notify();
     if (this.due.isEmpty || this.isRunning || config.retention === 'limits') return;
     this.isRunning = true;
     account.host.scheduler.yieldThen(() => void this.run());
@@ -189,7 +176,7 @@ export class PendingSweeps {
 
   stop(): void {
     this.retry?.clear();
-    this.deletion?.end();
+    this.changes.close();
   }
 
   private async run(): Promise<void> {
@@ -197,7 +184,7 @@ export class PendingSweeps {
     while (!due.isEmpty && this.retry === undefined && this.mayRemove)
       for (const { kind, from } of due.takeAll()) await this.runSweep(kind, from);
     this.isRunning = false;
-    this.endDeletionIfSwept();
+    this.changes.notify();
   }
 
   private async runSweep(kind: SweepKind, from: number): Promise<void> {

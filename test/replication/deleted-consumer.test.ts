@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { ApiCall } from '../../src/jetstream/api/api-call.ts';
 import { ConsumedStream } from './consumed-stream.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
 import type { SimJsNode } from './harness/sim-js-node.ts';
@@ -66,4 +67,21 @@ test('a stream info waits no longer than the removal takes', async () => {
   assert.equal((await stateAfterDeletion(s, 0)).messages, 0);
   const tookMs = cluster.time.nowMs() - beginMs;
   assert.ok(tookMs < 200, `the answer took ${tookMs} ms`);
+});
+
+test('a stream info also waits for a deletion that is applied while the info is being handled', async (t) => {
+  const { cluster, s, leader } = await interestStream(3);
+  await s.store(3);
+  leader.disk.costMs = { read: 0, sync: 20 };
+  t.mock.method(ApiCall.prototype, 'caughtUpStream', async function (this: ApiCall, name: string) {
+    const stream = this.stream(name);
+    while (stream.consumers.get('C') !== undefined)
+      await new Promise<void>((resolve) => cluster.time.after(1, resolve));
+    return stream;
+  });
+  const info = s.client.api('STREAM.INFO.S');
+  await cluster.sleep(50);
+  await s.client.api('CONSUMER.DELETE.S.C');
+  const { consumer_count, messages } = (await info).state;
+  assert.deepEqual({ consumer_count, messages }, { consumer_count: 0, messages: 0 });
 });

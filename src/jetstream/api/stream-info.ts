@@ -22,9 +22,13 @@ export const streamInfoApi: ApiHandler = {
   async handle(call) {
     if (call.header('Nats-Response-Type') === 'create') call.type = 'stream_create_response';
     const asked = call.hasObject ? (call.decode(shapes.info) as InfoRequest) : {};
-    const { afterDeletions } = call.stream(call.token(2)).consumers.retention.sweeps;
-    if (afterDeletions !== undefined) await afterDeletions;
-    const stream = await call.caughtUpStream(call.token(2));
+    let stream = await call.caughtUpStream(call.token(2));
+    // This is checked last, because a consumer can be deleted during any wait.
+    const { afterDeletions } = stream.consumers.retention.sweeps;
+    if (afterDeletions !== undefined) {
+      await afterDeletions;
+      stream = call.stream(call.token(2));
+    }
     const info = streamInfo(stream, reportedOfStream(stream));
     if (asked.deleted_details === true) await addDeleted(stream, info.state);
     const filter = wireSubject(asked.subjects_filter ?? '');

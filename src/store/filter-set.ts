@@ -2,8 +2,10 @@
  * The filters of one reader, compiled once. They also remember a range in which nothing matches: a reader with a rare
  * subject must not search it again after each piece that was loaded from disk.
  */
+
 import { FilterIndex } from './format/filter-index.ts';
 import { SubjectFilter, type SubjectTest } from './format/subject-filter.ts';
+import { storeSizes } from './sizes.ts';
 
 /** From so many literals on they are looked up instead of compared one by one. */
 const literalsCompared = 8;
@@ -95,8 +97,6 @@ export class FilterSet {
   }
 }
 
-const setsMax = 1024;
-
 /** Filter sets by the array they came in, else by their texts; the oldest go. */
 export class FilterSets {
   private readonly byArray = new WeakMap<readonly string[], FilterSet>();
@@ -119,7 +119,7 @@ export class FilterSets {
     let set = this.byKey.get(key);
     if (set !== undefined) return set;
     set = new FilterSet(filters, key);
-    if (this.byKey.size >= setsMax) {
+    if (this.byKey.size >= storeSizes.filterSets) {
       const oldest = this.byKey.keys().next();
       if (oldest.done !== true) this.byKey.delete(oldest.value);
     }

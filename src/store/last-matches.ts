@@ -3,12 +3,11 @@
  * subjects are searched, and the result is remembered with the filter. From then on only newer messages have to be
  * checked.
  */
+
 import type { FilterSet } from './filter-set.ts';
 import type { SubjectIndex } from './format/subject-index.ts';
+import { storeSizes } from './sizes.ts';
 import type { SubjectQuestions } from './subject-questions.ts';
-
-/** So many of the newest messages are looked at. */
-const newestMax = 1024;
 
 export interface LastMatchesHost {
   readonly lastSequence: number;
@@ -33,8 +32,8 @@ export class LastMatches {
   find(set: FilterSet): number | undefined {
     const { host } = this;
     const { lastSequence } = host;
-    const isKnown = set.lastThrough >= lastSequence - newestMax;
-    const above = isKnown ? set.lastThrough : Math.max(0, lastSequence - newestMax);
+    const isKnown = set.lastThrough >= lastSequence - storeSizes.newestMessages;
+    const above = isKnown ? set.lastThrough : Math.max(0, lastSequence - storeSizes.newestMessages);
     const newest = host.lastAbove(above, set);
     if (newest === undefined) return undefined;
     if (newest > 0) return set.noteLast(newest, lastSequence);

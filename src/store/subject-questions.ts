@@ -2,14 +2,13 @@
  * Questions about many subjects, the same for streams on disk and in memory. Small ones are answered at once, large
  * ones in pieces, each in its own turn of the event loop (platform/work-turns.ts), while messages come and go.
  */
+
 import type { Turns } from '../platform/work-turns.ts';
 import type { FilterSet } from './filter-set.ts';
 import type { SubjectIndex } from './format/subject-index.ts';
 import { SubjectSum } from './format/subject-sum.ts';
 import { costInOrder, SubjectWalk } from './format/subject-walk.ts';
-
-/** Of a large index, so many subjects are looked at before a question waits for its turn. */
-const atOnceMax = 256;
+import { storeSizes } from './sizes.ts';
 
 export class SubjectQuestions {
   private readonly index: SubjectIndex;
@@ -36,7 +35,7 @@ export class SubjectQuestions {
   }
 
   private fewAtOnce(set: FilterSet): number[] | undefined {
-    return this.isLarge ? this.index.few(set.filters, atOnceMax) : this.few(set);
+    return this.isLarge ? this.index.few(set.filters, storeSizes.subjectsAtOnce) : this.few(set);
   }
 
   /** The sum over all subjects that match. `tell` gets it in the moment when that is the sum. */

@@ -8,6 +8,7 @@
  * there. A new limit may remove millions of messages, which is done in pieces. Until then the stream is above its
  * limit.
  */
+import { storeSizes } from '../sizes.ts';
 import type { RemovalReason } from '../stream-store.ts';
 import type { Block } from './block.ts';
 import type { LimitFloors } from './limit-floors.ts';
@@ -27,9 +28,6 @@ export interface ApplyHost {
   /** Loading failed in the background; enforcement waits for the next message. */
   onLoadFailed(block: Block, error: Error): void;
 }
-
-/** Limits remove so many messages in a row. */
-const inRowMax = 2048;
 
 export class Applier {
   private readonly core: StoreCore;
@@ -194,7 +192,7 @@ export class Applier {
     const { core } = this;
     if (core.config.discard !== 'old' || this.isLong) return;
     for (let count = 0; this.aboveLimits(); count++) {
-      if (count === inRowMax) {
+      if (count === storeSizes.removalsPerPiece) {
         this.goOnLater();
         return;
       }
@@ -243,7 +241,7 @@ export class Applier {
     const { index } = core.subjects;
     const max = core.config.maxMsgsPerSubject;
     for (let count = 0; index.total(entry) > max; count++) {
-      if (count === inRowMax) {
+      if (count === storeSizes.removalsPerPiece) {
         this.waiting.add(subject);
         this.goOnLater();
         return;
@@ -341,7 +339,7 @@ export class Applier {
       let { taken } = this.floors;
       for (const entry of above) {
         if (index.total(entry) > max) this.limitSubject(index.subject(entry), entry);
-        if (this.floors.taken - taken < inRowMax) continue;
+        if (this.floors.taken - taken < storeSizes.removalsPerPiece) continue;
         await turns.next();
         ({ taken } = this.floors);
       }

@@ -1,8 +1,10 @@
 /** What the cache keeps and lets go of, with segments of one size. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { storeSizes } from '../sizes.ts';
 import { BlockCache } from './block-cache.ts';
-import { type Segment, segmentBytes } from './segment.ts';
+import type { Segment } from './segment.ts';
 
 const size = 100;
 
@@ -14,7 +16,7 @@ function segments(count: number): Segment[] {
   const block = { segments: [] as unknown[], file };
   for (let i = 0; i < count; i++) {
     const links = { newer: undefined, older: undefined, cachedBytes: 0 };
-    const buffer = Buffer.alloc(segmentBytes);
+    const buffer = Buffer.alloc(storeSizes.segmentBytes);
     const place = { start: i * size, end: (i + 1) * size };
     block.segments.push({ block, buffer, memoryBytes: size, pinned: false, ...place, ...links });
   }
@@ -55,11 +57,11 @@ test('memory of what went is used again, once the turn is over and only if its f
   (b.block.file as { unwrittenFrom?: number }).unwrittenFrom = b.start;
   cache.add(a);
   cache.add(b);
-  assert.notEqual(cache.allocate(segmentBytes), first);
+  assert.notEqual(cache.allocate(storeSizes.segmentBytes), first);
   cache.add(c);
   cache.endTurn();
-  assert.equal(cache.allocate(segmentBytes), first);
-  assert.notEqual(cache.allocate(segmentBytes), second);
+  assert.equal(cache.allocate(storeSizes.segmentBytes), first);
+  assert.notEqual(cache.allocate(storeSizes.segmentBytes), second);
 });
 
 test('a file that refuses its bytes does not keep the memory of others', () => {
@@ -70,6 +72,6 @@ test('a file that refuses its bytes does not keep the memory of others', () => {
     cache.add(one);
     cache.endTurn();
   }
-  const reused = cache.allocate(segmentBytes);
+  const reused = cache.allocate(storeSizes.segmentBytes);
   assert.ok(others.some(({ buffer }) => buffer === reused));
 });

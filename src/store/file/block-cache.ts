@@ -7,17 +7,16 @@
  * fresh memory costs three times as much as copying into it, because the system clears it and the garbage collector
  * runs.
  */
+
 import type { Scheduler } from '../../platform/clock.ts';
-import { type Segment, segmentBytes } from './segment.ts';
+import { storeSizes } from '../sizes.ts';
+import type { Segment } from './segment.ts';
 import { SingleRecords } from './single-records.ts';
 
-export const blockCacheBytesDefault = 32 << 20;
 /** Segments that went and whose memory may be used again: what large batches take while their files are behind. */
 const sparesMax = 256;
 /** The same while the oldest one waits for its file: as many as may wait (flusher.ts). */
 const waitingMax = 512;
-/** A segment above this gets the memory of a whole one, which any other can use after it. */
-const wholeBytesMin = segmentBytes - (segmentBytes >> 3);
 
 /** Nobody needs its memory to write its file. */
 function isWritten({ block, start, end }: Segment): boolean {
@@ -39,16 +38,19 @@ export class BlockCache {
   private leaving: Segment[] = [];
   private isEnding = false;
 
-  constructor(bytesMax = blockCacheBytesDefault) {
+  constructor(bytesMax = storeSizes.cacheBytes) {
     this.bytesMax = bytesMax;
   }
 
   /** Memory for a segment, with anything in it. */
   allocate(bytes: number): Buffer {
     const [spare] = this.spares;
-    if (bytes <= wholeBytesMin || bytes > segmentBytes) return Buffer.allocUnsafeSlow(bytes);
+    // A segment that is nearly whole gets the memory of a whole one, which any other can use after it.
+    const wholeBytesMin = storeSizes.segmentBytes - (storeSizes.segmentBytes >> 3);
+    if (bytes <= wholeBytesMin || bytes > storeSizes.segmentBytes)
+      return Buffer.allocUnsafeSlow(bytes);
     if (spare === undefined || !isWritten(spare)) {
-      return Buffer.allocUnsafeSlow(segmentBytes).subarray(0, bytes);
+      return Buffer.allocUnsafeSlow(storeSizes.segmentBytes).subarray(0, bytes);
     }
     this.spares.shift();
     return spare.buffer.length === bytes
@@ -150,7 +152,7 @@ export class BlockCache {
     const { segments } = segment.block;
     const index = segments.indexOf(segment);
     if (index >= 0) segments[index] = undefined;
-    const isWhole = segment.buffer.buffer.byteLength === segmentBytes;
+    const isWhole = segment.buffer.buffer.byteLength === storeSizes.segmentBytes;
     if (isWhole && this.leaving.length < sparesMax) this.leaving.push(segment);
   }
 

@@ -5,16 +5,15 @@
  * It is still needed if messages for it are staged, if it has tombstones for older blocks, or if it has the record of
  * the stream's last sequence, which another block must get first.
  */
+
 import { invariant } from '../../base/invariant.ts';
+import { storeSizes } from '../sizes.ts';
 import type { Block } from './block.ts';
 import type { Remover } from './remover.ts';
 import type { Staging } from './staging.ts';
 import type { StoreCore } from './store-core.ts';
 import type { StoreKeys } from './store-keys.ts';
 import type { Tail } from './tail.ts';
-
-/** A tail block without live messages is left for another when it is larger. */
-const drainedBytesMax = 1 << 20;
 
 export interface BlockLifeParts {
   readonly core: StoreCore;
@@ -39,7 +38,8 @@ export class BlockLife {
   onEmptied(block: Block): void {
     const { core, tail, staging } = this.parts;
     if (block === tail.block) {
-      if (block.size > drainedBytesMax && staging.queue.length <= 1) this.leaveDrained();
+      if (block.size > storeSizes.drainedBlockBytes && staging.queue.length <= 1)
+        this.leaveDrained();
       return;
     }
     // Messages of it may be staged still.

@@ -1,5 +1,7 @@
 /** How large a block's file may become, as nats-server decides it. */
+
 import { hasWildcard } from '../../subject/tokens.ts';
+import { storeSizes } from '../sizes.ts';
 import type { StoreConfig } from '../stream-store.ts';
 
 const large = 8 << 20;
@@ -9,7 +11,7 @@ const small = 32_000;
 const maxPayloadDefault = 1 << 20;
 
 export function blockBytesFor(config: StoreConfig, encrypted: boolean): number {
-  const size = plainBytesFor(config);
+  const size = Math.min(plainBytesFor(config), storeSizes.blockBytes);
   return encrypted ? Math.min(size, encryptedMax) : size;
 }
 

@@ -13,6 +13,7 @@
 import { invariant } from '../../base/invariant.ts';
 import { encodeS2Block } from '../../codec/s2-block.ts';
 import { compressBlockInSteps, isCompressedBlock } from '../format/block-compression.ts';
+import { storeSizes } from '../sizes.ts';
 import type { Block } from './block.ts';
 import { SubjectCounter } from './block-subjects.ts';
 import type { GoneKeeper } from './gone-keeper.ts';
@@ -23,8 +24,6 @@ import type { Segment } from './segment.ts';
 import type { StoreCore } from './store-core.ts';
 import { filePermissions } from './store-parts.ts';
 
-/** Below this nothing is won. */
-const compactBytesMin = 16 << 10;
 const sampleBytes = 64 << 10;
 const encryptStep = 256 << 10;
 
@@ -67,7 +66,7 @@ export class Compaction {
     if (block.mustCompact) return true;
     if (this.core.config.compression === 's2' && block.fileSize < 0 && !block.compressed)
       return true;
-    if (block.size < compactBytesMin) return false;
+    if (block.size < storeSizes.compactBytesMin) return false;
     return block.size >= 0 && block.bytes * 2 < block.size && !block.compact;
   }
 

@@ -2,7 +2,9 @@
  * Stages the removal of what is too old or past its TTL. By age the stream is walked from its first message; what is
  * on disk only is loaded in the background, and the walk goes on with the next call.
  */
+
 import { millisOf, nanosToBigInt, setNanosFromBigInt } from '../../base/nanos.ts';
+import { storeSizes } from '../sizes.ts';
 import { StoredMsg } from '../stored-msg.ts';
 import type { ReadResult, RemovalReason } from '../stream-store.ts';
 import type { Block } from './block.ts';
@@ -11,8 +13,6 @@ import type { Reader } from './reader.ts';
 import type { StoreCore } from './store-core.ts';
 import { expiryOf } from './timed-messages.ts';
 
-/** So many removals are staged by one call. */
-const expireMax = 1000;
 /** When to ask again after something had to be loaded. */
 const loadingMs = 20;
 
@@ -45,7 +45,7 @@ export class Expiry {
   }
 
   expire(nowHi: number, nowLo: number): boolean {
-    return this.byTtl(nowHi, nowLo, this.byAge(nowHi, nowLo, expireMax));
+    return this.byTtl(nowHi, nowLo, this.byAge(nowHi, nowLo, storeSizes.expiriesPerCall));
   }
 
   /** Returns how many more may be staged. */
@@ -105,7 +105,7 @@ export class Expiry {
 
   /** Age alone; true when there may be more. */
   expireByAge(nowHi: number, nowLo: number): boolean {
-    return this.byAge(nowHi, nowLo, expireMax) === 0;
+    return this.byAge(nowHi, nowLo, storeSizes.expiriesPerCall) === 0;
   }
 
   private byTtl(nowHi: number, nowLo: number, max: number): boolean {

@@ -11,6 +11,7 @@
 import { runAll } from '../../base/run-all.ts';
 import { removeTree } from '../../platform/files/read-if-there.ts';
 import type { CommitBatch, CommitParticipant } from '../committer.ts';
+import { storeSizes } from '../sizes.ts';
 import type { StoredMsg } from '../stored-msg.ts';
 import type {
   ConfigChange,
@@ -61,8 +62,6 @@ export { encodeStreamMeta, readStreamMeta, writeStreamMeta } from './stream-meta
 
 /** Last messages of subjects that are looked for on disk at a time; others wait until somebody asks. */
 const searchesMax = 64;
-/** A batch takes about so many messages of a stream: to apply and answer them takes the loop 20 ms. */
-const batchMsgsMax = 4096;
 
 export class FileStreamStore implements StreamStore, CommitParticipant {
   readonly storage = 'file';
@@ -297,7 +296,7 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     const { staging } = this;
     const { queue } = staging;
     this.rollups.onTaken();
-    queue.collected = queue.cut(batchMsgsMax);
+    queue.collected = queue.cut(storeSizes.changesPerBatch);
     for (const { path, bytes } of this.keyFiles.splice(0)) batch.replace(path, bytes);
     for (const note of staging.notes.splice(0)) batch.note(this.core.noteKey, note);
     staging.collectOthers(batch);

@@ -1,11 +1,12 @@
 /** Reads from a stream that is much larger than the cache: what they find, and how much they load for it. */
+
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { storeSizes } from '../sizes.ts';
 import type { StoreConfig } from '../stream-store.ts';
 import { bench, into, msg, openBench, runUntil } from '../test-support/store-testing.ts';
 import { BlockCache } from './block-cache.ts';
-import { Segment, segmentBytes } from './segment.ts';
-import { readsMax, singlesMax } from './single-records.ts';
+import { Segment } from './segment.ts';
 import type { FileStoreParts } from './store-parts.ts';
 
 const keys = 20_000;
@@ -76,7 +77,7 @@ test('gets in order load whole segments, and use their memory again', async (t) 
 
 test('more gets at once than are read singly are all answered', async (t) => {
   const { until, get } = await filled(t);
-  const wanted = times(4 * readsMax, (i) => (i * 431) % keys);
+  const wanted = times(4 * storeSizes.singleReads, (i) => (i * 431) % keys);
   assert.deepEqual(await until(Promise.all(wanted.map(get))), wanted.map(storedValue));
 });
 
@@ -85,7 +86,10 @@ test('who needs more messages at once than are kept singly gets them in the end'
   const { one, store, until } = await filled(t, { cache });
   cache.sweep();
   cache.sweep();
-  const wanted = times(singlesMax + 50, (i) => 1 + (i % 40) * 431 + Math.floor(i / 40));
+  const wanted = times(
+    storeSizes.singleRecords + 50,
+    (i) => 1 + (i % 40) * 431 + Math.floor(i / 40),
+  );
   const { reads } = one.committer;
   for (;;) {
     const cold = wanted.find((sequence) => store.read(sequence, into) === 'cold');
@@ -176,6 +180,6 @@ test('the chunks of an object are stored in memory that is used again', async (t
     store.stage(msg('$O.bucket.C.0123456789012345678901', Buffer.alloc(128 << 10)));
     await runUntil(one.platform, store.settled());
   }
-  const large = made.mock.calls.filter((call) => call.arguments[0] >= segmentBytes);
+  const large = made.mock.calls.filter((call) => call.arguments[0] >= storeSizes.segmentBytes);
   assert.ok(large.length < 15, `${large.length} buffers`);
 });

@@ -8,10 +8,11 @@
 
 import { checkRecord, type HighwayKey } from '../../codec/highway-hash.ts';
 import { isCompressedBlock } from '../format/block-compression.ts';
+import { storeSizes } from '../sizes.ts';
 import type { Block } from './block.ts';
 import { decodeBlockFile } from './block-file.ts';
 import { emptyRecordBytes, plausibleAt, recordBytesMax, sizeAt } from './record.ts';
-import { Segment, segmentBytes } from './segment.ts';
+import { Segment } from './segment.ts';
 import type { StoreCore } from './store-core.ts';
 
 const triesMax = 1000;
@@ -115,7 +116,7 @@ export class Loader {
       return this.loadCompressed(block);
     }
     const rest = block.size - start;
-    let bytes = await this.readRecords(block, start, Math.min(rest, segmentBytes));
+    let bytes = await this.readRecords(block, start, Math.min(rest, storeSizes.segmentBytes));
     const needed = firstRecord(bytes);
     if (needed > bytes.length && needed <= rest) {
       bytes = await this.readRecords(block, start, needed);
@@ -151,12 +152,13 @@ export class Loader {
   /** How many bytes from `start` on are no record. */
   private async holeAt(block: Block, start: number): Promise<number> {
     for (let at = start + 1; at < block.size; ) {
-      const length = Math.min(block.size - at, 2 * segmentBytes);
+      const length = Math.min(block.size - at, 2 * storeSizes.segmentBytes);
       const bytes = await this.readRecords(block, at, length);
       const found = findRecord(bytes, block.key);
       if (found >= 0) return at + found - start;
       // A record may begin near the end of the window.
-      const step = at + length === block.size ? length : Math.max(1, length - segmentBytes);
+      const step =
+        at + length === block.size ? length : Math.max(1, length - storeSizes.segmentBytes);
       at += step;
       await this.core.turns.next();
     }
@@ -182,7 +184,10 @@ export class Loader {
     block.forgetTable();
     while (block.tableEnd < plain.length) {
       const start = block.tableEnd;
-      const end = Math.min(plain.length, start + Math.max(segmentBytes, firstRecord(plain, start)));
+      const end = Math.min(
+        plain.length,
+        start + Math.max(storeSizes.segmentBytes, firstRecord(plain, start)),
+      );
       // A copy: the whole block must not live as long as its last segment.
       const bytes = this.core.cache.allocate(end - start);
       plain.copy(bytes, 0, start, end);

@@ -2,19 +2,19 @@
  * What a store does in the background, one thing after the other: compaction, compression, index.db now and then. It
  * begins within two minutes after something gave cause, at once for an erasure, and stops when the store is closed.
  */
+
 import type { Timer } from '../../platform/clock.ts';
+import { storeSizes } from '../sizes.ts';
 import type { Block } from './block.ts';
 import type { Compaction } from './compaction.ts';
 import type { Loader } from './loader.ts';
 import type { StoreCore } from './store-core.ts';
 import type { StoreKeys } from './store-keys.ts';
-import { subjectsAtOnceMax, writeIndex } from './write-index.ts';
+import { writeIndex } from './write-index.ts';
 
 const delayMs = 1000;
 /** A block that changes while it is written anew is tried so often in one round. */
 const triesMax = 3;
-/** index.db is written so long after a change, and not more often. */
-const indexDelayMs = 120_000;
 
 export class Maintenance {
   private readonly core: StoreCore;
@@ -66,14 +66,14 @@ export class Maintenance {
       .finally(() => {
         this.running = undefined;
         this.notify();
-        if (this.wantsIndex() || this.next() !== undefined) this.wakeAfter(indexDelayMs);
+        if (this.wantsIndex() || this.next() !== undefined) this.wakeAfter(storeSizes.indexDelayMs);
       });
   }
 
   /** A large one would be given up as soon as the stream changes, so it waits for the close. */
   private wantsIndex(): boolean {
     const { core } = this;
-    return core.changes !== this.indexed && core.subjects.size <= subjectsAtOnceMax;
+    return core.changes !== this.indexed && core.subjects.size <= storeSizes.indexedAtOnce;
   }
 
   private next(): Block | undefined {
@@ -115,7 +115,7 @@ export class Maintenance {
   private async index(): Promise<void> {
     const { core } = this;
     const now = core.parts.clock.monotonicMs();
-    if (!this.wantsIndex() || now - this.indexMs < indexDelayMs) return;
+    if (!this.wantsIndex() || now - this.indexMs < storeSizes.indexDelayMs) return;
     this.indexMs = now;
     const { changes } = core;
     if (await writeIndex(core, this.keys, this.loader)) this.indexed = changes;

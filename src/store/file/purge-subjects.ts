@@ -4,17 +4,15 @@
  * subject, no message is read, because its tombstone needs nothing from it. Otherwise each is read, and as soon as
  * that takes more reads than the whole stream, the stream is read in order instead.
  */
+
 import type { Turns } from '../../platform/work-turns.ts';
 import type { FilterSet } from '../filter-set.ts';
 import type { SubjectFilter } from '../format/subject-filter.ts';
+import { storeSizes } from '../sizes.ts';
 import { subjectOffset } from './record.ts';
-import { segmentBytes } from './segment.ts';
 import { stagedKinds } from './staged-queue.ts';
 import type { Staging } from './staging.ts';
 import type { StoreCore } from './store-core.ts';
-
-/** So many removals are staged without a pause. */
-export const pieceMax = 2048;
 
 interface Candidate {
   readonly sequence: number;
@@ -63,7 +61,7 @@ export class SubjectPurge {
     for (const { sequence, subject, size } of found) {
       if (sequence >= end || !staging.removeKnown(sequence, subject, size, 'purge')) continue;
       this.purged++;
-      if (++this.inPiece < pieceMax) continue;
+      if (++this.inPiece < storeSizes.removalsPerPiece) continue;
       this.inPiece = 0;
       yield staging.act(() => {});
     }
@@ -73,7 +71,9 @@ export class SubjectPurge {
     const { core, turns } = this;
     const { index } = core.subjects;
     const isLimited = core.config.maxMsgsPerSubject > 0;
-    let reads = isLimited ? Number.POSITIVE_INFINITY : Math.ceil(core.bytes / segmentBytes) + 64;
+    let reads = isLimited
+      ? Number.POSITIVE_INFINITY
+      : Math.ceil(core.bytes / storeSizes.segmentBytes) + 64;
     const cursor = index.cursor(this.set.filters[0] as SubjectFilter);
     let found: Candidate[] = [];
     for (let looked = 1, entry = cursor.next(); entry >= 0; entry = cursor.next(), looked++) {
@@ -81,7 +81,7 @@ export class SubjectPurge {
         reads -= index.total(entry);
         if (reads < 0 || !this.add(entry, found)) return false;
       }
-      if (found.length >= pieceMax) {
+      if (found.length >= storeSizes.removalsPerPiece) {
         yield* this.remove(found.sort(bySequence));
         found = [];
       }
@@ -94,7 +94,10 @@ export class SubjectPurge {
   /** The messages of a few subjects, ascending; undefined when there are more, or not all are known. */
   private few(): Candidate[] | undefined {
     const found: Candidate[] = [];
-    for (const entry of this.core.subjects.index.few(this.set.filters, pieceMax) ?? [-1]) {
+    for (const entry of this.core.subjects.index.few(
+      this.set.filters,
+      storeSizes.removalsPerPiece,
+    ) ?? [-1]) {
       if (entry < 0 || !this.add(entry, found)) return undefined;
     }
     return found.sort(bySequence);

@@ -8,10 +8,11 @@
  */
 
 import type { FilterSet } from '../filter-set.ts';
+import { storeSizes } from '../sizes.ts';
 import type { PurgeRequest } from '../stream-store.ts';
 import type { Block } from './block.ts';
 import type { Loader } from './loader.ts';
-import { pieceMax, SubjectPurge } from './purge-subjects.ts';
+import { SubjectPurge } from './purge-subjects.ts';
 import type { Reader } from './reader.ts';
 import { subjectOffset } from './record.ts';
 import { stagedKinds } from './staged-queue.ts';
@@ -125,7 +126,7 @@ export class Purger {
   private piece(purge: Purge): boolean {
     const { reader } = this;
     this.cold = false;
-    for (let n = 0; n < pieceMax && purge.left > 0; n++) {
+    for (let n = 0; n < storeSizes.removalsPerPiece && purge.left > 0; n++) {
       const result = reader.next(purge.from, purge.set);
       if (result === 'cold') {
         this.cold = true;

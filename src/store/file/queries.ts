@@ -3,7 +3,9 @@
  * of subjects (subject-table.ts); the others load messages from disk, piece by piece. In both cases other clients are
  * served in between.
  */
+
 import type { FilterSet } from '../filter-set.ts';
+import { storeSizes } from '../sizes.ts';
 import { SequenceList } from '../sorted-sequences.ts';
 import {
   type MatchCount,
@@ -21,9 +23,6 @@ import type { Segment } from './segment.ts';
 import { stagedKinds } from './staged-queue.ts';
 import type { Staging } from './staging.ts';
 import type { StoreCore } from './store-core.ts';
-
-/** Of so many subjects the last message up to a bound is looked for one by one; for more the stream is read once. */
-const searchedMax = 1024;
 
 export class Queries {
   private readonly core: StoreCore;
@@ -291,9 +290,9 @@ export class Queries {
       const last = index.lastSequence(entry);
       if (last <= bound) found.push(last);
       else if (subjects.isKnown(entry)) found.push(subjects.lastOf(entry, bound));
-      else if (unsure.length <= searchedMax) unsure.push(index.subject(entry));
+      else if (unsure.length <= storeSizes.searchedSubjects) unsure.push(index.subject(entry));
     });
-    if (unsure.length > searchedMax) return this.lastsUpTo(set, bound, max);
+    if (unsure.length > storeSizes.searchedSubjects) return this.lastsUpTo(set, bound, max);
     for (const subject of unsure) {
       const entry = subjects.find(subject);
       const look = (): ReadResult => this.reader.lastOfUpTo(entry, subject, bound);

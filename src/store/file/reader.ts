@@ -2,9 +2,11 @@
  * Hot: reads applied messages from segments in memory. Nothing here waits: what is not in memory is `cold`, and
  * `coldBlock` / `coldSequence` say what to load. Budget: no allocation for `read` and `readNext` of all subjects.
  */
+
 import { isLiteral } from '../../subject/tokens.ts';
 import { type FilterSet, FilterSets } from '../filter-set.ts';
 import { LastMatches, type LastMatchesHost } from '../last-matches.ts';
+import { storeSizes } from '../sizes.ts';
 import type { StoredMsg } from '../stored-msg.ts';
 import type { ReadResult } from '../stream-store.ts';
 import { SubjectQuestions } from '../subject-questions.ts';
@@ -116,7 +118,7 @@ export class Reader implements LastMatchesHost {
 
   /** Finds the first live message from `from` on that matches. Damaged ones are passed over. `mayPause`: see `isPaused`. */
   next(from: number, filter: FilterSet, mayPause = false): ReadResult {
-    this.passesLeft = mayPause && !filter.all ? passesPerPiece : neverPauses;
+    this.passesLeft = mayPause && !filter.all ? storeSizes.passesPerPiece : neverPauses;
     if (filter.literal !== undefined) return this.nextOfSubject(from, filter);
     if (filter.all) return this.search(from, filter, everyBlock);
     return this.nextListed(from, filter) ?? this.search(from, filter, this.range(filter));
@@ -185,9 +187,9 @@ export class Reader implements LastMatchesHost {
   private nextOfFew(from: number, set: FilterSet): ReadResult | undefined {
     const { subjects } = this.core;
     const { version } = subjects.index.tree;
-    if (version < set.manyUntil && subjects.size > fewSubjects) return undefined;
-    const entries = subjects.index.few(set.filters, fewSubjects);
-    if (entries === undefined) set.manyUntil = version + fewSubjects;
+    if (version < set.manyUntil && subjects.size > storeSizes.fewSubjects) return undefined;
+    const entries = subjects.index.few(set.filters, storeSizes.fewSubjects);
+    if (entries === undefined) set.manyUntil = version + storeSizes.fewSubjects;
     if (entries === undefined || !entries.every((entry) => subjects.isKnown(entry))) {
       return undefined;
     }
@@ -365,10 +367,6 @@ export class Reader implements LastMatchesHost {
   }
 }
 
-/** So many subjects are looked at rather than read another piece of the stream. */
-const fewSubjects = 256;
-/** A search that may pause does so at the next segment when it has passed over so many messages. */
-const passesPerPiece = 16_384;
 /** A small integer instead of infinity, so that the field needs no boxed number. */
 const neverPauses = 0x3fff_ffff;
 const everyBlock = { first: 0, last: Number.POSITIVE_INFINITY };

@@ -8,21 +8,14 @@
  * `tags` and `matches` spare a walk along a sparse filter from looking at every subject again: a hash of the
  * subject per message, made when first asked for, and for a few filters the list of messages that match.
  */
+
 import { type HighwayKey, RecordChecks } from '../../codec/highway-hash.ts';
 import type { FilterSet } from '../filter-set.ts';
 import type { SubjectIndex } from '../format/subject-index.ts';
+import { storeSizes } from '../sizes.ts';
 import type { Block } from './block.ts';
 import { kindAt, plausibleAt, recordKinds, sequenceAt, sizeAt, subjectOffset } from './record.ts';
 
-/**
- * A segment is closed when it has reached this; a larger record gets one of its own. The chunks of an object store have
- * 128 KiB, and fit with their subject.
- */
-export const segmentBytes = 129 << 10;
-/** The same while the cache is too full. */
-export const segmentBytesPressed = 16 << 10;
-/** What the first segment of a block begins with. */
-export const segmentBytesMin = 4 << 10;
 const matchListsMax = 8;
 
 /** Bytes of a segment that are no good record. */
@@ -84,7 +77,10 @@ export class Segment {
   reserve(size: number): void {
     const needed = this.used + size;
     if (needed <= this.buffer.length) return;
-    const doubled = Math.min(this.buffer.length * 2, segmentBytes + (segmentBytes >> 3));
+    const doubled = Math.min(
+      this.buffer.length * 2,
+      storeSizes.segmentBytes + (storeSizes.segmentBytes >> 3),
+    );
     const grown = Buffer.allocUnsafeSlow(Math.max(needed, doubled));
     this.buffer.copy(grown, 0, 0, this.used);
     this.buffer = grown;

@@ -6,21 +6,19 @@
  * before it, and only that record is checked and kept. Whatever is not as expected is left to the loader, which reports
  * damage. So is a segment that was asked for a moment ago, or the one behind it: somebody reads in order there.
  */
+
 import { checkRecord } from '../../codec/highway-hash.ts';
+import { storeSizes } from '../sizes.ts';
 import type { Block } from './block.ts';
 import { kindAt, plausibleAt, recordKinds, sequenceAt, sizeAt, viewOf } from './record.ts';
-import { Segment, segmentBytes } from './segment.ts';
+import { Segment } from './segment.ts';
 
-/** Of all streams. The oldest go. */
-export const singlesMax = 256;
 /** Where records are larger a segment has only a few. */
 const singleBytesMax = 16 << 10;
 /** So many segments are remembered as asked for. */
 const recentMax = 32;
 /** One of so many reads of a block loads the segment, so that whoever needs more than are kept at once gets them in the end. */
 const loadEvery = 64;
-/** Reads that are under way. */
-export const readsMax = 64;
 
 export class SingleRecords {
   /** Each is a segment of one message, which its block has under `singles`. */
@@ -32,13 +30,13 @@ export class SingleRecords {
   /** Resolves with true when the block has the message under `singles`; otherwise its segment has to be loaded. */
   async read(block: Block, sequence: number): Promise<boolean> {
     if (block.singles?.has(sequence) === true) return true;
-    if (!hasPlainPlace(block, sequence) || this.reads === readsMax) return false;
+    if (!hasPlainPlace(block, sequence) || this.reads === storeSizes.singleReads) return false;
     const index = block.segmentOf(sequence);
     const start = block.starts[index] as number;
     const length = block.segmentEnd(index) - start;
-    if (block.segments[index] !== undefined || length > segmentBytes) return false;
+    if (block.segments[index] !== undefined || length > storeSizes.segmentBytes) return false;
     if (this.isReadInOrder(block, index) || ++block.singleReads % loadEvery === 0) return false;
-    const buffer = this.buffers.pop()?.fill(0) ?? Buffer.allocUnsafeSlow(segmentBytes);
+    const buffer = this.buffers.pop()?.fill(0) ?? Buffer.allocUnsafeSlow(storeSizes.segmentBytes);
     const { generation } = block;
     this.reads++;
     const count = await block.file.read(buffer, 0, length, start).catch(() => 0);
@@ -75,7 +73,7 @@ export class SingleRecords {
     single.block.singles ??= new Map();
     single.block.singles.set(single.firstSequence, single);
     this.kept.push(single);
-    if (this.kept.length > singlesMax) forget(this.kept.shift() as Segment);
+    if (this.kept.length > storeSizes.singleRecords) forget(this.kept.shift() as Segment);
   }
 
   /** Lets go of all memory. */

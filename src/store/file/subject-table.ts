@@ -9,7 +9,9 @@
  *
  * First and last block are hints, as in index.db: not above the real first, not below the real last.
  */
+
 import { SubjectIndex } from '../format/subject-index.ts';
+import { storeSizes } from '../sizes.ts';
 import type { StoreConfig } from '../stream-store.ts';
 import { gapMax, SequenceLists } from './sequence-lists.ts';
 
@@ -20,11 +22,6 @@ const notKnown = 0;
 
 /** The largest history of a key-value bucket. */
 const historyMax = 64;
-/** Of a subject with more messages not every one is known; of more where the stream keeps no more of each. */
-const fewMax = 16;
-const fewOfHistoryMax = historyMax + 32;
-/** Messages in all lists: 100 MB. */
-const listedMax = 2 ** 23;
 
 export class SubjectTable {
   readonly index: SubjectIndex;
@@ -208,7 +205,10 @@ export class SubjectTable {
   }
 
   private isTooMuch(total: number): boolean {
-    return total > (this.isHistory ? fewOfHistoryMax : fewMax) || this.lists.count >= listedMax;
+    return (
+      total > (this.isHistory ? storeSizes.listedPerKey : storeSizes.listedPerSubject) ||
+      this.lists.count >= storeSizes.listedPerStream
+    );
   }
 
   /**

@@ -5,18 +5,14 @@
  *
  * A segment stays pinned in the cache until all its bytes are in the file and a later segment has begun.
  */
+
 import { invariant } from '../../base/invariant.ts';
 import type { CommitBatch } from '../committer.ts';
+import { storeSizes } from '../sizes.ts';
 import type { Block } from './block.ts';
 import type { BlockCache } from './block-cache.ts';
 import { emptyRecordBytes } from './record.ts';
-import { Segment, segmentBytes, segmentBytesMin, segmentBytesPressed } from './segment.ts';
-
-/** A block with more missing sequences than this, without those of small records, is not worth its delete set: another begins. */
-const missingMax = 65_536;
-
-/** A stream with so much in one batch fills its segments. */
-const busyBytes = 32 << 10;
+import { Segment } from './segment.ts';
 
 export interface TailHost {
   readonly cache: BlockCache;
@@ -48,7 +44,7 @@ export class Tail {
     this.host = host;
     this.block = block;
     this.blockBytesMax = blockBytesMax;
-    this.segment = this.beginSegment(last, segmentBytesMin);
+    this.segment = this.beginSegment(last, storeSizes.firstSegmentBytes);
   }
 
   /** Room for a record of `size` bytes in `segment`, where `segment.used` is; `last` is the last sequence staged. */
@@ -78,8 +74,8 @@ export class Tail {
    */
   private segmentBytesNow(): number {
     const { cache } = this.host;
-    const short = cache.bytes > cache.bytesMax && this.uncollected < busyBytes;
-    return short ? segmentBytesPressed : segmentBytes;
+    const short = cache.bytes > cache.bytesMax && this.uncollected < storeSizes.busyBytes;
+    return short ? storeSizes.pressedSegmentBytes : storeSizes.segmentBytes;
   }
 
   /** `size` bytes were encoded at `segment.used`. */
@@ -101,9 +97,12 @@ export class Tail {
   roll(last: number): void {
     this.block.closed = true;
     this.block = this.host.nextBlock(last);
-    const busy = this.uncollected >= busyBytes;
+    const busy = this.uncollected >= storeSizes.busyBytes;
     if (busy) this.block.file.expectAppends?.(this.uncollected);
-    this.segment = this.beginSegment(last, busy ? segmentBytes : segmentBytesMin);
+    this.segment = this.beginSegment(
+      last,
+      busy ? storeSizes.segmentBytes : storeSizes.firstSegmentBytes,
+    );
   }
 
   private beginSegment(last: number, bytes: number): Segment {
@@ -218,5 +217,5 @@ export class Tail {
 /** Whether `sequence`, with a gap before it, is too far for the block. */
 function isSparse({ msgs, firstSequence, size }: Block, last: number, sequence: number): boolean {
   const first = msgs > 0 ? firstSequence : last;
-  return sequence - first > missingMax + size / emptyRecordBytes;
+  return sequence - first > storeSizes.missingPerBlock + size / emptyRecordBytes;
 }

@@ -1,8 +1,10 @@
 /** The index of a stream with many subjects is written in pieces, and only if it shows one moment. */
+
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { workTurns } from '../../platform/work-turns.ts';
 import { SubjectIndex } from '../format/subject-index.ts';
+import { storeSizes } from '../sizes.ts';
 import {
   type Bench,
   bench,
@@ -14,9 +16,8 @@ import {
 import type { FileStreamStore } from './file-store.ts';
 import { Rebuild } from './rebuild.ts';
 import { SubjectTable } from './subject-table.ts';
-import { subjectsAtOnceMax } from './write-index.ts';
 
-const keys = subjectsAtOnceMax + 10_000;
+const keys = storeSizes.indexedAtOnce + 10_000;
 const history = { maxMsgsPerSubject: 2 };
 
 /** The first hundred keys have two values. */

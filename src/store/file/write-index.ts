@@ -6,12 +6,14 @@
  * they are encoded and written piece by piece, and given up if the stream changes meanwhile. Nothing replaces the old files
  * before the new index.db and its companion are complete.
  */
+
 import { HighwayKey } from '../../codec/highway-hash.ts';
 import { replaceFile } from '../../platform/files/replace-file.ts';
 import { encodeHashWheel } from '../format/hash-wheel.ts';
 import { type IndexBlock, IndexDbEncoder, type IndexState } from '../format/index-db.ts';
 import { storeNames } from '../format/meta-files.ts';
 import { encodeSchedulesDb, sealSchedulesDb } from '../format/schedules.ts';
+import { storeSizes } from '../sizes.ts';
 import type { Block } from './block.ts';
 import { HashedFile } from './hashed-file.ts';
 import {
@@ -25,9 +27,6 @@ import type { Loader } from './loader.ts';
 import type { StoreCore } from './store-core.ts';
 import type { StoreKeys } from './store-keys.ts';
 import { filePermissions } from './store-parts.ts';
-
-/** Up to so many subjects are encoded at once, in about 25 ms. */
-export const subjectsAtOnceMax = 50_000;
 
 /** What is to be written. Pieces are encoded when they are asked for, which is allowed while `isCurrent` says so. */
 interface Contents {
@@ -69,7 +68,7 @@ function contentsOf(core: StoreCore, keys: StoreKeys, checksum: Buffer): Content
   const index = keys.meta?.sealEach(plain, core.parts.random) ?? plain;
   const companion = encodeCompanion(core, writtenBlocks(core), rows);
   const sides = sideFiles(core, keys);
-  if (core.subjects.size <= subjectsAtOnceMax) {
+  if (core.subjects.size <= storeSizes.indexedAtOnce) {
     return { index: joined(index), companion: joined(companion), sides, isCurrent: () => true };
   }
   const version = versionOf(core);

@@ -2,13 +2,13 @@
  * Which messages of a memory store go by themselves, and when: by the age of the stream, in order, or by their own
  * TTL. Stages their removal through the store; knows nothing of what the removal does.
  */
+
 import { millisOf, nanosToBigInt, nanosWithin, setNanosFromBigInt } from '../../base/nanos.ts';
+import { storeSizes } from '../sizes.ts';
 import type { RemovalReason, StoreConfig } from '../stream-store.ts';
 import { DueHeap } from './due-heap.ts';
 import type { MemoryState } from './memory-state.ts';
 
-/** So many removals are staged by one call of `expire`. */
-const expireMax = 1000;
 /** Entries of messages that are gone are swept out of the heap above so many. */
 const sweepSlack = 1024;
 const billion = 1_000_000_000n;
@@ -84,7 +84,7 @@ export class MemoryExpiry {
   /** True when there may be more to do. */
   expire(nowHi: number, nowLo: number): boolean {
     const now = nanosToBigInt(nowHi, nowLo);
-    const left = this.expireByAge(now, expireMax);
+    const left = this.expireByAge(now, storeSizes.expiriesPerCall);
     return this.expireByTtl(now, left);
   }
 

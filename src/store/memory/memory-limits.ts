@@ -3,12 +3,12 @@
  * at once. A new limit may remove millions of messages, which is done in pieces; until then the stream is above its
  * limit.
  */
+
 import type { Turns } from '../../platform/work-turns.ts';
+import { storeSizes } from '../sizes.ts';
 import type { StoreConfig } from '../stream-store.ts';
 import type { MemoryState } from './memory-state.ts';
 
-/** So many messages go in one turn. */
-const inRowMax = 2048;
 const everything = { matches: () => true };
 
 export class MemoryLimits {
@@ -97,7 +97,7 @@ export class MemoryLimits {
   }
 
   private isRowFull(): boolean {
-    this.inRow = (this.inRow + 1) % inRowMax;
+    this.inRow = (this.inRow + 1) % storeSizes.removalsPerPiece;
     return this.inRow === 0;
   }
 

@@ -2,13 +2,12 @@
  * Purges of memory streams. A purge of few messages, or of all, is staged as one change: it has its place among the
  * others, and checks know its result at once. Every other purge removes message after message, in pieces.
  */
+
 import type { FilterSet } from '../filter-set.ts';
+import { storeSizes } from '../sizes.ts';
 import type { PurgeRequest, RemovalReason } from '../stream-store.ts';
 import type { MemoryReads } from './memory-reads.ts';
 import type { MemoryState } from './memory-state.ts';
-
-/** So many messages are removed in one turn. */
-const pieceMax = 2048;
 
 /** Matching messages through one sequence and below another go. */
 export interface StagedPurge {
@@ -66,8 +65,10 @@ export class MemoryPurge {
   fewEntries(set: FilterSet): number[] | undefined {
     const { index } = this.state;
     const entries = this.reads.questions.few(set);
-    const msgs = entries?.reduce((sum, entry) => sum + index.total(entry), 0) ?? pieceMax + 1;
-    return msgs > pieceMax ? undefined : entries;
+    const msgs =
+      entries?.reduce((sum, entry) => sum + index.total(entry), 0) ??
+      storeSizes.removalsPerPiece + 1;
+    return msgs > storeSizes.removalsPerPiece ? undefined : entries;
   }
 
   private firstKept(set: FilterSet, entries: readonly number[], keep: number): number {
@@ -105,7 +106,7 @@ export class MemoryPurge {
       if (next < 0 || next >= end) break;
       at = next + 1;
       if (!host.stageRemove(next, 'purge')) continue;
-      if (++purged % pieceMax === 0) await host.committed();
+      if (++purged % storeSizes.removalsPerPiece === 0) await host.committed();
     }
     await host.committed();
     return purged;
@@ -132,7 +133,11 @@ export class MemoryPurge {
     while (at > 0 && at < end) {
       log.find(at);
       at = log.after;
-      if (!host.stageRemove(log.sequence, 'purge') || ++this.purged % pieceMax !== 0) continue;
+      if (
+        !host.stageRemove(log.sequence, 'purge') ||
+        ++this.purged % storeSizes.removalsPerPiece !== 0
+      )
+        continue;
       await host.committed();
       // Others may have removed it meanwhile.
       if (at > 0 && !state.find(at)) at = reads.nextOf(at, reads.sets.ofOne(subject)) ?? 0;

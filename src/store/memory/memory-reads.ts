@@ -10,15 +10,13 @@ import type { Clock } from '../../platform/clock.ts';
 import type { Turns } from '../../platform/work-turns.ts';
 import { type FilterSet, FilterSets } from '../filter-set.ts';
 import { LastMatches, type LastMatchesHost } from '../last-matches.ts';
+import { storeSizes } from '../sizes.ts';
 import { SequenceList } from '../sorted-sequences.ts';
 import { StoredMsg } from '../stored-msg.ts';
 import type { MatchCount } from '../stream-store.ts';
 import { SubjectPages } from '../subject-pages.ts';
 import { SubjectQuestions } from '../subject-questions.ts';
 import type { MemoryState } from './memory-state.ts';
-
-/** After so many messages that do not match the subjects are asked whether it is worth going on. */
-const missesBeforeIndex = 2048;
 
 export class MemoryReads implements LastMatchesHost {
   readonly sets = new FilterSets();
@@ -77,7 +75,7 @@ export class MemoryReads implements LastMatchesHost {
     let misses = 0;
     for (let at = state.next(from); at >= 0; at = state.next(at + 1)) {
       if (this.isMatch(set)) return at;
-      if (++misses === missesBeforeIndex) {
+      if (++misses === storeSizes.missesBeforeIndex) {
         const known = this.nextByIndex(at, set);
         if (known !== undefined) return known;
       } else if (misses >= share) {

@@ -13,12 +13,12 @@
  * `find`, `next` and `previous` leave the cursor (`slab`, `row`) on what they found; everything that reads a
  * message reads at the cursor. A rewrite makes a new buffer: slices handed out before stay what they were.
  */
+
 import { nanosWithin } from '../../base/nanos.ts';
+import { storeSizes } from '../sizes.ts';
 import type { StoredMsg } from '../stored-msg.ts';
 
-const rowsMax = 1024;
 const rowsFirst = 16;
-const bytesMax = 256 * 1024;
 const bytesFirst = 2048;
 /** In front of the subject: time, expiry, length of header and payload, length of the subject. */
 const recordHead = 22;
@@ -69,7 +69,7 @@ class Slab {
   }
 
   growRows(): void {
-    const rows = Math.min(rowsMax, this.sequences.length * 2);
+    const rows = Math.min(storeSizes.slabRows, this.sequences.length * 2);
     this.sequences = grown(this.sequences, new Float64Array(rows));
     this.before = grown(this.before, new Float64Array(rows));
     this.after = grown(this.after, new Float64Array(rows));
@@ -77,7 +77,7 @@ class Slab {
   }
 
   growData(needed: number): void {
-    const size = Math.max(needed, Math.min(bytesMax, this.data.length * 2));
+    const size = Math.max(needed, Math.min(storeSizes.slabBytes, this.data.length * 2));
     const data = Buffer.allocUnsafeSlow(size);
     this.data.copy(data, 0, 0, this.used);
     this.data = data;
@@ -166,8 +166,11 @@ export class MessageLog {
   /** The last slab, with room for a record. */
   private slabFor(length: number): Slab {
     const last = this.slabs[this.slabs.length - 1];
-    if (last !== undefined && last.rows < rowsMax) {
-      if (last.used + length <= Math.max(bytesMax, last.data.length) || last.rows === 0) {
+    if (last !== undefined && last.rows < storeSizes.slabRows) {
+      if (
+        last.used + length <= Math.max(storeSizes.slabBytes, last.data.length) ||
+        last.rows === 0
+      ) {
         if (last.rows === last.sequences.length) last.growRows();
         if (last.used + length > last.data.length) last.growData(last.used + length);
         return last;
@@ -175,8 +178,8 @@ export class MessageLog {
     }
     if (last !== undefined) this.tidy(this.slabs.length - 1, true);
     // A busy stream gets the whole slab at once.
-    const rows = last === undefined ? rowsFirst : rowsMax;
-    const bytes = last === undefined ? bytesFirst : bytesMax;
+    const rows = last === undefined ? rowsFirst : storeSizes.slabRows;
+    const bytes = last === undefined ? bytesFirst : storeSizes.slabBytes;
     const slab = new Slab(rows, Math.max(bytes, length));
     this.slabs.push(slab);
     return slab;
@@ -442,11 +445,15 @@ function restart(slab: Slab): void {
   slab.liveBytes = 0;
   slab.youngestHi = 0;
   slab.youngestLo = 0;
-  if (slab.data.length > bytesMax) slab.data = Buffer.allocUnsafeSlow(bytesMax);
+  if (slab.data.length > storeSizes.slabBytes)
+    slab.data = Buffer.allocUnsafeSlow(storeSizes.slabBytes);
 }
 
 function fitsWith(a: Slab, b: Slab): boolean {
-  return a.live + b.live <= rowsMax / 2 && a.liveBytes + b.liveBytes <= bytesMax / 2;
+  return (
+    a.live + b.live <= storeSizes.slabRows / 2 &&
+    a.liveBytes + b.liveBytes <= storeSizes.slabBytes / 2
+  );
 }
 
 function copyLive(from: Slab, to: Slab): void {

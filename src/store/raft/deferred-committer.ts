@@ -6,12 +6,12 @@
  * For that nothing may overtake the bytes that are held: whoever reads, replaces or removes a file waits for them.
  * While the stream is not replicated everything is passed on as it comes.
  */
+
 import type { Scheduler, Timer, Timers } from '../../platform/clock.ts';
 import type { CommitBatch, CommitFile, CommitParticipant, Committer } from '../committer.ts';
+import { storeSizes } from '../sizes.ts';
 import { type StagedWrite, StagedWrites } from './staged-writes.ts';
 
-/** Enough to go to its file directly, without a copy in the journal. */
-const deferredBytesMax = 2 << 20;
 const deferredMsMax = 250;
 /** With so much not durable the owner waits. */
 const backPressureBytes = 32 << 20;
@@ -105,7 +105,7 @@ export class DeferredCommitter implements Committer, CommitBatch {
     } finally {
       this.isCommitting = false;
     }
-    if (this.deferredBytes >= deferredBytesMax) this.flush();
+    if (this.deferredBytes >= storeSizes.deferredBytes) this.flush();
     return true;
   }
 

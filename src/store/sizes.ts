@@ -1,0 +1,83 @@
+/**
+ * Every size and threshold at which the store takes another path. The server never changes them. Tests let their seed
+ * shrink them (test-support/shrink-sizes.ts), so that a stream of 200 messages takes the paths of a stream of 5 GB.
+ *
+ * No result may depend on these numbers, only the time and memory that it takes. Read them where they are needed, and do
+ * not copy them into a constant.
+ */
+export const storeSizes = {
+  // ---- changes ----
+
+  /** A long change, such as a purge or a lowered limit, removes this many messages before it lets others run. */
+  removalsPerPiece: 2048,
+  /** One call of `expire` removes this many messages. */
+  expiriesPerCall: 1000,
+  /** A commit batch takes about this many changes of a stream. Applying and acknowledging them takes 20 ms. */
+  changesPerBatch: 4096,
+  /** The journal's record of what limits removed is moved to `tnatsd-gone.db` when it has this many bytes. */
+  goneNotesBytes: 64 << 10,
+
+  // ---- blocks ----
+
+  /** No block is larger, whatever the stream's configuration suggests. */
+  blockBytes: 8 << 20,
+  /** A last block without messages is replaced by a new one when it is larger. */
+  drainedBlockBytes: 1 << 20,
+  /** A smaller block is not worth compacting. */
+  compactBytesMin: 16 << 10,
+  /** A block ends when it spans this many missing sequences. */
+  missingPerBlock: 65_536,
+  /** The delay between a change and the next write of index.db. */
+  indexDelayMs: 120_000,
+  /** The index of this many subjects is encoded at once, in about 25 ms. A larger one is encoded in pieces. */
+  indexedAtOnce: 50_000,
+
+  // ---- the cache ----
+
+  cacheBytes: 32 << 20,
+  /** A segment ends at this size. The chunks of an object store have 128 KiB, and fit into one with their subject. */
+  segmentBytes: 129 << 10,
+  /** The same while the cache is too full. */
+  pressedSegmentBytes: 16 << 10,
+  /** The first segment of a block begins with this much memory. */
+  firstSegmentBytes: 4 << 10,
+  /** A stream with this many bytes in one batch fills its segments. */
+  busyBytes: 32 << 10,
+  /** This many messages are kept without their segments, for all streams together. */
+  singleRecords: 256,
+  /** This many reads of single messages may be under way. */
+  singleReads: 64,
+
+  // ---- subjects and searches ----
+
+  /** The position of every message is known for a subject with at most this many. */
+  listedPerSubject: 16,
+  /** The same in a bucket that keeps a history, which is at most 64. */
+  listedPerKey: 96,
+  /** The positions of this many messages of a stream are known, which takes 100 MB. */
+  listedPerStream: 2 ** 23,
+  /** A search asks this many subjects for their next message, instead of reading on. */
+  fewSubjects: 256,
+  /** A search through cached messages lets others run when it has passed over this many. */
+  passesPerPiece: 16_384,
+  /** In a memory store, a search asks the subjects when it has passed over this many messages. */
+  missesBeforeIndex: 2048,
+  /** The last match of a filter is looked for among this many of the newest messages first. */
+  newestMessages: 1024,
+  /** The last messages up to a bound are searched one by one for this many subjects. For more, the stream is read once. */
+  searchedSubjects: 1024,
+  /** A question about this many subjects of a large stream is answered without waiting for a turn. */
+  subjectsAtOnce: 256,
+  /** A stream keeps this many compiled filters. */
+  filterSets: 1024,
+
+  // ---- the memory store ----
+
+  slabRows: 1024,
+  slabBytes: 256 << 10,
+
+  // ---- replicas ----
+
+  /** A replica hands its writes to the journal when it has this many bytes, enough to go to their file directly. */
+  deferredBytes: 2 << 20,
+};

@@ -1,0 +1,57 @@
+/** For tests: lets a seed choose small values for the store's sizes (sizes.ts), as FoundationDB does with its knobs. */
+import type { SimRandom } from '../../platform/sim/sim-random.ts';
+import { storeSizes } from '../sizes.ts';
+
+type Sizes = typeof storeSizes;
+
+const usual: Sizes = { ...storeSizes };
+
+/** A new size does not compile until it has small values here. */
+const small: Record<keyof Sizes, readonly number[]> = {
+  removalsPerPiece: [1, 2, 7],
+  expiriesPerCall: [1, 3, 20],
+  changesPerBatch: [1, 5, 30],
+  goneNotesBytes: [1, 300, 2000],
+  blockBytes: [700, 2500, 9000],
+  drainedBlockBytes: [100, 1500],
+  compactBytesMin: [1, 600],
+  missingPerBlock: [1, 10],
+  indexDelayMs: [20, 1500],
+  indexedAtOnce: [0, 5],
+  cacheBytes: [1, 3000, 12_000],
+  segmentBytes: [150, 500, 1500],
+  pressedSegmentBytes: [100],
+  firstSegmentBytes: [64],
+  busyBytes: [200, 2000],
+  singleRecords: [1, 4],
+  singleReads: [1, 3],
+  listedPerSubject: [1, 3],
+  listedPerKey: [1, 4],
+  listedPerStream: [0, 20],
+  fewSubjects: [1, 3],
+  passesPerPiece: [1, 6],
+  missesBeforeIndex: [1, 2],
+  newestMessages: [1, 8],
+  searchedSubjects: [0, 2],
+  subjectsAtOnce: [1, 3],
+  filterSets: [1, 4],
+  slabRows: [16, 32],
+  slabBytes: [2048, 4096],
+  deferredBytes: [1, 3000],
+};
+
+/** Each size keeps its usual value in one run of so many, so that small and usual sizes also meet. */
+const usualOneIn = 6;
+
+/** Runs `play` with shrunken sizes. They belong to the process, so nothing else may use a store meanwhile. */
+export async function withSmallSizes<T>(random: SimRandom, play: () => Promise<T>): Promise<T> {
+  for (const name of Object.keys(small) as (keyof Sizes)[]) {
+    const value = random.pick(small[name]);
+    storeSizes[name] = random.below(usualOneIn) === 0 ? usual[name] : value;
+  }
+  try {
+    return await play();
+  } finally {
+    Object.assign(storeSizes, usual);
+  }
+}

@@ -122,4 +122,13 @@ export class InternalClient {
   hasInterest(subject: string): boolean {
     return this.account.sublist.hasInterest(subject);
   }
+
+  /**
+   * Returns a test of whether anybody still waits for a response on this subject. It stays true where no subscription can be
+   * seen in the first place, as for a reply through a gateway.
+   */
+  watchInterest(reply: string): () => boolean {
+    const isSeen = this.hasInterest(reply);
+    return () => !isSeen || this.hasInterest(reply);
+  }
 }

@@ -11,8 +11,10 @@ import { storeSizes } from './sizes.ts';
 const literalsCompared = 8;
 /** More filters than these are put into an index. */
 const comparedMax = 8;
-/** Readers that never ask again leave their entry in `searchedFrom`, so it is emptied at this size. */
+/** Readers that never ask again leave their entry in `searched`, so it is emptied at this size. */
 const searchesMax = 4096;
+
+let scratch = Buffer.alloc(256);
 
 export class FilterSet {
   /** Everything matches. */
@@ -33,8 +35,8 @@ export class FilterSet {
   /** No message from `emptyFrom` on and below `emptyTo` matches. */
   emptyFrom = 0;
   emptyTo = 0;
-  /** Where long searches began that have been done in pieces. Such a search must not be put off a second time. */
-  searchedFrom: Set<number> | undefined = undefined;
+  /** Where searches that took several turns began, and where they ended. Each waits for its reader to ask again. */
+  private searched: Map<number, number> | undefined = undefined;
   /** The last match when `lastThrough` was the stream's last sequence; 0: there was none. See last-matches.ts. */
   last = 0;
   lastThrough = 0;
@@ -64,6 +66,12 @@ export class FilterSet {
     return this.lookup && this.literals.has(buffer.latin1Slice(start, end));
   }
 
+  matchesText(subject: string): boolean {
+    if (this.all || !this.wild) return this.all || this.literals.has(subject);
+    if (subject.length > scratch.length) scratch = Buffer.alloc(subject.length);
+    return this.matches(scratch, 0, scratch.latin1Write(subject));
+  }
+
   /** Returns it. */
   noteLast(last: number, through: number): number {
     this.last = last;
@@ -79,10 +87,18 @@ export class FilterSet {
   /** A search from `from` has come to `to` in pieces, and its reader will ask again. */
   noteSearched(from: number, to: number): void {
     this.noteEmpty(from, to);
-    if (this.searchedFrom === undefined || this.searchedFrom.size >= searchesMax) {
-      this.searchedFrom = new Set();
-    }
-    this.searchedFrom.add(from);
+    if (this.searched === undefined || this.searched.size >= searchesMax) this.searched = new Map();
+    this.searched.set(from, to);
+  }
+
+  /** Where a search from `from` continues. Unlike `skip`, this is not lost when another reader searches elsewhere. */
+  searchedTo(from: number): number {
+    return this.searched?.get(from) ?? from;
+  }
+
+  /** The reader has its result. */
+  forgetSearch(from: number): void {
+    if (this.searched?.delete(from) === true && this.searched.size === 0) this.searched = undefined;
   }
 
   /** Nothing from `from` on and below `to` matches. */
@@ -116,9 +132,13 @@ export class FilterSets {
   }
 
   private ofKey(filters: readonly string[], key: string): FilterSet {
-    let set = this.byKey.get(key);
-    if (set !== undefined) return set;
-    set = new FilterSet(filters, key);
+    return this.byKey.get(key) ?? this.keep(new FilterSet(filters, key));
+  }
+
+  /** Makes this set the one for its filters, also if it was pushed out while a search used it. */
+  keep(set: FilterSet): FilterSet {
+    const { key } = set;
+    this.byKey.delete(key);
     if (this.byKey.size >= storeSizes.filterSets) {
       const oldest = this.byKey.keys().next();
       if (oldest.done !== true) this.byKey.delete(oldest.value);

@@ -49,12 +49,27 @@ export class LastMatches {
     );
   }
 
-  async search(set: FilterSet): Promise<void> {
-    const { lastSequence } = this.host;
+  /** `findLast` finds the last message of a subject for which the index does not have it, or gives up with undefined. */
+  async search(
+    set: FilterSet,
+    findLast?: (subject: string) => Promise<number | undefined>,
+  ): Promise<void> {
+    const { host, index } = this;
+    const { lastSequence } = host;
+    const unknown: string[] = [];
     let last = 0;
     await this.questions.each(set, (entry) => {
-      last = Math.max(last, this.index.lastSequence(entry));
+      if (index.lastSequence(entry) === 0) unknown.push(index.subject(entry));
+      last = Math.max(last, index.lastSequence(entry));
     });
-    set.noteLast(last, lastSequence);
+    for (const subject of unknown) {
+      const found = await findLast?.(subject);
+      if (found === undefined) return;
+      last = Math.max(last, found);
+    }
+    // However many messages have come meanwhile, so that a busy stream does not make the search begin again.
+    const newest = host.lastAbove(lastSequence, set);
+    if (newest === undefined) set.noteLast(last, lastSequence);
+    else set.noteLast(newest || last, host.lastSequence);
   }
 }

@@ -9,9 +9,9 @@
  * `stagedSubjectSequence`, `refusal`) see staged ones as well. When a commit fails everything staged is
  * dropped, sequences of lost messages included are not reused, and the listener hears of it once.
  *
- * **Limits** are part of applying and follow from the stored message alone: max_msgs, max_bytes and
- * max_msgs_per_subject (discard old) remove the oldest and write no tombstone. Age and TTL are staged by
- * `expire`, which the owner calls when `nextExpiryMs` says so.
+ * **Removals** are staged too, also those by max_msgs, max_bytes and max_msgs_per_subject. They take effect in the order
+ * in which they were asked for, even if one needs the disk or several batches (changes/stream-changes.ts). Age and TTL
+ * are staged by `expire`, which the owner calls when `nextExpiryMs` says so.
  *
  * **Cold reads.** A read that would have to wait for the disk answers `cold`; await `warm` and ask again.
  * Nothing may be remembered over that await without looking again.
@@ -193,12 +193,20 @@ export interface StreamStore {
   /** The time of the last message, staged ones included, in halves. */
   readonly stagedLastTimeHi: number;
   readonly stagedLastTimeLo: number;
-  /** Sequence of the last message of a literal subject, staged ones included; 0: none. */
-  stagedSubjectSequence(subject: string): number;
-  /** The same of a filter; undefined: it takes a moment, ask again after `settled` and `warmLast`. */
+  /**
+   * Sequence of the last message of a literal subject, staged ones included; 0: none; undefined: that needs the disk.
+   * A removal that still waits may take it.
+   */
+  stagedSubjectSequence(subject: string): number | undefined;
+  /**
+   * The same for a subject or filter, after every change so far, as a publisher's expectation needs it. Undefined: ask
+   * again after `settled` and `warmLast`.
+   */
   stagedMatch(filter: string): number | undefined;
-  /** Whether a message may be stored under discard new and the record limit; counts staged ones. */
-  /** `rollup`: the message replaces those of its subject, whose limit is no obstacle then. */
+  /**
+   * Whether a message may be stored under discard new and the record limit; counts staged ones. A refusal is final unless
+   * `isEnforcing`. `rollup`: the message replaces those of its subject, whose limit is no obstacle then.
+   */
   refusal(
     subject: string,
     headerSize: number,
@@ -230,12 +238,14 @@ export interface StreamStore {
    */
   purge(request: PurgeRequest): Promise<number>;
   /**
-   * Directly after a message that is not `apart` was staged: stages the removal of the earlier ones of its subject. Resolves when
-   * that is applied; rollups of one commit batch get the same promise. Undefined, and nothing done: it takes a `purge`.
+   * Directly after a message that is not `apart` was staged: removes the earlier ones of its subject. Resolves when that is
+   * durable. Small rollups of one commit batch get the same promise. A replicated store does not have it.
    */
-  stageRollup?(subject: string): Promise<void> | undefined;
-  /** A limit has more to take, for which `settled` waits. */
+  stageRollup?(subject: string): Promise<unknown>;
+  /** Removals wait for the disk or for their turn. `settled` waits for them. */
   readonly isEnforcing: boolean;
+  /** Messages from this sequence on must not be acknowledged yet: what they push out is still there. Usually Infinity. */
+  readonly unconfirmedFrom: number;
   /** Resolves once everything staged so far is durable and applied; rejects when it failed. */
   settled(): Promise<void>;
 
@@ -249,9 +259,14 @@ export interface StreamStore {
   readLast(filter: string, into: StoredMsg): ReadResult;
   /** Makes the block around a sequence readable without waiting. Rejects on damage or a failing disk. */
   warm(sequence: number): Promise<void>;
-  /** How `readNext` from here, or `readLast`, becomes answerable; call it after they said `cold`. */
-  warmNext(from: number, filters: readonly string[]): Promise<void>;
-  warmLast(filter: string): Promise<void>;
+  /**
+   * How `readNext` from here, or `readLast`, becomes answerable; call it after they said `cold`. A long search gives up when
+   * `isWanted` returns false, and rejects with StoreClosedError when the store is closed.
+   */
+  warmNext(from: number, filters: readonly string[], isWanted?: () => boolean): Promise<void>;
+  warmLast(filter: string, isWanted?: () => boolean): Promise<void>;
+  /** The messages that match and are there now. With `through` Infinity, later ones stay readable by `read` too. */
+  snapshot(filters: readonly string[], through: number): StoreSnapshot;
 
   /** A page of the subjects that match, in the order of their bytes (subject-pages.ts); resolves with how many match in all. */
   subjects(filter: string, page: SubjectPage): Promise<number>;
@@ -268,7 +283,7 @@ export interface StreamStore {
     lastPerSubject: boolean,
     tell: (count: MatchCount) => void,
   ): Promise<void>;
-  /** The last sequence of each subject that matches, ascending, none above `upTo` (0: no bound). Rejects with TooManySubjectsError above `max`. */
+  /** The last sequence of each subject that matches, ascending, none above `upTo` (0: no bound, also not for what comes meanwhile). Rejects with TooManySubjectsError above `max`. */
   multiLast(filters: readonly string[], upTo: number, max: number): Promise<Float64Array>;
   /** The first sequence whose time is not before the given one; last + 1 when there is none. */
   sequenceFromTime(timeHi: number, timeLo: number): Promise<number>;
@@ -300,6 +315,23 @@ export interface StreamStore {
   close(): Promise<void>;
   /** Removes everything, durably. */
   destroy(): Promise<void>;
+}
+
+/** Reads go from low to high sequences. After `cold`, await `warm` and ask again. */
+export interface StoreSnapshot {
+  read(sequence: number, into: StoredMsg): ReadResult;
+  readNext(from: number, into: StoredMsg): ReadResult;
+  /** Rejects with StoreClosedError when the store was closed, and with the error of the disk. */
+  warm(isWanted?: () => boolean): Promise<void>;
+  close(): void;
+}
+
+export class StoreClosedError extends Error {
+  readonly code = 'STORE_CLOSED';
+
+  constructor() {
+    super('stream closed');
+  }
 }
 
 export interface DueSchedule {

@@ -28,9 +28,10 @@ export const msgGet: ApiHandler = {
     if (strongReads.isOn && !(await new Promise<boolean>((read) => strongReads.pass(read)))) {
       throw apiError('JSClusterNotAvail');
     }
-    const { store } = await call.caughtUpStream(call.token(3));
+    const { store, account } = await call.caughtUpStream(call.token(3));
+    const isWanted = account.client.watchInterest(call.request.reply);
     const msg = new StoredMsg();
-    if (!(await find(store, asked, msg))) throw apiError('JSNoMessageFound');
+    if (!(await find(store, asked, msg, isWanted))) throw apiError('JSNoMessageFound');
     call.unseen = true;
     return { message: reportedMsg(msg, asked.no_hdr === true) };
   },
@@ -46,8 +47,13 @@ function isContradictory(asked: MsgGetBody): boolean {
   );
 }
 
-/** Fills `msg`; false: there is none. */
-async function find(store: StreamStore, asked: MsgGetBody, msg: StoredMsg): Promise<boolean> {
+/** Fills `msg`; false: there is none, or nobody waits for it any more. */
+async function find(
+  store: StreamStore,
+  asked: MsgGetBody,
+  msg: StoredMsg,
+  isWanted: () => boolean,
+): Promise<boolean> {
   const sequence = asked.start_time
     ? await sequenceAt(store, asked.start_time)
     : Number(asked.seq ?? 0n);
@@ -56,7 +62,8 @@ async function find(store: StreamStore, asked: MsgGetBody, msg: StoredMsg): Prom
   if (next !== '') {
     return await warmed(
       () => store.readNext(sequence, [next], msg),
-      () => store.warmNext(sequence, [next]),
+      () => store.warmNext(sequence, [next], isWanted),
+      isWanted,
     );
   }
   if (sequence > 0) return await readOne(store, sequence, msg);
@@ -64,7 +71,8 @@ async function find(store: StreamStore, asked: MsgGetBody, msg: StoredMsg): Prom
   if (last === '>') return await readOne(store, store.state().lastSequence, msg);
   return await warmed(
     () => store.readLast(last, msg),
-    () => store.warmLast(last),
+    () => store.warmLast(last, isWanted),
+    isWanted,
   );
 }
 
@@ -75,11 +83,16 @@ function readOne(store: StreamStore, sequence: number, msg: StoredMsg): Promise<
   );
 }
 
-async function warmed(read: () => ReadResult, warm: () => Promise<void>): Promise<boolean> {
+async function warmed(
+  read: () => ReadResult,
+  warm: () => Promise<void>,
+  isWanted = (): boolean => true,
+): Promise<boolean> {
   for (;;) {
     const result = read();
     if (result !== 'cold') return result === 'ok';
     await warm();
+    if (!isWanted()) return false;
   }
 }
 

@@ -7,10 +7,11 @@ import { formatDuration } from '../../base/duration.ts';
 import { friendlyBytes } from '../../base/friendly-bytes.ts';
 import { field } from '../../base/go-struct-decode.ts';
 import { rfc3339 } from '../../base/rfc3339.ts';
+import { everything } from '../../store/stream-store.ts';
 import { isClosedDestination } from '../../subject/reserved-destination.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import { isValidPublishSubject } from '../../subject/validate.ts';
-import { type SnapshotRequest, sendSnapshot } from '../backup/send-snapshot.ts';
+import { type BackupSource, type SnapshotRequest, sendSnapshot } from '../backup/send-snapshot.ts';
 import { Advisories, advisoryTypes } from '../context/advisories.ts';
 import { apiError } from '../errors/error-table.ts';
 import type { Stream } from '../local/stream.ts';
@@ -24,15 +25,17 @@ export const streamSnapshot: ApiHandler = {
   subjects: ['STREAM.SNAPSHOT.*'],
   type: 'stream_snapshot_response',
   responder: 'stream',
-  handle(call) {
+  async handle(call) {
     if (call.isEmpty) throw apiError('JSBadRequest');
-    const stream = call.stream(call.token(2));
+    const stream = await call.caughtUpStream(call.token(2));
     const request = decodeSnapshotRequest(call);
     if (call.account.snapshots >= snapshotsMax) {
       throw apiError('JSStreamSnapshot', 'too many concurrent backups');
     }
     const state = streamState(stream);
-    call.afterwards = () => void backUp(call, stream, request, state);
+    const messages = stream.store.snapshot(everything, state.last_seq);
+    call.account.snapshots++;
+    call.afterwards = () => void backUp(call, stream, request, { state, messages });
     return { config: stream.config, state };
   },
 };
@@ -73,13 +76,12 @@ async function backUp(
   call: ApiCall,
   stream: Stream,
   request: SnapshotRequest,
-  state: StreamStateInfo,
+  source: BackupSource,
 ): Promise<void> {
   const { account } = call;
-  account.snapshots++;
   try {
-    const end = adviseSnapshot(call, stream.name, state);
-    end(await sendSnapshot(stream, request, state));
+    const end = adviseSnapshot(call, stream.name, source.state);
+    end(await sendSnapshot(stream, request, source));
   } finally {
     account.snapshots--;
   }

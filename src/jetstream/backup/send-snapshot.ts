@@ -1,6 +1,6 @@
 /**
  * A backup of a stream (`nats stream backup`): an archive of version 2 with the state, the consumers and the
- * messages up to where the stream was when it was asked for. What is removed meanwhile is missing in it.
+ * messages that the stream had when it was asked for, also those that are removed meanwhile (store/snapshot.ts).
  */
 
 import { Buffer } from 'node:buffer';
@@ -10,7 +10,7 @@ import { turnsOfAccount } from '../../platform/work-turns.ts';
 import type { ConsumerState } from '../../store/format/consumer-state.ts';
 import { archiveNames, SnapshotWriter } from '../../store/format/snapshot-archive.ts';
 import { StoredMsg } from '../../store/stored-msg.ts';
-import { everything } from '../../store/stream-store.ts';
+import type { StoreSnapshot } from '../../store/stream-store.ts';
 import type { BackedUpConsumer } from '../local/cluster-hooks.ts';
 import type { Stream } from '../local/stream.ts';
 import type { StreamStateInfo } from '../local/stream-info.ts';
@@ -20,39 +20,44 @@ export interface SnapshotRequest extends Omit<ChunkRules, 'stream'> {
   readonly consumers: boolean;
 }
 
+/** A stream at one moment. */
+export interface BackupSource {
+  /** As it stands in stream info, for `state.json`. */
+  readonly state: StreamStateInfo;
+  readonly messages: StoreSnapshot;
+}
+
 /** Messages in a row before others have their turn. */
 const pieceMsgs = 1000;
 
-/**
- * `state` is the stream's state as it stands in stream info (`state.json`); messages that came later are not in the
- * backup. Resolves with undefined, or with why the backup is not complete; the receiver was told.
- */
+/** Resolves with undefined, or with why the backup is not complete; the receiver was told. Closes the messages. */
 export async function sendSnapshot(
   stream: Stream,
   request: SnapshotRequest,
-  state: StreamStateInfo,
+  source: BackupSource,
 ): Promise<string | undefined> {
   const sender = new ChunkSender(stream.account, { ...request, stream: stream.name });
   try {
     await sender.open();
-    await sendEntries(stream, request.consumers, state, sender);
+    await sendEntries(stream, request.consumers, source, sender);
     sender.close();
     return undefined;
   } catch (error) {
     const { message } = error as Error;
     sender.close(error instanceof ChunkError ? error : new ChunkError(`500 ${message}`, message));
     return message;
+  } finally {
+    source.messages.close();
   }
 }
 
 async function sendEntries(
   stream: Stream,
   withConsumers: boolean,
-  state: StreamStateInfo,
+  { state, messages }: BackupSource,
   sender: ChunkSender,
 ): Promise<void> {
-  const { store, account } = stream;
-  const { firstSequence } = store.state();
+  const { account } = stream;
   const lastSequence = state.last_seq;
   const writer = new SnapshotWriter();
   const consumers = withConsumers ? await consumerEntries(stream, lastSequence) : [];
@@ -63,19 +68,10 @@ async function sendEntries(
   }
   if (stream.closed) throw new Error('stream closed');
   const msg = new StoredMsg();
-  let sequence = firstSequence;
-  for (let count = 1; sequence <= lastSequence; count++) {
-    let result = store.readNext(sequence, everything, msg);
-    while (result === 'cold') {
-      await store.warmNext(sequence, everything);
-      if (stream.closed) throw new Error('stream closed');
-      result = store.readNext(sequence, everything, msg);
-    }
-    if (result === 'damaged') {
-      sequence++;
-      continue;
-    }
-    if (result !== 'ok' || msg.sequence > lastSequence) break;
+  for (let count = 1, sequence = 1; ; count++) {
+    let result = messages.readNext(sequence, msg);
+    for (; result === 'cold'; result = messages.readNext(sequence, msg)) await messages.warm();
+    if (result !== 'ok') break;
     addMsg(writer, msg);
     sequence = msg.sequence + 1;
     const bytes = writer.take();

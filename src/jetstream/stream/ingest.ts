@@ -22,7 +22,6 @@ import type { Deliverer } from '../../deliver/deliver.ts';
 import { traceDestHeader, traceDisabled } from '../../deliver/message-trace.ts';
 import type { StreamStore } from '../../store/stream-store.ts';
 import { type Subscription, type SubscriptionScope, scopes } from '../../subject/subscription.ts';
-import { isLiteral } from '../../subject/tokens.ts';
 import type { InboundMsg } from '../../wire/inbound-msg.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
 import type { LetterCopy } from '../context/letter-targets.ts';
@@ -303,10 +302,11 @@ export class StreamIngest implements StreamPart, IngestContext {
     return error;
   }
 
-  /** What is staged may push out others of its subject: there may be more room than the store says. */
+  /** Removals that wait, or staged messages that push out others of their subject, may make more room than the store says. */
   get mayMakeRoom(): boolean {
     const { store, config } = this.stream;
-    return this.rules.discardNew && config.max_msgs_per_subject > 0n && store.stagedCount > 0;
+    if (!this.rules.discardNew) return false;
+    return store.isEnforcing || (config.max_msgs_per_subject > 0n && store.stagedCount > 0);
   }
 
   refusal(subject: string, header: number, payload: number, rollup: boolean): ApiError | undefined {
@@ -448,7 +448,6 @@ export class StreamIngest implements StreamPart, IngestContext {
 
   subjectSequence(filter: string): number {
     const { store } = this.stream;
-    if (isLiteral(filter)) return store.stagedSubjectSequence(filter);
     const found = store.stagedMatch(filter);
     if (found === undefined) throw new ColdRead(0, filter);
     return found;

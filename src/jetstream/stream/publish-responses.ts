@@ -1,7 +1,7 @@
 /**
  * What a stream sends to its publishers, in the order in which it was decided: acknowledgements, errors, republished
- * messages. An entry leaves when the sequence that it depends on is on disk. After a rollup, entries also wait until
- * the old messages are removed.
+ * messages. An entry leaves when the sequence that it depends on is on disk, and the messages that it
+ * pushes out, by a limit or as a rollup, are removed.
  */
 
 import { goJson } from '../../base/go-json.ts';
@@ -148,9 +148,8 @@ export class PublishResponses {
     const { store } = this.stream;
     // Sequences that failed, or were given to nothing, are nothing to wait for.
     if (store.stagedCount === 0) this.applied = store.stagedLastSequence;
-    const gate = this.gates[0];
-    const through = gate === undefined ? this.applied : Math.min(this.applied, gate - 1);
-    this.queue.flush(through, this.writer);
+    const gate = Math.min(this.gates[0] ?? Number.POSITIVE_INFINITY, store.unconfirmedFrom);
+    this.queue.flush(gate > this.applied ? this.applied : gate - 1, this.writer);
   }
 
   onStored(sequence: number): void {

@@ -49,7 +49,7 @@ export class PublishValidator implements LateHost {
   process(msg: DeferredMsg): void {
     const { inflow, sequence } = msg;
     const { store } = this;
-    if (msg.isMarker === true && store.stagedSubjectSequence(msg.subject) > 0) return;
+    if (msg.isMarker === true && store.stagedSubjectSequence(msg.subject) !== 0) return;
     if (inflow === undefined) {
       this.validate(msg);
       return;
@@ -101,9 +101,13 @@ export class PublishValidator implements LateHost {
       error = this.ingest.refusal(c.subject, c.headerSize, c.payload.length, c.rollup !== '');
       if (error !== undefined && this.ingest.mayMakeRoom) throw new ColdRead(0);
     }
-    if (error === undefined) stager.stage(c, place);
-    else responses.error(c.reply, error);
-    if (error !== undefined && !place.internal) this.ingest.refusals.note(error);
+    if (error === undefined) {
+      stager.prepare(c);
+      stager.stage(c, place);
+      return undefined;
+    }
+    responses.error(c.reply, error);
+    if (!place.internal) this.ingest.refusals.note(error);
     return error;
   }
 

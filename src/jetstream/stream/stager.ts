@@ -82,7 +82,9 @@ export class Stager {
   /** Last messages by subject that are staged, where counters or schedules need their content. */
   private readonly staged = new Map<string, RememberedMsg>();
   /** The subjects with a rollup in the newest commit batch that has any. */
-  private rolledUp: { readonly applied: Promise<void>; readonly subjects: Set<string> } | undefined;
+  private rolledUp:
+    | { readonly applied: Promise<unknown>; readonly subjects: Set<string> }
+    | undefined;
 
   constructor(ingest: IngestView) {
     this.ingest = ingest;
@@ -109,11 +111,18 @@ export class Stager {
     this.finish(c, sequence, 0);
   }
 
+  /** Call it before `stage`. The copy that is republished names the message before it, so this may throw ColdRead. */
+  prepare({ subject }: Candidate): void {
+    if (this.rules.republish === undefined) return;
+    if (this.ingest.stream.store.stagedSubjectSequence(subject) === undefined)
+      throw new ColdRead(0, subject);
+  }
+
   stage(c: Candidate, place: Place): void {
     const { msg, rules, ingest } = this;
     const { store } = ingest.stream;
     const republishAs = rules.republish && this.republishSubject(c.subject);
-    const before = republishAs === undefined ? 0 : store.stagedSubjectSequence(c.subject);
+    const before = republishAs === undefined ? 0 : (store.stagedSubjectSequence(c.subject) ?? 0);
     if (place.sequence > 0) this.skipThrough(place.sequence - 1);
     ingest.clock.stamp(place, msg);
     msg.setPlain(c.subject, c.header, c.payload);
@@ -216,7 +225,8 @@ export class Stager {
   /** The last message of a literal subject, staged ones included. Throws ColdRead. */
   lastMessage(subject: string): LastMessage | undefined {
     const { store } = this.ingest.stream;
-    const sequence = store.stagedSubjectSequence(subject);
+    const sequence = store.stagedMatch(subject);
+    if (sequence === undefined) throw new ColdRead(0, subject);
     if (sequence === 0) return undefined;
     const staged = this.staged.get(subject);
     if (staged?.sequence === sequence) return staged;

@@ -270,7 +270,7 @@ export class StreamTimers implements StreamPart {
   private async load(poll: () => string, sequence: number, subject = ''): Promise<boolean> {
     const { store } = this.stream;
     let result = poll();
-    for (let tries = 0; result === 'cold' && tries < warmTries; tries++) {
+    while (result === 'cold') {
       await (subject === '' ? store.warm(sequence) : store.warmLast(subject));
       if (this.stream.closed) return false;
       result = poll();
@@ -279,7 +279,6 @@ export class StreamTimers implements StreamPart {
   }
 }
 
-const warmTries = 8;
 const nothing = Buffer.alloc(0);
 const anywhere = { sequence: 0, timeHi: 0, timeLo: 0 };
 

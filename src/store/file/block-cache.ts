@@ -10,6 +10,7 @@
 
 import type { Scheduler } from '../../platform/clock.ts';
 import { storeSizes } from '../sizes.ts';
+import type { Block } from './block.ts';
 import type { Segment } from './segment.ts';
 import { SingleRecords } from './single-records.ts';
 
@@ -28,6 +29,8 @@ export class BlockCache {
   bytes = 0;
   /** Few and small, so they do not count. */
   readonly singles = new SingleRecords();
+  /** The compressed block that was decoded last. Its segments stay, because one of them costs as much as all. */
+  decoded: Block | undefined = undefined;
   private newest: Segment | undefined = undefined;
   private oldest: Segment | undefined = undefined;
   /** The newest of those that nobody read since the last sweep; all older ones rest, too. */
@@ -124,7 +127,7 @@ export class BlockCache {
     // The newest is about to be read: it stays even when it is larger than the cache.
     while (this.bytes > this.bytesMax && candidate !== undefined && candidate !== this.newest) {
       const { newer } = candidate;
-      if (!candidate.pinned) this.evict(candidate);
+      if (!candidate.pinned && candidate.block !== this.decoded) this.evict(candidate);
       candidate = newer;
     }
   }
@@ -141,6 +144,7 @@ export class BlockCache {
     }
     // The newest may be read all the time.
     this.resting = this.newest?.older;
+    this.decoded = undefined;
     this.singles.clear();
     this.spares.length = 0;
     this.leaving.length = 0;

@@ -73,18 +73,22 @@ export class BlockLife {
 
   /** Something must remember the last sequence before the block goes. */
   private async retireLast(block: Block): Promise<void> {
-    const { core, staging, remover } = this.parts;
-    while (!core.closed) {
-      staging.position(core.lastSequence, core.lastHi, core.lastLo);
-      const kept = await staging
-        .act(() => {})
-        .then(
-          () => true,
-          () => false,
-        );
-      if (kept) break;
+    const { core, remover } = this.parts;
+    for (let isKept = false; !isKept && !core.closed; ) {
+      isKept = await this.keepPosition().then(
+        () => true,
+        () => false,
+      );
     }
     remover.add(block);
+  }
+
+  /** Writes the stream's last sequence into the last block, unless a message has it. The record is a tombstone. */
+  keepPosition(): Promise<void> {
+    const { core, staging } = this.parts;
+    if (core.blockOf(core.lastSequence) !== undefined) return Promise.resolve();
+    staging.position(core.lastSequence, core.lastHi, core.lastLo);
+    return staging.stream.act();
   }
 
   /** The tail has dead bytes only, and many: another block takes the position. */
@@ -94,19 +98,6 @@ export class BlockLife {
     tail.roll(staging.lastRecord);
     const index = core.blocks.indexOf(block);
     if (index >= 0) this.retire(index);
-  }
-
-  /** These left the stream by a purge of everything; the journal's note of it may go when their files did. */
-  onPurged(blocks: readonly Block[]): void {
-    const { core, remover, staging } = this.parts;
-    for (const block of blocks) remover.add(block);
-    remover.idle().then(
-      () => {
-        if (staging.purgedThrough > 0 || remover.pendingThrough > 0) return;
-        core.parts.committer.dropNotes(core.noteKey);
-      },
-      () => {},
-    );
   }
 
   /** A commit failed: blocks that nothing was applied to never were, the last other one ends where it was applied. */

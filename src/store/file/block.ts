@@ -63,6 +63,10 @@ export class Block {
   closed = false;
   /** It left the stream: its file is being removed. */
   removed = false;
+  /** The number of snapshots that still have to read removed messages in it. Its file stays until then. */
+  readers = 0;
+  /** The older blocks for which its last compaction had to keep tombstones. */
+  buries: readonly Block[] = [];
   /** The file was rewritten or found damaged: what is loading must start again. */
   generation = 0;
   readonly starts: number[] = [];
@@ -88,6 +92,10 @@ export class Block {
   get key(): HighwayKey {
     this.hashKey ??= HighwayKey.from(`${this.streamName}-${this.number}`);
     return this.hashKey;
+  }
+
+  get isReadable(): boolean {
+    return !this.removed || this.readers > 0;
   }
 
   /** A live message has this sequence. */

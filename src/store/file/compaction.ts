@@ -3,8 +3,9 @@
  * erased or unreadable bytes, and to compress, if the stream is configured so. It works on one block at a time, in
  * pieces. The new file replaces the old one by rename, after the journal has released it (`retire`).
  *
- * Dead, erased and skipped messages are dropped, and tombstones whose message is in no older block. A block with the
- * stream's last sequence keeps the record for it. Afterwards the table of segments is complete.
+ * Dead, erased and skipped messages are dropped, and tombstones whose message is in no older block. Records that have the
+ * stream's last sequence stay, and so do removed messages that a snapshot still has to read. A block without messages is
+ * rewritten for its tombstones, and leaves the stream if it needs none. Afterwards the table of segments is complete.
  *
  * If something is written to the block meanwhile (an erasure), the result is discarded, and the next round begins
  * again.
@@ -15,8 +16,8 @@ import { encodeS2Block } from '../../codec/s2-block.ts';
 import { compressBlockInSteps, isCompressedBlock } from '../format/block-compression.ts';
 import { storeSizes } from '../sizes.ts';
 import type { Block } from './block.ts';
+import type { BlockLife } from './block-life.ts';
 import { SubjectCounter } from './block-subjects.ts';
-import type { GoneKeeper } from './gone-keeper.ts';
 import type { Loader } from './loader.ts';
 import { kindAt, recordKinds, sequenceAt, sizeAt, timeHiAt, timeLoAt } from './record.ts';
 import type { Remover } from './remover.ts';
@@ -37,16 +38,22 @@ interface Rewritten {
   lastHi: number;
   lastLo: number;
   tombstones: number;
+  /** The older blocks that its tombstones are for. */
+  readonly buries: Set<Block>;
+  /** Removed messages that stay for a snapshot. */
+  readonly dead: Set<number>;
 }
+
+type Life = Pick<BlockLife, 'keepPosition' | 'onEmptied'>;
 
 export class Compaction {
   private readonly core: StoreCore;
   private readonly loader: Loader;
   private readonly remover: Remover;
-  private readonly gone: GoneKeeper;
+  private readonly life: Life;
 
-  constructor(core: StoreCore, loader: Loader, remover: Remover, gone: GoneKeeper) {
-    this.gone = gone;
+  constructor(core: StoreCore, loader: Loader, remover: Remover, life: Life) {
+    this.life = life;
     this.core = core;
     this.remover = remover;
     this.loader = loader;
@@ -60,10 +67,12 @@ export class Compaction {
   }
 
   private wants(block: Block): boolean {
-    if (!block.closed || block.removed || block.msgs === 0) return false;
+    if (!block.closed || block.removed) return false;
     if (block.pendingOverwrites > 0) return false;
     if (block.appliedSize !== block.size || block.unfit) return false;
     if (block.mustCompact) return true;
+    if (block.readers > 0) return false;
+    if (block.msgs === 0) return !block.compact || block.buries.some(isBare);
     if (this.core.config.compression === 's2' && block.fileSize < 0 && !block.compressed)
       return true;
     if (block.size < storeSizes.compactBytesMin) return false;
@@ -77,12 +86,19 @@ export class Compaction {
     await this.loader.completeTable(block);
     // It may be compressed already.
     if (!this.wants(block)) return true;
+    if (this.endsWithDeadLast(block)) await this.life.keepPosition();
     const must = block.mustCompact;
     // What is to go from now on waits for the next round.
     block.mustCompact = false;
-    const done = await this.rewrite(block, must);
+    const done = await this.rewrite(block);
     if (!done && must) block.mustCompact = true;
     return done;
+  }
+
+  /** The record of the stream's last sequence is about to be dropped, and may have no tombstone. */
+  private endsWithDeadLast(block: Block): boolean {
+    const { lastSequence } = this.core;
+    return block.lastSequence === lastSequence && !block.holds(lastSequence);
   }
 
   /** No file says that compression was tried in vain, and a start must not try all such blocks again. */
@@ -93,19 +109,26 @@ export class Compaction {
     block.compressed = isCompressedBlock(head) || encodeS2Block(head).length > head.length * 0.95;
   }
 
-  private async rewrite(block: Block, must: boolean): Promise<boolean> {
+  private async rewrite(block: Block): Promise<boolean> {
     const { generation, overwrites, msgs } = block;
     const same = () =>
       !block.removed && block.generation === generation && block.overwrites === overwrites;
     const made = await this.copy(block);
     if (made === undefined || !same()) return false;
+    if (msgs === 0 && made.tombstones === 0 && made.dead.size === 0) return this.retire(block);
     const bytes = await this.encode(block, made);
-    if (!same() || !((await this.gone.beforeDropping()) || must)) return false;
+    if (!same()) return false;
     return this.replace(block, bytes.file, same, () => {
       this.install(block, made, bytes);
       // Only what died since is left to win.
-      block.compact = block.msgs === msgs;
+      block.compact = block.msgs === msgs && made.dead.size === 0;
     });
+  }
+
+  private retire(block: Block): boolean {
+    block.tombstones = 0;
+    this.life.onEmptied(block);
+    return true;
   }
 
   // ---- copying ----
@@ -120,6 +143,8 @@ export class Compaction {
       lastHi: 0,
       lastLo: 0,
       tombstones: 0,
+      buries: new Set(),
+      dead: new Set(),
     };
     // To count them later, all of a compressed block would have to be decoded.
     const counter = this.core.config.compression === 's2' ? SubjectCounter.of(block) : undefined;
@@ -161,19 +186,25 @@ export class Compaction {
     const { view } = segment;
     const kind = kindAt(view, at);
     const sequence = sequenceAt(view, at);
-    if (kind === recordKinds.tombstone) {
-      const needed = sequence < block.firstSequence && this.inOlderBlock(block, sequence);
-      if (needed) made.tombstones++;
-      return needed;
-    }
-    if (kind === recordKinds.message && block.holds(sequence)) {
-      if (sequence <= made.lastSequence) return false;
-      this.noteLast(made, sequence, view, at);
-      return true;
-    }
-    // Nobody else may remember the last sequence.
-    if (sequence !== this.core.lastSequence || kind === recordKinds.message) return false;
+    if (kind === recordKinds.tombstone) return this.keepsTombstone(block, sequence, made);
+    const isLive = block.holds(sequence);
+    if (kind === recordKinds.message) {
+      if (sequence <= made.lastSequence || !(isLive || this.core.snapshots.keeps(sequence)))
+        return false;
+      if (!isLive) made.dead.add(sequence);
+    } else if (sequence !== this.core.lastSequence) return false;
     this.noteLast(made, sequence, view, at);
+    return true;
+  }
+
+  private keepsTombstone(block: Block, sequence: number, made: Rewritten): boolean {
+    const { core } = this;
+    const older = core.blocks[core.blockFrom(sequence)];
+    const isInOlder = older !== undefined && older.number < block.number && !isBare(older);
+    if (isInOlder) made.buries.add(older);
+    // The file of a block that has left the stream may come back with a crash.
+    if (isInOlder || sequence <= this.remover.pendingThrough) made.tombstones++;
+    else return made.dead.has(sequence) || sequence >= core.lastSequence;
     return true;
   }
 
@@ -181,14 +212,6 @@ export class Compaction {
     made.lastSequence = sequence;
     made.lastHi = timeHiAt(view, at);
     made.lastLo = timeLoAt(view, at);
-  }
-
-  private inOlderBlock(block: Block, sequence: number): boolean {
-    // Its file may come back with a crash.
-    if (sequence <= this.remover.pendingThrough) return true;
-    const { blocks } = this.core;
-    const older = blocks[this.core.blockFrom(sequence)];
-    return older !== undefined && older.number < block.number;
   }
 
   // ---- the file ----
@@ -282,8 +305,14 @@ export class Compaction {
     block.fileSize = compressed ? file.length : -1;
     block.compressed = this.core.config.compression === 's2';
     block.tombstones = made.tombstones;
+    block.buries = [...made.buries];
     this.core.changes++;
     if (block.msgs === 0 || made.lastSequence >= block.lastSequence) return;
     block.endAt(made.lastSequence, made.lastHi, made.lastLo);
   }
+}
+
+/** The block has no record of a message any more. */
+function isBare({ removed, msgs, compact, unsettled }: Block): boolean {
+  return removed || (msgs === 0 && compact && !unsettled);
 }

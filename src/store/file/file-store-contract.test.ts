@@ -60,12 +60,8 @@ for (const [name, blockBytesMax, encryption] of [
         },
         async reopen(crash) {
           await until((rig.store as FileStreamStore).maintain());
-          // A crash may bring back what one of two limits took, or when the message that took its place went with its
-          // block; and age is looked at by the clock.
-          const { maxMsgs, maxBytes, maxMsgsPerSubject, maxAgeNs } = config;
-          const lost = maxMsgs > 0 || maxBytes > 0 || blockBytesMax < 1 << 20;
-          const exact = maxAgeNs === 0n && !(maxMsgsPerSubject > 0 && lost);
-          if (!crash || !exact) await until(rig.store.close());
+          // A start removes what has aged by the clock, which the model does not.
+          if (!crash || config.maxAgeNs > 0n) await until(rig.store.close());
           // The old store must have ended what it removes in the background.
           else await until(new Promise<void>((done) => platform.timers.after(1000, done)));
           rig.store = await open();

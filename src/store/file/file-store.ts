@@ -1,15 +1,21 @@
 /**
  * The file store of one stream, in nats-server's format, put together from its parts:
  *
- * - `stage` encodes records into the tail (staging.ts, tail.ts) and notes what they mean in a ring (staged-queue.ts). The
- *   committer collects the bytes and says when they are durable; then the ring is applied in order (apply.ts).
+ * - `stage` encodes records into the tail (staging.ts, tail.ts) and notes what they mean in a ring. What is removed is
+ *   decided in store/changes/. The committer collects the bytes and says when they are durable; then the ring is applied in
+ *   order (apply.ts).
  * - Blocks (block.ts) are small records; their bytes are cached in segments (segment.ts), loaded when asked for (loader.ts).
- *   Questions are answered from there (reader.ts, queries.ts).
+ *   Questions are answered from there (reader.ts, searches.ts, queries.ts).
  * - Files of blocks without live messages are removed in the background (remover.ts).
  */
 
 import { runAll } from '../../base/run-all.ts';
 import { removeTree } from '../../platform/files/read-if-there.ts';
+import { hasLimits } from '../changes/limits.ts';
+import { stagedKinds } from '../changes/staged-queue.ts';
+import { StagedStream } from '../changes/staged-stream.ts';
+import type { Removals } from '../changes/store-backend.ts';
+import { type StoredSize, StreamChanges } from '../changes/stream-changes.ts';
 import type { CommitBatch, CommitParticipant } from '../committer.ts';
 import { storeSizes } from '../sizes.ts';
 import type { StoredMsg } from '../stored-msg.ts';
@@ -24,10 +30,12 @@ import type {
   StoreConfig,
   StoreListener,
   StoreRefusal,
+  StoreSnapshot,
   StoreState,
   StreamStore,
 } from '../stream-store.ts';
 import { type SubjectPage, SubjectPages } from '../subject-pages.ts';
+import { AppliedBlocks } from './applied-blocks.ts';
 import { Applier } from './apply.ts';
 import type { Block } from './block.ts';
 import { BlockLife, nextBlock } from './block-life.ts';
@@ -35,24 +43,26 @@ import { blockBytesFor } from './block-size.ts';
 import { Compaction } from './compaction.ts';
 import { Damage } from './damage.ts';
 import { Expiry } from './expiry.ts';
-import { isLooser } from './gone-file.ts';
+import type { GoneMessages } from './gone-file.ts';
 import { GoneKeeper } from './gone-keeper.ts';
-import { LimitFloors } from './limit-floors.ts';
+import { HeadReader } from './head-reader.ts';
+import { KeptBlocks } from './kept-block.ts';
 import { Loader } from './loader.ts';
 import { Maintenance } from './maintenance.ts';
-import { Purger } from './purge.ts';
 import { Queries } from './queries.ts';
 import { Reader } from './reader.ts';
+import { recordBytesMax, recordSize } from './record.ts';
 import { readAllTtls } from './recovery.ts';
 import { leaveDirectory } from './removal.ts';
 import { Remover } from './remover.ts';
 import type { BlockEnd } from './restore-messages.ts';
-import { Rollups } from './rollups.ts';
-import { reasonCode, stagedKinds } from './staged-queue.ts';
+import { Searches } from './searches.ts';
+import type { Segment } from './segment.ts';
 import { Staging } from './staging.ts';
 import type { StoreCore } from './store-core.ts';
 import type { StoreKeys } from './store-keys.ts';
 import { Tail } from './tail.ts';
+import { UnfinishedNote } from './unfinished-note.ts';
 import { writeIndex } from './write-index.ts';
 
 export { BlockCache } from './block-cache.ts';
@@ -60,16 +70,16 @@ export { openFileStore } from './open-store.ts';
 export type { FileStoreParts, StoreEncryption } from './store-parts.ts';
 export { encodeStreamMeta, readStreamMeta, writeStreamMeta } from './stream-meta.ts';
 
-/** Last messages of subjects that are looked for on disk at a time; others wait until somebody asks. */
-const searchesMax = 64;
-
 export class FileStreamStore implements StreamStore, CommitParticipant {
   readonly storage = 'file';
   private readonly core: StoreCore;
   private readonly keys: StoreKeys;
   private readonly reader: Reader;
   private readonly loader: Loader;
-  private readonly floors: LimitFloors;
+  private readonly searches: Searches;
+  private readonly applied: AppliedBlocks;
+  private readonly stream: StagedStream<Segment>;
+  private readonly changes: StreamChanges;
   private readonly applier: Applier;
   private readonly queries: Queries;
   private readonly pages: SubjectPages;
@@ -81,8 +91,9 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
   private readonly staging: Staging;
   private readonly expiry: Expiry;
   private readonly life: BlockLife;
-  private readonly purger: Purger;
-  private readonly rollups: Rollups;
+  private readonly kept: KeptBlocks;
+  private readonly head: HeadReader;
+  private readonly unfinished: UnfinishedNote;
   private readonly gone: GoneKeeper;
   private readonly maintenance: Maintenance;
   private enlisted = false;
@@ -98,19 +109,10 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
       onBadSegment: (block) => this.onDamaged(block),
       onCutBlock: (block) => this.onDamaged(block),
     });
-    this.floors = new LimitFloors(core, this.reader, {
-      stageAgain: (sequence, hi, lo) => this.staging.position(sequence, hi, lo),
-      later: (work) => this.later(work),
-      warmWhile: (ask) => this.queries.warmWhile(ask),
-    });
-    const onLoadFailed = (block: Block, error: Error): void => {
-      if (!block.removed && !core.closed) core.listener.onLimitsStalled?.(block.file.path, error);
-    };
-    this.applier = new Applier(core, this.reader, this.loader, this.floors, {
+    const { reader, loader } = this;
+    this.applier = new Applier(core, {
       onEmptied: (block) => this.life.onEmptied(block),
-      onLoadFailed,
-      onEnforced: () => this.settleHead(),
-      onLastGone: (subject) => this.findLast(subject),
+      keep: (block, sequence) => this.kept.keep(block, sequence, sequence),
     });
     this.damage = new Damage(core, {
       dropLost: (block, sequence) => this.applier.dropLost(block, sequence),
@@ -118,29 +120,57 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
         if (block === this.tail.block) this.tail.roll(this.staging.lastRecord);
       },
     });
-    this.queries = new Queries(core, this.reader, this.loader);
+    this.searches = new Searches(core, reader, loader);
+    this.queries = new Queries(core, reader, loader, this.searches);
     const { clock } = core.parts;
     this.pages = new SubjectPages(core.subjects.index, this.reader.questions, () =>
       clock.monotonicMs(),
     );
-    this.remover = new Remover(core, () => this.gone.beforeDropping());
+    this.remover = new Remover(core, {
+      beforeGap: () => this.gone.beforeGap(),
+      onDrained: () => {
+        // The note of a purge of everything is needed until the files are gone.
+        if (!this.stream.isPurging) core.parts.committer.dropNotes(core.noteKey);
+      },
+    });
     this.tail = new Tail(
       { cache: core.cache, nextBlock: (last) => nextBlock(core, keys, last, this.keyFiles) },
       core.tailBlock() ?? nextBlock(core, keys, core.lastSequence, this.keyFiles),
       core.lastSequence,
       core.parts.blockBytesMax ?? blockBytesFor(core.config, core.parts.encryption !== undefined),
     );
-    this.staging = new Staging(core, this.reader, this.floors, this.tail, {
-      enlist: () => this.enlist(),
-      later: (work) => this.later(work),
-      warm: (sequence) => this.warm(sequence),
+    const applied = new AppliedBlocks({
+      core,
+      reader,
+      searches: this.searches,
+      queries: this.queries,
+      dropLost: (block, sequence) => this.applier.dropLost(block, sequence),
+    });
+    const stream = new StagedStream<Segment>(applied, () => this.enlist());
+    this.applied = applied;
+    this.stream = stream;
+    this.staging = new Staging({
+      core,
+      reader,
+      applied,
+      stream,
+      tail: this.tail,
       rewrite: (block) => this.later(() => this.maintenance.rewrite(block)),
     });
-    this.gone = new GoneKeeper(core, this.staging, this.floors);
-    this.expiry = new Expiry(core, this.reader, this.loader, {
-      isRemoving: (sequence) => this.staging.removing.has(sequence),
-      stageRemove: (sequence, reason) => this.staging.remove(sequence, reason, false),
-      onLoadFailed,
+    this.changes = new StreamChanges(core.config, {
+      stream,
+      removals: this.removals(),
+      filterSets: reader.filterSets,
+      turns: core.turns,
+      tailSequence: () => this.staging.lastRecord,
+    });
+    this.gone = new GoneKeeper(core, stream);
+    this.unfinished = new UnfinishedNote(core.parts, keys);
+    this.head = new HeadReader(core, loader);
+    this.expiry = new Expiry(core, reader, loader, {
+      isRemoving: (sequence) => this.changes.isRemoving(sequence),
+      stageRemove: (sequence, reason) => this.changes.remove(sequence, reason, false),
+      onLoadFailed: (block, error) => this.onLoadFailed(block, error),
     });
     this.life = new BlockLife({
       core,
@@ -150,21 +180,57 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
       remover: this.remover,
       later: (work) => this.later(work),
     });
-    this.purger = new Purger(core, this.reader, this.loader, this.staging, {
-      onPurged: (blocks) => this.life.onPurged(blocks),
-      countThrough: async (set, through) => {
-        await this.staging.act(() => {});
-        return this.queries.countThrough(set, through);
-      },
-    });
-    this.rollups = new Rollups(core, this.staging);
     this.maintenance = new Maintenance(
       core,
       keys,
-      this.loader,
-      new Compaction(core, this.loader, this.remover, this.gone),
-      () => this.tail.block,
+      loader,
+      new Compaction(core, loader, this.remover, this.life),
+      { tail: () => this.tail.block, beforeIndex: () => this.gone.catchUp() },
     );
+    this.kept = new KeptBlocks({
+      snapshots: core.snapshots,
+      reader,
+      loader,
+      onReleased: () => {
+        this.remover.onReleased();
+        this.maintenance.wake();
+      },
+    });
+  }
+
+  private removals(): Removals {
+    const { staging, core } = this;
+    return {
+      removeFound: (found, reason) => staging.removeFound(found, reason),
+      remove: (sequence, reason, erase) => staging.remove(sequence, reason, erase),
+      removeAll: () => this.removeAll(),
+      skip: (through) => staging.skip(through, 0, 0),
+      onNotRemoved: (sequence, reason) => {
+        if (reason === 'ttl') core.timed.addExpiry(sequence, 1, 0, 0);
+        if (reason === 'age') this.expiry.reset();
+      },
+      onLimitsStalled: (error) => this.onLoadFailed(this.applied.loading, error),
+    };
+  }
+
+  private onLoadFailed(block: Block | undefined, error: Error): void {
+    const { closed, listener, parts } = this.core;
+    if (!closed && block?.removed !== true)
+      listener.onLimitsStalled?.(block?.file.path ?? parts.path, error);
+  }
+
+  /** The blocks go without a look at their messages, so the listener has to do without hearing of each. */
+  private removeAll(): Promise<number> | undefined {
+    const { core } = this;
+    if (core.msgs === 0 || core.listener.onPurged === undefined) return undefined;
+    return this.staging.purgeAll((firstBlock, through) => {
+      const { msgs, bytes } = core;
+      const blocks = core.blocks.splice(0, core.blockNumbered(firstBlock));
+      if (!core.snapshots.isEmpty) for (const block of blocks) this.kept.keepAll(block);
+      core.forgetMessages();
+      for (const block of blocks) this.remover.add(block);
+      core.listener.onPurged?.(through, msgs, bytes);
+    });
   }
 
   get listener(): StoreListener {
@@ -176,9 +242,9 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
   }
 
   /** First steps of a store that was opened: the first sequence it must have, what limits and age say. */
-  async begin(): Promise<void> {
+  async begin(gone: GoneMessages | undefined): Promise<void> {
     const { core } = this;
-    await this.gone.begin();
+    await this.gone.begin(gone);
     const first = core.config.firstSequence;
     if (first > 1 && core.lastSequence < first - 1) this.staging.position(first - 1, 0, 0);
     const { prior } = core;
@@ -188,9 +254,7 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     }
     for (const block of core.suspects) this.onDamaged(block);
     core.suspects.clear();
-    this.applier.enforceSubjects();
-    this.applier.enforce();
-    await this.applier.settled();
+    await this.finishChanges();
     const ages = core.config.maxAgeNs > 0n && core.config.subjectDeleteMarkerTtlNs <= 0n;
     if (core.rebuilt && ages && core.parts.keepsExpired !== true) await this.expireNow();
     for (const block of core.leftovers) this.remover.add(block);
@@ -199,6 +263,26 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     await this.remover.idle();
     if (this.remover.pendingThrough === 0) core.parts.committer.dropNotes(core.noteKey);
     this.maintenance.wake();
+  }
+
+  /** Completes the purges and limits that a crash has interrupted. */
+  private async finishChanges(): Promise<void> {
+    const { core, applied, changes } = this;
+    const unfinished = this.unfinished.read();
+    const ahead: StoredSize[] = [];
+    const from = hasLimits(core.config) ? unfinished?.limitedThrough : undefined;
+    for (let at = (from ?? core.lastSequence) + 1; at <= core.lastSequence; ) {
+      const result = applied.next(at, this.reader.all);
+      const { sequence, subject, size } = applied.found;
+      if (result === 'none') break;
+      at = result === 'ok' ? sequence + 1 : sequence;
+      if (result === 'ok') ahead.push({ sequence, subject, size });
+      else await applied.load();
+    }
+    changes.resume(unfinished, ahead);
+    this.unfinished.onResumed();
+    await changes.settled();
+    if (this.unfinished.isThere) await this.stream.act();
   }
 
   /** As nats-server does when it opens a stream: nobody hears of it. */
@@ -242,11 +326,13 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
   }
 
   get stagedCount(): number {
-    return this.staging.queue.length;
+    return this.staging.queue.length + this.changes.length;
   }
 
   stage(msg: NewMsg): number {
-    return this.staging.stage(msg);
+    const sequence = this.staging.stage(msg);
+    this.changes.onMessage(sequence, msg.subject, this.staging.lastSize);
+    return sequence;
   }
 
   stageSkip(through: number, timeHi: number, timeLo: number): void {
@@ -254,15 +340,15 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
   }
 
   stageRemove(sequence: number, reason: RemovalReason, erase = false): boolean {
-    return this.staging.remove(sequence, reason, erase);
+    return this.changes.remove(sequence, reason, erase);
   }
 
-  stagedSubjectSequence(subject: string): number {
-    return this.queries.stagedSubjectSequence(subject, this.staging);
+  stagedSubjectSequence(subject: string): number | undefined {
+    return this.stream.lastOfSubject(subject);
   }
 
   stagedMatch(filter: string): number | undefined {
-    return this.queries.stagedMatch(filter, this.staging);
+    return this.changes.lastMatch(filter);
   }
 
   /** `rollup`: the message will remove the others of its subject. */
@@ -272,15 +358,16 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     payloadSize: number,
     rollup = false,
   ): StoreRefusal | undefined {
-    return this.staging.refusal(subject, headerSize, payloadSize, rollup);
+    const size = recordSize(subject.length, headerSize, payloadSize);
+    return size > recordBytesMax ? 'tooLarge' : this.changes.refusal(subject, size, rollup);
   }
 
   purge(request: PurgeRequest): Promise<number> {
-    return this.purger.purge(request);
+    return this.changes.purge(request);
   }
 
-  stageRollup(subject: string): Promise<void> | undefined {
-    return this.rollups.stage(subject);
+  stageRollup(subject: string): Promise<unknown> {
+    return this.changes.rollUp(subject);
   }
 
   // ---- committing ----
@@ -295,10 +382,11 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     this.enlisted = false;
     const { staging } = this;
     const { queue } = staging;
-    this.rollups.onTaken();
+    this.changes.onCollect();
     queue.collected = queue.cut(storeSizes.changesPerBatch);
     for (const { path, bytes } of this.keyFiles.splice(0)) batch.replace(path, bytes);
-    for (const note of staging.notes.splice(0)) batch.note(this.core.noteKey, note);
+    this.gone.collect(batch);
+    this.unfinished.collect(batch, this.changes.unfinished());
     staging.collectOthers(batch);
     if (queue.collected === queue.tail) this.tail.collect(batch);
     else {
@@ -311,11 +399,12 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     const { staging, applier } = this;
     const { queue } = staging;
     this.tail.committed();
+    this.changes.onCommitted();
     const end = queue.collected;
     this.core.listener.onApplying?.(true);
     while (queue.head < end) {
       const at = queue.head & queue.mask;
-      staging.leaving(at);
+      staging.onLeaving(at);
       switch (queue.kinds[at]) {
         case stagedKinds.message:
           applier.message(queue, at);
@@ -334,13 +423,19 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
       queue.shift();
     }
     this.core.listener.onApplying?.(false);
-    staging.applied();
-    this.floors.settle();
+    if (applier.limitedBytes > 0) this.readAhead();
     if (applier.markersDue.size > 0) this.offerMarkers();
     this.life.sweep();
     this.settleHead();
     if (this.tail.block.file.sealed) this.tail.roll(staging.lastRecord);
     this.maintenance.wake();
+  }
+
+  private readAhead(): void {
+    const { maxMsgs, maxBytes, discard } = this.core.config;
+    if (discard === 'old' && (maxMsgs > 0 || maxBytes > 0))
+      this.head.follow(this.applier.limitedBytes);
+    this.applier.limitedBytes = 0;
   }
 
   announce(): void {
@@ -358,19 +453,12 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     });
   }
 
-  /** Expectations on a subject are answered without waiting: its last sequence must be known soon. */
-  private findLast(subject: string): void {
-    const { reader } = this;
-    if (reader.last(subject) !== 'cold' || this.works.size >= searchesMax) return;
-    this.later(() => this.warmLast(subject));
-  }
-
   /** Asks for markers of subjects that are still without a message. */
   private offerMarkers(): void {
     const subjects = [...this.applier.markersDue];
     this.applier.markersDue.clear();
     for (const subject of subjects) {
-      if (this.stagedSubjectSequence(subject) === 0) {
+      if (this.stream.countOf(subject) === 0) {
         this.core.listener.onMarkerDue(subject, 'MaxAge');
       }
     }
@@ -378,24 +466,18 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
 
   onFailed(error: Error): void {
     const { core } = this;
-    this.wheelAgain();
     this.expiry.reset();
     core.timed.schedules.release();
     this.life.dropStaged();
-    this.rollups.onTaken();
-    this.staging.drop(error);
+    this.gone.onFailed();
+    this.unfinished.onFailed();
+    this.dropStaged(error);
     core.listener.onFailed(error);
   }
 
-  /** Removals by TTL that did not come to pass are due still. */
-  private wheelAgain(): void {
-    const { queue } = this.staging;
-    const ttl = reasonCode('ttl');
-    for (let n = queue.head; n < queue.tail; n++) {
-      const at = n & queue.mask;
-      if (queue.kinds[at] !== stagedKinds.remove || queue.reasons[at] !== ttl) continue;
-      this.core.timed.addExpiry(queue.sequences[at]!, 1, 0, 0);
-    }
+  private dropStaged(error: Error): void {
+    this.staging.onDropped();
+    this.changes.drop(error, this.core.config);
   }
 
   // ---- in the background ----
@@ -415,7 +497,11 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
   }
 
   get isEnforcing(): boolean {
-    return this.applier.isEnforcing;
+    return this.changes.length > 0;
+  }
+
+  get unconfirmedFrom(): number {
+    return this.changes.unconfirmedFrom;
   }
 
   get config(): StoreConfig {
@@ -428,10 +514,8 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
   }
 
   async settled(): Promise<void> {
-    while (this.works.size > 0) await Promise.all(this.works);
-    if (this.staging.queue.length > 0) await this.staging.act(() => {});
-    await this.applier.settled();
-    while (this.works.size > 0) await Promise.all(this.works);
+    await this.changes.settled();
+    if (this.works.size > 0) await Promise.all(this.works);
   }
 
   // ---- reading ----
@@ -457,12 +541,16 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     if (block !== undefined) await this.loader.loadSingle(block, sequence);
   }
 
-  warmNext(from: number, filters: readonly string[]): Promise<void> {
-    return this.queries.warmNext(from, this.reader.filterSets.of(filters));
+  warmNext(from: number, filters: readonly string[], isWanted?: () => boolean): Promise<void> {
+    return this.searches.warmNext(from, this.reader.filterSets.of(filters), isWanted);
   }
 
-  warmLast(filter: string): Promise<void> {
-    return this.queries.warmWhile(() => this.reader.last(filter));
+  warmLast(filter: string, isWanted?: () => boolean): Promise<void> {
+    return this.searches.warmLast(filter, isWanted);
+  }
+
+  snapshot(filters: readonly string[], through: number): StoreSnapshot {
+    return this.core.snapshots.take(this, filters, this.reader.filterSets.of(filters), through);
   }
 
   subjects(filter: string, page: SubjectPage): Promise<number> {
@@ -528,19 +616,17 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
   // ---- life ----
 
   async updateConfig(config: StoreConfig, change?: ConfigChange): Promise<void> {
-    const { core, staging } = this;
-    const before = staging.config;
-    staging.config = config;
-    const done = staging.act(() => {
-      this.applyConfig(config);
-      change?.apply();
+    const before = this.changes.config;
+    await this.changes.updateConfig(config, () => {
+      const done = this.stream.act(() => {
+        this.core.config = config;
+        this.expiry.reset();
+        change?.apply();
+      });
+      if (change !== undefined) this.staging.collectWith((batch) => change.collect(batch));
+      return done;
     });
-    if (change !== undefined) staging.collectWith((batch) => change.collect(batch));
-    await done;
-    await this.applier.settled();
     if (config.allowMsgTtl && !before.allowMsgTtl) await this.followTtls();
-    // The change is durable, and is answered with that, also when this fails.
-    if (isLooser(before, config) && core.lastSequence > core.msgs) await this.gone.save();
   }
 
   /** What cannot be read now keeps its messages. */
@@ -553,15 +639,6 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     core.listener.onCommitted();
   }
 
-  private applyConfig(config: StoreConfig): void {
-    const before = this.core.config.maxMsgsPerSubject;
-    const now = config.maxMsgsPerSubject;
-    this.core.config = config;
-    this.expiry.reset();
-    this.applier.enforce();
-    if (now > 0 && (before <= 0 || now < before)) this.applier.enforceSubjects();
-  }
-
   get usedBytes(): number {
     return this.core.bytes;
   }
@@ -570,15 +647,18 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
   async close(): Promise<void> {
     const { core } = this;
     let complete = false;
+    core.isClosing = true;
+    core.snapshots.close();
     await runAll([
       async () => {
         // What was applied may have staged another tombstone.
         do await this.settled();
-        while (this.staging.queue.length > 0);
+        while (!this.isSettled);
         complete = true;
       },
       () => this.maintenance.stop(),
-      () => this.applier.settled(),
+      () => this.settled().catch(() => {}),
+      () => (complete ? this.gone.catchUp() : undefined),
       () => this.remover.idle(),
       () => (complete && (core.changes > 0 || core.rebuilt) ? this.writeIndex() : undefined),
     ]).finally(() => {
@@ -605,9 +685,11 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
 
   async destroy(): Promise<void> {
     const { core } = this;
+    core.isClosing = true;
     core.closed = true;
+    core.snapshots.close();
     await this.maintenance.stop();
-    this.staging.drop(new Error('the store was removed'));
+    this.dropStaged(new Error('the store was removed'));
     this.keyFiles = [];
     await this.remover.idle();
     const left = await leaveDirectory(core.parts);

@@ -1,10 +1,9 @@
 /**
  * Which messages of a stream are gone: `tnatsd-gone.db` beside index.db. nats-server ignores this file.
  *
- * Limits write no tombstones, so a rebuild has to find out again what they took. It cannot do that after a limit was raised, or
- * after the records that tell of it (limit-floors.ts) were dropped. The file is written before either can happen. A message that
- * is gone stays gone, so the file is right as long as the stream exists, for everything up to its last sequence. Per block it
- * has the number, the first and the last live message, and the missing ones between.
+ * Limits and age write no tombstones. This file and the journal's notes since it was written (gone-keeper.ts) say what they
+ * removed. A message that is gone stays gone, so the file is right as long as the stream exists, for everything up to its
+ * last sequence. Per block it has the number, the first and the last live message, and the missing ones between.
  */
 
 import { HighwayKey, hashedContent, withHash } from '../../codec/highway-hash.ts';
@@ -21,16 +20,12 @@ import type { FileStoreParts } from './store-parts.ts';
 export const goneName = 'tnatsd-gone.db';
 const magic = 0x31474e54;
 
-/** Whether there may be messages that the old limits took and the new ones would not. */
-export function isLooser(before: StoreConfig, now: StoreConfig): boolean {
-  const widens = (old: number, next: number) => old > 0 && (next <= 0 || next > old);
-  return (
-    widens(before.maxMsgs, now.maxMsgs) ||
-    widens(before.maxBytes, now.maxBytes) ||
-    widens(before.maxMsgsPerSubject, now.maxMsgsPerSubject) ||
-    (before.maxAgeNs > 0n && (now.maxAgeNs <= 0n || now.maxAgeNs > before.maxAgeNs)) ||
-    (before.discard === 'old' && now.discard === 'new')
-  );
+/** `path`: that of the stream's folder, relative to the store directory. */
+export const goneNotesKey = (path: string): string => `${path}/gone`;
+
+/** In such a stream, only deletes and purges empty a block that has others before it. */
+export function onlyFrontGoes({ retention, maxMsgsPerSubject }: StoreConfig): boolean {
+  return retention === 'limits' && maxMsgsPerSubject <= 0;
 }
 
 function keyOf(name: string): HighwayKey {
@@ -73,9 +68,23 @@ export class GoneMessages {
   through = 0;
   /** Ascending. */
   private readonly live: LivePart[] = [];
+  /** What the journal's notes add. */
+  private readonly noted = new SequenceSet();
+
+  /** Reads the file and the notes. */
+  static async read(parts: FileStoreParts): Promise<GoneMessages> {
+    const gone = await GoneMessages.readFile(parts);
+    for (const note of parts.committer.takeNotes(goneNotesKey(parts.path))) {
+      for (const from = new ByteReader(note, goneName); from.left > 0; ) {
+        const first = from.uvarint();
+        gone.noted.addRange(first, first + from.uvarint() - 1);
+      }
+    }
+    return gone;
+  }
 
   /** Knows nothing when there is no such file, or a damaged one. */
-  static async read(parts: FileStoreParts): Promise<GoneMessages> {
+  private static async readFile(parts: FileStoreParts): Promise<GoneMessages> {
     const path = `${parts.directory}/${storeNames.messages}/${goneName}`;
     const file = await readIfThere(parts, path);
     const gone = new GoneMessages();
@@ -103,12 +112,29 @@ export class GoneMessages {
     this.through = through;
   }
 
+  get hasNotes(): boolean {
+    return this.noted.size > 0;
+  }
+
+  /** How many sequences the file has as gone. */
+  get gaps(): number {
+    const countOf = ({ firstSequence, lastSequence, deleted }: LivePart): number =>
+      lastSequence - firstSequence + 1 - (deleted?.size ?? 0);
+    return this.live.reduce((gaps, part) => gaps - countOf(part), this.through);
+  }
+
+  /** Whether messages were removed after an index with these numbers was written. The blocks need not show that. */
+  outdates(lastSequence: number, msgs: number): boolean {
+    return this.hasNotes || (this.through === lastSequence && this.gaps > lastSequence - msgs);
+  }
+
   encode(name: string): Buffer {
     return encode(name, this.through, this.live);
   }
 
   /** It goes by the sequence alone, because a replica that was filled again has its messages in other blocks. */
   has(sequence: number): boolean {
+    if (this.hasNotes && this.noted.has(sequence)) return true;
     if (sequence > this.through) return false;
     const part = this.live[this.indexFrom(sequence)];
     if (part === undefined || sequence < part.firstSequence) return true;

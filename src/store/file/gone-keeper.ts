@@ -1,61 +1,151 @@
-/** Writes the file of gone messages (gone-file.ts) when a rebuild could otherwise bring back what limits took. */
+/**
+ * Records the removals that have no tombstone, those by limits and by age, so that a start reads them and need not work
+ * them out again.
+ *
+ * Each batch has a note in the journal with the sequences that it removes in this way. When the notes have grown, and at a
+ * clean shutdown, `tnatsd-gone.db` (gone-file.ts) takes their place.
+ */
+import { stagedKinds } from '../changes/staged-queue.ts';
+import type { StagedStream } from '../changes/staged-stream.ts';
+import type { CommitBatch } from '../committer.ts';
+import { ByteWriter } from '../format/byte-writer.ts';
 import { storeNames } from '../format/meta-files.ts';
-import { encodeGone, GoneMessages, goneName } from './gone-file.ts';
-import type { LimitFloors } from './limit-floors.ts';
-import type { Staging } from './staging.ts';
+import { storeSizes } from '../sizes.ts';
+import {
+  encodeGone,
+  type GoneMessages,
+  goneName,
+  goneNotesKey,
+  onlyFrontGoes,
+} from './gone-file.ts';
 import type { StoreCore } from './store-core.ts';
+
+/** What a note costs beside its content, in the journal and in memory. */
+const noteOverheadBytes = 64;
+
+/** What the file and the notes have. */
+interface Recorded {
+  /** How many sequences the file has as gone. */
+  gaps: number;
+  fileBytes: number;
+  notesBytes: number;
+}
+
+const writer = new ByteWriter(256);
 
 export class GoneKeeper {
   private readonly core: StoreCore;
-  private readonly staging: Staging;
-  private readonly floors: LimitFloors;
-  /** Messages were missing when the store was opened, and limits may have taken them. */
-  private readonly hadGaps: boolean;
-  /** How many removals the file knows of. */
-  private saved: number;
+  private readonly stream: StagedStream;
+  private readonly key: string;
+  private recorded: Recorded = { gaps: 0, fileBytes: 0, notesBytes: 0 };
+  /** The same before the batch that is under way. */
+  private readonly before: Recorded = { ...this.recorded };
+  /** The next batch writes the file; and the batch under way does. */
+  private isDue = false;
+  private isSaving = false;
 
-  constructor(core: StoreCore, staging: Staging, floors: LimitFloors) {
+  constructor(core: StoreCore, stream: StagedStream) {
     this.core = core;
-    this.staging = staging;
-    this.floors = floors;
-    this.hadGaps = core.lastSequence > core.msgs;
-    this.saved = this.hadGaps ? -1 : 0;
+    this.stream = stream;
+    this.key = goneNotesKey(core.parts.path);
   }
 
-  /** A file that has outlived the last messages must not speak of those that get their sequences. */
-  async begin(): Promise<void> {
+  /**
+   * Brings the file up to date with a store that was just opened. nats-server and older versions leave removals in
+   * index.db only, or imply them in tombstones. A file that has outlived the last messages must not speak of those that
+   * get their sequences.
+   */
+  async begin(found: GoneMessages | undefined): Promise<void> {
+    if (found === undefined) return;
     const { core } = this;
-    const { mode, afterCrash } = core.parts.committer;
-    const mayBeAhead = !core.rebuilt && afterCrash && mode === 'interval';
-    const through = mayBeAhead ? (await GoneMessages.read(core.parts)).through : core.goneThrough;
-    if (through > core.lastSequence) await this.save();
+    this.recorded = { gaps: found.gaps, fileBytes: 0, notesBytes: found.hasNotes ? 1 : 0 };
+    const isAhead = found.through > core.lastSequence;
+    if (isAhead || this.isBehind || (core.hasForeignIndex && this.lacksGaps)) await this.save();
   }
 
-  /** Dead records or tombstones are about to be dropped, while older blocks stay. False: the disk refused the file. */
-  async beforeDropping(): Promise<boolean> {
-    const { core, floors } = this;
-    const { maxMsgs, maxBytes, maxMsgsPerSubject } = core.config;
-    const isLimited = maxMsgs > 0 || maxBytes > 0 || maxMsgsPerSubject > 0;
-    if (!isLimited || floors.removals === this.saved || core.closed) return true;
-    return (floors.taken === 0 && !this.hadGaps) || this.save();
+  private get lacksGaps(): boolean {
+    return this.core.lastSequence - this.core.msgs !== this.recorded.gaps;
   }
 
-  /** False: the disk refused it. */
-  async save(): Promise<boolean> {
-    const { core, staging, floors } = this;
-    const path = `${core.parts.path}/${storeNames.messages}/${goneName}`;
-    const done = staging.act(() => {});
-    let known = this.saved;
-    staging.collectWith((batch) => {
-      known = floors.removals;
-      batch.replace(path, encodeGone(core));
-    });
-    try {
-      await done;
-    } catch {
-      return false;
+  /** There are notes, or limits may have removed messages that the file does not have. */
+  private get isBehind(): boolean {
+    const { maxMsgs, maxBytes, maxMsgsPerSubject, maxAgeNs } = this.core.config;
+    const isLimited = maxMsgs > 0 || maxBytes > 0 || maxMsgsPerSubject > 0 || maxAgeNs > 0n;
+    return this.isDue || this.recorded.notesBytes > 0 || (isLimited && this.lacksGaps);
+  }
+
+  /** Writes the file if it is behind. Never rejects: after a failure the notes stay, and the next batch tries again. */
+  async catchUp(): Promise<void> {
+    if (this.isBehind) await this.save();
+  }
+
+  /**
+   * Where blocks usually go from the front, a start takes one that is missing in the middle for damage (rebuild.ts), unless
+   * it finds that its messages were removed. Their tombstones do not stay for ever.
+   */
+  async beforeGap(): Promise<void> {
+    const { config, closed } = this.core;
+    if (!closed && onlyFrontGoes(config) && this.lacksGaps) await this.save();
+  }
+
+  private async save(): Promise<void> {
+    this.isDue = true;
+    if (this.core.parts.committer.refusal === undefined) await this.stream.act().catch(() => {});
+  }
+
+  /** Call it when the queue says what the batch takes. */
+  collect(batch: CommitBatch): void {
+    const { core, recorded } = this;
+    Object.assign(this.before, recorded);
+    // A large file is written less often, so that its cost for each removal stays the same.
+    const isGrown = recorded.notesBytes >= Math.max(storeSizes.goneNotesBytes, recorded.fileBytes);
+    this.isSaving = (this.isDue || isGrown) && core.parts.committer.refusal === undefined;
+    if (this.isSaving) this.addFile(batch);
+    const note = this.encodeRemovals();
+    if (note === undefined) return;
+    batch.note(this.key, note);
+    recorded.notesBytes += note.length + noteOverheadBytes;
+  }
+
+  /** The file has the applied state, which is that before this batch. */
+  private addFile(batch: CommitBatch): void {
+    const { core, recorded } = this;
+    const bytes = encodeGone(core);
+    batch.replace(`${core.parts.path}/${storeNames.messages}/${goneName}`, bytes);
+    batch.voidNotes(this.key);
+    recorded.gaps = core.lastSequence - core.msgs;
+    recorded.fileBytes = bytes.length;
+    recorded.notesBytes = 0;
+    this.isDue = false;
+  }
+
+  /** Runs of sequences, each as its first one and its length. Undefined: the batch has no such removal. */
+  private encodeRemovals(): Buffer | undefined {
+    const { head, collected, mask, kinds, segments, sequences } = this.stream.queue;
+    let first = 0;
+    let count = 0;
+    for (let number = head; number < collected; number++) {
+      const at = number & mask;
+      if (kinds[at] !== stagedKinds.remove || segments[at] !== undefined) continue;
+      if (sequences[at] !== first + count) {
+        if (count > 0) writeRun(first, count);
+        first = sequences[at]!;
+        count = 0;
+      }
+      count++;
     }
-    this.saved = known;
-    return true;
+    if (count === 0) return undefined;
+    writeRun(first, count);
+    return writer.take();
   }
+
+  onFailed(): void {
+    Object.assign(this.recorded, this.before);
+    this.isDue ||= this.isSaving;
+  }
+}
+
+function writeRun(first: number, count: number): void {
+  writer.uvarint(first);
+  writer.uvarint(count);
 }

@@ -127,6 +127,8 @@ function readSubject(from: ByteReader, subjects: SubjectTable, entry: number): v
   if (count === 0) {
     subjects.setFirst(entry, from.uvarint(), from.uvarint());
     subjects.setLast(entry, from.uvarint(), from.uvarint());
+    if (subjects.index.lastSequence(entry) === 0)
+      subjects.withoutLast.set(entry, Number.POSITIVE_INFINITY);
   }
   for (let i = 0, sequence = 0; i < count; i++) {
     sequence += from.uvarint();

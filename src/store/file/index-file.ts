@@ -2,6 +2,7 @@
  * Reads the state of a store from the files beside its blocks, which write-index.ts or nats-server has written. Always
  * optional: what does not agree with the blocks is passed over and the state rebuilt.
  */
+
 import { HighwayKey } from '../../codec/highway-hash.ts';
 import { inTurns } from '../../platform/work-turns.ts';
 import type { CommitFile } from '../committer.ts';
@@ -18,6 +19,7 @@ import {
 import { blockKeyFileName, blockNumber, storeNames } from '../format/meta-files.ts';
 import { decodeSchedulesDb, openSchedulesDb } from '../format/schedules.ts';
 import { Block } from './block.ts';
+import type { GoneMessages } from './gone-file.ts';
 import { checkedContent } from './hashed-file.ts';
 import { applyCompanion, companionName, openCompanion } from './index-companion.ts';
 import type { Loader } from './loader.ts';
@@ -37,11 +39,12 @@ export async function readIndex(
   core: StoreCore,
   keys: StoreKeys,
   loader: Loader,
+  gone: GoneMessages,
 ): Promise<boolean> {
   const file = await readIfThere(core.parts, pathBesideBlocks(core, storeNames.index));
   if (file === undefined) return false;
   try {
-    return await new IndexReader(core, keys, loader, file).read();
+    return await new IndexReader(core, keys, loader, file).read(gone);
   } catch (error) {
     core.reset();
     if (error instanceof StoreFormatError) return false;
@@ -69,7 +72,7 @@ class IndexReader {
     this.file = file;
   }
 
-  async read(): Promise<boolean> {
+  async read(gone: GoneMessages): Promise<boolean> {
     const { core, keys } = this;
     const key = HighwayKey.from(core.parts.name);
     const sealed = await inTurns(core.turns, checkedContent(key, this.file));
@@ -78,6 +81,7 @@ class IndexReader {
     const db = await this.decode(content);
     const usable = indexDbError(db) === undefined && (await this.takeBlocks(db));
     if (!usable || !(await this.lastFits(db))) return this.giveUp(db, false);
+    if (gone.outdates(db.lastSequence, db.messages)) return this.giveUp(db, false);
     if (this.missing.length > 0) return this.giveUp(db, this.keepsLimits(db));
     this.takeState(db);
     core.lastsKnown = false;

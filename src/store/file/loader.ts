@@ -26,6 +26,9 @@ export interface LoaderHost {
   onCutBlock(block: Block): void;
 }
 
+/** The file was replaced or removed during a read. Whoever wanted it looks again. */
+class BlockReplaced extends Error {}
+
 export class Loader {
   private readonly core: StoreCore;
   private readonly host: LoaderHost;
@@ -38,7 +41,7 @@ export class Loader {
 
   /** Makes the segment resident that has the message. Rejects when the disk fails. */
   async load(block: Block, sequence: number): Promise<void> {
-    for (let tries = 0; !block.removed; tries++) {
+    for (let tries = 0; block.isReadable; tries++) {
       // A block that seems to change all the time is a mistake of ours: better an error than a loop.
       if (tries > triesMax) throw new Error(`block ${block.file.path} cannot be read`);
       if (block.covers(sequence)) {
@@ -77,20 +80,23 @@ export class Loader {
     const known = this.loading.get(block);
     if (known !== undefined) return known;
     if (block.swapping !== undefined) return block.swapping;
-    const promise = work().finally(() => this.loading.delete(block));
+    const promise = work()
+      .catch((error: unknown) => {
+        if (!(error instanceof BlockReplaced)) throw error;
+      })
+      .finally(() => this.loading.delete(block));
     this.loading.set(block, promise);
     return promise;
   }
 
   private async loadSegment(block: Block, index: number): Promise<void> {
     if (block.segments[index] !== undefined || index >= block.starts.length) return;
-    const { generation } = block;
     const start = block.starts[index] as number;
     const floor = (block.floors[index] as number) - 1;
     if (block.fileSize >= 0) return this.loadCompressed(block);
     const length = block.segmentEnd(index) - start;
     const bytes = await this.readRecords(block, start, length);
-    if (block.generation !== generation || block.segments[index] !== undefined) return;
+    if (block.segments[index] !== undefined) return;
     this.put(block, index, this.segmentOf(block, start, bytes, floor));
   }
 
@@ -171,7 +177,7 @@ export class Loader {
     const length = block.fileSize >= 0 ? block.fileSize : block.size;
     const file = await this.readRecords(block, 0, length);
     const { plain, complete } = await decodeBlockFile(file, this.core.turns);
-    if (block.generation !== generation) return;
+    if (block.swapping !== undefined || block.generation !== generation) return;
     block.fileSize = length;
     block.size = plain.length;
     block.appliedSize = plain.length;
@@ -182,6 +188,7 @@ export class Loader {
   private cutIntoSegments(block: Block, plain: Buffer): void {
     this.core.cache.removeAll(block.segments);
     block.forgetTable();
+    this.core.cache.decoded = block;
     while (block.tableEnd < plain.length) {
       const start = block.tableEnd;
       const end = Math.min(
@@ -198,21 +205,13 @@ export class Loader {
   }
 
   /** The file as it is. */
-  async readFile(block: Block, length: number): Promise<Buffer> {
-    const { cipher } = block;
-    block.cipher = undefined;
-    try {
-      return await this.read(block, 0, length);
-    } finally {
-      block.cipher = cipher;
-    }
+  readFile(block: Block, length: number): Promise<Buffer> {
+    return readWhole({ file: block.file, cipher: undefined }, 0, length);
   }
 
   /** Plain bytes of the file; throws when it ends early. */
-  async read(block: Block, position: number, length: number): Promise<Buffer> {
-    const bytes = Buffer.allocUnsafeSlow(length);
-    if ((await fill(bytes, block, position)) < length) throw cutOff(block);
-    return bytes;
+  read(block: Block, position: number, length: number): Promise<Buffer> {
+    return readWhole(block, position, length);
   }
 
   /** The same, but where somebody else has cut or deleted the file the rest is zeros, which are no records. */
@@ -224,18 +223,26 @@ export class Loader {
       if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
       return 0;
     });
+    if (block.swapping !== undefined || block.generation !== generation) throw new BlockReplaced();
     if (count === length) return bytes;
-    const isReplaced = block.swapping !== undefined || block.generation !== generation;
-    if (isReplaced || block.removed || this.core.closed) throw cutOff(block);
+    if (this.core.closed) throw cutOff(block);
     this.host.onCutBlock(block);
     return bytes.fill(0, count);
   }
 }
 
-const cutOff = (block: Block): Error => new Error(`block ${block.file.path} is cut off`);
+type BlockFile = Pick<Block, 'file' | 'cipher'>;
+
+const cutOff = ({ file }: BlockFile): Error => new Error(`block ${file.path} is cut off`);
+
+async function readWhole(block: BlockFile, position: number, length: number): Promise<Buffer> {
+  const bytes = Buffer.allocUnsafeSlow(length);
+  if ((await fill(bytes, block, position)) < length) throw cutOff(block);
+  return bytes;
+}
 
 /** With plain bytes from `position` on. Resolves with how many the file has. */
-async function fill(bytes: Buffer, block: Block, position: number): Promise<number> {
+async function fill(bytes: Buffer, block: BlockFile, position: number): Promise<number> {
   let done = 0;
   while (done < bytes.length) {
     const count = await block.file.read(bytes, done, bytes.length - done, position + done);

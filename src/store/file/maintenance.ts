@@ -16,12 +16,18 @@ const delayMs = 1000;
 /** A block that changes while it is written anew is tried so often in one round. */
 const triesMax = 3;
 
+export interface MaintenanceHost {
+  tail(): Block;
+  /** A start does not use an index while the journal has notes of removals. This moves them to their file. */
+  beforeIndex(): Promise<void>;
+}
+
 export class Maintenance {
   private readonly core: StoreCore;
   private readonly keys: StoreKeys;
   private readonly loader: Loader;
   private readonly compaction: Compaction;
-  private readonly tail: () => Block;
+  private readonly host: MaintenanceHost;
   private timer: Timer | undefined = undefined;
   private running: Promise<void> | undefined = undefined;
   private stopped = false;
@@ -35,12 +41,12 @@ export class Maintenance {
     keys: StoreKeys,
     loader: Loader,
     compaction: Compaction,
-    tail: () => Block,
+    host: MaintenanceHost,
   ) {
     this.core = core;
     this.keys = keys;
     this.loader = loader;
-    this.tail = tail;
+    this.host = host;
     this.compaction = compaction;
     this.indexMs = core.parts.clock.monotonicMs();
   }
@@ -77,7 +83,7 @@ export class Maintenance {
   }
 
   private next(): Block | undefined {
-    return this.stopped ? undefined : this.compaction.candidate(this.tail());
+    return this.stopped ? undefined : this.compaction.candidate(this.host.tail());
   }
 
   private notify(): void {
@@ -117,6 +123,7 @@ export class Maintenance {
     const now = core.parts.clock.monotonicMs();
     if (!this.wantsIndex() || now - this.indexMs < storeSizes.indexDelayMs) return;
     this.indexMs = now;
+    await this.host.beforeIndex();
     const { changes } = core;
     if (await writeIndex(core, this.keys, this.loader)) this.indexed = changes;
   }

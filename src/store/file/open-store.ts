@@ -27,9 +27,9 @@ export async function openFileStore(
   const core = new StoreCore(parts, config, new QuietListener(listener));
   const keys = new StoreKeys(parts);
   if (!isNew || keys.encrypted) await keys.open(true);
-  if (!isNew) await recoverStore(core, keys);
+  const gone = isNew ? undefined : await recoverStore(core, keys);
   const store = new FileStreamStore(core, keys);
-  await store.begin();
+  await store.begin(gone);
   const census = parts.committer.takeNotes(censusKey(parts.path)).at(-1);
   const loss = census && checkCensus(store, census.toString(), parts.path);
   if (loss !== undefined) {

@@ -9,7 +9,7 @@ import { storeSizes } from '../sizes.ts';
 import { SequenceList } from '../sorted-sequences.ts';
 import {
   type MatchCount,
-  type ReadResult,
+  StoreClosedError,
   type StoreState,
   TooManySubjectsError,
 } from '../stream-store.ts';
@@ -18,19 +18,19 @@ import type { Block } from './block.ts';
 import { countOfBlock, SubjectCounter } from './block-subjects.ts';
 import type { Loader } from './loader.ts';
 import type { Reader } from './reader.ts';
-import { subjectOffset } from './record.ts';
+import type { Searches } from './searches.ts';
 import type { Segment } from './segment.ts';
-import { stagedKinds } from './staged-queue.ts';
-import type { Staging } from './staging.ts';
 import type { StoreCore } from './store-core.ts';
 
 export class Queries {
   private readonly core: StoreCore;
   private readonly reader: Reader;
   private readonly loader: Loader;
+  private readonly searches: Searches;
   private readonly questions: SubjectQuestions;
 
-  constructor(core: StoreCore, reader: Reader, loader: Loader) {
+  constructor(core: StoreCore, reader: Reader, loader: Loader, searches: Searches) {
+    this.searches = searches;
     this.core = core;
     this.reader = reader;
     this.loader = loader;
@@ -60,72 +60,6 @@ export class Queries {
     };
   }
 
-  /** Loads what is missing until the question has an answer. */
-  async warmWhile(ask: () => ReadResult): Promise<void> {
-    while (!this.core.closed && ask() === 'cold') await this.loadCold();
-  }
-
-  /** The same for the next match, which a list of matches may tell without a search. */
-  async warmNext(from: number, set: FilterSet): Promise<void> {
-    const { reader } = this;
-    let at = from;
-    while (!this.core.closed && reader.next(at, set, true) === 'cold') {
-      if (reader.isPaused) {
-        at = reader.coldSequence;
-        await this.core.turns.next();
-      } else await (reader.lists.onCold(set) ?? this.loadCold());
-    }
-    if (at > from) set.noteSearched(from, at);
-  }
-
-  private async loadCold(): Promise<void> {
-    const { coldBlock, coldSequence, coldSet, isColdSingle } = this.reader;
-    if (coldSet !== undefined) {
-      await this.findLasts();
-      await this.reader.lasts.search(coldSet);
-    } else if (coldBlock !== undefined) {
-      const { loader } = this;
-      await (isColdSingle
-        ? loader.loadSingle(coldBlock, coldSequence)
-        : loader.load(coldBlock, coldSequence));
-    }
-  }
-
-  // ---- last sequences ----
-
-  /** The last message of a literal subject that is not about to go, as far as can be told without the disk; 0: none. */
-  stagedSubjectSequence(subject: string, staging: Staging): number {
-    const staged = staging.lastsNow()?.get(subject) ?? 0;
-    if (staged > 0 || staging.purgedThrough >= this.core.lastSequence) return staged;
-    const entry = this.core.subjects.find(subject);
-    return entry < 0 ? 0 : this.lastButRemoving(entry, subject, staging.removing);
-  }
-
-  private lastButRemoving(entry: number, subject: string, removing: ReadonlySet<number>): number {
-    const { reader } = this;
-    const { subjects } = this.core;
-    let sequence = subjects.index.lastSequence(entry);
-    if (sequence === 0) {
-      if (reader.lastOf(entry, subject) !== 'ok') return 0;
-      ({ sequence } = reader);
-    }
-    while (removing.has(sequence)) {
-      if (subjects.isKnown(entry)) sequence = subjects.lastOf(entry, sequence - 1);
-      else if (reader.lastOfUpTo(entry, subject, sequence - 1) !== 'ok') return 0;
-      else ({ sequence } = reader);
-    }
-    return sequence;
-  }
-
-  /** The same for a filter; undefined: it takes longer, ask again when `warmLast` is done and what is staged is settled. */
-  stagedMatch(filter: string, staging: Staging): number | undefined {
-    const set = this.reader.filterSets.ofOne(filter);
-    const staged = lastStaged(set, staging);
-    if (staged > 0 || staging.purgedThrough >= this.core.lastSequence) return staged;
-    const last = this.reader.lasts.find(set);
-    return last !== undefined && staging.removing.has(last) ? undefined : last;
-  }
-
   // ---- counting ----
 
   async numPending(
@@ -139,11 +73,7 @@ export class Queries {
     const set = this.reader.filterSets.of(filters);
     const tellTotal = (total: number): void => tell({ total, through: core.lastSequence });
     if (core.msgs === 0 || from > core.lastSequence) return tellTotal(0);
-    if (lastPerSubject) {
-      await this.findLasts();
-      const isCounted = (entry: number): number => (index.lastSequence(entry) >= from ? 1 : 0);
-      return this.questions.sum(set, isCounted, tellTotal);
-    }
+    if (lastPerSubject) return this.countLasts(from, set, tell);
     if (set.all || index.allMatch(set.filters)) return tellTotal(this.countAll(from));
     return this.countMatches(from, set, tell);
   }
@@ -157,13 +87,27 @@ export class Queries {
     return count;
   }
 
-  /** Last messages of subjects that were removed, and whose places nobody has looked for yet. */
-  private async findLasts(): Promise<void> {
-    const { subjects } = this.core;
-    for (const entry of [...subjects.withoutLast]) {
-      const subject = subjects.withoutLast.has(entry) ? subjects.index.subject(entry) : '';
-      if (subject !== '') await this.warmWhile(() => this.reader.last(subject));
+  private async countLasts(
+    from: number,
+    set: FilterSet,
+    tell: (count: MatchCount) => void,
+  ): Promise<void> {
+    const { core } = this;
+    const { index, withoutLast } = core.subjects;
+    const unknown = [...withoutLast.keys()].filter((entry) => index.isMatch(entry, set));
+    for (const subject of unknown.map((entry) => index.subject(entry))) {
+      await this.searches.lastOf(subject);
     }
+    let isGuess = false;
+    const isCounted = (entry: number): number => {
+      const last = index.lastSequence(entry);
+      // Its last message was removed a moment ago.
+      if (last === 0) isGuess = true;
+      return (last || (withoutLast.get(entry) ?? 0)) >= from ? 1 : 0;
+    };
+    return this.questions.sum(set, isCounted, (total) =>
+      tell({ total, through: core.lastSequence, ...(isGuess && { isGuess }) }),
+    );
   }
 
   private async countMatches(
@@ -176,21 +120,19 @@ export class Queries {
     const { index } = subjects;
     const isWhole = from <= core.firstSequence;
     let isGuess = false;
-    let count = 0;
-    let through = 0;
     const countFrom = (entry: number): number => {
       if (isWhole || index.firstSequence(entry) >= from) return index.total(entry);
       if (subjects.isKnown(entry)) return subjects.countFrom(entry, from);
       isGuess = true;
       return index.total(entry);
     };
+    let isTold = false;
     await this.questions.sum(set, countFrom, (total) => {
-      count = total;
-      through = core.lastSequence;
-      if (!isGuess) tell({ total, through });
+      isTold = !isGuess;
+      if (isTold) tell({ total, through: core.lastSequence });
     });
-    if (!isGuess) return;
-    count = await this.countFrom(from, set, through, count);
+    if (isTold) return;
+    let { count, through } = await this.countFrom(from, set);
     while (through < core.lastSequence) {
       const { lastSequence } = core;
       count += await this.countBetween(through + 1, lastSequence, set);
@@ -210,18 +152,27 @@ export class Queries {
     return count - (await this.countBetween(through + 1, last, set));
   }
 
-  /** Matches from `from` through `through`: what is cheaper to walk, the rest or what lies before it. */
+  /** Reads the rest of the stream, or what lies before `from` if that is less. */
   private async countFrom(
     from: number,
     set: FilterSet,
-    through: number,
-    total: number,
-  ): Promise<number> {
+  ): Promise<{ count: number; through: number }> {
     const { core } = this;
-    const before = from - core.firstSequence;
-    if (before >= through - from) return this.countBetween(from, through, set);
-    const earlier = await this.countBetween(core.firstSequence, from - 1, set);
-    return Math.max(0, total - earlier);
+    const { index } = core.subjects;
+    if (from - core.firstSequence < core.lastSequence - from) {
+      const countBefore = (): number => core.msgs - this.countAll(from);
+      let all = { total: 0, through: 0, before: 0 };
+      await this.questions.sum(
+        set,
+        (entry) => index.total(entry),
+        (total) => (all = { total, through: core.lastSequence, before: countBefore() }),
+      );
+      const earlier = await this.countBetween(core.firstSequence, from - 1, set);
+      // Otherwise the total has earlier messages that were removed before they could be counted.
+      if (countBefore() === all.before) return { count: all.total - earlier, through: all.through };
+    }
+    const through = core.lastSequence;
+    return { count: await this.countBetween(from, through, set), through };
   }
 
   private async countBetween(first: number, last: number, set: FilterSet): Promise<number> {
@@ -278,46 +229,41 @@ export class Queries {
   // ---- the last of many subjects ----
 
   async multiLast(filters: readonly string[], upTo: number, max: number): Promise<Float64Array> {
-    await this.findLasts();
-    const { core } = this;
-    const { subjects } = core;
+    const { subjects } = this.core;
     const { index } = subjects;
     const set = this.reader.filterSets.of(filters);
-    const bound = upTo > 0 ? upTo : core.lastSequence;
+    const bound = upTo > 0 ? upTo : Number.POSITIVE_INFINITY;
+    const searchedMax = upTo > 0 ? storeSizes.searchedSubjects : Number.POSITIVE_INFINITY;
     const found = new SequenceList(max);
     const unsure: string[] = [];
     await this.questions.each(set, (entry) => {
       const last = index.lastSequence(entry);
-      if (last <= bound) found.push(last);
+      if (last > 0 && last <= bound) found.push(last);
       else if (subjects.isKnown(entry)) found.push(subjects.lastOf(entry, bound));
-      else if (unsure.length <= storeSizes.searchedSubjects) unsure.push(index.subject(entry));
+      else if (unsure.length <= searchedMax) unsure.push(index.subject(entry));
     });
-    if (unsure.length > storeSizes.searchedSubjects) return this.lastsUpTo(set, bound, max);
-    for (const subject of unsure) {
-      const entry = subjects.find(subject);
-      const look = (): ReadResult => this.reader.lastOfUpTo(entry, subject, bound);
-      if (entry >= 0) await this.warmWhile(look);
-      if (entry >= 0 && look() === 'ok') found.push(this.reader.sequence);
-    }
+    if (unsure.length > searchedMax) return this.lastsUpTo(set, bound, max);
+    for (const subject of unsure) found.push(await this.searches.lastUpTo(subject, bound));
     return found.sorted(this.questions.turns);
   }
 
   /** Last sequences not above a bound, found by walking up to it. */
   private async lastsUpTo(set: FilterSet, upTo: number, max: number): Promise<Float64Array> {
-    const { core } = this;
+    const { reader } = this;
+    const { turns } = this.questions;
     const last = new Map<string, number>();
-    let at = core.firstSequence;
-    while (at <= upTo && !core.closed) {
-      const result = this.reader.next(at, set);
+    for (let at = 1, looked = 1; at <= upTo; looked++) {
+      const result = reader.next(at, set, true);
       if (result === 'cold') {
-        await this.loadCold();
+        at = reader.coldSequence;
+        if (at <= upTo) await this.searches.loadForRead();
         continue;
       }
-      if (result !== 'ok' || this.reader.sequence > upTo) break;
-      last.set(this.reader.subject(), this.reader.sequence);
+      if (result !== 'ok' || reader.sequence > upTo) break;
+      last.set(reader.subject(), reader.sequence);
       if (max > 0 && last.size > max) throw new TooManySubjectsError(`more than ${max} subjects`);
-      at = this.reader.sequence + 1;
-      if (last.size % 1024 === 0) await this.breathe();
+      at = reader.sequence + 1;
+      if (looked % turns.share === 0) await turns.next();
     }
     return Float64Array.from(last.values()).sort();
   }
@@ -339,12 +285,12 @@ export class Queries {
     let at = block.firstSequence;
     for (;;) {
       const sequence = block.nextLive(at);
-      if (sequence === 0) return 0;
-      let segment = this.core.resident(block, sequence);
+      if (sequence === 0 || block.removed) return 0;
+      const segment = this.core.resident(block, sequence);
       if (segment === undefined) {
+        if (this.core.isClosing) throw new StoreClosedError();
         await this.loader.load(block, sequence);
-        segment = this.core.resident(block, sequence);
-        if (segment === undefined) return 0;
+        continue;
       }
       const found = firstNotBefore(block, segment, sequence, hi, lo);
       if (found > 0) return found;
@@ -435,21 +381,6 @@ function firstNotBefore(
     if (before(view.getUint32(at + 16, true), view.getUint32(at + 12, true), hi, lo)) continue;
     const sequence = segment.sequenceOf(i);
     if (block.holds(sequence)) return sequence;
-  }
-  return 0;
-}
-
-/** The highest staged message that matches and is not to be removed; 0: there is none. */
-function lastStaged(set: FilterSet, { queue, removing, purgedThrough }: Staging): number {
-  for (let n = queue.tail - 1; n >= queue.head; n--) {
-    const at = n & queue.mask;
-    if (queue.kinds[at] !== stagedKinds.message) continue;
-    const sequence = queue.sequences[at] as number;
-    if (sequence <= purgedThrough || removing.has(sequence)) continue;
-    const segment = queue.segments[at] as Segment;
-    const start = (queue.ats[at] as number) + subjectOffset;
-    const end = start + (queue.subjects[at] as string).length;
-    if (set.matches(segment.buffer, start, end)) return sequence;
   }
   return 0;
 }

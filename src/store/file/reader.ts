@@ -110,8 +110,8 @@ export class Reader implements LastMatchesHost {
 
   readNext(from: number, filters: readonly string[], into: StoredMsg): ReadResult {
     const set = this.filterSets.of(filters);
-    const mayPause = set.searchedFrom?.delete(from) !== true;
-    const result = this.next(from, set, mayPause);
+    const result = this.next(set.searchedTo(from), set, true);
+    if (result !== 'cold') set.forgetSearch(from);
     if (result === 'ok') this.fill(into);
     return result;
   }
@@ -282,14 +282,17 @@ export class Reader implements LastMatchesHost {
     return 'cold';
   }
 
-  /** The last message of a subject; its sequence is remembered. */
+  /** The last message of a subject; its sequence is remembered, and so is how far an unfinished search has come. */
   lastOf(entry: number, subject: string): ReadResult {
     const { core } = this;
     const { index } = core.subjects;
     const known = index.lastSequence(entry);
     if (known > 0) return this.locate(known);
     const block = core.blocks[core.blockNumbered(index.lastBlock(entry) + 1) - 1];
-    const result = this.lastOfUpTo(entry, subject, block === undefined ? 0 : block.lastSequence);
+    const { withoutLast } = core.subjects;
+    const upTo = Math.min(withoutLast.get(entry) ?? core.lastSequence, block?.lastSequence ?? 0);
+    const result = this.lastOfUpTo(entry, subject, upTo);
+    if (result === 'cold') withoutLast.set(entry, this.coldSequence);
     if (result === 'ok') core.subjects.learnLast(entry, this.sequence, this.size());
     return result;
   }
@@ -357,13 +360,6 @@ export class Reader implements LastMatchesHost {
     const result = this.lastUpTo(this.core.lastSequence, set, above);
     if (result === 'cold') return undefined;
     return result === 'ok' ? this.sequence : 0;
-  }
-
-  // ---- staged messages too ----
-
-  /** The first message of a literal subject from a block on: as `next`. */
-  firstOf(subject: string): ReadResult {
-    return this.next(1, this.filterSets.ofOne(subject));
   }
 }
 

@@ -14,7 +14,7 @@ import { blockNumber, storeNames } from '../format/meta-files.ts';
 import { SequenceSet } from '../format/sequence-set.ts';
 import type { Block } from './block.ts';
 import { addToRanges, type Range } from './damage.ts';
-import { GoneMessages } from './gone-file.ts';
+import { type GoneMessages, onlyFrontGoes } from './gone-file.ts';
 import { Loader } from './loader.ts';
 import { keepDamaged } from './quarantine.ts';
 import {
@@ -71,7 +71,7 @@ export class Rebuild {
   private ceiling = Number.POSITIVE_INFINITY;
   /** Messages through this one were purged. */
   private readonly purged: number;
-  /** What tombstones say that limits took (record.ts): by the sequence they name, by subject, of the stream. */
+  /** What the tombstones of older versions say that limits took (record.ts): by the sequence they name, by subject, of the stream. */
   private readonly floors = new Map<number, number>();
   private readonly subjectFloors = new Map<string, number>();
   private floor = 0;
@@ -80,12 +80,13 @@ export class Rebuild {
   /** How many more sequences may be missing inside blocks. */
   private missingLeft = missingMax;
   private readonly limited: boolean;
-  /** What limits took, where the blocks do not tell that any more. */
-  private gone = new GoneMessages();
+  /** What was removed without a tombstone. */
+  private readonly gone: GoneMessages;
   private highestTombstone = { sequence: 0, hi: 0, lo: 0 };
   private readonly wanted: { readonly ttls: boolean; readonly schedules: boolean };
 
-  constructor(core: StoreCore, keys: StoreKeys) {
+  constructor(core: StoreCore, keys: StoreKeys, gone: GoneMessages) {
+    this.gone = gone;
     this.core = core;
     this.keys = keys;
     this.purged = purgedThrough(core.parts.committer.takeNotes(core.noteKey));
@@ -104,8 +105,6 @@ export class Rebuild {
   async run(): Promise<void> {
     const { core } = this;
     core.rebuilt = true;
-    this.gone = await GoneMessages.read(core.parts);
-    core.goneThrough = this.gone.through;
     const numbers = await this.blockNumbers();
     core.highestBlock = numbers[0] ?? 0;
     const blocks: Block[] = [];
@@ -353,12 +352,12 @@ export class Rebuild {
     const { core } = this;
     const { config } = core;
     const first = core.blocks[0]?.number ?? Number.POSITIVE_INFINITY;
-    const onlyFrontGoes = config.retention === 'limits' && config.maxMsgsPerSubject <= 0;
     for (const block of prior.missing) {
       const isFront = block.number < first && block.lastSequence <= core.lastSequence;
       // A block is removed only when a later one exists.
       const isNewest = block.number > core.highestBlock && block === prior.missing.at(-1);
-      const mustBeThere = isNewest || this.isAsIndexed(block, prior) || (onlyFrontGoes && !isFront);
+      const mustBeThere =
+        isNewest || this.isAsIndexed(block, prior) || (onlyFrontGoes(config) && !isFront);
       const lost = mustBeThere ? this.lostOf(block, 1) : undefined;
       if (lost !== undefined) this.reportLost(block, lost, 'the block is missing');
     }
@@ -410,11 +409,11 @@ export class Rebuild {
     core.listener.onDamage({ file, what, lost, quarantine: undefined });
   }
 
-  /** Messages that the index had and no tombstone names. */
+  /** Messages that the index had, and of whose removal there is no record. */
   private liveIn(block: Block, from: number): Range[] {
     const lost: Range[] = [];
     for (let at = block.nextLive(from); at > 0; at = block.nextLive(at + 1)) {
-      if (!this.tombstones.has(at) && at > this.purged) addToRanges(lost, at);
+      if (!this.tombstones.has(at) && !this.gone.has(at) && at > this.purged) addToRanges(lost, at);
     }
     return lost;
   }

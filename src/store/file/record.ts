@@ -119,23 +119,20 @@ export function encodeMark(
 
 /**
  * What takes the place of a message whose bytes must go (secure delete): as long, erased sequence, no time,
- * `noise` for everything but the subject. That is empty unless the floor of a tombstone needs it.
+ * `noise` for everything else.
  */
 export function erasedRecord(
   size: number,
   sequence: number,
-  subject: string,
   noise: Buffer,
   key: HighwayKey,
 ): Buffer {
   const buffer = Buffer.allocUnsafeSlow(size);
   noise.copy(buffer, subjectAt, 0, size - subjectAt - checksumBytes);
-  buffer.write(subject, subjectAt, 'latin1');
   buffer.writeUInt32LE(size, 0);
   buffer.writeUInt32LE(sequence >>> 0, 4);
   buffer.writeUInt32LE((Math.floor(sequence / two32) | erasedBit) >>> 0, 8);
-  buffer.fill(0, 12, 20);
-  buffer.writeUInt16LE(subject.length, 20);
+  buffer.fill(0, 12, subjectAt);
   sealRecord(key, buffer, 0, size);
   return buffer;
 }
@@ -241,22 +238,15 @@ export function headerOf({ buffer, view }: RecordMemory, at: number): Buffer | u
   return buffer.subarray(start, start + view.getUint32(start - 4, true));
 }
 
-// ---- what limits took ----
+// ---- floors ----
 
 /**
- * Limits write no tombstones: after a crash what they took is found again, and they take it again, unless a message was
- * deleted since and there is room. So a tombstone says, in place of the time of its message, what was gone
- * already: everything below a sequence, of the message's subject or of the stream. As times these are in the
- * first months of 1970, where nobody stores; nats-server does not look.
+ * Versions up to 0.6.0 did not record what limits removed. Their tombstones have a _floor_ in place of the message's time:
+ * everything below that sequence was gone already, of the message's subject or of the stream. As times, floors are in the
+ * first months of 1970. They are still read, but not written.
  */
 export const floorScopes = { none: 0, subject: 1, stream: 2 } as const;
 const streamScopeHi = 0x20_0000;
-
-/** The high half of a tombstone's time that carries a floor; the low half is that of the sequence. */
-export function floorHi(sequence: number, scope: 1 | 2): number {
-  const hi = Math.floor(sequence / two32);
-  return scope === floorScopes.stream ? hi + streamScopeHi : hi;
-}
 
 export function floorScopeOf(hi: number, lo: number): 0 | 1 | 2 {
   if (hi >= 2 * streamScopeHi || (hi === 0 && lo === 0)) return floorScopes.none;

@@ -2,7 +2,9 @@
  * Finds the state of a stream when it is opened: from index.db when it agrees with the last block, otherwise from the
  * blocks. An interrupted purge of nats-server is finished first.
  */
+
 import type { Block } from './block.ts';
+import { GoneMessages } from './gone-file.ts';
 import { readIndex, readSideFiles } from './index-file.ts';
 import { finishPurge } from './interrupted-purge.ts';
 import { Loader } from './loader.ts';
@@ -12,28 +14,31 @@ import type { Segment } from './segment.ts';
 import type { StoreCore } from './store-core.ts';
 import type { StoreKeys } from './store-keys.ts';
 
-/** Rejects when the disk fails. */
-export async function recoverStore(core: StoreCore, keys: StoreKeys): Promise<void> {
-  await findState(core, keys);
+/** Resolves with the record of removals that it has used. Rejects when the disk fails. */
+export async function recoverStore(core: StoreCore, keys: StoreKeys): Promise<GoneMessages> {
+  await finishPurge(core.parts.disk, core.parts.directory);
+  const gone = await GoneMessages.read(core.parts);
+  await findState(core, keys, gone);
   for (const block of core.blocks) {
     block.isOfEarlierRun = true;
     if (block !== core.blocks.at(-1)) block.closed = true;
   }
+  return gone;
 }
 
-async function findState(core: StoreCore, keys: StoreKeys): Promise<void> {
-  await finishPurge(core.parts.disk, core.parts.directory);
+async function findState(core: StoreCore, keys: StoreKeys, gone: GoneMessages): Promise<void> {
   const suspect = (block: Block): void => void core.suspects.add(block);
   const loader = new Loader(core, { onBadSegment: suspect, onCutBlock: suspect });
-  if (await readIndex(core, keys, loader)) {
+  if (await readIndex(core, keys, loader, gone)) {
     if (await readTail(core, loader)) {
       await readTimed(core, keys, loader);
+      core.hasForeignIndex = !core.lastsKnown;
       if (!core.lastsKnown) await findLasts(core, loader);
       return;
     }
     core.reset();
   }
-  await new Rebuild(core, keys).run();
+  await new Rebuild(core, keys, gone).run();
 }
 
 /** Where segments of the last block begin, so that it can be appended to. False: it is damaged. */

@@ -1,10 +1,17 @@
 /**
  * Deletes the files of blocks that left the stream, in the background and several at a time. After an error it tries
- * again with the next deletion.
+ * again with the next deletion. A block waits while a snapshot reads it, and so does every later block with tombstones.
  */
 import { removeIfThere } from '../../platform/files/read-if-there.ts';
 import type { Block } from './block.ts';
 import type { StoreCore } from './store-core.ts';
+
+export interface RemoverHost {
+  /** Awaited before a block goes that has older ones in front of it. */
+  beforeGap(): Promise<void>;
+  /** All files are gone for good. */
+  onDrained(): void;
+}
 
 export class Remover {
   private readonly core: StoreCore;
@@ -14,17 +21,35 @@ export class Remover {
   /** The highest sequence of a block whose file may still be there after a crash; 0: none. */
   pendingThrough = 0;
   private running: Promise<void> | undefined = undefined;
-  private readonly beforeDropping: () => Promise<unknown>;
+  /** These wait for a snapshot. */
+  private held: Block[] = [];
+  private readonly host: RemoverHost;
 
-  /** `beforeDropping` is awaited before a block goes that has older ones in front of it. */
-  constructor(core: StoreCore, beforeDropping: () => Promise<unknown>) {
-    this.beforeDropping = beforeDropping;
+  constructor(core: StoreCore, host: RemoverHost) {
+    this.host = host;
     this.core = core;
   }
 
   add(block: Block): void {
     this.pendingThrough = Math.max(this.pendingThrough, block.lastSequence);
     block.removed = true;
+    if (this.mustWait(block)) this.held.push(block);
+    else this.enqueue(block);
+  }
+
+  /** After a crash, the tombstones of a block still have to bury the messages of older files. */
+  private mustWait({ readers, tombstones, number }: Block): boolean {
+    return readers > 0 || (tombstones !== 0 && this.held.some((older) => older.number < number));
+  }
+
+  /** A snapshot has let go of a block. */
+  onReleased(): void {
+    const blocks = this.held.sort((a, b) => a.number - b.number);
+    this.held = [];
+    for (const block of blocks) this.add(block);
+  }
+
+  private enqueue(block: Block): void {
     block.generation++;
     this.core.cache.removeAll(block.segments);
     block.segments.length = 0;
@@ -40,8 +65,9 @@ export class Remover {
     const { committer } = this.core.parts;
     while (this.queue.length > 0) {
       const batch = [...this.left.splice(0), ...this.queue.splice(0)];
-      const first = this.core.blocks[0]?.number ?? Number.POSITIVE_INFINITY;
-      if (batch.some(({ number }) => number > first)) await this.beforeDropping();
+      const oldest = this.held[0] ?? this.core.blocks[0];
+      if (batch.some(({ number }) => number > (oldest?.number ?? number)))
+        await this.host.beforeGap();
       const paths = batch.map(({ file }) => file.path);
       await committer
         .remove(paths, () => this.unlink(batch))
@@ -52,7 +78,9 @@ export class Remover {
       // Later: a block that came back without its key would look damaged.
       for (const block of batch) await this.removeKey(block);
     }
-    if (this.left.length === 0) this.pendingThrough = 0;
+    if (this.left.length > 0 || this.held.length > 0) return;
+    this.pendingThrough = 0;
+    this.host.onDrained();
   }
 
   private async unlink(batch: readonly Block[]): Promise<void> {

@@ -5,7 +5,9 @@
  * Blocks ascend by number and by sequence. One before the last may be without messages when it holds tombstones that older
  * blocks need, or for a moment.
  */
+
 import { type Turns, workTurns } from '../../platform/work-turns.ts';
+import { Snapshots } from '../snapshot.ts';
 import type { StoreConfig, StoreListener } from '../stream-store.ts';
 import { Block } from './block.ts';
 import { BlockCache } from './block-cache.ts';
@@ -33,6 +35,7 @@ export class StoreCore {
   readonly subjects: SubjectTable;
   readonly timed = new TimedMessages();
   readonly blocks: Block[] = [];
+  readonly snapshots = new Snapshots();
   config: StoreConfig;
   listener: StoreListener;
   msgs = 0;
@@ -44,13 +47,15 @@ export class StoreCore {
   highestBlock = 0;
   /** Grows with every change that index.db would show. */
   changes = 0;
+  /** Searches for readers end when the store begins to close; changes go on until it is closed. */
+  isClosing = false;
   closed = false;
   /** First and last sequences of subjects are known, or will be found by reading the blocks that are said to have them. */
   lastsKnown = true;
   /** The state was rebuilt from the blocks. */
   rebuilt = false;
-  /** The last sequence that the file of gone messages speaks of, if the store was rebuilt. */
-  goneThrough = 0;
+  /** The state is from an index.db that nats-server has written. */
+  hasForeignIndex = false;
   /** No message below has an id, as a rebuild has seen. */
   msgIdsFrom = 0;
   /** What an index.db that could not be used remembered. */

@@ -27,8 +27,8 @@ export class SubjectTable {
   readonly index: SubjectIndex;
   private readonly lists = new SequenceLists();
   private readonly stream: { readonly config: StoreConfig };
-  /** Those whose last message went, and nobody has looked yet which is the last now. */
-  readonly withoutLast = new Set<number>();
+  /** The subjects whose last message has to be searched for, and the sequence from which the search continues downwards. */
+  readonly withoutLast = new Map<number, number>();
 
   constructor(seed: number, stream: { readonly config: StoreConfig }) {
     this.index = new SubjectIndex(seed, 3);
@@ -137,6 +137,13 @@ export class SubjectTable {
     if (last < from) return 0;
     this.lists.read(this.list(entry), first);
     return this.lists.sequences.find((one) => one >= from) ?? last;
+  }
+
+  /** The size of a subject's first message, or of any message of a known subject; 0 if it has to be read. */
+  sizeOf(entry: number, sequence: number): number {
+    if (sequence === this.index.firstSequence(entry)) return this.firstSize(entry);
+    const { sequences, sizes } = this.messages(entry);
+    return sizes[sequences.indexOf(sequence)] ?? 0;
   }
 
   /** The last message of a known subject up to a sequence; 0: there is none. */
@@ -306,7 +313,7 @@ export class SubjectTable {
     if (index.firstSequence(entry) === sequence) this.setFirst(entry, 0, 0);
     if (index.lastSequence(entry) === sequence) {
       this.setLast(entry, 0, 0);
-      this.withoutLast.add(entry);
+      this.withoutLast.set(entry, sequence - 1);
     }
     if (left > 2) return;
     const first = index.firstSequence(entry);

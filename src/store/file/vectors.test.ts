@@ -139,7 +139,7 @@ async function checkMessages(
     assert.equal((into.header() ?? Buffer.alloc(0)).toString('base64'), one.headers_b64);
     assert.equal(String(nanosToBigInt(into.timeHi, into.timeLo)), one.time_ns);
     const result = store.stagedSubjectSequence(into.subject());
-    assert.ok(result >= sequence);
+    assert.ok(result !== undefined && result >= sequence);
   }
 }
 

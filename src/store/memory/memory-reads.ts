@@ -26,7 +26,7 @@ export class MemoryReads implements LastMatchesHost {
   private readonly state: MemoryState;
   private readonly scratch = new StoredMsg();
   /** Where the last search without a result stopped. */
-  private searched = 0;
+  searched = 0;
 
   constructor(state: MemoryState, turns: Turns, clock: Clock) {
     this.state = state;
@@ -40,33 +40,30 @@ export class MemoryReads implements LastMatchesHost {
 
   /** The first sequence from `from` on that matches; -1: none; undefined: await `search`, then ask again. */
   next(from: number, filters: readonly string[]): number | undefined {
-    return this.nextOf(from, this.sets.of(filters));
+    const set = this.sets.of(filters);
+    const found = this.nextOf(from, set);
+    if (found !== undefined) set.forgetSearch(from);
+    return found;
   }
 
   nextOf(from: number, set: FilterSet): number | undefined {
     const { state } = this;
-    const start = Math.max(set.skip(from), state.first);
+    const start = Math.max(set.skip(set.searchedTo(from)), state.first);
     if (set.all) return state.next(start);
-    if (set.literal !== undefined) return this.nextOfSubject(start, set);
+    if (set.literal !== undefined) return this.nextOfLiteral(start, set);
     return this.nextMatch(start, set);
   }
 
   /** Afterwards `next` has an answer. */
-  search(from: number, filters: readonly string[]): Promise<void> {
-    return this.searchOf(from, this.sets.of(filters));
-  }
-
-  async searchOf(from: number, set: FilterSet): Promise<void> {
-    let at = Math.max(set.skip(from), this.state.first);
-    for (;;) {
+  async search(from: number, filters: readonly string[], isWanted?: () => boolean): Promise<void> {
+    const set = this.sets.of(filters);
+    let at = Math.max(set.skip(set.searchedTo(from)), this.state.first);
+    for (let found: number | undefined; found === undefined && isWanted?.() !== false; ) {
       await this.questions.turns.next();
-      const found = this.nextMatch(at, set);
-      if (found !== undefined) {
-        set.noteEmpty(from, found < 0 ? this.state.last + 1 : found);
-        return;
-      }
-      at = this.searched;
+      found = this.nextMatch(at, set);
+      at = found === undefined ? this.searched : found < 0 ? this.state.last + 1 : found;
     }
+    this.sets.keep(set).noteSearched(from, at);
   }
 
   private nextMatch(from: number, set: FilterSet): number | undefined {
@@ -106,20 +103,38 @@ export class MemoryReads implements LastMatchesHost {
     return best;
   }
 
-  private nextOfSubject(from: number, set: FilterSet): number {
+  private nextOfLiteral(from: number, { literalBytes }: FilterSet): number {
+    const entry = this.state.index.find(literalBytes, 0, literalBytes.length);
+    return entry < 0 ? -1 : this.nextOfSubject(from, entry);
+  }
+
+  /** Whether the message at the cursor has the subject of this entry. */
+  private isOf(entry: number): boolean {
+    const { scratch } = this;
     const { index, log } = this.state;
-    const { literalBytes } = set;
-    const entry = index.find(literalBytes, 0, literalBytes.length);
-    if (entry < 0) return -1;
+    log.load(scratch);
+    const { buffer, subjectStart, subjectEnd } = scratch;
+    const start = index.keyStart(entry);
+    const key = index.keyBuffer(entry);
+    if (subjectEnd - subjectStart !== index.keyLength(entry)) return false;
+    for (let at = subjectStart; at < subjectEnd; at++) {
+      if (buffer[at] !== key[start + at - subjectStart]) return false;
+    }
+    return true;
+  }
+
+  /** The first message of a subject from `from` on; -1 if there is none. */
+  nextOfSubject(from: number, entry: number): number {
+    const { index, log } = this.state;
     const first = index.firstSequence(entry);
     if (first >= from) return first;
     let back = index.lastSequence(entry);
     if (back < from) return -1;
     // Who reads on comes from the message before.
-    if (log.find(from - 1) && this.isMatch(set)) return log.after;
+    if (log.find(from - 1) && this.isOf(entry)) return log.after;
     for (let ahead = from; ; ahead++) {
       ahead = log.next(ahead);
-      if (this.isMatch(set)) return ahead;
+      if (this.isOf(entry)) return ahead;
       log.find(back);
       const { before } = log;
       if (before < from) return back;
@@ -138,7 +153,9 @@ export class MemoryReads implements LastMatchesHost {
   }
 
   async searchLast(filter: string): Promise<void> {
-    await this.lasts.search(this.sets.ofOne(filter));
+    const set = this.sets.ofOne(filter);
+    await this.lasts.search(set);
+    this.sets.keep(set);
   }
 
   private lastOfSubject(subject: string): number {
@@ -218,7 +235,7 @@ export class MemoryReads implements LastMatchesHost {
 
   /** The last sequence of each subject up to `upTo`, ascending. */
   async multiLast(filters: readonly string[], upTo: number, max: number): Promise<Float64Array> {
-    const bound = upTo === 0 ? this.state.last : upTo;
+    const bound = upTo === 0 ? Number.POSITIVE_INFINITY : upTo;
     const found = new SequenceList(max);
     await this.questions.each(this.sets.of(filters), (entry) => {
       found.push(this.lastUpTo(entry, bound));
@@ -227,12 +244,14 @@ export class MemoryReads implements LastMatchesHost {
   }
 
   /** The last sequence of a subject up to `upTo`; 0: none. */
-  private lastUpTo(entry: number, upTo: number): number {
+  lastUpTo(entry: number, upTo: number): number {
     const { index, log } = this.state;
     let back = index.lastSequence(entry);
     let ahead = index.firstSequence(entry);
     if (back <= upTo) return back;
     if (ahead > upTo) return 0;
+    // Who reads on comes from the message after it.
+    if (log.find(upTo + 1) && this.isOf(entry)) return log.before;
     for (;;) {
       log.find(back);
       back = log.before;

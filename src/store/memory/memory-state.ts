@@ -107,13 +107,13 @@ export class MemoryState {
     if (this.msgs === 0) this.first = through + 1;
   }
 
-  /** All that are visible are gone; those that are staged stay. */
-  forgetMessages(): void {
-    this.log.dropThrough(this.last);
+  /** All that are visible are gone; those that are staged stay. Returns the former. */
+  takeMessages(): MessageLog {
     this.index.clear();
     this.msgs = 0;
     this.bytes = 0;
     this.first = this.last + 1;
+    return this.log.takeThrough(this.last);
   }
 
   clear(): void {

@@ -3,7 +3,7 @@
  * no bytes, so that the order of what becomes visible is the one of staging, across all streams.
  *
  * A staged message is copied into the log at once, above `last`, where nobody sees it; committing makes it visible.
- * All else that is staged waits in the tail (memory-tail.ts) as a number or two. When a batch fails, the log is cut
+ * All else that is staged waits in a queue, and store/changes/ decides what is removed. When a batch fails, the log is cut
  * back to what is visible.
  *
  * Bytes are counted as nats-server counts them in memory: subject, header, payload and 16.
@@ -14,9 +14,13 @@
 
 import type { Clock, Random, Scheduler } from '../../platform/clock.ts';
 import { workTurns } from '../../platform/work-turns.ts';
+import { reasonOf, removalFlags, stagedKinds } from '../changes/staged-queue.ts';
+import { StagedStream } from '../changes/staged-stream.ts';
+import type { Removals, SearchResult } from '../changes/store-backend.ts';
+import { StreamChanges } from '../changes/stream-changes.ts';
 import type { CommitParticipant, Committer } from '../committer.ts';
 import { isDeleteMarker } from '../delete-marker.ts';
-import type { FilterSet } from '../filter-set.ts';
+import { Snapshots } from '../snapshot.ts';
 import { StoredMsg } from '../stored-msg.ts';
 import type {
   ConfigChange,
@@ -29,16 +33,16 @@ import type {
   StoreConfig,
   StoreListener,
   StoreRefusal,
+  StoreSnapshot,
   StoreState,
   StreamStore,
 } from '../stream-store.ts';
 import type { SubjectPage } from '../subject-pages.ts';
+import { AppliedLog } from './applied-log.ts';
+import { KeptCopies, keepLog } from './kept-copies.ts';
 import { type ExpiryTarget, MemoryExpiry } from './memory-expiry.ts';
-import { MemoryLimits } from './memory-limits.ts';
-import { MemoryPurge, messagesOf, type PurgeHost, type StagedPurge } from './memory-purge.ts';
 import { deletedRanges, MemoryReads } from './memory-reads.ts';
 import { MemoryState } from './memory-state.ts';
-import { MemoryTail, stagedKinds } from './memory-tail.ts';
 import { messageOverhead } from './message-log.ts';
 import { Schedules } from './schedules.ts';
 
@@ -60,21 +64,20 @@ export function openMemoryStore(
   return Promise.resolve(new MemoryStreamStore(parts, config, listener));
 }
 
-export class MemoryStreamStore implements StreamStore, CommitParticipant, ExpiryTarget, PurgeHost {
+export class MemoryStreamStore implements StreamStore, CommitParticipant, ExpiryTarget {
   readonly storage = 'memory';
-  readonly isEnforcing = false;
   listener: StoreListener;
   private readonly committer: Committer;
   private config: StoreConfig;
-  /** The newest one, also before it is applied. */
-  private nextConfig: StoreConfig;
   private readonly stored: MemoryState;
-  private readonly tail: MemoryTail;
   private readonly reads: MemoryReads;
-  private readonly purger: MemoryPurge;
-  private readonly limits: MemoryLimits;
-  /** How much of the tail is in the batch under way. */
-  private collected = 0;
+  private readonly applied: AppliedLog;
+  private readonly stream: StagedStream<never>;
+  private readonly changes: StreamChanges;
+  private readonly snapshots = new Snapshots();
+  private readonly copies = new KeptCopies(this.snapshots);
+  /** The bytes of the staged messages. */
+  stagedBytes = 0;
   tailSequence = 0;
   /** The last one ever given, lost ones included. */
   private givenSequence = 0;
@@ -88,24 +91,40 @@ export class MemoryStreamStore implements StreamStore, CommitParticipant, Expiry
   constructor(parts: MemoryStoreParts, config: StoreConfig, listener: StoreListener) {
     this.committer = parts.committer;
     this.config = config;
-    this.nextConfig = config;
     this.listener = listener;
     const seed = parts.random?.below(0x1_0000_0000) ?? Number(parts.clock.nowNs() & 0xffff_ffffn);
     this.stored = new MemoryState(seed);
-    this.tail = new MemoryTail(this.stored);
     this.reads = new MemoryReads(
       this.stored,
       workTurns(parts.scheduler).of(parts.owner ?? ''),
       parts.clock,
     );
-    this.purger = new MemoryPurge(this.stored, this.reads, this);
-    const { turns } = this.reads.questions;
-    this.limits = new MemoryLimits(config, this.stored, turns, (sequence) =>
-      this.removeFound(sequence, 'limit', false),
-    );
+    this.applied = new AppliedLog(this.stored, this.reads);
+    this.stream = new StagedStream(this.applied, () => this.committer.enlist(this));
+    this.changes = new StreamChanges(config, {
+      stream: this.stream,
+      removals: this.removals(),
+      filterSets: this.reads.sets,
+      turns: this.reads.questions.turns,
+      tailSequence: () => this.tailSequence,
+    });
     this.expiry = new MemoryExpiry(this.stored, this);
     this.expiry.follow(config);
     if (config.firstSequence > 1) this.startAt(config.firstSequence);
+  }
+
+  private removals(): Removals {
+    return {
+      removeFound: (found, reason) => this.stream.pushRemoval(found, reason, 0, undefined),
+      remove: (sequence, reason, erase) => this.remove(sequence, reason, erase),
+      removeAll: () => this.removeAll(),
+      skip: (through) => this.stageSkip(through, 0, 0),
+      onNotRemoved: (sequence, reason) => {
+        if (reason === 'ttl') this.expiry.restore(sequence);
+      },
+      // Nothing has to be loaded.
+      onLimitsStalled: () => {},
+    };
   }
 
   /** Of an empty store. */
@@ -130,22 +149,24 @@ export class MemoryStreamStore implements StreamStore, CommitParticipant, Expiry
     return this.tailTimeLo;
   }
 
-  get stagedBytes(): number {
-    return this.tail.pendingBytes;
-  }
-
   get stagedCount(): number {
-    return this.tail.length;
+    return this.stream.queue.length + this.changes.length;
   }
 
-  stagedSubjectSequence(subject: string): number {
-    return this.tail.lastOfSubject(subject);
+  get isEnforcing(): boolean {
+    return this.changes.length > 0;
+  }
+
+  get unconfirmedFrom(): number {
+    return this.changes.unconfirmedFrom;
+  }
+
+  stagedSubjectSequence(subject: string): number | undefined {
+    return this.stream.lastOfSubject(subject);
   }
 
   stagedMatch(filter: string): number | undefined {
-    const staged = this.tail.lastStaged(this.reads.sets.ofOne(filter));
-    const last = staged > 0 ? staged : this.reads.last(filter);
-    return last !== undefined && this.isGoing(last) ? undefined : last;
+    return this.changes.lastMatch(filter);
   }
 
   refusal(
@@ -154,21 +175,8 @@ export class MemoryStreamStore implements StreamStore, CommitParticipant, Expiry
     payloadSize: number,
     rollup = false,
   ): StoreRefusal | undefined {
-    const { nextConfig: config, stored, tail } = this;
-    if (config.discard !== 'new') return undefined;
-    const perSubject = config.maxMsgsPerSubject;
-    const full = perSubject > 0 && tail.countOf(subject) >= perSubject;
-    if (full && config.discardNewPerSubject && !rollup) return 'maxMsgsPerSubject';
-    // Until purges and changes of limits are applied nobody knows what they take of the subject.
-    const replaces = full && tail.purges.length === 0 && config === this.config;
-    if (!replaces && config.maxMsgs > 0 && stored.msgs + tail.msgs >= config.maxMsgs) {
-      return 'maxMsgs';
-    }
     const size = subject.length + headerSize + payloadSize + messageOverhead;
-    if (config.maxBytes <= 0 || stored.bytes + tail.bytes + size <= config.maxBytes) {
-      return undefined;
-    }
-    return replaces && tail.oldestSize(subject) >= size ? undefined : 'maxBytes';
+    return this.changes.refusal(subject, size, rollup);
   }
 
   // ---- staging ----
@@ -179,14 +187,16 @@ export class MemoryStreamStore implements StreamStore, CommitParticipant, Expiry
       throw new RangeError(`sequence ${sequence} was given before`);
     const { subject, header, payload, timeHi, timeLo } = msg;
     this.stored.log.append(sequence, subject, header, payload, timeHi, timeLo, msg.expiresSeconds);
-    const { scheduleHi: hi, scheduleLo: lo } = msg;
     const size = subject.length + (header?.length ?? 0) + payload.length + messageOverhead;
-    const detail = hi === 0 && lo === 0 ? undefined : { hi, lo };
-    this.tail.push(stagedKinds.message, sequence, subject, size, detail);
+    const { queue } = this.stream;
+    const slot = this.stream.pushMessage(sequence, subject, size, undefined, false);
+    queue.scheduleHis[slot] = msg.scheduleHi;
+    queue.scheduleLos[slot] = msg.scheduleLo;
+    this.stagedBytes += size;
     this.given(sequence);
     this.tailTimeHi = timeHi;
     this.tailTimeLo = timeLo;
-    this.committer.enlist(this);
+    this.changes.onMessage(sequence, subject, size);
     return sequence;
   }
 
@@ -202,64 +212,49 @@ export class MemoryStreamStore implements StreamStore, CommitParticipant, Expiry
       this.tailTimeHi = timeHi;
       this.tailTimeLo = timeLo;
     }
-    this.tail.push(stagedKinds.skip, through, '', 0, { hi: timeHi, lo: timeLo });
-    this.committer.enlist(this);
+    this.stream.pushSkip(through, timeHi, timeLo, undefined);
   }
 
   stageRemove(sequence: number, reason: RemovalReason, erase = false): boolean {
-    const { tail } = this;
-    const { log } = this.stored;
-    if (tail.isGoing(sequence) || !log.find(sequence)) return false;
-    const { size } = log;
-    tail.push(stagedKinds.remove, sequence, reason, size, erase ? eraseDetail : undefined);
-    this.committer.enlist(this);
-    return true;
+    return this.changes.remove(sequence, reason, erase);
   }
 
-  /** Staged removals and purges take it. */
-  isGoing(sequence: number): boolean {
-    return this.tail.isGoing(sequence);
+  private remove(sequence: number, reason: RemovalReason, erase: boolean): SearchResult {
+    const { applied, stream } = this;
+    if (applied.take(sequence) === 'none') return 'none';
+    stream.pushRemoval(applied.found, reason, erase ? removalFlags.erases : 0, undefined);
+    return 'ok';
   }
 
-  staying(set: FilterSet): readonly number[] {
-    return this.tail.staying(set);
+  /** Without a look at the messages, when nobody wants to hear of each. */
+  private removeAll(): Promise<number> | undefined {
+    const { stored } = this;
+    if (this.listener.onPurged === undefined) return undefined;
+    return this.stream.purgeAll(this.tailSequence, () => {
+      const { msgs, bytes, last } = stored;
+      const taken = stored.takeMessages();
+      if (!this.snapshots.isEmpty) keepLog(taken, this.snapshots);
+      this.expiry.clear();
+      this.schedules.clear();
+      this.listener.onPurged?.(last, msgs, bytes);
+    });
   }
 
   purge(request: PurgeRequest): Promise<number> {
-    const through = this.tailSequence;
-    const purge = this.purger.atOnce(request, through);
-    if (purge === undefined) return this.purger.inPieces(request, through);
-    if (passesEnd(purge)) this.given(purge.end - 1);
-    return new Promise((purged, fail) => {
-      this.tail.purges.push(purge);
-      this.tail.push(stagedKinds.purge, 0, '', 0, { hi: 0, lo: 0, purge, purged, fail });
-      this.committer.enlist(this);
-    });
+    return this.changes.purge(request);
+  }
+
+  stageRollup(subject: string): Promise<unknown> {
+    return this.changes.rollUp(subject);
   }
 
   settled(): Promise<void> {
-    return this.tail.length === 0 ? Promise.resolve() : this.committed();
-  }
-
-  committed(): Promise<void> {
-    return this.act(() => {});
-  }
-
-  /** Runs something in its place among the mutations; resolves then. */
-  private act(run: () => void): Promise<void> {
-    return new Promise((resolve, fail) => {
-      const done = (): void => {
-        run();
-        resolve();
-      };
-      this.tail.push(stagedKinds.action, 0, '', 0, { hi: 0, lo: 0, run: done, fail });
-      this.committer.enlist(this);
-    });
+    return this.changes.settled();
   }
 
   /** For what expires. */
   isRemoving(sequence: number): boolean {
-    return this.tail.removing.has(sequence);
+    return this.changes.isRemoving(sequence);
   }
 
   // ---- timers ----
@@ -287,70 +282,74 @@ export class MemoryStreamStore implements StreamStore, CommitParticipant, Expiry
   // ---- committing ----
 
   collect(): void {
-    this.collected = this.tail.length;
+    const { queue } = this.stream;
+    this.changes.onCollect();
+    queue.collected = queue.tail;
   }
 
   onCommitted(): void {
-    const count = this.collected;
-    this.collected = 0;
+    const { stream } = this;
+    const { queue } = stream;
+    const end = queue.collected;
+    this.changes.onCommitted();
     this.listener.onApplying?.(true);
-    for (let i = 0; i < count; i++) this.apply(i);
+    while (queue.head < end) {
+      const at = queue.head & queue.mask;
+      stream.onLeaving(at);
+      this.apply(at);
+      queue.shift();
+    }
     this.listener.onApplying?.(false);
-    this.tail.shift(count);
     this.offerMarkers();
     this.listener.onCommitted();
   }
 
   onFailed(error: Error): void {
-    const { tail, stored } = this;
-    const failing = [...tail.details];
-    const expired = tail.sequences.filter((_, i) => tail.texts[i] === 'ttl');
-    tail.clear();
-    this.collected = 0;
+    const { stored } = this;
     stored.log.truncate(stored.last);
     this.tailSequence = stored.last;
     this.tailTimeHi = stored.lastTimeHi;
     this.tailTimeLo = stored.lastTimeLo;
-    this.nextConfig = this.config;
+    this.stagedBytes = 0;
     this.expiry.rewind();
     this.schedules.release();
-    for (const sequence of expired) this.expiry.restore(sequence);
-    for (const detail of failing) detail?.fail?.(error);
+    this.changes.drop(error, this.config);
     this.listener.onFailed(error);
   }
 
-  private apply(i: number): void {
-    const { tail } = this;
-    const sequence = tail.sequences[i] as number;
-    const detail = tail.details[i];
-    switch (tail.kinds[i]) {
+  private apply(at: number): void {
+    const { queue } = this.stream;
+    const sequence = queue.sequences[at]!;
+    switch (queue.kinds[at]) {
       case stagedKinds.message:
-        this.applyMessage(sequence, tail.texts[i] as string, detail?.hi ?? 0, detail?.lo ?? 0);
+        this.applyMessage(
+          sequence,
+          queue.subjects[at]!,
+          queue.scheduleHis[at]!,
+          queue.scheduleLos[at]!,
+        );
         break;
       case stagedKinds.skip:
-        this.applySkip(sequence, detail?.hi ?? 0, detail?.lo ?? 0);
+        this.applySkip(sequence, queue.his[at]!, queue.los[at]!);
         break;
       case stagedKinds.remove:
         if (this.stored.find(sequence)) {
-          this.removeFound(sequence, tail.texts[i] as RemovalReason, detail === eraseDetail);
+          const erase = (queue.flags[at]! & removalFlags.erases) !== 0;
+          this.removeFound(sequence, reasonOf(queue.reasons[at]!), erase);
         }
-        break;
-      case stagedKinds.purge:
-        detail?.purged?.(this.applyPurge(detail.purge as StagedPurge));
         break;
       default:
         this.listener.onApplying?.(false);
-        detail?.run?.();
+        queue.actions[at]?.run();
         this.listener.onApplying?.(true);
     }
   }
 
   private applyMessage(sequence: number, subject: string, hi: number, lo: number): void {
-    const { stored } = this;
-    const size = stored.show(sequence);
+    const size = this.stored.show(sequence);
+    this.stagedBytes -= size;
     this.watch(sequence, subject, hi, lo);
     this.listener.onStored(sequence, subject, size);
-    this.limits.onStored(subject);
   }
 
   /** Remembers when a message is due, to go or as a schedule. */
@@ -380,6 +379,7 @@ export class MemoryStreamStore implements StreamStore, CommitParticipant, Expiry
     const { size, expiresSeconds } = stored.log;
     const aged = reason === 'age' || reason === 'ttl';
     const wantsMarker = aged && config.subjectDeleteMarkerTtlNs > 0n && !this.foundIsMarker();
+    if (!erase && !this.snapshots.isEmpty) this.copies.keepFound(stored.log);
     const subject = stored.removeFound(erase);
     this.expiry.remove(expiresSeconds);
     this.schedules.remove(sequence);
@@ -392,48 +392,13 @@ export class MemoryStreamStore implements StreamStore, CommitParticipant, Expiry
     return isDeleteMarker(this.scratch.header());
   }
 
-  private applyPurge(purge: StagedPurge): number {
-    const { stored } = this;
-    const purged = isWhole(purge) ? this.removeAll() : this.removeMatches(purge);
-    if (passesEnd(purge)) stored.skip(purge.end - 1);
-    return purged;
-  }
-
-  private removeMatches({ set, end }: StagedPurge): number {
-    const { stored } = this;
-    const entries = stored.index.few(set.filters, Number.POSITIVE_INFINITY) ?? [];
-    const doomed = messagesOf(stored, entries).filter((sequence) => sequence < end);
-    for (const sequence of doomed) {
-      stored.log.find(sequence);
-      this.removeFound(sequence, 'purge', false);
-    }
-    return doomed.length;
-  }
-
-  /** Without a look at the messages, when nobody wants to hear of each. */
-  private removeAll(): number {
-    const { stored, listener } = this;
-    const { msgs, bytes, last } = stored;
-    if (listener.onPurged === undefined) {
-      for (let at = stored.next(0); at >= 0; at = stored.next(at + 1)) {
-        this.removeFound(at, 'purge', false);
-      }
-      return msgs;
-    }
-    stored.forgetMessages();
-    this.expiry.clear();
-    this.schedules.clear();
-    listener.onPurged(last, msgs, bytes);
-    return msgs;
-  }
-
   /** Asks for markers of subjects that are still without a message. */
   private offerMarkers(): void {
     if (this.markersDue.size === 0) return;
     const subjects = [...this.markersDue];
     this.markersDue.clear();
     for (const subject of subjects) {
-      if (this.tail.lastOfSubject(subject) === 0) this.listener.onMarkerDue(subject, 'MaxAge');
+      if (this.stream.countOf(subject) === 0) this.listener.onMarkerDue(subject, 'MaxAge');
     }
   }
 
@@ -482,12 +447,16 @@ export class MemoryStreamStore implements StreamStore, CommitParticipant, Expiry
 
   async warm(): Promise<void> {}
 
-  warmNext(from: number, filters: readonly string[]): Promise<void> {
-    return this.reads.search(from, filters);
+  warmNext(from: number, filters: readonly string[], isWanted?: () => boolean): Promise<void> {
+    return this.reads.search(from, filters, isWanted);
   }
 
   warmLast(filter: string): Promise<void> {
     return this.reads.searchLast(filter);
+  }
+
+  snapshot(filters: readonly string[], through: number): StoreSnapshot {
+    return this.snapshots.take(this, filters, this.reads.sets.of(filters), through);
   }
 
   subjects(filter: string, page: SubjectPage): Promise<number> {
@@ -525,19 +494,14 @@ export class MemoryStreamStore implements StreamStore, CommitParticipant, Expiry
 
   // ---- life ----
 
-  async updateConfig(config: StoreConfig, change?: ConfigChange): Promise<void> {
-    this.nextConfig = config;
-    await this.act(() => {
-      this.applyConfig(config);
-      change?.apply();
-    });
-    await this.limits.settled();
-  }
-
-  private applyConfig(config: StoreConfig): void {
-    this.config = config;
-    this.expiry.follow(config);
-    this.limits.change(config);
+  updateConfig(config: StoreConfig, change?: ConfigChange): Promise<void> {
+    return this.changes.updateConfig(config, () =>
+      this.stream.act(() => {
+        this.config = config;
+        this.expiry.follow(config);
+        change?.apply();
+      }),
+    );
   }
 
   get usedBytes(): number {
@@ -545,28 +509,16 @@ export class MemoryStreamStore implements StreamStore, CommitParticipant, Expiry
   }
 
   close(): Promise<void> {
+    this.snapshots.close();
     return this.settled();
   }
 
   async destroy(): Promise<void> {
-    const waiting = [...this.tail.details];
-    this.tail.clear();
-    for (const detail of waiting) detail?.fail?.(new Error('the store was removed'));
-    this.collected = 0;
+    this.snapshots.close();
+    this.changes.drop(new Error('the store was removed'), this.config);
+    this.stagedBytes = 0;
     this.expiry.clear();
     this.schedules.clear();
     this.stored.clear();
   }
-}
-
-const eraseDetail = { hi: 0, lo: 0 };
-
-/** Everything goes. */
-function isWhole({ set, end, through }: StagedPurge): boolean {
-  return set.all && end > through;
-}
-
-/** Purging everything up to a sequence beyond the end moves the end. */
-function passesEnd(purge: StagedPurge): boolean {
-  return isWhole(purge) && purge.end < Number.MAX_SAFE_INTEGER && purge.end > purge.through + 1;
 }

@@ -16,7 +16,7 @@
 
 import { nanosWithin } from '../../base/nanos.ts';
 import { storeSizes } from '../sizes.ts';
-import type { StoredMsg } from '../stored-msg.ts';
+import { StoredMsg } from '../stored-msg.ts';
 
 const rowsFirst = 16;
 const bytesFirst = 2048;
@@ -206,18 +206,34 @@ export class MessageLog {
     while (this.next(sequence + 1) >= 0) this.remove(false);
   }
 
-  /** Drops all messages through a sequence. */
-  dropThrough(sequence: number): void {
+  /** Takes out all messages through a sequence, and returns them as another log. Whole slabs are not copied. */
+  takeThrough(sequence: number): MessageLog {
     const { slabs } = this;
+    const taken = new MessageLog();
     const isOver = ({ rows, sequences }: Slab): boolean =>
       rows > 0 && (sequences[rows - 1] as number) <= sequence;
     const whole = slabs.findIndex((slab) => !isOver(slab));
-    slabs.splice(0, whole < 0 ? slabs.length : whole);
-    while (slabs.length > 0) {
-      const first = this.next(0);
-      if (first < 0 || first > sequence) return;
+    for (const slab of slabs.splice(0, whole < 0 ? slabs.length : whole)) taken.slabs.push(slab);
+    for (let first = this.next(0); first >= 0 && first <= sequence; first = this.next(first + 1)) {
+      this.copyTo(taken);
       this.remove(false);
     }
+    return taken;
+  }
+
+  /** Appends the message at the cursor to another log. */
+  private copyTo(other: MessageLog): void {
+    const msg = new StoredMsg();
+    this.load(msg);
+    other.append(
+      msg.sequence,
+      msg.subject(),
+      msg.header(),
+      msg.payload(),
+      msg.timeHi,
+      msg.timeLo,
+      0,
+    );
   }
 
   clear(): void {

@@ -43,15 +43,22 @@ const small: Record<keyof Sizes, readonly number[]> = {
 /** Each size keeps its usual value in one run of so many, so that small and usual sizes also meet. */
 const usualOneIn = 6;
 
-/** Runs `play` with shrunken sizes. They belong to the process, so nothing else may use a store meanwhile. */
-export async function withSmallSizes<T>(random: SimRandom, play: () => Promise<T>): Promise<T> {
-  for (const name of Object.keys(small) as (keyof Sizes)[]) {
-    const value = random.pick(small[name]);
-    storeSizes[name] = random.below(usualOneIn) === 0 ? usual[name] : value;
-  }
+/** Runs `play` with these sizes. They belong to the process, so nothing else may use a store meanwhile. */
+export async function withSizes<T>(sizes: Partial<Sizes>, play: () => Promise<T>): Promise<T> {
+  Object.assign(storeSizes, sizes);
   try {
     return await play();
   } finally {
     Object.assign(storeSizes, usual);
   }
+}
+
+/** The same with small sizes that the seed chooses. */
+export function withSmallSizes<T>(random: SimRandom, play: () => Promise<T>): Promise<T> {
+  const sizes = { ...usual };
+  for (const name of Object.keys(small) as (keyof Sizes)[]) {
+    const value = random.pick(small[name]);
+    if (random.below(usualOneIn) !== 0) sizes[name] = value;
+  }
+  return withSizes(sizes, play);
 }

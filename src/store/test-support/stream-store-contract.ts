@@ -248,9 +248,9 @@ class ContractRun {
     const { hi, lo } = this.halves();
     const due = this.model.expired(this.ns);
     const next = this.store.nextExpiryMs();
-    // What a purge is about to take need not be expired.
-    const purging = this.model.staged.some((op) => op.kind === 'purge');
-    if (due.length > 0 && !purging)
+    // What a purge or a limit is about to take need not be expired.
+    const staying = new Set(this.model.ahead().msgs.map((msg) => msg.sequence));
+    if (due.some((op) => op.kind === 'remove' && staying.has(op.sequence)))
       assert.ok(next <= Number(this.ns / 1000n) / 1000 + 0.001, `next ${next}`);
     this.model.staged.push(...due);
     for (let calls = 0; this.store.expire(hi, lo); calls++) assert.ok(calls < 1000);

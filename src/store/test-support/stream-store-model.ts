@@ -76,7 +76,7 @@ export class StreamStoreModel {
     }
   }
 
-  private apply(op: ModelOp): void {
+  apply(op: ModelOp): void {
     if (op.kind === 'message') this.store(op.msg);
     else if (op.kind === 'remove') this.remove((msg) => msg.sequence === op.sequence, op.reason);
     else if (op.kind === 'purge') this.purge(op.request);
@@ -86,7 +86,8 @@ export class StreamStoreModel {
     } else {
       this.config = op.config;
       this.enforce();
-      for (const { subject } of [...this.msgs]) this.enforceSubject(subject);
+      for (const subject of new Set(this.msgs.map((msg) => msg.subject)))
+        this.enforceSubject(subject);
     }
   }
 
@@ -101,7 +102,7 @@ export class StreamStoreModel {
 
   private enforceSubject(subject: string): void {
     const max = this.config.maxMsgsPerSubject;
-    const same = this.matching([subject]);
+    const same = this.msgs.filter((msg) => msg.subject === subject);
     if (max <= 0 || same.length <= max) return;
     const doomed = new Set(same.slice(0, same.length - max));
     this.remove((msg) => doomed.has(msg), 'limit');

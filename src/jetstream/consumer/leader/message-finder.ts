@@ -13,7 +13,7 @@ import type { LeaderContext, OrderGate } from './leader-context.ts';
 
 type ConsumerView = Pick<
   ConsumerContext,
-  'stream' | 'settings' | 'state' | 'skipList' | 'count' | 'events' | 'hold' | 'changed'
+  'stream' | 'settings' | 'state' | 'skipList' | 'count' | 'events' | 'hold' | 'changed' | 'closed'
 >;
 type LeaderView = Pick<LeaderContext, 'features' | 'signalAfter'>;
 
@@ -138,7 +138,10 @@ export class MessageFinder {
       state.nextSequence = this.msg.sequence;
       return 'ok';
     }
-    if (read === 'cold') return this.warm(store.warmNext(state.nextSequence, settings.filters));
+    if (read === 'cold') {
+      const isWanted = (): boolean => !this.consumer.closed;
+      return this.warm(store.warmNext(state.nextSequence, settings.filters, isWanted));
+    }
     const { lastSequence } = store.state();
     state.passTo(lastSequence);
     count.nothingUpTo(lastSequence);

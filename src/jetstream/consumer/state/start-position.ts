@@ -26,8 +26,6 @@ export interface StartOf {
   readonly maxMsgsPerSubject: number;
 }
 
-const attemptsMax = 100;
-
 export async function startPosition(of: StartOf): Promise<StartPosition> {
   const { store, config } = of;
   const bySequence = config.opt_start_seq !== undefined && config.opt_start_seq > 0n;
@@ -71,7 +69,7 @@ async function lastOf(store: StreamStore, filters: readonly string[]): Promise<n
   const msg = new StoredMsg();
   let last = 0;
   for (const filter of filters) {
-    for (let i = 0; i < attemptsMax; i++) {
+    for (;;) {
       const read = store.readLast(filter, msg);
       if (read === 'ok') last = Math.max(last, msg.sequence);
       if (read !== 'cold') break;
@@ -105,11 +103,10 @@ export async function firstMatch(
   filters: readonly string[],
 ): Promise<number> {
   const msg = new StoredMsg();
-  for (let i = 0; i < attemptsMax; i++) {
+  for (;;) {
     const read = store.readNext(from, filters, msg);
     if (read === 'ok') return msg.sequence;
-    if (read !== 'cold') break;
+    if (read !== 'cold') return 0;
     await store.warmNext(from, filters);
   }
-  return 0;
 }

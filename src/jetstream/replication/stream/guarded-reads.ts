@@ -6,6 +6,7 @@ import type { StoredMsg } from '../../../store/stored-msg.ts';
 import type {
   MatchCount,
   ReadResult,
+  StoreSnapshot,
   StoreState,
   StreamStore,
 } from '../../../store/stream-store.ts';
@@ -63,12 +64,29 @@ export class GuardedReads {
     return this.load((store) => store.warm(sequence));
   }
 
-  warmNext(from: number, filters: readonly string[]): Promise<void> {
-    return this.load((store) => store.warmNext(from, filters));
+  warmNext(from: number, filters: readonly string[], isWanted?: () => boolean): Promise<void> {
+    return this.load((store) => store.warmNext(from, filters, isWanted));
   }
 
-  warmLast(filter: string): Promise<void> {
-    return this.load((store) => store.warmLast(filter));
+  warmLast(filter: string, isWanted?: () => boolean): Promise<void> {
+    return this.load((store) => store.warmLast(filter, isWanted));
+  }
+
+  /**
+   * During a repair it is taken when that has ended. A repair that begins later replaces the store, which ends the snapshot
+   * with an error.
+   */
+  snapshot(filters: readonly string[], through: number): StoreSnapshot {
+    let taken = this.closure === undefined ? this.local.snapshot(filters, through) : undefined;
+    const readable = (): StoreSnapshot | undefined =>
+      this.closure === undefined ? (taken ??= this.local.snapshot(filters, through)) : undefined;
+    return {
+      read: (sequence, into) => readable()?.read(sequence, into) ?? 'cold',
+      readNext: (from, into) => readable()?.readNext(from, into) ?? 'cold',
+      warm: async (isWanted) =>
+        this.closure === undefined ? taken?.warm(isWanted) : this.closure.over,
+      close: () => taken?.close(),
+    };
   }
 
   multiLast(filters: readonly string[], upTo: number, max: number): Promise<Float64Array> {

@@ -6,6 +6,7 @@
  * Messages expire when the leader says so (logged-expiry.ts). Under a leader that is no tnatsd each member goes by its
  * own clock, unless expiry leaves markers: then that leader tells of each message.
  */
+
 import { millisOf } from '../../../base/nanos.ts';
 import { StoredMsg } from '../../../store/stored-msg.ts';
 import type {
@@ -20,6 +21,7 @@ import type {
   StreamStore,
 } from '../../../store/stream-store.ts';
 import { matchesSubject } from '../../../subject/match.ts';
+import { isLiteral } from '../../../subject/tokens.ts';
 import { LeadershipLost } from '../../errors/leadership-lost.ts';
 import { type Stream, storeConfigOf } from '../../local/stream.ts';
 import { storedSize } from '../../stream/ingest-rules.ts';
@@ -73,11 +75,13 @@ export class ReplicatedStore extends GuardedReads implements StreamStore {
     return this.local.stagedCount + (this.proposals?.count ?? 0);
   }
 
-  stagedSubjectSequence(subject: string): number {
+  stagedSubjectSequence(subject: string): number | undefined {
     return this.proposals?.subjects.get(subject)?.last ?? this.local.stagedSubjectSequence(subject);
   }
 
   stagedMatch(filter: string): number | undefined {
+    if (isLiteral(filter))
+      return this.proposals?.subjects.get(filter)?.last ?? this.local.stagedMatch(filter);
     let found = 0;
     for (const { subject, last } of this.proposals?.subjects.values() ?? []) {
       if (last > found && matchesSubject(filter, subject)) found = last;
@@ -189,6 +193,10 @@ export class ReplicatedStore extends GuardedReads implements StreamStore {
 
   get isEnforcing(): boolean {
     return this.local.isEnforcing;
+  }
+
+  get unconfirmedFrom(): number {
+    return this.local.unconfirmedFrom;
   }
 
   get usedBytes(): number {

@@ -3,8 +3,8 @@
  * bench rows `js-r3`.
  *
  * What must stay true:
- * - An op is finished before the next one whose result could depend on it, also when that needs the disk. A limit that
- *   is enforced behind a removal would take another message than on the other members.
+ * - The store applies limits and removals in the order of the log, also when that needs the disk. An entry counts as
+ *   applied when that is finished. No op follows a delete that waits, because a crash would forget the delete's place.
  * - After a start the store may be anywhere between the snapshot and the end of the log. Ops that it has seen change
  *   nothing.
  */
@@ -73,8 +73,6 @@ export class StreamApplier {
   /** Messages of an atomic batch whose end has not come yet. */
   private batch: { readonly id: string; readonly ops: Entry[] } | undefined;
   private rules!: IngestRules;
-  /** Limits were enforced for all messages that are staged. */
-  private isEnforced = true;
 
   constructor(host: ApplierHost) {
     this.host = host;
@@ -123,7 +121,7 @@ export class StreamApplier {
     }
     // Answers may wait for ops that changed nothing.
     if (!committer.commitNow()) stream.ingest.onCommitted();
-    return undefined;
+    return this.finishRemovals();
   }
 
   private applyAfter(waiting: Promise<void>, entries: EntryList, from: number): Promise<void> {
@@ -156,19 +154,8 @@ export class StreamApplier {
     return isState ? this.restoreSnapshot(data, this.index) : undefined;
   }
 
-  /** Resolves when limits have taken what the messages so far make them take. */
-  private enforce(): Waiting {
-    const { maxMsgs, maxBytes, maxMsgsPerSubject } = this.host.store.config;
-    if (maxMsgs <= 0 && maxBytes <= 0 && maxMsgsPerSubject <= 0) return undefined;
-    if (!this.isEnforced) this.host.committer.commitNow();
-    this.isEnforced = true;
+  private finishRemovals(): Waiting {
     return this.local.isEnforcing ? this.local.settled() : undefined;
-  }
-
-  /** Two kinds of limits may take messages, and what one takes depends on the other. */
-  private get limitsMeet(): boolean {
-    const { maxMsgs, maxBytes, maxMsgsPerSubject, discard } = this.host.store.config;
-    return maxMsgsPerSubject > 0 && discard === 'old' && (maxMsgs > 0 || maxBytes > 0);
   }
 
   // ---- messages ----
@@ -184,8 +171,6 @@ export class StreamApplier {
 
   private applyMessage(bytes: Buffer, start: number, end: number): Waiting {
     const { host, local } = this;
-    const enforcing = this.limitsMeet ? this.enforce() : undefined;
-    if (enforcing !== undefined) return this.applyMessageAfter(enforcing, bytes, start, end);
     const { subject, header, number } = op.decode(bytes, start, end);
     // nats-server's mirrors answer flow control when this is committed.
     if (subject === '' && header !== undefined) return undefined;
@@ -266,7 +251,6 @@ export class StreamApplier {
     if (markersDue.size > 0) markersDue.delete(subject);
     const stored = local.stage(staged);
     invariant(stored === sequence, 'a message is stored under the sequence that the log gives it');
-    this.isEnforced = false;
   }
 
   /** What the next leader has to know of the header in `scan`. */
@@ -318,15 +302,12 @@ export class StreamApplier {
   // ---- removals ----
 
   private applyRemove(data: Buffer): Waiting {
-    const enforcing = this.enforce();
-    if (enforcing !== undefined) return enforcing.then(() => this.applyRemove(data));
+    const removing = this.finishRemovals();
+    if (removing !== undefined) return removing.then(() => this.applyRemove(data));
     const { sequence, erase, isAsked } = decodeRemove(data);
-    const { local } = this;
-    const before = local.stagedCount;
-    const isThere = local.stageRemove(sequence, isAsked ? 'delete' : 'ack', erase);
+    this.local.stageRemove(sequence, isAsked ? 'delete' : 'ack', erase);
     this.host.store.proposals?.onApplied();
-    // It has to be read first.
-    return isThere && local.stagedCount === before ? local.settled() : undefined;
+    return this.finishRemovals();
   }
 
   private async applyPurge(data: Buffer): Promise<void> {

@@ -172,6 +172,7 @@ export class AtomicBatches {
     const { reply } = c;
     const candidates = this.validate(batch);
     if (!Array.isArray(candidates)) return this.end(batch, candidates);
+    for (const candidate of candidates) this.ingest.stager.prepare(candidate);
     const last = candidates.at(-1)!;
     last.reply = reply;
     const count = candidates.length;

@@ -101,6 +101,7 @@ export class FastBatches {
   private validate(c: Candidate): ApiError | undefined {
     const { ingest } = this;
     const { rules } = ingest;
+    ingest.stager.prepare(c);
     if (c.header === undefined && !rules.allowCounter && !rules.discardNew) {
       return checkRecord(c, rules);
     }

@@ -1,13 +1,19 @@
 /**
  * Direct gets of many messages: a batch from a sequence or time on, or the last message of each of many
- * subjects. They read piece by piece and yield, so that a large one delays nobody; the end is `204 EOB`.
+ * subjects. They read piece by piece and yield, so that a large one delays nobody; the end is `204 EOB`. They read from a
+ * snapshot, so a key that is overwritten meanwhile is not missing.
  */
 
 import { Buffer } from 'node:buffer';
 import { setNanosFromBigInt } from '../../../base/nanos.ts';
 import { turnsOfAccount } from '../../../platform/work-turns.ts';
 import { StoredMsg } from '../../../store/stored-msg.ts';
-import { everything, type ReadResult, TooManySubjectsError } from '../../../store/stream-store.ts';
+import {
+  everything,
+  type ReadResult,
+  type StoreSnapshot,
+  TooManySubjectsError,
+} from '../../../store/stream-store.ts';
 import { type DirectGet, directStatus } from './direct-get.ts';
 import type { DirectGetRequest } from './direct-request.ts';
 
@@ -22,6 +28,8 @@ export class DirectBatch {
   private readonly reply: string;
   private readonly msg = new StoredMsg();
   private readonly bytesMax: number;
+  private readonly isWanted: () => boolean;
+  private snapshot!: StoreSnapshot;
   private sentBytes = 0;
   private lastSequence = 0;
   private inPiece = 0;
@@ -30,34 +38,42 @@ export class DirectBatch {
     this.direct = direct;
     this.request = request;
     this.reply = reply;
+    this.isWanted = direct.stream.account.client.watchInterest(reply);
     const { options } = direct.stream.host;
     this.bytesMax = request.maxBytes === 0 ? Number(options.maxPending) : request.maxBytes;
   }
 
-  run(): Promise<void> {
-    return this.request.multiLast.length > 0 ? this.runMulti() : this.runBatch();
+  async run(): Promise<void> {
+    const { request, store } = this;
+    const isMulti = request.multiLast.length > 0;
+    const filters = isMulti || request.nextBySubject === '' ? everything : [request.nextBySubject];
+    const { lastSequence } = store.state();
+    // The last messages of many subjects are found in several turns, so some of them may be newer than the request.
+    this.snapshot = store.snapshot(filters, isMulti ? Number.POSITIVE_INFINITY : lastSequence);
+    try {
+      await (isMulti ? this.runMulti() : this.runBatch(filters, lastSequence));
+    } finally {
+      this.snapshot.close();
+    }
   }
 
   // ---- a batch ----
 
-  private async runBatch(): Promise<void> {
+  private async runBatch(filters: readonly string[], through: number): Promise<void> {
     const { request, store } = this;
     const start = request.startTimeNs;
     let from = start === undefined ? request.seq : await this.sequenceAt(start);
-    const filters = request.nextBySubject === '' ? everything : [request.nextBySubject];
     const isBatch = request.batch !== 0;
     const most = isBatch ? request.batch : 1;
     let pending = 0;
-    let through = 0;
     const count = (at: number): Promise<void> =>
       store.numPending(at, filters, false, (counted) => {
         pending = counted.total;
-        through = counted.through;
       });
     if (isBatch) await count(from);
     for (let i = 0; i < most; i++) {
       const plain = i === 0 && !isBatch && request.nextBySubject === '';
-      const found = await this.next(from, plain, filters);
+      const found = await this.next(from, plain);
       if (this.direct.stream.closed) return this.direct.respond(this.reply, directStatus.gone);
       if (found !== 'ok') {
         if (most > 1 && i > 0) break;
@@ -75,18 +91,15 @@ export class DirectBatch {
     this.end(`Nats-Num-Pending: ${pending}\r\nNats-Last-Sequence: ${this.lastSequence}\r\n`);
   }
 
-  private async next(
-    from: number,
-    plain: boolean,
-    filters: readonly string[],
-  ): Promise<ReadResult> {
-    const { store, msg } = this;
-    for (;;) {
-      const result = plain ? store.read(from, msg) : store.readNext(from, filters, msg);
+  private async next(from: number, plain: boolean): Promise<ReadResult> {
+    const { snapshot, msg, isWanted } = this;
+    while (!this.direct.stream.closed) {
+      const result = plain ? snapshot.read(from, msg) : snapshot.readNext(from, msg);
       if (result !== 'cold') return result;
-      await (plain ? store.warm(from) : store.warmNext(from, filters));
-      if (this.direct.stream.closed) return 'none';
+      await snapshot.warm(isWanted);
+      if (!isWanted()) break;
     }
+    return 'none';
   }
 
   // ---- last of many ----
@@ -99,7 +112,7 @@ export class DirectBatch {
       if (upTo <= store.state().firstSequence) return direct.respond(reply, directStatus.noResults);
       upTo--;
     }
-    if (upTo === 0) upTo = store.state().lastSequence;
+    const { lastSequence } = store.state();
     let sequences: Float64Array;
     try {
       sequences = await store.multiLast(request.multiLast, upTo, multiLastMax);
@@ -108,14 +121,16 @@ export class DirectBatch {
       return direct.respond(reply, directStatus.tooMany);
     }
     if (sequences.length === 0) return direct.respond(reply, directStatus.noResults);
+    if (upTo === 0) upTo = Math.max(lastSequence, sequences.at(-1)!);
     let pending = sequences.length;
     let sent = 0;
     for (const sequence of sequences) {
       pending--;
       if (sequence < request.seq) continue;
-      if ((await this.next(sequence, true, everything)) !== 'ok') {
-        return direct.respond(reply, directStatus.notFound);
-      }
+      const found = await this.next(sequence, true);
+      // It was erased meanwhile.
+      if (found === 'none' && this.isWanted() && !direct.stream.closed) continue;
+      if (found !== 'ok') return direct.respond(reply, directStatus.notFound);
       this.send(true, pending);
       sent++;
       if (this.sentBytes >= this.bytesMax || (request.batch > 0 && sent >= request.batch)) break;

@@ -168,7 +168,7 @@ export class DirectGet implements StreamPart {
     if (store.stagedCount === 0) return false;
     const { lastSequence } = store.state();
     const asked = lastBySubject === '' ? seq : store.stagedSubjectSequence(lastBySubject);
-    return asked > lastSequence;
+    return asked !== undefined && asked > lastSequence;
   }
 
   /** One message: by sequence, the next or the last of a subject. */
@@ -187,10 +187,11 @@ export class DirectGet implements StreamPart {
     else if (result !== 'cold') this.respond(reply, directStatus.notFound);
     else {
       this.runDetached(async () => {
-        if (nextBySubject !== '') await store.warmNext(seq, filters);
+        const isWanted = this.stream.account.client.watchInterest(reply);
+        if (nextBySubject !== '') await store.warmNext(seq, filters, isWanted);
         else if (seq > 0) await store.warm(seq);
-        else await store.warmLast(lastBySubject);
-        this.respondOnce(request, reply);
+        else await store.warmLast(lastBySubject, isWanted);
+        if (isWanted() && !this.stream.closed) this.respondOnce(request, reply);
       });
     }
   }
@@ -200,6 +201,7 @@ export class DirectGet implements StreamPart {
     this.waiting++;
     work()
       .catch((error: Error) => {
+        if (this.stream.closed) return;
         this.stream.host.logger.error(
           `JetStream direct get on '${this.stream.name}' failed: ${error.message}`,
         );

@@ -1,19 +1,25 @@
 /**
- * Hot: the mutations that are staged and not applied yet, in order, as numbers in a ring. Budget: no object
- * per mutation.
+ * Hot: the changes that are staged and not applied yet, in order, as numbers in a ring. Budget: no object per change.
+ * `Place` is where a store has put the record of a change.
  */
 import type { RemovalReason } from '../stream-store.ts';
-import type { Segment } from './segment.ts';
 
 export const stagedKinds = {
   /** A message; `sequence`, `size`, time, subject, segment, `at` in its buffer. */
   message: 0,
   /** Sequences through `sequence` are skipped. */
   skip: 1,
-  /** The message `sequence` is removed; a tombstone was written, or none is needed. */
+  /** The message `sequence` is removed; `size`, subject, reason, flags. It has a segment if it has a tombstone. */
   remove: 2,
   /** Something else to be done in this place. */
   action: 3,
+} as const;
+
+export const removalFlags = {
+  /** If the message was the last of its subject, the stream wants a delete marker. */
+  leavesMarker: 1,
+  /** Its bytes must not be kept anywhere. */
+  erases: 2,
 } as const;
 
 const reasons: readonly RemovalReason[] = [
@@ -40,7 +46,7 @@ export interface StagedAction {
   fail(error: Error): void;
 }
 
-export class StagedQueue {
+export class StagedQueue<Place = unknown> {
   /** Numbers of mutations; the slot is `n & mask`. */
   head = 0;
   collected = 0;
@@ -50,7 +56,11 @@ export class StagedQueue {
   mask = 63;
   kinds = new Uint8Array(64);
   reasons = new Uint8Array(64);
+  flags = new Uint8Array(64);
   sequences = new Float64Array(64);
+  /** The sequence of the newest message up to each slot. These ascend, so a message can be searched for. */
+  private newest = new Float64Array(64);
+  private newestMessage = 0;
   sizes = new Uint32Array(64);
   his = new Uint32Array(64);
   los = new Uint32Array(64);
@@ -60,7 +70,7 @@ export class StagedQueue {
   scheduleHis = new Uint32Array(64);
   scheduleLos = new Uint32Array(64);
   subjects: string[] = new Array<string>(64).fill('');
-  segments: (Segment | undefined)[] = new Array<Segment | undefined>(64).fill(undefined);
+  segments: (Place | undefined)[] = new Array<Place | undefined>(64).fill(undefined);
   actions: (StagedAction | undefined)[] = new Array<StagedAction | undefined>(64).fill(undefined);
 
   get length(): number {
@@ -68,14 +78,35 @@ export class StagedQueue {
   }
 
   /** Takes the next slot. */
-  push(kind: number, sequence: number, segment: Segment | undefined): number {
+  push(kind: number, sequence: number, segment: Place | undefined): number {
     if (this.tail - this.head > this.mask) this.grow();
     const at = this.tail++ & this.mask;
     this.together = this.tail;
     this.kinds[at] = kind;
     this.sequences[at] = sequence;
+    if (kind === stagedKinds.message) this.newestMessage = sequence;
+    this.newest[at] = this.newestMessage;
     this.segments[at] = segment;
     return at;
+  }
+
+  /** The number of the first message whose sequence is not below the given one, or of a change before it. */
+  numberFrom(sequence: number): number {
+    let low = this.head;
+    for (let high = this.tail; low < high; ) {
+      const middle = low + ((high - low) >>> 1);
+      if (this.newest[middle & this.mask]! < sequence) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
+  /** The slot of a message; -1 if it is not staged. */
+  slotOf(sequence: number): number {
+    const number = this.numberFrom(sequence);
+    const at = number & this.mask;
+    const isMessage = number < this.tail && this.kinds[at] === stagedKinds.message;
+    return isMessage && this.sequences[at] === sequence ? at : -1;
   }
 
   /** Frees the first slot. */
@@ -86,17 +117,21 @@ export class StagedQueue {
     this.actions[at] = undefined;
   }
 
-  /** Where a batch of `count` mutations or a few more ends: a segment is left whole. `tail`: nothing is left. */
+  /**
+   * Where a batch of `count` changes or a few more ends; `tail` if it takes all. A batch takes whole segments, so it ends
+   * only before a message that begins one.
+   */
   cut(count: number): number {
-    const { mask, segments, tail } = this;
+    const { mask, kinds, ats, tail } = this;
     let at = Math.max(this.head + count, this.together);
-    while (at < tail && segments[at & mask] === segments[(at - 1) & mask]) at++;
+    while (at < tail && (kinds[at & mask] !== stagedKinds.message || ats[at & mask] !== 0)) at++;
     return Math.min(at, tail);
   }
 
   clear(): void {
     while (this.head < this.tail) this.shift();
     this.collected = this.tail;
+    this.newestMessage = 0;
   }
 
   private grow(): void {
@@ -106,7 +141,9 @@ export class StagedQueue {
     const doubles = (old: Float64Array<ArrayBuffer>) => this.moved(old, new Float64Array(size));
     this.kinds = bytes(this.kinds);
     this.reasons = bytes(this.reasons);
+    this.flags = bytes(this.flags);
     this.sequences = doubles(this.sequences);
+    this.newest = doubles(this.newest);
     this.sizes = words(this.sizes);
     this.his = words(this.his);
     this.los = words(this.los);
@@ -115,7 +152,7 @@ export class StagedQueue {
     this.scheduleHis = words(this.scheduleHis);
     this.scheduleLos = words(this.scheduleLos);
     this.subjects = this.moved(this.subjects, new Array<string>(size).fill(''));
-    this.segments = this.moved(this.segments, new Array<Segment | undefined>(size).fill(undefined));
+    this.segments = this.moved(this.segments, new Array<Place | undefined>(size).fill(undefined));
     this.actions = this.moved(
       this.actions,
       new Array<StagedAction | undefined>(size).fill(undefined),

@@ -1,0 +1,123 @@
+/**
+ * Runs the changes of a stream that remove messages, one after the other, in the order in which they were asked for.
+ *
+ * A change usually ends at once, inside the call that adds it. If it needs the disk, or has removed a piece's worth of
+ * messages, it waits, and the changes behind it wait too. So at most one of them is ever half done.
+ */
+import type { Turns } from '../../platform/work-turns.ts';
+import { storeSizes } from '../sizes.ts';
+
+/** Work that yields whatever it has to wait for. */
+export type Steps = Generator<Promise<unknown>, void, void>;
+
+export interface Change {
+  readonly steps: Steps;
+  /** The change does not go on, because what it waited for has failed, or because the whole line was dropped. */
+  onFailed(error: Error): void;
+}
+
+export interface LineHost {
+  readonly turns: Turns;
+  /** Resolves when everything that is staged has been applied. */
+  committed(): Promise<void>;
+  /** A change that had to wait has ended. */
+  onProgress(): void;
+}
+
+export class ChangeLine<One extends Change> {
+  private readonly host: LineHost;
+  /** The changes from index `head` on have not ended. */
+  private changes: One[] = [];
+  private head = 0;
+  private isRunning = false;
+  /** What the first change waits for. */
+  private awaited: Promise<unknown> | undefined = undefined;
+  private spent = 0;
+
+  constructor(host: LineHost) {
+    this.host = host;
+  }
+
+  get length(): number {
+    return this.changes.length - this.head;
+  }
+
+  get isIdle(): boolean {
+    return this.changes.length === this.head;
+  }
+
+  /** The first of the changes that have not ended which passes a test. */
+  find(test: (change: One) => boolean): One | undefined {
+    for (let i = this.head; i < this.changes.length; i++) {
+      if (test(this.changes[i]!)) return this.changes[i];
+    }
+    return undefined;
+  }
+
+  add(change: One): void {
+    this.changes.push(change);
+    if (this.isRunning || this.awaited !== undefined) return;
+    this.beginPiece();
+    this.run();
+  }
+
+  /** For work that begins outside the line while it is idle. */
+  beginPiece(): void {
+    this.spent = 0;
+  }
+
+  /** Counts one removal. If that completes a piece, it returns what the change has to yield. */
+  spend(): Promise<void> | undefined {
+    if (++this.spent < storeSizes.removalsPerPiece) return undefined;
+    return this.host.committed().then(() => this.host.turns.next());
+  }
+
+  private run(): void {
+    this.isRunning = true;
+    try {
+      while (!this.isIdle && this.awaited === undefined) {
+        const step = this.changes[this.head]!.steps.next();
+        if (step.done === true) this.shift();
+        else this.waitFor(step.value);
+      }
+    } finally {
+      this.isRunning = false;
+    }
+  }
+
+  private waitFor(promise: Promise<unknown>): void {
+    this.awaited = promise;
+    void promise.then(
+      () => this.resume(promise, undefined),
+      (error: Error) => this.resume(promise, error),
+    );
+  }
+
+  private resume(promise: Promise<unknown>, error: Error | undefined): void {
+    if (this.awaited !== promise) return;
+    this.awaited = undefined;
+    if (this.spent >= storeSizes.removalsPerPiece) this.spent = 0;
+    const { length } = this;
+    if (error !== undefined) this.shift().onFailed(error);
+    this.run();
+    if (this.length !== length) this.host.onProgress();
+  }
+
+  private shift(): One {
+    const change = this.changes[this.head++]!;
+    if (this.head * 2 >= this.changes.length) {
+      this.changes = this.changes.slice(this.head);
+      this.head = 0;
+    }
+    return change;
+  }
+
+  /** No change goes on. */
+  drop(error: Error): void {
+    const dropped = this.changes.slice(this.head);
+    this.changes = [];
+    this.head = 0;
+    this.awaited = undefined;
+    for (const change of dropped) change.onFailed(error);
+  }
+}

@@ -1,0 +1,144 @@
+/** Hot: the applied messages of a file store, as limits and purges search them (store/changes/store-backend.ts). */
+import { type AppliedMessages, FoundMsg, type SearchResult } from '../changes/store-backend.ts';
+import type { FilterSet } from '../filter-set.ts';
+import type { SubjectIndex } from '../format/subject-index.ts';
+import type { ReadResult } from '../stream-store.ts';
+import type { Block } from './block.ts';
+import type { Queries } from './queries.ts';
+import type { Reader } from './reader.ts';
+import { timeHiAt, timeLoAt } from './record.ts';
+import type { Searches } from './searches.ts';
+import type { StoreCore } from './store-core.ts';
+
+export interface AppliedBlocksParts {
+  readonly core: StoreCore;
+  readonly reader: Reader;
+  readonly searches: Searches;
+  readonly queries: Pick<Queries, 'countThrough'>;
+  /** A message is counted, but its record is damaged. */
+  dropLost(block: Block, sequence: number): void;
+}
+
+export class AppliedBlocks implements AppliedMessages {
+  readonly found = new FoundMsg();
+  readonly index: SubjectIndex;
+  /** The block that the last `load` read, for the error message. */
+  loading: Block | undefined = undefined;
+  private readonly core: StoreCore;
+  private readonly reader: Reader;
+  private readonly parts: AppliedBlocksParts;
+  /** The last search has corrected a count. Its caller has to look again, but there is nothing to load. */
+  private hasCorrected = false;
+
+  constructor(parts: AppliedBlocksParts) {
+    this.parts = parts;
+    this.core = parts.core;
+    this.reader = parts.reader;
+    this.index = parts.core.subjects.index;
+  }
+
+  get msgs(): number {
+    return this.core.msgs;
+  }
+
+  get bytes(): number {
+    return this.core.bytes;
+  }
+
+  get lastSequence(): number {
+    return this.core.lastSequence;
+  }
+
+  has(sequence: number): boolean {
+    return this.core.blockOf(sequence) !== undefined;
+  }
+
+  next(from: number, set: FilterSet): SearchResult {
+    const { core, reader } = this;
+    if (!set.all) return this.take(reader.next(from, set, true));
+    for (let i = core.blockFrom(from); i < core.blocks.length; i++) {
+      const block = core.blocks[i]!;
+      const sequence = block.nextLive(from);
+      if (sequence === 0) continue;
+      const result = reader.locateIn(block, sequence);
+      // The messages after it are wanted next.
+      reader.isColdSingle = false;
+      if (result !== 'damaged') return this.take(result);
+      this.parts.dropLost(block, sequence);
+      return this.corrected(sequence);
+    }
+    return 'none';
+  }
+
+  nextOfSubject(from: number, subject: string, entry: number): SearchResult {
+    const { reader, index } = this;
+    const { subjects } = this.core;
+    let sequence = index.firstSequence(entry);
+    if (sequence < from && subjects.isKnown(entry)) {
+      sequence = subjects.nextOf(entry, from);
+      if (sequence === 0) return 'none';
+    }
+    if (sequence >= from && !this.has(sequence)) {
+      // It was lost by damage, when nobody could tell its subject.
+      subjects.remove(entry, sequence);
+      return this.corrected(sequence);
+    }
+    const size = sequence >= from ? subjects.sizeOf(entry, sequence) : 0;
+    if (size > 0) return this.found.set(sequence, subject, size, 0, 0);
+    return this.take(reader.next(Math.max(from, sequence), reader.filterSets.ofOne(subject), true));
+  }
+
+  /** Sets `found` to what the reader has found. */
+  take(result: ReadResult): SearchResult {
+    const { reader, found } = this;
+    if (result === 'cold') found.sequence = reader.coldSequence;
+    if (result !== 'ok') return result === 'cold' ? result : 'none';
+    const { view } = reader.segment!;
+    const { sequence, at } = reader;
+    return found.set(
+      sequence,
+      reader.subject(),
+      reader.size(),
+      timeHiAt(view, at),
+      timeLoAt(view, at),
+    );
+  }
+
+  private corrected(sequence: number): 'cold' {
+    this.found.sequence = sequence;
+    this.hasCorrected = true;
+    return 'cold';
+  }
+
+  isListed(entry: number): boolean {
+    return this.core.subjects.isKnown(entry);
+  }
+
+  lastOfSubject(upTo: number, subject: string, entry: number): number | undefined {
+    const { reader } = this;
+    const { subjects } = this.core;
+    if (subjects.isKnown(entry)) return subjects.lastOf(entry, upTo);
+    if (this.index.lastSequence(entry) === 0 && reader.lastOf(entry, subject) === 'cold')
+      return undefined;
+    const last = this.index.lastSequence(entry);
+    if (last <= upTo) return last;
+    const result = reader.lastOfUpTo(entry, subject, upTo);
+    if (result === 'cold') return undefined;
+    return result === 'ok' ? reader.sequence : 0;
+  }
+
+  lastMatch(set: FilterSet): number | undefined {
+    return this.reader.lasts.find(set);
+  }
+
+  count(set: FilterSet, through: number): Promise<number> {
+    return this.parts.queries.countThrough(set, through);
+  }
+
+  load(): Promise<void> {
+    const { hasCorrected } = this;
+    this.hasCorrected = false;
+    this.loading = this.reader.coldBlock;
+    return hasCorrected ? Promise.resolve() : this.parts.searches.loadCold();
+  }
+}

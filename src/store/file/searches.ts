@@ -1,0 +1,101 @@
+/**
+ * Continues the searches that the reader (reader.ts) could not finish in memory.
+ *
+ * A search keeps its position while it waits for the disk, so it reads each segment once, however small the cache is and
+ * whoever else is searching. It ends with an error when the store is closed, and without a result when its caller does
+ * not want it any more.
+ */
+import type { FilterSet } from '../filter-set.ts';
+import { StoreClosedError } from '../stream-store.ts';
+import type { Loader } from './loader.ts';
+import type { Reader } from './reader.ts';
+import type { StoreCore } from './store-core.ts';
+
+const always = (): boolean => true;
+
+export class Searches {
+  private readonly core: StoreCore;
+  private readonly reader: Reader;
+  private readonly loader: Loader;
+
+  constructor(core: StoreCore, reader: Reader, loader: Loader) {
+    this.core = core;
+    this.reader = reader;
+    this.loader = loader;
+  }
+
+  /** Does what the reader's last `cold` waits for. */
+  loadCold(): Promise<void> {
+    const { core, loader } = this;
+    const { coldBlock, coldSequence, isColdSingle, isPaused } = this.reader;
+    if (core.closed) return Promise.reject(new StoreClosedError());
+    if (isPaused) return core.turns.next();
+    return isColdSingle
+      ? loader.loadSingle(coldBlock!, coldSequence)
+      : loader.load(coldBlock!, coldSequence);
+  }
+
+  /** The same for a read, which a store that is about to close does not wait for. */
+  loadForRead(): Promise<void> {
+    return this.core.isClosing ? Promise.reject(new StoreClosedError()) : this.loadCold();
+  }
+
+  /** Afterwards `Reader.readNext` from the same sequence begins at the result. */
+  async warmNext(from: number, set: FilterSet, isWanted = always): Promise<void> {
+    const { reader, core } = this;
+    let at = set.searchedTo(from);
+    for (;;) {
+      const result = reader.next(at, set, true);
+      if (result === 'cold') at = reader.coldSequence;
+      else at = result === 'ok' ? reader.sequence : core.lastSequence + 1;
+      if (result !== 'cold' || !isWanted()) break;
+      await ((reader.isPaused ? undefined : reader.lists.onCold(set)) ?? this.loadForRead());
+    }
+    if (set.all || at <= from) return;
+    set.noteSearched(from, at);
+    reader.filterSets.keep(set);
+  }
+
+  /** Afterwards `Reader.last` has a result. It keeps its position in the table of subjects. */
+  async warmLast(filter: string, isWanted = always): Promise<void> {
+    const { reader } = this;
+    while (reader.last(filter) === 'cold' && isWanted()) {
+      const set = reader.coldSet;
+      if (set === undefined) await this.loadForRead();
+      else {
+        await reader.lasts.search(set, (subject) => this.lastOf(subject, isWanted));
+        if (this.core.isClosing) throw new StoreClosedError();
+        reader.filterSets.keep(set);
+      }
+    }
+  }
+
+  /** The sequence of a subject's last message; 0 if it has none, undefined if the result is not wanted any more. */
+  async lastOf(subject: string, isWanted = always): Promise<number | undefined> {
+    const { subjects } = this.core;
+    for (let entry = subjects.find(subject); entry >= 0; entry = subjects.find(subject)) {
+      const known = subjects.index.lastSequence(entry);
+      if (known > 0) return known;
+      const result = this.reader.lastOf(entry, subject);
+      if (result !== 'cold') return subjects.index.lastSequence(entry);
+      if (!isWanted()) return undefined;
+      await this.loadForRead();
+    }
+    return 0;
+  }
+
+  /** The sequence of a subject's last message up to a bound; 0 if there is none. */
+  async lastUpTo(subject: string, upTo: number): Promise<number> {
+    const { reader } = this;
+    const { subjects } = this.core;
+    const last = (await this.lastOf(subject)) ?? 0;
+    if (last <= upTo) return last;
+    for (let at = upTo; ; ) {
+      const entry = subjects.find(subject);
+      const result = entry < 0 ? 'none' : reader.lastOfUpTo(entry, subject, at);
+      if (result !== 'cold') return result === 'ok' ? reader.sequence : 0;
+      at = reader.coldSequence;
+      await this.loadForRead();
+    }
+  }
+}

@@ -1,0 +1,13 @@
+/**
+ * Changes and reads that overlap, with every size of the store shrunk, and with crashes. test-support/overlap/ has the
+ * parts. `SEED=7 TIMES=50 npm test -- store/overlap` plays 5,000 other seeds.
+ */
+import { test } from 'node:test';
+import { eachSeed } from '../base/test-support/seeds.ts';
+import { playOverlaps } from './test-support/overlap/overlap-run.ts';
+
+for (const storage of ['file', 'memory'] as const) {
+  test(`${storage} store: operations that overlap end as if they had run one after the other`, async () => {
+    await eachSeed(100, (seed) => playOverlaps(storage, seed));
+  });
+}

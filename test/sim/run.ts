@@ -1,5 +1,7 @@
 /** `node scripts/sim.mjs`: simulations with fresh seeds until the time is up, or one fails. */
+
 import { createWriteStream } from 'node:fs';
+import { withSizesOfSeed } from '../../src/store/test-support/shrink-sizes.ts';
 import { liveOnDisk } from '../crash/lives.ts';
 import { watchForSpins } from '../spin-watch.ts';
 import { playAdmin } from './admin/play-admin.ts';
@@ -70,7 +72,7 @@ function again(
 
 async function runOne(seed: number, scene: Scene, given: Arguments): Promise<boolean> {
   const began = performance.now();
-  const result = await play(seed, scene, given).catch(
+  const result = await withSizesOfSeed(seed, () => play(seed, scene, given)).catch(
     (error: unknown): Outcome => ({
       problems: [error instanceof Error ? (error.stack ?? error.message) : String(error)],
     }),

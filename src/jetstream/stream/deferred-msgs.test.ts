@@ -101,7 +101,7 @@ test('a rollup is acknowledged when the old messages are gone, and what is behin
   const f = await IngestFixture.open({ allow_rollup_hdrs: true });
   await f.ask('s.a');
   let gone: () => void = () => {};
-  f.stream.store.purge = () =>
+  f.stream.store.stageRollup = () =>
     new Promise((resolve) => {
       gone = () => resolve(1);
     });

@@ -50,9 +50,13 @@ async function getMany(world: ApiWorld, request: object, onFirst: () => void): P
     if (payload.length > 0) got.push(`${/Nats-Subject: (\S+)/.exec(header!.toString())?.[1]}`);
     else status = header!.toString().split('\r\n')[0];
   });
-  world.client.publish('$JS.API.DIRECT.GET.S', Buffer.from(JSON.stringify(request)), {
-    reply: 'many',
-  });
+  world.client.publish(
+    '$JS.API.DIRECT.GET.S',
+    Buffer.from(JSON.stringify({ ...request, max_bytes: 1e9 })),
+    {
+      reply: 'many',
+    },
+  );
   while (status === undefined) await world.sleep(10);
   assert.equal(status, 'NATS/1.0 204 EOB');
   return got;
@@ -209,7 +213,7 @@ test('a work queue with a job that stays does not keep the blocks of all later j
     for (let round = 0; round < 20; round++) {
       await fill(world, 100, () => 's.done');
       await world.ask('STREAM.PURGE.S', { filter: 's.done' });
-      await world.sleep(2000);
+      await world.sleep(round % 5 === 4 ? 130_000 : 2000);
     }
     const blocks = world.platform.disk.filesBelow('/store').filter((name) => name.endsWith('.blk'));
     assert.ok(blocks.length <= 6, `${blocks.length} blocks`);

@@ -40,6 +40,8 @@ interface Rewritten {
   tombstones: number;
   /** The older blocks that its tombstones are for. */
   readonly buries: Set<Block>;
+  /** Some tombstones are only for files that are about to be deleted. */
+  isForLeaving: boolean;
   /** Removed messages that stay for a snapshot. */
   readonly dead: Set<number>;
 }
@@ -72,7 +74,9 @@ export class Compaction {
     if (block.appliedSize !== block.size || block.unfit) return false;
     if (block.mustCompact) return true;
     if (block.readers > 0) return false;
-    if (block.msgs === 0) return !block.compact || block.buries.some(isBare);
+    if (block.msgs === 0) {
+      return this.remover.pendingThrough === 0 && (!block.compact || block.buries.some(isBare));
+    }
     if (this.core.config.compression === 's2' && block.fileSize < 0 && !block.compressed)
       return true;
     if (block.size < storeSizes.compactBytesMin) return false;
@@ -121,13 +125,16 @@ export class Compaction {
     return this.replace(block, bytes.file, same, () => {
       this.install(block, made, bytes);
       // Only what died since is left to win.
-      block.compact = block.msgs === msgs && made.dead.size === 0;
+      const isProvisional = made.dead.size > 0 || (msgs === 0 && made.isForLeaving);
+      block.compact = block.msgs === msgs && !isProvisional;
     });
   }
 
-  private retire(block: Block): boolean {
+  private async retire(block: Block): Promise<boolean> {
     block.tombstones = 0;
     this.life.onEmptied(block);
+    // The tombstones of the next block are needed until this file is gone.
+    await this.remover.idle();
     return true;
   }
 
@@ -144,6 +151,7 @@ export class Compaction {
       lastLo: 0,
       tombstones: 0,
       buries: new Set(),
+      isForLeaving: false,
       dead: new Set(),
     };
     // To count them later, all of a compressed block would have to be decoded.
@@ -201,10 +209,12 @@ export class Compaction {
     const { core } = this;
     const older = core.blocks[core.blockFrom(sequence)];
     const isInOlder = older !== undefined && older.number < block.number && !isBare(older);
-    if (isInOlder) made.buries.add(older);
     // The file of a block that has left the stream may come back with a crash.
-    if (isInOlder || sequence <= this.remover.pendingThrough) made.tombstones++;
-    else return made.dead.has(sequence) || sequence >= core.lastSequence;
+    const isInLeaving = sequence <= this.remover.pendingThrough;
+    if (!isInOlder && !isInLeaving) return made.dead.has(sequence) || sequence >= core.lastSequence;
+    if (isInOlder) made.buries.add(older);
+    else made.isForLeaving = true;
+    made.tombstones++;
     return true;
   }
 

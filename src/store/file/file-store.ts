@@ -131,6 +131,7 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
       onDrained: () => {
         // The note of a purge of everything is needed until the files are gone.
         if (!this.stream.isPurging) core.parts.committer.dropNotes(core.noteKey);
+        this.maintenance.wake();
       },
     });
     this.tail = new Tail(

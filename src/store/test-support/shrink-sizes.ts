@@ -1,5 +1,5 @@
 /** For tests: lets a seed choose small values for the store's sizes (sizes.ts), as FoundationDB does with its knobs. */
-import type { SimRandom } from '../../platform/sim/sim-random.ts';
+import { SimRandom } from '../../platform/sim/sim-random.ts';
 import { storeSizes } from '../sizes.ts';
 
 type Sizes = typeof storeSizes;
@@ -61,4 +61,10 @@ export function withSmallSizes<T>(random: SimRandom, play: () => Promise<T>): Pr
     if (random.below(usualOneIn) !== 0) sizes[name] = value;
   }
   return withSizes(sizes, play);
+}
+
+/** For the simulator, in which half of the seeds have small sizes. */
+export function withSizesOfSeed<T>(seed: number, play: () => Promise<T>): Promise<T> {
+  const random = new SimRandom(seed).fork('sizes');
+  return random.chance(0.5) ? withSmallSizes(random, play) : play();
 }

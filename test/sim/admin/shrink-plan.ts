@@ -2,7 +2,9 @@
  * Finds the steps of an administration's plan that it takes to fail in the same way. Another process tries: a server that spins
  * takes its process with it.
  */
+
 import { type ChildProcess, fork } from 'node:child_process';
+import { withSizesOfSeed } from '../../../src/store/test-support/shrink-sizes.ts';
 import { describeStep } from './act.ts';
 import { adminPlanOf, simulateAdmin } from './admin-simulation.ts';
 import { shrink } from './shrink.ts';
@@ -23,7 +25,9 @@ interface Try {
 async function faultOf({ seed, steps, luck }: Try): Promise<string> {
   const kept = new Set(steps);
   try {
-    const { problems } = await simulateAdmin(seed, ({ number }) => kept.has(number), luck);
+    const { problems } = await withSizesOfSeed(seed, () =>
+      simulateAdmin(seed, ({ number }) => kept.has(number), luck),
+    );
     return problems[0] ?? '';
   } catch (error) {
     return String(error);

@@ -29,7 +29,9 @@ const { values } = parseArgs({
 const random = new SimRandom(Number(values.seed));
 const streamBytes = 10 * storeSizes.cacheBytes;
 const devices = 600;
-const rollupHeader = 'NATS/1.0\r\nNats-Rollup: sub\r\n\r\n';
+const rollupHeader = 'Nats-Rollup: sub';
+/** What it adds to a record. */
+const rollupBytes = 4 + `NATS/1.0\r\n${rollupHeader}\r\n\r\n`.length;
 
 class Model {
   readonly msgs = new Map<number, { subject: string; size: number }>();
@@ -107,10 +109,7 @@ async function api(subject: string, body: object): Promise<Record<string, unknow
 async function publish(isRollup: boolean): Promise<void> {
   const subject = anySubject();
   const payload = payloadOf(model.last + 1);
-  model.add(
-    subject,
-    30 + subject.length + payload.length + (isRollup ? 4 + rollupHeader.length : 0),
-  );
+  model.add(subject, 30 + subject.length + payload.length + (isRollup ? rollupBytes : 0));
   if (isRollup) model.keep(subject, 1);
   const seq = model.last;
   const ack = await client.ask(subject, payload, isRollup ? rollupHeader : '');

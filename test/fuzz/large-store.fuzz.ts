@@ -191,8 +191,8 @@ async function compare(): Promise<void> {
 }
 
 async function restart(signal: NodeJS.Signals): Promise<void> {
-  await server.stop(signal);
   assert.doesNotMatch(server.log, /\[(ERR|FTL)\]/);
+  await server.stop(signal);
   server = await StoreServer.start({ command, store, startMsMax: 180_000 });
   client = await StoreClient.connect(server.port);
   counts[signal === 'SIGKILL' ? 'kills' : 'shutdowns']++;

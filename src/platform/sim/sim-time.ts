@@ -237,6 +237,13 @@ export class SimTime implements Clock, Timers, Scheduler {
     this.elapsedMs = Math.max(this.elapsedMs, until);
   }
 
+  /** One turn with the microtasks that follow it; false when nothing is due at or before `untilMs`. */
+  async step(untilMs: number): Promise<boolean> {
+    const hasTurned = this.turn(untilMs);
+    await this.settle();
+    return hasTurned;
+  }
+
   /** Runs until the promise is settled; throws when nothing happens any more or time is up. */
   async runUntil<T>(promise: Promise<T>, limitMs = 60_000): Promise<T> {
     let done = false;

@@ -454,7 +454,9 @@ export class StreamReplica implements Replica, StateMachine {
     this.joinTimer?.clear();
     this.joinTimer = stream.host.timers.after(joinReadsMs, () => {
       const isNear = group.applied >= group.core.commitIndex * 0.9;
-      if (group.isCurrent && isNear && this.lag === 0) stream.directGet.start();
+      // Until a correction is applied, the store lacks keys that were overwritten while it was filled.
+      const isWhole = this.lag === 0 && !this.applier.correction.isDue;
+      if (group.isCurrent && isNear && isWhole) stream.directGet.start();
       else this.joinReadsSoon();
     });
   }

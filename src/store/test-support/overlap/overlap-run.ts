@@ -186,10 +186,8 @@ class OverlapRun {
   private async turn(withinMs = 60_000): Promise<void> {
     const { rig, allowed } = this;
     const { time } = rig.platform;
-    if (!time.turn(time.monotonicMs() + withinMs) && withinMs > 2) this.turns += 1000;
-    await new Promise((resolve) =>
-      this.turns % 512 === 0 ? setImmediate(resolve) : process.nextTick(resolve),
-    );
+    // If nothing is left to happen, the operations hang.
+    if (!(await time.step(time.monotonicMs() + withinMs)) && withinMs > 2) this.turns += 1000;
     if (this.error !== undefined) throw this.error;
     assert.ok(rig.reads <= allowed.reads, 'the operations read more than their work explains');
     assert.ok(

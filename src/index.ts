@@ -376,7 +376,10 @@ function createProgram(given: CreateServerOptions): ProgramServer {
       options,
       logger,
       platform: nodePlatform(),
-      network: withIoWorkers(new NodeNetwork(), nodePlatform(), options.ioWorkers),
+      network: withIoWorkers(new NodeNetwork(), options.ioWorkers, {
+        platform: nodePlatform(),
+        logger,
+      }),
       pid: process.pid,
       storeIsOurs: true,
       reread: () => readOptions(given, warn),

@@ -49,7 +49,7 @@ async function run(program: string, outcome: RunOutcome): Promise<void> {
     options: outcome.options,
     reread: () => outcome.reread(),
     createServer: (context) => {
-      const network = withIoWorkers(new NodeNetwork(), context.platform, context.options.ioWorkers);
+      const network = withIoWorkers(new NodeNetwork(), context.options.ioWorkers, context);
       return new ProgramServer({ ...context, network, pid: process.pid });
     },
   });

@@ -103,6 +103,8 @@ export interface ServerNetwork {
     | undefined;
   /** One entry for each I/O worker. */
   workerLoads?(): readonly WorkerLoad[];
+  /** Names the I/O workers that are stuck. Undefined: there are none. */
+  workerError?(): string | undefined;
   /** The last step of a shutdown. Nothing that was written before it is lost. */
   close?(): Promise<void>;
 }

@@ -10,7 +10,8 @@ import { copyShared } from '../platform/threads/ring.ts';
 import type { LayerSettings, LayerUpdate } from '../transport/movable-layer.ts';
 import { encodeError } from './errors.ts';
 import { HostedLayer } from './hosted-layer.ts';
-import { frames, type MainFunctions, type StreamEvent, sendCredit, windows } from './protocol.ts';
+import { frames, type MainFunctions, type StreamEvent, sendCredit } from './protocol.ts';
+import type { WorkerSizes } from './sizes.ts';
 
 export interface HostedStreamParts {
   readonly channel: Channel;
@@ -18,6 +19,7 @@ export interface HostedStreamParts {
   readonly area: ReadTarget;
   readonly scheduler: Scheduler;
   readonly timers: Timers;
+  readonly sizes: WorkerSizes;
   forget(id: number): void;
 }
 
@@ -42,7 +44,7 @@ export class HostedStream implements StreamHandler {
 
   private started = false;
   private isReading = false;
-  private window: number = windows.inbound.first;
+  private window: number;
   private inFlight = 0;
   private waitsForSpace = false;
 
@@ -54,6 +56,7 @@ export class HostedStream implements StreamHandler {
   constructor(parts: HostedStreamParts, id: number, stream: Stream) {
     this.parts = parts;
     this.id = id;
+    this.window = parts.sizes.inbound.first;
     this.stream = stream;
     this.attach(stream);
   }
@@ -94,14 +97,14 @@ export class HostedStream implements StreamHandler {
 
   onBytes(count: number): void {
     const { channel, area } = this.parts;
-    channel.send(frames.data, this.id, area.buffer, area.headroom, area.headroom + count);
+    channel.sendSplit(frames.data, this.id, area.buffer, area.headroom, area.headroom + count);
     this.inFlight += count;
     if (this.inFlight >= this.window || channel.isFull) this.updateReading();
   }
 
   private onCredit(bytes: number): void {
     this.inFlight -= bytes;
-    this.window = Math.min(2 * this.window, windows.inbound.max);
+    this.window = Math.min(2 * this.window, this.parts.sizes.inbound.max);
     this.updateReading();
   }
 
@@ -163,7 +166,7 @@ export class HostedStream implements StreamHandler {
   private onWritten({ memory, length }: Piece): void {
     returnBuffer(memory);
     this.uncredited += length;
-    if (this.uncredited < windows.outbound.creditAfter) return;
+    if (this.uncredited < this.parts.sizes.outbound.creditAfter) return;
     sendCredit(this.parts.channel, this.id, this.uncredited);
     this.uncredited = 0;
   }

@@ -3,7 +3,9 @@
 import type { ServerNetwork } from '../connection/server-network.ts';
 import { parseWorkerCount, workerCountRule } from '../options/read/worker-count.ts';
 import type { Options } from '../options/types.ts';
+import type { Logger } from '../platform/logger.ts';
 import type { Platform } from '../platform/platform.ts';
+import type { WorkerSizes } from './sizes.ts';
 import type { StartThread } from './worker-link.ts';
 import type { WorkerPool } from './worker-pool.ts';
 
@@ -18,21 +20,29 @@ export function ioWorkerCount(option: Options['ioWorkers'], platform: CountParts
   return asked === 'auto' ? Math.min(Math.floor(platform.processStats.cores / 4), 4) : asked;
 }
 
-/** Without `startThread`, the workers are threads of this process. */
+export interface IoWorkerParts {
+  readonly platform: Pick<Platform, 'scheduler' | 'random' | 'timers' | 'workers'> & CountParts;
+  readonly logger: Logger;
+  /** Without it, the workers are threads of this process. */
+  readonly startThread?: StartThread;
+  readonly sizes?: WorkerSizes;
+}
+
 export function withIoWorkers(
   network: ServerNetwork,
-  platform: Pick<Platform, 'scheduler' | 'random' | 'workers'> & CountParts,
   option: Options['ioWorkers'],
-  startThread?: StartThread,
+  parts: IoWorkerParts,
 ): ServerNetwork {
+  const { platform, logger, sizes } = parts;
   const count = ioWorkerCount(option, platform);
   if (count === 0) return network;
   let starting: Promise<WorkerPool> | undefined;
   let pool: WorkerPool | undefined;
   const start = async (): Promise<WorkerPool> => {
     const { WorkerPool } = await import('./worker-pool.ts');
-    startThread ??= (await import('./node-threads.ts')).nodeThreads(platform.workers);
-    pool = new WorkerPool({ network: threaded, platform, count, startThread });
+    const startThread =
+      parts.startThread ?? (await import('./node-threads.ts')).nodeThreads(platform.workers);
+    pool = new WorkerPool({ network: threaded, platform, logger, count, startThread, sizes });
     return pool;
   };
   const threaded: ServerNetwork = {
@@ -48,6 +58,7 @@ export function withIoWorkers(
     listen: async (...args) => (await (starting ??= start())).listen(...args),
     dial: async (target) => (await (starting ??= start())).dial(target),
     workerLoads: () => pool?.loads() ?? [],
+    workerError: () => pool?.error,
     close: async () => (await starting)?.close(),
   };
   return threaded;

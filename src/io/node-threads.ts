@@ -1,17 +1,17 @@
 /** I/O workers as threads of this process. */
 import source from 'worker:./io-worker.ts';
-import type { ChannelMemory } from '../platform/threads/channel.ts';
 import type { Workers } from '../platform/worker.ts';
+import type { WorkerSetup } from './socket-host.ts';
 import type { StartThread } from './worker-link.ts';
 
 /** 0 is the bell. */
 export type IoMessage =
   | 0
-  | { readonly memory: ChannelMemory }
+  | { readonly setup: WorkerSetup }
   | { readonly listener: number; readonly socket: { destroy(): void } };
 
 export function nodeThreads(workers: Workers): StartThread {
-  return (memory, onBell) => {
+  return (setup, onBell) => {
     const link = workers.start(source, {
       inheritsEnvironment: true,
       onMessage: onBell,
@@ -21,7 +21,7 @@ export function nodeThreads(workers: Workers): StartThread {
       },
     });
     link.keepAlive?.(true);
-    link.post({ memory });
+    link.post({ setup });
     return {
       ring: () => link.post(0),
       transfer: (listener, socket) => link.post({ listener, socket }, [socket]),

@@ -24,13 +24,6 @@ export const frames = {
   startLayer: 8,
 } as const;
 
-/** How many bytes of one stream may be on their way, and after how many the receiver sends credit. */
-export const windows = {
-  /** It starts small, so that a peer that has not logged in costs little, and doubles with each credit. */
-  inbound: { first: 16 << 10, max: 256 << 10, creditAfter: 8 << 10 },
-  outbound: { max: 512 << 10, creditAfter: 64 << 10 },
-} as const;
-
 const count = Buffer.alloc(4);
 
 export function sendCredit(channel: Channel, id: number, bytes: number): void {
@@ -72,6 +65,8 @@ export interface WorkerFunctions {
   secureDialled(id: number, tls: TlsBlock, name: string, timeoutMs: number): Promise<TlsState>;
   moveLayer(id: number, settings: LayerSettings): void;
   updateLayer(id: number, update: LayerUpdate): void;
+  /** Does nothing. The response shows that the worker and both rings work. */
+  ping(): void;
   /** Resolves when everything written so far was passed to the operating system, or after a short time. */
   flush(): Promise<void>;
 }

@@ -15,7 +15,7 @@ import type { ReadTarget } from '../platform/read-target.ts';
 import { noteWork } from '../platform/stall-watch.ts';
 import { guardStream, passFault } from '../platform/stream-fault.ts';
 import type { Calls } from '../platform/threads/calls.ts';
-import { type Channel, frameBytesMax } from '../platform/threads/channel.ts';
+import type { Channel } from '../platform/threads/channel.ts';
 import { copyShared } from '../platform/threads/ring.ts';
 import type {
   LayerEvents,
@@ -31,21 +31,21 @@ import {
   type StreamEvent,
   sendCredit,
   type WorkerFunctions,
-  windows,
 } from './protocol.ts';
+import type { WorkerSizes } from './sizes.ts';
 
 export interface RemoteStreamParts {
   readonly channel: Channel;
   readonly calls: Calls<WorkerFunctions>;
   readonly area: ReadTarget;
   readonly scheduler: Scheduler;
+  readonly sizes: WorkerSizes;
   forget(id: number): void;
 }
 
 export const idleHandler: StreamHandler = { onBytes() {}, onDrain() {}, onClose() {} };
 /** The time that one stream's input may take in a turn. */
 const turnMsMax = 4;
-const joinedBytes = 1024;
 
 export class RemoteStream implements Stream, LayerHost {
   readonly id: number;
@@ -62,7 +62,7 @@ export class RemoteStream implements Stream, LayerHost {
   private state: 'open' | 'ending' | 'gone' = 'open';
   private halfOpen = false;
 
-  private window: number = windows.outbound.max;
+  private window: number;
   private unsent: Buffer[] = [];
   private waitsForSpace = false;
 
@@ -81,6 +81,7 @@ export class RemoteStream implements Stream, LayerHost {
   constructor(parts: RemoteStreamParts, id: number, addresses: Addresses) {
     this.parts = parts;
     this.id = id;
+    this.window = parts.sizes.outbound.max;
     this.remoteAddress = addresses.remoteAddress;
     this.remotePort = addresses.remotePort;
     this.localAddress = addresses.localAddress;
@@ -103,7 +104,7 @@ export class RemoteStream implements Stream, LayerHost {
     const { channel } = this.parts;
     let at = start;
     while (at < end && this.window > 0 && !channel.isFull) {
-      const count = Math.min(end - at, frameBytesMax);
+      const count = Math.min(end - at, channel.sizes.frameBytesMax);
       channel.send(frames.data, this.id, buffer, at, at + count);
       this.window -= count;
       at += count;
@@ -161,6 +162,7 @@ export class RemoteStream implements Stream, LayerHost {
     const rest = this.inbox.length > 0 ? start : this.deliver(bytes, start, end);
     if (rest === end) return;
     // Small pieces are joined, so that a peer that sends single bytes cannot make the inbox long.
+    const { joinedBytes } = this.parts.sizes;
     const last = this.inbox.at(-1);
     const before = last instanceof Buffer && last.length < joinedBytes ? last : undefined;
     if (before !== undefined) this.inbox.pop();
@@ -212,7 +214,7 @@ export class RemoteStream implements Stream, LayerHost {
     let at = start;
     while (at < end && !this.paused && this.turnMs < turnMsMax && this.state === 'open') {
       const count = Math.min(end - at, this.readSize.target.length, area.capacity);
-      if (this.returnsInput) channel.send(frames.unread, this.id, bytes, at, at + count);
+      if (this.returnsInput) channel.sendSplit(frames.unread, this.id, bytes, at, at + count);
       else {
         copyShared(area.buffer, area.headroom, bytes, at, at + count);
         this.read(count);
@@ -244,7 +246,7 @@ export class RemoteStream implements Stream, LayerHost {
 
   private credit(count: number): void {
     this.uncredited += count;
-    if (this.uncredited < windows.inbound.creditAfter) return;
+    if (this.uncredited < this.parts.sizes.inbound.creditAfter) return;
     sendCredit(this.parts.channel, this.id, this.uncredited);
     this.uncredited = 0;
   }

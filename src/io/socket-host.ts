@@ -24,12 +24,19 @@ import type {
   TlsBlock,
   WorkerFunctions,
 } from './protocol.ts';
+import type { WorkerSizes } from './sizes.ts';
+
+/** What a worker gets from the main thread when it starts. */
+export interface WorkerSetup {
+  readonly memory: ChannelMemory;
+  readonly sizes: WorkerSizes;
+}
 
 export interface SocketHostParts {
   readonly network: ServerNetwork;
   readonly scheduler: Scheduler;
   readonly timers: Timers;
-  readonly memory: ChannelMemory;
+  readonly setup: WorkerSetup;
   readonly ring: () => void;
 }
 
@@ -54,11 +61,11 @@ export class SocketHost implements WorkerFunctions {
   private readonly ocsp = new WeakMap<TlsOptions, BlockOcsp>();
   private lastId = 0;
 
-  constructor({ network, scheduler, timers, memory, ring }: SocketHostParts) {
+  constructor({ network, scheduler, timers, setup, ring }: SocketHostParts) {
     this.network = network;
     network.ocspOf = (tls) => this.ocsp.get(tls);
     this.channel = new Channel({
-      memory,
+      memory: setup.memory,
       scheduler,
       ring,
       onFrame: (type, id, bytes, start, end) => {
@@ -73,6 +80,7 @@ export class SocketHost implements WorkerFunctions {
       area: network.readBuffer,
       scheduler,
       timers,
+      sizes: setup.sizes,
       forget: (id) => this.sockets.delete(id),
     };
   }
@@ -190,6 +198,8 @@ export class SocketHost implements WorkerFunctions {
   updateLayer(id: number, update: LayerUpdate): void {
     this.sockets.get(id)?.hosted.updateLayer(update);
   }
+
+  ping(): void {}
 
   async flush(): Promise<void> {
     const isFlushed = (): boolean => [...this.sockets.values()].every((s) => s.hosted.isFlushed);

@@ -3,7 +3,8 @@ import type { Accepted, Dialled, DialTarget } from '../connection/server-network
 import type { Scheduler } from '../platform/clock.ts';
 import type { ReadTarget } from '../platform/read-target.ts';
 import { Calls, callFrame } from '../platform/threads/calls.ts';
-import { Channel, type ChannelMemory, createChannelMemory } from '../platform/threads/channel.ts';
+import { Channel, createChannelMemory } from '../platform/threads/channel.ts';
+import type { Congestion } from '../platform/threads/congestion.ts';
 import type { PeerVerdict } from '../transport/ocsp/peer-verifier.ts';
 import { errorCodec } from './errors.ts';
 import {
@@ -14,6 +15,8 @@ import {
   type WorkerFunctions,
 } from './protocol.ts';
 import { idleHandler, RemoteStream, type RemoteStreamParts } from './remote-stream.ts';
+import type { WorkerSizes } from './sizes.ts';
+import type { WorkerSetup } from './socket-host.ts';
 import type { TlsBlocks } from './tls-blocks.ts';
 
 /** A running thread with a SocketHost. */
@@ -28,7 +31,7 @@ export interface IoThread {
 }
 
 /** `onBell` is called when the thread rings. */
-export type StartThread = (memory: ChannelMemory, onBell: () => void) => IoThread;
+export type StartThread = (setup: WorkerSetup, onBell: () => void) => IoThread;
 
 /** The main thread's side of a listener. */
 export interface Acceptor {
@@ -42,9 +45,9 @@ export interface WorkerLinkParts {
   readonly blocks: TlsBlocks;
   readonly acceptors: ReadonlyMap<number, Acceptor>;
   readonly startThread: StartThread;
-  /** Some worker has not yet taken all that was sent to it. */
-  readonly isCongested: () => boolean;
-  readonly onCongestionEnded: () => void;
+  readonly sizes: WorkerSizes;
+  /** It is on while some worker has not yet taken all that was sent to it. */
+  readonly congestion: Congestion;
 }
 
 export class WorkerLink implements MainFunctions {
@@ -59,12 +62,12 @@ export class WorkerLink implements MainFunctions {
   private dialling = 0;
 
   constructor(parts: WorkerLinkParts) {
-    const { area, scheduler } = parts;
-    const [memory, workerMemory] = createChannelMemory();
+    const { area, scheduler, sizes, congestion } = parts;
+    const [memory, workerMemory] = createChannelMemory(sizes.channel);
     const channel = new Channel({
       memory,
       scheduler,
-      isCongested: parts.isCongested,
+      congestion,
       ring: () => this.thread.ring(),
       onFrame: (type, id, bytes, start, end) => {
         if (type === frames.data) this.streams.get(id)?.onData(bytes, start, end);
@@ -75,13 +78,9 @@ export class WorkerLink implements MainFunctions {
     this.parts = parts;
     this.calls = new Calls(channel, this, errorCodec);
     const forget = (id: number): void => void this.streams.delete(id);
-    this.streamParts = { channel, calls: this.calls, area, scheduler, forget };
+    this.streamParts = { channel, calls: this.calls, area, scheduler, sizes, forget };
     this.channel = channel;
-    this.thread = parts.startThread(workerMemory, () => {
-      const wasFull = channel.isFull;
-      channel.wake();
-      if (wasFull && !channel.isFull) parts.onCongestionEnded();
-    });
+    this.thread = parts.startThread({ memory: workerMemory, sizes }, () => channel.wake());
   }
 
   /** Open connections, and those that it is dialling. */

@@ -9,17 +9,23 @@ import type {
   WorkerLoad,
 } from '../connection/server-network.ts';
 import type { TlsOptions } from '../options/types.ts';
+import type { Logger } from '../platform/logger.ts';
 import type { Platform } from '../platform/platform.ts';
+import { Congestion } from '../platform/threads/congestion.ts';
+import { type WorkerSizes, workerSizes } from './sizes.ts';
 import { TlsBlocks } from './tls-blocks.ts';
 import { type Acceptor, type StartThread, WorkerLink } from './worker-link.ts';
 import { WorkerListener } from './worker-listener.ts';
+import { WorkerWatch } from './worker-watch.ts';
 
 export interface WorkerPoolParts {
   /** The network of the main thread. */
   readonly network: Pick<ServerNetwork, 'readBuffer' | 'ocspOf' | 'listenForSockets'>;
-  readonly platform: Pick<Platform, 'scheduler' | 'random'>;
+  readonly platform: Pick<Platform, 'scheduler' | 'random' | 'timers'>;
+  readonly logger: Logger;
   readonly count: number;
   readonly startThread: StartThread;
+  readonly sizes: WorkerSizes | undefined;
 }
 
 export class WorkerPool {
@@ -27,9 +33,10 @@ export class WorkerPool {
   private readonly blocks: TlsBlocks;
   private readonly links: readonly WorkerLink[];
   private readonly acceptors = new Map<number, Acceptor>();
+  private readonly watch: WorkerWatch;
   private lastListener = 0;
 
-  constructor({ network, platform, count, startThread }: WorkerPoolParts) {
+  constructor({ network, platform, logger, count, startThread, sizes }: WorkerPoolParts) {
     this.network = network;
     this.blocks = new TlsBlocks((tls) => network.ocspOf?.(tls), platform.random);
     const parts = {
@@ -38,13 +45,12 @@ export class WorkerPool {
       blocks: this.blocks,
       acceptors: this.acceptors,
       startThread,
+      sizes: sizes ?? workerSizes,
       // Without workers, writing takes its time before more is read. If input went on here, receivers would look slow that are not.
-      isCongested: () => this.links.some(({ channel }) => channel.isFull),
-      onCongestionEnded: () => {
-        for (const { channel } of this.links) channel.wake();
-      },
+      congestion: new Congestion(),
     };
     this.links = Array.from({ length: count }, () => new WorkerLink(parts));
+    this.watch = new WorkerWatch(this.links, platform.timers, logger);
   }
 
   async listen(
@@ -81,9 +87,15 @@ export class WorkerPool {
     return this.links.map(({ thread, connections }) => ({ busyMs: thread.busyMs(), connections }));
   }
 
-  /** Lets the workers send what was written, and ends them. */
+  get error(): string | undefined {
+    return this.watch.error;
+  }
+
+  /** Lets the workers send what was written, and ends them. It does not wait for a worker that is stuck. */
   async close(): Promise<void> {
-    await Promise.all(this.links.map(({ calls }) => calls.call('flush')));
+    const flushed = Promise.all(this.links.map(({ calls }) => calls.call('flush')));
+    await Promise.race([flushed, new Promise<void>((resolve) => (this.watch.onStuck = resolve))]);
+    this.watch.stop();
     for (const { thread } of this.links) thread.stop();
   }
 }

@@ -60,7 +60,7 @@ export interface MonitorContext {
   availableBytes?(path: string): number | undefined;
   accounts(): Iterable<Account>;
   account(name: string): Account | undefined;
-  /** What a readiness check finds missing, in nats-server's words; undefined when all listens. */
+  /** What a readiness check finds missing, in nats-server's words, or which I/O worker is stuck. Undefined: all is well. */
   notReady(): string | undefined;
   /** A sentence for each remote of `leafnodes` that is enabled and has no connection. */
   unconnectedRemotes?(): string[];

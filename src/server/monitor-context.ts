@@ -151,7 +151,7 @@ export class ServerMonitorContext implements MonitorContext {
   }
 
   notReady(): string | undefined {
-    if (this.server.ready) return undefined;
+    if (this.server.ready) return this.server.network.workerError?.();
     return 'failed to be ready for connections after 1ms: server';
   }
 

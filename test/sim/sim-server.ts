@@ -13,7 +13,7 @@ import type { Logger } from '../../src/platform/logger.ts';
 import type { Stream } from '../../src/platform/network.ts';
 import { type SimPlatform, simPlatform } from '../../src/platform/sim/sim.ts';
 import { ProgramServer } from '../../src/server/program-server.ts';
-import { withSimWorkers } from './sim-workers.ts';
+import { type SimWorkers, withSimWorkers } from './sim-workers.ts';
 
 export const serverAddress = { address: '10.0.0.1', port: 4222 };
 
@@ -141,6 +141,7 @@ export interface SimServerParts {
   /** The disk as this server sees it; that of the platform when it is left out. */
   readonly disk?: Disk;
   readonly wrapStream?: WrapStream;
+  readonly workers?: SimWorkers | undefined;
   /** Gets its lines. */
   readonly log?: string[];
   change(options: Options): void;
@@ -175,7 +176,7 @@ export async function startSimServerOn(parts: SimServerParts): Promise<SimServer
     options,
     logger: recordingLogger(platform, log),
     platform: { ...platform, disk },
-    network: withSimWorkers(simServerNetwork(platform, area, wrapStream), platform),
+    network: withSimWorkers(simServerNetwork(platform, area, wrapStream), platform, parts.workers),
     pid: 1,
     reread: parts.reread ?? (() => options),
     configureLog() {},

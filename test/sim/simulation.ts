@@ -3,10 +3,13 @@
  * chosen by the seed, judged by the rules of history.ts. Afterwards everybody leaves, and the server
  * must have forgotten all of it.
  */
+
+import type { Options } from '../../src/options/types.ts';
 import { SimRandom } from '../../src/platform/sim/sim-random.ts';
 import { History } from './history.ts';
 import { SimClient } from './sim-client.ts';
-import { type SimServer, startSimServer } from './sim-server.ts';
+import { type SimServer, simMachineOf, startSimServerOn } from './sim-server.ts';
+import { workersOfSeed } from './sim-workers.ts';
 
 /** What every account imports of the system account. */
 const systemImports = 4;
@@ -236,14 +239,16 @@ class Simulation {
 /** Runs `durationMs` of simulated traffic. The same arguments give the same hash. */
 export async function simulate(seed: number, durationMs: number): Promise<SimulationResult> {
   const random = new SimRandom(seed).fork('setup');
-  const server = await startSimServer(seed, random.pick(readAreas), (options) => {
+  const machine = simMachineOf(seed, random.pick(readAreas));
+  const change = (options: Options): void => {
     // Small limits, so that faults reach them.
     options.maxPayload = 100_000;
     options.maxPending = random.pick([64 * 1024 * 1024, 200_000]);
     options.writeDeadlineNs = random.pick([10_000_000_000n, 1_000_000_000n]);
     options.noSublistCache = random.chance(0.1);
     options.noFastProducerStall = false;
-  });
+  };
+  const server = await startSimServerOn({ ...machine, change, workers: workersOfSeed(seed) });
   const { network } = server.platform;
   network.link = {
     ...network.link,

@@ -2,23 +2,32 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decodeS2Stream, encodeLinkStream } from '../../src/codec/s2-stream.ts';
-import { withIoWorkers } from '../../src/io/late-workers.ts';
-import { windows } from '../../src/io/protocol.ts';
+import { workerSizes } from '../../src/io/sizes.ts';
 import type { Stream } from '../../src/platform/network.ts';
+import { SimRandom } from '../../src/platform/sim/sim-random.ts';
 import { workTurns } from '../../src/platform/work-turns.ts';
 import { S2Link } from '../../src/transport/s2-link.ts';
 import { decodeFrames, encodeFrame } from '../../src/transport/test-support/test-frames.ts';
 import { WebSocketStream } from '../../src/transport/websocket/websocket-stream.ts';
 import { serverAddress, simMachineOf, simServerNetwork } from '../sim/sim-server.ts';
-import { simThreads } from '../sim/sim-workers.ts';
+import { shrunkSizes, withSimWorkers } from '../sim/sim-workers.ts';
 
 const seeds = Array.from({ length: 25 }, (_, i) => i + 1);
+/** A layer moves only while no output waits, so with small windows it moves for some of the seeds. */
+const scales = [
+  { name: '', sizesOf: () => workerSizes, movesMin: seeds.length },
+  {
+    name: ', with tiny rings',
+    sizesOf: (seed: number) => shrunkSizes(new SimRandom(seed), 64),
+    movesMin: 5,
+  },
+];
 
-async function connected(seed: number) {
+async function connected(seed: number, sizes = workerSizes) {
   const { platform, area } = simMachineOf(seed, { headroom: 1024, capacity: 64 << 10 });
   const { time } = platform;
   const plain = simServerNetwork(platform, area, (stream) => stream);
-  const network = withIoWorkers(plain, platform, 1, simThreads(plain, platform));
+  const network = withSimWorkers(plain, platform, { count: 1, sizes });
   let accepted: Stream | undefined;
   await time.runUntil(
     network.listen({ host: '', port: 4222 }, undefined, (a) => (accepted = a.stream)),
@@ -72,7 +81,7 @@ test('what a slow peer does not read stays pending in the main thread, and arriv
   const parts = Array.from({ length: 128 }, (_, i) => numbered(i, 64 << 10));
   assert.deepEqual(new Set(parts.map((part) => send(stream, part))), new Set([true, false]));
   await time.run(5000);
-  assert.ok(stream.pendingBytes > (6 << 20) - windows.outbound.max);
+  assert.ok(stream.pendingBytes > (6 << 20) - workerSizes.outbound.max);
   let isReleased = false;
   stream.onReleased = () => (isReleased = true);
   stream.end();
@@ -88,7 +97,7 @@ test('while a worker is behind with its output, the main thread takes no input',
   const { platform, area } = simMachineOf(5, { headroom: 1024, capacity: 64 << 10 });
   const { time } = platform;
   const plain = simServerNetwork(platform, area, (stream) => stream);
-  const network = withIoWorkers(plain, platform, 1, simThreads(plain, platform));
+  const network = withSimWorkers(plain, platform, { count: 1, sizes: workerSizes });
   const streams: Stream[] = [];
   await time.runUntil(
     network.listen({ host: '', port: 4222 }, undefined, (a) => streams.push(a.stream)),
@@ -145,22 +154,24 @@ function countMoves(stream: Stream, counter: { moves: number }): void {
   };
 }
 
-test('compression moves to the worker in the middle of traffic', async () => {
-  const counter = { moves: 0 };
-  for (const seed of seeds) {
-    const world = await connected(seed);
-    countMoves(world.stream, counter);
-    const turns = workTurns(world.platform.scheduler).of(Symbol('link'));
-    const link = new S2Link(world.stream, world.area, turns, 's2_fast');
-    const { atServer, atPeer, sent } = await exchange(world, link, (bytes) =>
-      encodeLinkStream(bytes, 's2_fast'),
-    );
-    await world.time.run(2000);
-    assert.ok(atServer.all().equals(sent), `seed ${seed}`);
-    assert.ok(decodeS2Stream(atPeer.all(), 1 << 20).equals(sent), `seed ${seed}`);
-  }
-  assert.equal(counter.moves, seeds.length);
-});
+for (const { name, sizesOf, movesMin } of scales) {
+  test(`compression moves to the worker in the middle of traffic${name}`, async () => {
+    const counter = { moves: 0 };
+    for (const seed of seeds) {
+      const world = await connected(seed, sizesOf(seed));
+      countMoves(world.stream, counter);
+      const turns = workTurns(world.platform.scheduler).of(Symbol('link'));
+      const link = new S2Link(world.stream, world.area, turns, 's2_fast');
+      const { atServer, atPeer, sent } = await exchange(world, link, (bytes) =>
+        encodeLinkStream(bytes, 's2_fast'),
+      );
+      await world.time.run(20_000);
+      assert.ok(atServer.all().equals(sent), `seed ${seed}`);
+      assert.ok(decodeS2Stream(atPeer.all(), 1 << 20).equals(sent), `seed ${seed}`);
+    }
+    assert.ok(counter.moves >= movesMin && counter.moves <= seeds.length, `${counter.moves} moves`);
+  });
+}
 
 function webSocketOver(world: Awaited<ReturnType<typeof connected>>, mayMove: boolean) {
   const settings = { masked: true, compression: false, browser: false, wholeCompressed: false };
@@ -177,25 +188,27 @@ function webSocketOver(world: Awaited<ReturnType<typeof connected>>, mayMove: bo
 
 const framed = (payload: Buffer) => encodeFrame({ opcode: 2, payload, mask: 0x01020304 });
 
-test('WebSocket framing moves too, and a peer that leaves meanwhile loses nothing', async () => {
-  const counter = { moves: 0 };
-  for (const seed of seeds) {
-    const world = await connected(seed);
-    countMoves(world.stream, counter);
-    // A response to a peer that has left would cause a reset, which drops unread bytes.
-    const { atServer, sent } = await exchange(
-      world,
-      webSocketOver(world, true).socket,
-      framed,
-      false,
-    );
-    world.peer.end();
-    await world.time.run(2000);
-    assert.ok(atServer.all().equals(sent), `seed ${seed}`);
-    assert.ok(atServer.closed, `seed ${seed}`);
-  }
-  assert.equal(counter.moves, seeds.length);
-});
+for (const { name, sizesOf, movesMin } of scales) {
+  test(`WebSocket framing moves too, and a peer that leaves meanwhile loses nothing${name}`, async () => {
+    const counter = { moves: 0 };
+    for (const seed of seeds) {
+      const world = await connected(seed, sizesOf(seed));
+      countMoves(world.stream, counter);
+      // A response to a peer that has left would cause a reset, which drops unread bytes.
+      const { atServer, sent } = await exchange(
+        world,
+        webSocketOver(world, true).socket,
+        framed,
+        false,
+      );
+      world.peer.end();
+      await world.time.run(20_000);
+      assert.ok(atServer.all().equals(sent), `seed ${seed}`);
+      assert.ok(atServer.closed, `seed ${seed}`);
+    }
+    assert.ok(counter.moves >= movesMin && counter.moves <= seeds.length, `${counter.moves} moves`);
+  });
+}
 
 test('a moved WebSocket reports violations, and closes with the reason of its owner', async () => {
   for (const isViolated of [false, true]) {

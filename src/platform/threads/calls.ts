@@ -3,7 +3,7 @@
  * results are copied by the structured clone algorithm. A called function starts as soon as its frame is read.
  */
 import { deserialize, serialize } from 'node:v8';
-import { type Channel, frameBytesMax } from './channel.ts';
+import type { Channel } from './channel.ts';
 
 /** The type of the frames that carry calls. The users of a channel choose other numbers for theirs. */
 export const callFrame = 1;
@@ -35,7 +35,7 @@ export class Calls<Other extends Functions<Other>> {
   private readonly errors: ErrorCodec;
   private readonly callers = new Map<number, Caller>();
   private lastCall = 0;
-  private parts: Buffer[] = [];
+  private readonly parts: Buffer[] = [];
 
   constructor(channel: Channel, own: object, errors: ErrorCodec) {
     this.channel = channel;
@@ -58,15 +58,15 @@ export class Calls<Other extends Functions<Other>> {
   }
 
   onFrame(id: number, bytes: Buffer, start: number, end: number): void {
-    this.parts.push(bytes.subarray(start, end));
-    // This copies the bytes out of the ring.
-    const whole = Buffer.concat(this.parts);
-    this.parts = id === part.more ? [whole] : [];
-    if (id === part.last) this.onMessage(deserialize(whole) as Message);
+    // Both `from` and `concat` copy the bytes out of the ring.
+    const piece = bytes.subarray(start, end);
+    if (id === part.more) this.parts.push(Buffer.from(piece));
+    else this.onMessage(deserialize(Buffer.concat([...this.parts.splice(0), piece])) as Message);
   }
 
   private send(message: Message): void {
     const bytes = serialize(message);
+    const { frameBytesMax } = this.channel.sizes;
     for (let at = 0; at < bytes.length; at += frameBytesMax) {
       const end = Math.min(bytes.length, at + frameBytesMax);
       this.channel.send(callFrame, end < bytes.length ? part.more : part.last, bytes, at, end);

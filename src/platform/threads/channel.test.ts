@@ -2,14 +2,23 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { Calls, callFrame } from './calls.ts';
-import { Channel, type ChannelParts, createChannelMemory, frameBytesMax } from './channel.ts';
+import { Channel, type ChannelParts, createChannelMemory } from './channel.ts';
+
+const frameBytesMax = 1000;
+const sizes = {
+  ringBytes: 8192,
+  frameBytesMax,
+  turnBytesMax: 4096,
+  ringEarlyBytes: 1024,
+  timedBytes: 512,
+};
 
 /** Two ends whose bells and turns wait in one list, from which a test picks in any order. */
 function pair(onFrame: (end: number, ...frame: Parameters<ChannelParts['onFrame']>) => void) {
   const due: (() => void)[] = [];
   const later = (callback: () => void) => void due.push(callback);
   let bells = 0;
-  const ends = createChannelMemory().map(
+  const ends = createChannelMemory(sizes).map(
     (memory, i): Channel =>
       new Channel({
         memory,
@@ -64,7 +73,7 @@ test('frames arrive whole and in order, however the turns of both threads interl
 test('a turn of small frames rings the bell once', () => {
   let count = 0;
   const { ends, settle, bells } = pair(() => count++);
-  for (let i = 0; i < 500; i++) ends[0].send(2, i, pattern, 0, 100);
+  for (let i = 0; i < 500; i++) ends[0].send(2, i, pattern, 0, 2);
   settle();
   assert.deepEqual([count, bells()], [500, 1]);
 });

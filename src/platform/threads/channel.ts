@@ -2,32 +2,44 @@
  * Hot: one thread's end of a connection to another thread: a ring in each direction, and a bell that wakes the other side.
  * Frames arrive in the order in which they were sent. `send` never fails: when the ring is full, frames wait here, and senders of
  * bulk data are expected to look at `isFull` and stop.
+ *
+ * The reading side is always in one of three states, and each has something that ends it: it sleeps and the other thread will ring, its
+ * next turn is scheduled, or a `Congestion` holds it. `interleavings.test.ts` checks this for every order of the threads' steps.
  */
+import { invariant } from '../../base/invariant.ts';
 import type { Scheduler } from '../clock.ts';
-import { createRing, RingReader, RingWriter } from './ring.ts';
+import type { Congestion } from './congestion.ts';
+import { createRing, frameBytesMaxOf, RingReader, RingWriter } from './ring.ts';
 
-/** The most bytes that one frame may have. */
-export const frameBytesMax = 128 << 10;
-const ringBytes = 1 << 20;
-/** One turn of the event loop reads at most this much, so that timers, the disk and other workers are served too. */
-const turnMax = { bytes: 512 << 10, ms: 4 } as const;
-/** After this many bytes the other side is woken at once, so that both threads work at the same time. */
-const ringEarlyBytes = 128 << 10;
-/** The clock is read after this many bytes. Each frame counts as at least `frameWeight`. */
-const timedBytes = 4 << 10;
+export interface ChannelSizes {
+  /** The capacity of each ring, a power of two. */
+  readonly ringBytes: number;
+  /** The most bytes that one frame may have. With its header it must fit into half a ring. */
+  readonly frameBytesMax: number;
+  /** One turn of the event loop reads about this much, so that timers, the disk and other workers are served too. */
+  readonly turnBytesMax: number;
+  /** After this many bytes the other side is woken at once, so that both threads work at the same time. */
+  readonly ringEarlyBytes: number;
+  /** The limits of a turn are checked after this many bytes. Each frame counts as at least `frameWeight`. */
+  readonly timedBytes: number;
+}
+
+const turnMsMax = 4;
 const frameWeight = 256;
 
 export interface ChannelMemory {
   readonly outbound: SharedArrayBuffer;
   readonly inbound: SharedArrayBuffer;
+  readonly sizes: ChannelSizes;
 }
 
 /** Returns the memory as each of the two ends sees it. */
-export function createChannelMemory(): [ChannelMemory, ChannelMemory] {
-  const [a, b] = [createRing(ringBytes), createRing(ringBytes)];
+export function createChannelMemory(sizes: ChannelSizes): [ChannelMemory, ChannelMemory] {
+  invariant(sizes.frameBytesMax <= frameBytesMaxOf(sizes.ringBytes), 'a frame fits into its ring');
+  const [a, b] = [createRing(sizes.ringBytes), createRing(sizes.ringBytes)];
   return [
-    { outbound: a, inbound: b },
-    { outbound: b, inbound: a },
+    { outbound: a, inbound: b, sizes },
+    { outbound: b, inbound: a, sizes },
   ];
 }
 
@@ -36,8 +48,8 @@ export interface ChannelParts {
   readonly scheduler: Scheduler;
   /** Makes the other side call `wake`. */
   ring(): void;
-  /** While it is true, no frames are read. The owner calls `wake` when it may have changed. Only one of two ends may have it. */
-  isCongested?(): boolean;
+  /** No frames are read while one of its channels is full. Only one of two ends may have it, or they could wait for each other. */
+  readonly congestion?: Congestion | undefined;
   /** The bytes are valid until it returns. */
   onFrame(type: number, id: number, bytes: Buffer, start: number, end: number): void;
 }
@@ -53,6 +65,7 @@ const noBytes = Buffer.alloc(0);
 export class Channel {
   /** Counts the turns in which frames were read. */
   turn = 0;
+  readonly sizes: ChannelSizes;
   private readonly parts: ChannelParts;
   private readonly writer: RingWriter;
   private readonly reader: RingReader;
@@ -60,10 +73,12 @@ export class Channel {
   private waitingForSpace: (() => void)[] = [];
   private unannouncedBytes = 0;
   private willAnnounce = false;
+  /** A turn is scheduled, or held by the congestion. */
   private willRead = false;
 
   constructor(parts: ChannelParts) {
     this.parts = parts;
+    this.sizes = parts.memory.sizes;
     this.writer = new RingWriter(parts.memory.outbound);
     this.reader = new RingReader(parts.memory.inbound);
   }
@@ -72,10 +87,20 @@ export class Channel {
     return this.unsent.length > 0;
   }
 
-  /** Copies the bytes. */
+  /** Copies the bytes, which must not be more than `frameBytesMax`. */
   send(type: number, id: number, bytes: Buffer = noBytes, start = 0, end = bytes.length): void {
-    if (this.unsent.length > 0 || !this.write(type, id, bytes, start, end)) {
-      this.unsent.push({ type, id, bytes: Buffer.from(bytes.subarray(start, end)) });
+    if (!this.isFull) {
+      if (this.write(type, id, bytes, start, end)) return;
+      this.parts.congestion?.onFull();
+    }
+    this.unsent.push({ type, id, bytes: Buffer.from(bytes.subarray(start, end)) });
+  }
+
+  /** Sends any number of bytes, in as many frames as they need. */
+  sendSplit(type: number, id: number, bytes: Buffer, start: number, end: number): void {
+    const { frameBytesMax } = this.sizes;
+    for (let at = start; at < end; at += frameBytesMax) {
+      this.send(type, id, bytes, at, Math.min(end, at + frameBytesMax));
     }
   }
 
@@ -104,7 +129,7 @@ export class Channel {
       if (!writer.write(type, id, bytes, start, end)) return false;
     }
     this.unannouncedBytes += end - start;
-    if (this.unannouncedBytes >= ringEarlyBytes) this.announce();
+    if (this.unannouncedBytes >= this.sizes.ringEarlyBytes) this.announce();
     else if (!this.willAnnounce) {
       this.willAnnounce = true;
       this.parts.scheduler.endOfTurn(this.announceAtEnd);
@@ -127,6 +152,13 @@ export class Channel {
       ({ type, id, bytes }) => !this.write(type, id, bytes, 0, bytes.length),
     );
     this.unsent = stuck < 0 ? [] : this.unsent.slice(stuck);
+    if (this.isFull) return;
+    // Output that waits goes before new input. If it fills the channel again, `send` reports that first, and the congestion goes on.
+    this.serveWaiting();
+    this.parts.congestion?.onSpace();
+  }
+
+  private serveWaiting(): void {
     const waiting = this.waitingForSpace;
     this.waitingForSpace = [];
     let served = 0;
@@ -136,8 +168,11 @@ export class Channel {
 
   private readonly readTurn = (): void => {
     const { reader, parts } = this;
-    this.willRead = false;
-    if (parts.isCongested?.()) return;
+    this.willRead = true;
+    if (parts.congestion?.isOn) {
+      parts.congestion.hold(this.readTurn);
+      return;
+    }
     this.turn++;
     const hadFrames = reader.look();
     if (hadFrames) {
@@ -150,17 +185,18 @@ export class Channel {
   };
 
   private readFrames(): void {
-    const { scheduler } = this.parts;
-    const untilMs = (scheduler.fineMs?.() ?? 0) + turnMax.ms;
+    const { scheduler, congestion } = this.parts;
+    const { timedBytes, turnBytesMax } = this.sizes;
+    const untilMs = (scheduler.fineMs?.() ?? 0) + turnMsMax;
     let bytes = 0;
     let untimed = 0;
     for (let count = this.readFrame(); count >= 0; count = this.readFrame()) {
-      if (this.parts.isCongested?.()) return;
+      if (congestion?.isOn) return;
       bytes += count;
       untimed += Math.max(count, frameWeight);
       if (untimed < timedBytes) continue;
       untimed = 0;
-      if (bytes >= turnMax.bytes || (scheduler.fineMs?.() ?? 0) >= untilMs) return;
+      if (bytes >= turnBytesMax || (scheduler.fineMs?.() ?? 0) >= untilMs) return;
     }
   }
 

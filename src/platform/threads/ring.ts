@@ -22,6 +22,9 @@ export function createRing(capacity: number): SharedArrayBuffer {
   return memory;
 }
 
+/** A longer frame might not fit even into an empty ring, because frames do not wrap. */
+export const frameBytesMaxOf = (capacity: number): number => capacity / 2 - headerBytes;
+
 const sizeOf = (length: number): number => (headerBytes + length + 7) & ~7;
 
 /** Copies from or to shared memory. `copy` and `set` go byte by byte there unless both ends are aligned alike; `fill` does not, but a call costs as much as a short loop. */

@@ -17,6 +17,7 @@ export interface SimJsClusterOptions extends JsClusterOptions {
   readonly seed?: number;
   /** 3 if left out. */
   readonly servers?: number;
+  readonly workers?: SimServerParts['workers'];
 }
 
 const routeOf = (index: number): string => `${addressOf(index)}:6222`;
@@ -34,7 +35,8 @@ export class SimJsCluster extends JsCluster<SimJsNode> {
     super();
     const { seed = 1, servers = 3 } = options;
     this.options = options;
-    this.world = simMachineOf(seed, { headroom: 4096, capacity: 65_536 });
+    const machine = simMachineOf(seed, { headroom: 4096, capacity: 65_536 });
+    this.world = { ...machine, workers: options.workers };
     this.platform = this.world.platform;
     this.platform.network.link.chunked = false;
     this.time = new DrivenTime(this.platform.time);

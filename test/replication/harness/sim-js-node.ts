@@ -92,6 +92,7 @@ export class SimJsNode implements JsNode {
       network: withSimWorkers(
         { ...network, dial: (to) => (life.isOver ? new Promise(() => {}) : network.dial!(to)) },
         own,
+        this.world.workers,
       ),
       pid: 1,
       reread: () => optionsOf(this),

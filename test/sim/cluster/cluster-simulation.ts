@@ -9,8 +9,10 @@
  * - at no time did a subscription, or a queue group, get a message twice;
  * - no server ever took another one for part of a loop, or could not understand it.
  */
+
 import { SimRandom } from '../../../src/platform/sim/sim-random.ts';
 import { matchesSubject } from '../../../src/subject/match.ts';
+import { workersOfSeed } from '../sim-workers.ts';
 import { type ClientSub, ClusterClient } from './cluster-client.ts';
 import { beliefsOf, ExpectedInterest } from './expected-interest.ts';
 import { SimCluster, type SimNode } from './sim-cluster.ts';
@@ -71,7 +73,7 @@ class ClusterSimulation {
   constructor(seed: number, topology: Topology, onLine: ((line: string) => void) | undefined) {
     this.random = new SimRandom(seed).fork('cluster');
     this.reloads = new SimRandom(seed).fork('reloads');
-    this.cluster = new SimCluster(seed);
+    this.cluster = new SimCluster(seed, workersOfSeed(seed));
     this.cluster.platform.trace.onLine = onLine;
     this.topology = topology;
   }

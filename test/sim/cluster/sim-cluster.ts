@@ -10,7 +10,7 @@ import type { Options } from '../../../src/options/types.ts';
 import type { SimPlatform } from '../../../src/platform/sim/sim.ts';
 import { ProgramServer } from '../../../src/server/program-server.ts';
 import { mortal, recordingLogger, simMachineOf, simServerNetwork } from '../sim-server.ts';
-import { withSimWorkers } from '../sim-workers.ts';
+import { type SimWorkers, withSimWorkers } from '../sim-workers.ts';
 
 export interface SimNode {
   readonly name: string;
@@ -33,8 +33,10 @@ export class SimCluster {
   /** Which client got a message for its queue group: `account queue payload`. */
   readonly served = new Map<string, string>();
   private readonly area: ReturnType<typeof simMachineOf>['area'];
+  private readonly workers: SimWorkers | undefined;
 
-  constructor(seed: number) {
+  constructor(seed: number, workers?: SimWorkers) {
+    this.workers = workers;
     const { platform, area } = simMachineOf(seed, { headroom: 4096, capacity: 65_536 });
     this.platform = platform;
     this.area = area;
@@ -70,7 +72,7 @@ export class SimCluster {
       options: optionsOf(node),
       logger: recordingLogger(platform, this.log, node.name),
       platform: own,
-      network: withSimWorkers(network, own),
+      network: withSimWorkers(network, own, this.workers),
       pid: 1,
       reread: () => optionsOf(node),
       configureLog() {},

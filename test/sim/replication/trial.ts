@@ -2,6 +2,7 @@
  * A simulated cluster with workloads and all checkers. A script, written or drawn from the seed, says when clients work
  * and what goes wrong; `settle` ends all faults, waits for the cluster to heal, and judges.
  */
+
 import { snapshotLimits } from '../../../src/jetstream/replication/driver/group-snapshots.ts';
 import { sharedHeartbeatLimits } from '../../../src/jetstream/replication/driver/shared-heartbeats.ts';
 import {
@@ -9,6 +10,7 @@ import {
   type SimJsClusterOptions,
 } from '../../replication/harness/sim-js-cluster.ts';
 import type { Costs, SimJsNode } from '../../replication/harness/sim-js-node.ts';
+import { workersOfSeed } from '../sim-workers.ts';
 import { type Checker, Findings } from './findings.ts';
 import { ailmentOf, describeGroups, leaderlessOf } from './health.ts';
 import { Patches } from './patches.ts';
@@ -62,7 +64,8 @@ export class Trial {
   private underWay: Promise<unknown>[] = [];
 
   private constructor(setup: TrialSetup) {
-    this.cluster = new SimJsCluster(setup);
+    const workers = process.env.TNATSD_IO_WORKERS ? workersOfSeed(setup.seed ?? 1) : undefined;
+    this.cluster = new SimJsCluster({ ...setup, workers });
     this.cluster.platform.trace.onLine ??= setup.onLine;
     for (const [i, node] of this.cluster.nodes.entries()) node.drift = setup.drifts?.[i] ?? 0;
     for (const node of this.cluster.nodes) node.costs = setup.costs ?? node.costs;

@@ -1,7 +1,8 @@
 /**
  * tnatsd inside a Node program. Library mode: no signal handlers, no process.exit, no output; any
  * number of servers in one process; everything a server opened is closed by `close`. Without a file
- * a server listens on a free port of 127.0.0.1, so that nothing is open to the network by accident.
+ * a server listens on a free port of 127.0.0.1, and so do its other listeners, so that nothing is
+ * open to the network by accident.
  *
  *     const server = await createServer({ port: -1 });
  *     const nc = await connect({ servers: server.url });
@@ -32,6 +33,7 @@ import { nodeConfigFiles } from './platform/node/node-config-files.ts';
 import { atOnce, type Pieces } from './platform/work-turns.ts';
 import { checkEmbedOptions } from './server/embed/check-embed-options.ts';
 import { ConfigText, typedOptionNames } from './server/embed/config-text.ts';
+import { inheritHost } from './server/embed/listener-hosts.ts';
 import type { ServerConfig } from './server/embed/server-config.ts';
 import { ProgramServer } from './server/program-server.ts';
 import { NodeNetwork } from './transport/node-network.ts';
@@ -320,7 +322,9 @@ function* readOptions(given: CreateServerOptions, warn: (line: string) => void):
   // Without a file an embedded server is a private one: loopback, on a free port.
   const { host = '127.0.0.1', port = -1 } = typed;
   const defaults: ServerConfig = explicit ? {} : { host, port };
-  report(yield* readTyped({ ...typed, ...defaults }, options));
+  const withDefaults = { ...typed, ...defaults };
+  report(yield* readTyped(withDefaults, options));
+  inheritHost(options, withDefaults);
   return options;
 }
 

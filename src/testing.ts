@@ -64,8 +64,8 @@ export async function startTestServer(options: CreateServerOptions = {}): Promis
   };
   const store = temporaryStore(options);
   const { host = '127.0.0.1' } = options;
-  const mqtt = options.mqtt && { host, ...options.mqtt };
-  const httpApi = options.httpApi && { host, ...options.httpApi };
+  const mqtt = options.mqtt && { ...options.mqtt };
+  const httpApi = options.httpApi && { ...options.httpApi };
   const listeners = { ...(mqtt && { mqtt }), ...(httpApi && { httpApi }) };
   const start = (port: number): Promise<NatsServer> =>
     createServer({ ...options, host, ...store.options, ...listeners, port, logger });

@@ -94,6 +94,7 @@ export interface TlsConfig {
 
 /** Publishing, subscribing, streams and buckets over HTTP. It needs `tls` or `noTls`. */
 export interface HttpApiConfig {
+  /** By default the `host` of the server. */
   host?: string;
   /** -1 picks a free port. */
   port: number;
@@ -108,6 +109,7 @@ export interface HttpApiConfig {
 
 /** Clients that speak MQTT 3.1, 3.1.1 or 5. On a single server it switches `jetstream` on. Durations are texts such as `30s`. */
 export interface MqttConfig {
+  /** By default the `host` of the server. */
   host?: string;
   /** -1 picks a free port. */
   port: number;
@@ -134,6 +136,7 @@ export interface MqttConfig {
 
 /** Clients over WebSocket. Needs `tls`, or `noTls: true`. */
 export interface WebSocketConfig {
+  /** By default the `host` of the server. */
   host?: string;
   /** -1 picks a free port. */
   port: number;
@@ -206,6 +209,7 @@ export interface MappingDestination {
 
 /** The configuration of an embedded server. Sizes take units (`"64kb"`), durations are `"2s"`. */
 export interface ServerConfig {
+  /** For all listeners that have no host of their own. Without `config` and `configFile`, it is 127.0.0.1 by default. */
   host?: string;
   /** -1 picks a free port: the default of an embedded server. 0 means 4222, as for nats-server. */
   port?: number;

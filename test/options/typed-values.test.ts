@@ -100,14 +100,49 @@ test('the options that only tnatsd has read the same durations', () => {
   assert.equal(optionsOf('stalled_after: 90').options.stalledAfterNs, 90n * second);
 });
 
-test('the durations of nats-server keep their meaning, and a message says what to write', () => {
-  assert.equal(optionsOf('ping_interval: 2m').options.pingIntervalNs, 2_000_000n * second);
-  const durations = places.filter(
-    ({ path, row }) => takesGoDuration(row.shape) && !/not supported/.test(said(configWith(path))),
+const goDurations = places.filter(
+  ({ path, row }) =>
+    (takesGoDuration(row.shape) || row.minutes === 'read') &&
+    !/not supported/.test(said(configWith(path))),
+);
+
+test('minutes without quotes are minutes', () => {
+  const { options } = optionsOf(
+    'W: 3m\nping_interval: $W\nmax_payload: $W\njetstream { sync_interval: 2m }',
   );
-  assert.ok(durations.length > 40, `${durations.length} places`);
-  for (const { path } of durations)
-    assert.match(said(configWith(path, '2m')), /without quotes 2m is 2000000, so write "2m"/, path);
+  assert.deepEqual(
+    [options.jetstream.syncIntervalNs, options.pingIntervalNs, options.maxPayload],
+    [2n * minute, 3n * minute, 3_000_000],
+  );
+  const outcome = (text: string): unknown => {
+    try {
+      const { options, warningText } = optionsOf(text);
+      return [{ ...options, configDigest: '' }, warningText];
+    } catch (error) {
+      return (error as Error).message;
+    }
+  };
+  const read = goDurations.filter(({ row }) => row.minutes !== 'need quotes');
+  assert.ok(read.length > 40, `${read.length} places`);
+  for (const { path, row } of read) {
+    // The spaces keep the columns of what follows.
+    const [bare, quoted] = ['2m  ', '"2m"'].map((text) =>
+      configWith(path, row.shape === 'string array' ? `[${text}, "3m"]` : text),
+    );
+    assert.deepEqual(outcome(bare!), outcome(quoted!), path);
+  }
+});
+
+test('a duration that still counts millions of seconds earns a warning that says what to write', () => {
+  const text = 'mqtt { port: -1, consumer_inactive_threshold: 2m }';
+  assert.equal(optionsOf(text).options.mqtt.consumerInactiveThresholdNs, 2_000_000n * second);
+  assert.match(said(text), /without quotes 2m is 2000000, so write "2m" for minutes/);
+  for (const text of [
+    'ping_interval: 2M',
+    'authorization { timeout: 2M }',
+    'ocsp_cache { save_interval: 2M }',
+  ])
+    assert.match(said(text), /without quotes 2M is 2000000, so write "2m" for minutes/);
   assert.match(said('ping_interval: 7d'), /unknown unit "d".* write "168h"/);
 });
 

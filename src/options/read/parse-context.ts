@@ -9,7 +9,7 @@ import type { OptionsIo } from '../options-io.ts';
 import type { ValueShape } from '../rows/option-row.ts';
 import { goTypeName } from './go-values.ts';
 import { nearestKey } from './nearest-key.ts';
-import { makeWhole, quotesAdvice, takesGoDuration, unquotedMinutes } from './value-words.ts';
+import { type DurationFacts, makeWhole, millionsAdvice, quoteMinutes } from './value-words.ts';
 
 /*
  * The frame in which every option of the configuration is read.
@@ -61,7 +61,7 @@ export class ConfigError extends Error {
 
 /** An entry of a configuration that is being read with its row of the table. */
 export interface ReadOption {
-  readonly row: { readonly shape: ValueShape };
+  readonly row: DurationFacts;
   readonly key: string;
   readonly value: ConfNode;
 }
@@ -213,6 +213,7 @@ export class ParseContext {
 
   *readingInPieces<T>(option: ReadOption, read: () => T | Pieces<T>): Pieces<T> {
     makeWhole(option.row.shape, option.value);
+    quoteMinutes(option.row, option.value);
     const before = [this.errors.length, this.warnings.length];
     try {
       const result = yield* inPieces(read());
@@ -235,8 +236,8 @@ export class ParseContext {
       const meant = written.replace('.', '');
       this.slips.push(`${about} is ${value.value}: if ${written} means ${meant}, write that`);
     }
-    if (!takesGoDuration(row.shape) || unquotedMinutes(value) === undefined) return;
-    const advice = quotesAdvice(row.shape, value);
+    const advice = millionsAdvice(row, value);
+    if (advice === undefined) return;
     const warning = this.warnings[warningsBefore];
     if (warning === undefined) this.slips.push(`${about} counts seconds: ${advice}`);
     else warning.hint = `: ${advice}`;

@@ -1,5 +1,5 @@
 import { type ConfNode, type ConfValue, isConfArray, isConfMap } from '../../conf/node.ts';
-import type { ValueShape } from '../rows/option-row.ts';
+import type { OptionRow, ValueShape } from '../rows/option-row.ts';
 
 /*
  * What the shapes of the table mean, in words and as a test: messages about a value of the wrong kind are made of
@@ -201,15 +201,32 @@ export function takesGoDuration(shape: ValueShape): boolean {
   return shape === 'duration' || shape === 'duration text' || shape === 'seconds';
 }
 
+export type DurationFacts = Pick<OptionRow<never>, 'shape' | 'minutes'>;
+
+/**
+ * Turns `2m` into `"2m"` in the value of a row that takes durations. The language reads it as two million, and nats-server takes that for
+ * seconds: 23 days. Nobody means that of a timeout or an interval. A row keeps that meaning where a shorter time would delete something.
+ */
+export function quoteMinutes({ shape, minutes }: DurationFacts, node: ConfNode): void {
+  if (minutes === 'need quotes' || !(minutes === 'read' || takesGoDuration(shape))) return;
+  for (const one of isConfArray(node.value) ? node.value.items : [node]) {
+    one.value = unquotedMinutes(one) ?? one.value;
+  }
+}
+
+/** What to write in place of a duration that still counts millions of seconds. Undefined: it does not. */
+export function millionsAdvice({ shape }: DurationFacts, node: ConfNode): string | undefined {
+  const { value, written = '' } = node;
+  if (!takesGoDuration(shape) || typeof value !== 'bigint' || !/^\d+m$/i.test(written)) return;
+  return `without quotes ${written} is ${value}, so write "${written.toLowerCase()}" for minutes`;
+}
+
 const number = /^(?!.*\.\d+m$)[+-]?\d+(\.\d+)?([kmgtpe]i?b?)?$/i;
 const truth = /^(true|false|yes|no|on|off)$/i;
 
 /** What to do about the value in a file; empty where it is not a matter of quotes. */
 export function quotesAdvice(shape: ValueShape, node: ConfNode): string {
   const { value, variable } = node;
-  const minutes = takesGoDuration(shape) ? unquotedMinutes(node) : undefined;
-  if (minutes !== undefined)
-    return `without quotes ${minutes} is ${value as bigint}, so write "${minutes}"`;
   const scalar = typeof value !== 'object';
   if (scalar && typeof value !== 'string' && fitsShape(shape, 'text') && !hasForm(shape)) {
     if (variable === undefined) return 'write it in quotes';

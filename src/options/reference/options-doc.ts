@@ -18,7 +18,7 @@ export function optionsMarkdown(): string {
     '`node scripts/docs-options.mjs` writes this page from the table of options; do not edit it.',
     '',
     'Upper and lower case of keys make no difference. Sizes may have a unit (`64KB`, `1.5GB`): `K` is 1000, `KB` and `KiB` are 1024.',
-    'Durations are strings such as `"1h30m"`, with the units `ns`, `us`, `ms`, `s`, `m` and `h`. Minutes need quotes, because `30m` is 30 million.',
+    'Durations are strings such as `"1h30m"`, with the units `ns`, `us`, `ms`, `s`, `m` and `h`. `30m` without quotes is 30 minutes too. nats-server reads it as 30 million seconds, so keep the quotes in a file that both servers use.',
     'Declarations and the options that only tnatsd has take [more forms](DECLARED.md#values), such as `7d`, and `30m` without quotes.',
     'The defaults of declared streams and consumers are [on the page about declarations](DECLARED.md).',
     'The column *Reload* says what `--signal reload` does with a change: *hot* applies it, *partly* applies some changes, *restart* refuses it.',

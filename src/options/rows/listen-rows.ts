@@ -83,6 +83,7 @@ const compressionRows: OptionRow<CompressionOptions>[] = [
   {
     keys: ['rtt_thresholds', 'thresholds', 'rtts', 'rtt'],
     shape: 'string array',
+    minutes: 'read',
     ...factsOf({
       doc: 'Round-trip times from which s2_auto compresses harder.',
       byDefault: '["10ms", "50ms", "100ms"]',

@@ -82,13 +82,19 @@ export const mqttRows: OptionRow<MqttOptions>[] = [
       mqtt.consumerMemoryStorage = value;
     },
   ),
-  durationRow(
-    ['consumer_inactive_threshold', 'consumer_auto_cleanup'],
-    { doc: 'When unused consumers are deleted.' },
-    (mqtt, ns) => {
-      mqtt.consumerInactiveThresholdNs = ns;
-    },
-  ),
+  {
+    ...durationRow(
+      ['consumer_inactive_threshold', 'consumer_auto_cleanup'],
+      {
+        doc: 'When unused consumers are deleted. Minutes need quotes here: `1m` is a million seconds.',
+      },
+      (mqtt, ns) => {
+        mqtt.consumerInactiveThresholdNs = ns;
+      },
+    ),
+    // A million seconds is a sensible value, and one minute in its place would delete the messages that wait for a device.
+    minutes: 'need quotes',
+  },
   boolRow(
     ['reject_qos2_publish'],
     { doc: 'Close clients that publish with QoS 2.', byDefault: 'false' },

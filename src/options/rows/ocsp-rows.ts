@@ -217,6 +217,7 @@ const ocspBlockRows: OptionRow<Ocsp>[] = [
   {
     keys: ['allowed_clockskew'],
     shape: { oneOf: ['integer', 'string'] },
+    minutes: 'read',
     ...factsOf({
       doc: "How far the responder's clock may differ: seconds, or a duration.",
       byDefault: '30s',

@@ -17,7 +17,7 @@ export type ValueShape =
   /** A duration text (`2m`); a bare number is seconds. */
   | 'duration'
   | 'duration text'
-  /** Of options that only tnatsd has: also `7d`, `7 days`, and `30m` without quotes. */
+  /** Of options that only tnatsd has: also `7d` and `7 days`. */
   | 'free duration'
   | 'free durations'
   /** Seconds as a number, or a duration text. */
@@ -68,6 +68,11 @@ export interface OptionRow<Target> {
   readonly reload: ReloadRule;
   /** The value is a password, token or private key: no message shows it. */
   readonly secret?: true;
+  /**
+   * `2m` without quotes is two minutes wherever the shape is a duration. `read` says the same of a row with another shape. With
+   * `need quotes` it is two million seconds, as in nats-server, and earns a warning.
+   */
+  readonly minutes?: 'read' | 'need quotes';
   /** Rows of the blocks that the value is made of. */
   readonly children?: readonly OptionRow<never>[];
   /**

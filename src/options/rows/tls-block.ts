@@ -186,13 +186,16 @@ export const tlsRows: OptionRow<TlsReading>[] = [
     'all',
     readCurves,
   ),
-  plain(
-    ['handshake_first', 'first', 'immediate'],
-    { oneOf: ['boolean', 'string'] },
-    'Handshake before INFO: true, false, auto (after 50ms INFO is sent first) or a duration.',
-    'false',
-    readHandshakeFirst,
-  ),
+  {
+    ...plain(
+      ['handshake_first', 'first', 'immediate'],
+      { oneOf: ['boolean', 'string'] },
+      'Handshake before INFO: true, false, auto (after 50ms INFO is sent first) or a duration.',
+      'false',
+      readHandshakeFirst,
+    ),
+    minutes: 'read',
+  },
   plain(
     ['connection_rate_limit'],
     'integer',

@@ -3,6 +3,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { isSea } from 'node:sea';
 import { parseArgs } from 'node:util';
 import { errorText } from '../base/error-text.ts';
 import { nodeTimers } from '../platform/node/node-timers.ts';
@@ -81,9 +82,9 @@ class DemoCluster {
   }
 
   private start(name: string): void {
-    const [, script = process.execPath] = process.argv;
-    // The single executable is its own script.
-    const args = [...(script === process.execPath ? [] : [script]), '-c', `${name}.conf`];
+    // The single executable has no script. In its place, `argv` has the command as it was typed.
+    const script = isSea() ? [] : process.argv.slice(1, 2);
+    const args = [...script, '-c', `${name}.conf`];
     const child = spawn(process.execPath, args, { cwd: this.folder, stdio: 'ignore' });
     this.running.set(name, child);
     child.on('error', (error) => print(2, `${name}: ${error.message}\n`));

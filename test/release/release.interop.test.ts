@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { temporaryFolder } from '../conformance/spawned-server.ts';
 import { unpackImage } from './container.ts';
+import { checkDemo } from './demo-checks.ts';
 import { checkDataVolume, checkDefaultStart, checkEmulated } from './image-checks.ts';
 import { checkPod } from './pod-checks.ts';
 import { attempt, executableFor, hostPlatform, inProject, run } from './programs.ts';
@@ -35,6 +36,8 @@ describe('the executable', () => {
     assert.deepEqual(cachesAfter({}), []);
     assert.deepEqual(cachesAfter({ NODE_OPTIONS: '--max-old-space-size=500' }), ['tnatsd']);
   });
+
+  test('starts the demo, however it is called', checkDemo);
 
   test('knows time zones and Unicode, whatever the language of its user', (t) => {
     const file = join(temporaryFolder(t), 'ask.cjs');

@@ -17,6 +17,7 @@ import { guardStream, passFault } from '../platform/stream-fault.ts';
 import type { Calls } from '../platform/threads/calls.ts';
 import type { Channel } from '../platform/threads/channel.ts';
 import { copyShared } from '../platform/threads/ring.ts';
+import { turnBudgetsMs } from '../platform/turn-budgets.ts';
 import type {
   LayerEvents,
   LayerHost,
@@ -45,7 +46,7 @@ export interface RemoteStreamParts {
 
 export const idleHandler: StreamHandler = { onBytes() {}, onDrain() {}, onClose() {} };
 /** The time that one stream's input may take in a turn. */
-const turnMsMax = 4;
+const turnMsMax = turnBudgetsMs.remoteStreamReads;
 
 export class RemoteStream implements Stream, LayerHost {
   readonly id: number;

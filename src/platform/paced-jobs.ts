@@ -4,9 +4,10 @@
  * (work-turns.ts). The jobs of one owner begin in their order.
  */
 import type { Scheduler } from './clock.ts';
+import { turnBudgetsMs } from './turn-budgets.ts';
 import { workTurns } from './work-turns.ts';
 
-const budgetMs = 4;
+const budgetMs = turnBudgetsMs.shortJobs;
 /** Of one turn. What a job does after its first `await` is not timed, and the simulator has no clock. */
 export const jobsInTurnMax = 64;
 

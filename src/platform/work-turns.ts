@@ -6,8 +6,9 @@
  */
 import { FairQueue } from '../base/fair-queue.ts';
 import type { Scheduler } from './clock.ts';
+import { turnBudgetsMs } from './turn-budgets.ts';
 
-const budgetMs = 4;
+const budgetMs = turnBudgetsMs.longWork;
 /** Of one turn. Without a clock, as in the simulator, a turn runs one piece. */
 const piecesMax = 64;
 

@@ -6,12 +6,13 @@
  */
 
 import { activity } from '../platform/activity.ts';
+import { turnBudgetsMs } from '../platform/turn-budgets.ts';
 import { readArea } from './read-area.ts';
 
 /** Read in one turn before sockets rest. */
 const turnBytesMax = 512 << 10;
 /** The same for the time that it takes: some messages, such as rollups, cost far more than their size suggests. */
-const turnMsMax = 10;
+const turnMsMax = turnBudgetsMs.socketReads;
 /** Smaller reads are not timed, because they are frequent and seldom long. */
 export const timedBytesMin = 4 << 10;
 

@@ -8,6 +8,7 @@
  */
 import { invariant } from '../../base/invariant.ts';
 import type { Scheduler } from '../clock.ts';
+import { turnBudgetsMs } from '../turn-budgets.ts';
 import type { Congestion } from './congestion.ts';
 import { createRing, frameBytesMaxOf, RingReader, RingWriter } from './ring.ts';
 
@@ -24,7 +25,7 @@ export interface ChannelSizes {
   readonly timedBytes: number;
 }
 
-const turnMsMax = 4;
+const turnMsMax = turnBudgetsMs.channelReads;
 const frameWeight = 256;
 
 export interface ChannelMemory {

@@ -3,12 +3,14 @@
  * delivers a limited number of messages, then the next one. After a few milliseconds other work of the event loop gets
  * its turn. So a thousand consumers share the loop, and none blocks it.
  */
+
+import { turnBudgetsMs } from '../../../platform/turn-budgets.ts';
 import type { JetStreamHost } from '../../context/jetstream-host.ts';
 
 /** Messages that a consumer delivers before the next one has its turn. */
 export const messagesPerTurn = 64;
 /** How long consumers may hold the loop. */
-const holdMs = 3;
+const holdMs = turnBudgetsMs.deliveries;
 
 export interface TurnTaker {
   /** Stands in the queue; only the queue changes it. */

@@ -5,6 +5,7 @@
 
 import { invariant } from '../../../base/invariant.ts';
 import type { Scheduler } from '../../../platform/clock.ts';
+import { turnBudgetsMs } from '../../../platform/turn-budgets.ts';
 import { replication, workTurns } from '../../../platform/work-turns.ts';
 import { type AppendEntry, decodeAppendEntry } from '../../../raft/append-entry.ts';
 import { annexOf } from '../../../raft/peer-state.ts';
@@ -29,7 +30,7 @@ const pieceBytes = 256 << 10;
 /** Ops that are applied before others have their turn. */
 const turnOpsMax = 4096;
 /** The same for their time: ops are slow if they are compressed, or just after a start. */
-const turnMsMax = 8;
+const turnMsMax = turnBudgetsMs.raftApply;
 
 const sizeOf = (entry: AppendEntry): number => entry.encoded?.length ?? 0;
 

@@ -1,7 +1,20 @@
 /**
- * What this version can do in a cluster beyond nats-server. Each STATSZ of a server with replicated JetStream names it in
- * a header, so that tnatsd members recognise each other.
+ * How servers learn what other servers can do. These are all the ways. Released servers rely on each of them, so none can go. Add no
+ * other: a new ability gets a name in `features` below.
+ *
+ * 1. The header `Tnatsd-Features` of STATSZ lists `features`. Each server with replicated JetStream sends it (events/statsz-broadcast.ts).
+ * 2. `tnatsd_sender` in the INFO of a route or gateway says that the server checks sender headers (cluster/peer.ts).
+ * 3. A response on `$SYS.MQTT.TNATSD.FORM` says that a server of the cluster knows MQTT consumers with several filters. Its payload
+ *    says how the server publishes held messages of QoS 2 (mqtt/other-servers.ts).
+ * 4. `_tnatsd_` in the name of a consumer of retained messages says the first of these for servers behind gateways and leaf nodes
+ *    (mqtt/stored/state-sharers.ts).
+ * 5. A response to a shared heartbeat says that the peer needs no heartbeat for each group
+ *    (jetstream/replication/driver/shared-heartbeats.ts).
+ * 6. The header `Tnatsd-Report` asks for the report of a survey. A server that does not know it responds with /jsz
+ *    (monitor/survey/fetch-report.ts).
  */
+
+/** What this version can do in a cluster beyond nats-server. */
 const features = [
   /** A leader puts the configuration into the log of its group. */
   'ordered_config',

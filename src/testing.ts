@@ -19,6 +19,7 @@ import {
 import { makeTempDirectory, removeTempDirectory } from './platform/files/temp-directory.ts';
 import { nodeTimers } from './platform/node/node-timers.ts';
 import { freePorts } from './platform/sockets/free-ports.ts';
+import { sleep } from './platform/waits.ts';
 import { missingInCluster } from './server/jetstream/cluster-readiness.ts';
 
 export type { CreateServerOptions, NatsServer } from './index.ts';
@@ -197,7 +198,7 @@ async function awaitCluster(servers: readonly TestServer[]): Promise<void> {
     const running = servers.filter(({ server }) => server.url !== '');
     // From inside: a client would need the logins of the test's own configuration.
     const missing = missingInCluster(running.map(({ server }) => server['program'].server));
-    await new Promise<void>((resolve) => nodeTimers.after(readiness.lookMs, resolve));
+    await sleep(nodeTimers, readiness.lookMs);
     if (missing === undefined) return;
     if (performance.now() > endMs) throw new Error(`the test cluster is not ready: ${missing}`);
   }

@@ -7,6 +7,7 @@ import { isSea } from 'node:sea';
 import { parseArgs } from 'node:util';
 import { errorText } from '../base/error-text.ts';
 import { nodeTimers } from '../platform/node/node-timers.ts';
+import { sleep } from '../platform/waits.ts';
 import { NodeHttpClient } from '../transport/http/http-client.ts';
 import { type DemoPorts, demoConfig, demoNames, demoSummary } from './demo-config.ts';
 import { print } from './print.ts';
@@ -140,7 +141,7 @@ class DemoCluster {
           () => false,
         );
     do {
-      await new Promise<void>((resolve) => nodeTimers.after(askAgainMs, resolve));
+      await sleep(nodeTimers, askAgainMs);
       if (this.state !== 'starting') return;
       if (performance.now() > endMs) {
         print(

@@ -1,4 +1,6 @@
 /** Attempts to connect that wait for their time, until the server stops. Timing as nats-server's. */
+
+import { nextBackoffMs } from '../platform/backoff.ts';
 import type { Timer } from '../platform/clock.ts';
 import type { ClusterHost } from './cluster-host.ts';
 
@@ -55,7 +57,7 @@ export class Retries {
     backoff: boolean,
     action: (next: Attempt) => void,
   ): void {
-    const next = backoff ? Math.min(delayMs * 2, delayMaxMs) : delayMs;
+    const next = backoff ? nextBackoffMs({ first: redialMs, most: delayMaxMs }, delayMs) : delayMs;
     this.later(delayMs, () => action({ first, count: count + 1, delayMs: next }));
   }
 

@@ -3,6 +3,7 @@
  * every 10 s, on request at once; never two within a second unless asked for.
  */
 import { featuresHeader } from '../base/features.ts';
+import { nextBackoffMs } from '../platform/backoff.ts';
 import type { Timer } from '../platform/clock.ts';
 import type { EventPublisher } from './event-publisher.ts';
 import type { RemoteServers } from './remote-servers.ts';
@@ -71,7 +72,7 @@ export class StatszBroadcast {
     if (this.stopped) return;
     this.timer?.clear();
     this.timer = this.publisher.host.timers.after(delayMs, () => {
-      this.intervalMs = Math.min(this.intervalMs * 2, intervalMsMax);
+      this.intervalMs = nextBackoffMs({ first: firstMs, most: intervalMsMax }, this.intervalMs);
       this.arm(this.intervalMs);
       this.broadcast();
     });

@@ -2,6 +2,8 @@
  * Reads a stream in order, through a temporary pull consumer that the user creates. It pulls only when asked to, so a slow reader
  * costs no memory. If a message is lost on its way, it throws instead of leaving a gap.
  */
+
+import { sleep } from '../platform/waits.ts';
 import { workTurns } from '../platform/work-turns.ts';
 import type { Call } from './call.ts';
 import { callerGone, HttpError } from './http-error.ts';
@@ -103,7 +105,7 @@ export class StreamReader {
     const { connection } = client;
     while (connection.throttle?.admit(0) === false) {
       const waitMs = Math.min(Math.max(connection.throttle.retryAfterMs(), 20), 1000);
-      await new Promise<void>((resolve) => connection.after(waitMs, resolve));
+      await sleep(connection, waitMs);
       client.checkOpen();
       if (exchange.isOver) throw callerGone();
     }

@@ -13,6 +13,7 @@ import type { Scheduler, Timers } from '../platform/clock.ts';
 import type { Stream } from '../platform/network.ts';
 import { Calls, callFrame } from '../platform/threads/calls.ts';
 import { Channel, type ChannelMemory } from '../platform/threads/channel.ts';
+import { sleep } from '../platform/waits.ts';
 import type { LayerSettings, LayerUpdate } from '../transport/movable-layer.ts';
 import type { BlockOcsp } from '../transport/ocsp/ocsp.ts';
 import { errorCodec } from './errors.ts';
@@ -204,7 +205,7 @@ export class SocketHost implements WorkerFunctions {
   async flush(): Promise<void> {
     const isFlushed = (): boolean => [...this.sockets.values()].every((s) => s.hosted.isFlushed);
     for (let times = 0; times < flushing.times && !isFlushed(); times++) {
-      await new Promise<void>((done) => this.streamParts.timers.after(flushing.everyMs, done));
+      await sleep(this.streamParts.timers, flushing.everyMs);
     }
   }
 }

@@ -4,6 +4,7 @@ import type { Deliverer } from '../deliver/deliver.ts';
 import { deviceTimeoutSeconds, isAlone } from '../options/baseline-options.ts';
 import type { Options } from '../options/types.ts';
 import type { Clock, Scheduler } from '../platform/clock.ts';
+import { sleep, within as withinTime } from '../platform/waits.ts';
 
 /** What MQTT needs from its server. JetStream is not among it: that is asked by messages, wherever it runs. */
 export interface MqttHost extends ConnectionHost {
@@ -46,7 +47,7 @@ export function connectTimeoutMs({ mqtt, inConfig, authTimeoutSeconds }: Options
 }
 
 export function pause({ timers }: MqttHost, ms: number): Promise<void> {
-  return new Promise((resolve) => timers.after(ms, resolve));
+  return sleep(timers, ms);
 }
 
 /** Undefined: `work` is not done after `ms`. It goes on, and its failure is ignored then. */
@@ -55,10 +56,7 @@ export function within<T>(
   ms: number,
   work: Promise<T>,
 ): Promise<T | undefined> {
-  return new Promise((resolve, reject) => {
-    const timer = timers.after(ms, () => resolve(undefined));
-    void work.then(resolve, reject).finally(() => timer.clear());
-  });
+  return withinTime(timers, ms, work);
 }
 
 /** Runs `action` when the delivery in progress is over, and its consumer has noted it. */

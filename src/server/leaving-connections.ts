@@ -1,6 +1,7 @@
 /** Closed connections whose stream still has bytes to send: a shutdown waits for them. */
 import type { Connection } from '../connection/connection.ts';
 import type { Scheduler, Timers } from '../platform/clock.ts';
+import { startWait } from '../platform/waits.ts';
 
 const lookAgainMs = 5;
 
@@ -32,12 +33,8 @@ export class LeavingConnections {
   /** Resolves when all have sent their rest, or after `deadlineMs`. */
   gone(deadlineMs: number): Promise<void> {
     if (this.connections.size === 0) return Promise.resolve();
-    return new Promise((resolve) => {
-      const late = this.timers.after(deadlineMs, resolve);
-      this.onGone = () => {
-        late.clear();
-        resolve();
-      };
-    });
+    const wait = startWait<void>(this.timers, deadlineMs, () => {});
+    this.onGone = wait.end;
+    return wait.result;
   }
 }

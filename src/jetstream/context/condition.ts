@@ -1,5 +1,6 @@
 /** Lets code wait until something is true, without polling: whoever may have made it true calls `notify`. */
 import type { Scheduler, Timers } from '../../platform/clock.ts';
+import { startWait } from '../../platform/waits.ts';
 
 interface Waiter {
   isTrue(): boolean;
@@ -21,16 +22,12 @@ export class Condition {
     if (isTrue()) return Promise.resolve(true);
     if (this.state === 'closed') return Promise.resolve(false);
     const waiters = (this.waiters ??= new Set());
-    return new Promise((resolve) => {
-      const end = (result: boolean): void => {
-        timer.clear();
-        waiters.delete(waiter);
-        resolve(result);
-      };
-      const waiter = { isTrue, end };
-      const timer = this.time.timers.after(withinMs, () => end(isTrue()));
-      waiters.add(waiter);
-    });
+    const { result, end } = startWait(this.time.timers, withinMs, isTrue, () =>
+      waiters.delete(waiter),
+    );
+    const waiter: Waiter = { isTrue, end };
+    waiters.add(waiter);
+    return result;
   }
 
   /** Hot. Those that wait are asked once, at the end of the turn. */

@@ -4,7 +4,8 @@
  * whose files disagree cannot fight. A declaration that fails holds up no other.
  */
 import { mapConcurrently } from '../../base/concurrently.ts';
-import type { Timer } from '../../platform/clock.ts';
+import { backoffMs } from '../../platform/backoff.ts';
+import { Waits } from '../../platform/waits.ts';
 import type { AccountContext } from '../context/account-context.ts';
 import type { DeclaredStatus } from '../context/declared-status.ts';
 import type { JetStreamHost } from '../context/jetstream-host.ts';
@@ -43,7 +44,7 @@ export class DeclaredAssets implements DeclaredStatus {
   private readonly found = new Map<Declaration, 'present' | 'differs'>();
   /** When each revision is read again, on the monotonic clock. */
   private readonly unconfirmed = new Map<Declaration, number>();
-  private timer: Timer | undefined;
+  private readonly waits: Waits;
   private isClosed = false;
 
   constructor(
@@ -53,6 +54,7 @@ export class DeclaredAssets implements DeclaredStatus {
   ) {
     this.js = js;
     this.requests = new ApiRequests(js.isClustered ? responseMs.clustered : responseMs.alone);
+    this.waits = new Waits(js.host.timers);
     this.all = all;
     this.invalid = invalid;
     this.unsettled = new Map(all.filter((one) => !invalid.has(one)).map((one) => [one, '']));
@@ -91,7 +93,7 @@ export class DeclaredAssets implements DeclaredStatus {
 
   /** Until all are settled, more and more seldom. `whenReady` resolves with whether there is a meta leader. */
   async keepTrying(whenReady: () => Promise<boolean>): Promise<void> {
-    const { timers, logger } = this.js.host;
+    const { logger } = this.js.host;
     let warned = new Set<string>();
     for (let tries = 0; !this.isClosed; tries++) {
       while (!(await whenReady())) if (this.isClosed) return;
@@ -103,14 +105,13 @@ export class DeclaredAssets implements DeclaredStatus {
           if (!warned.has(failure)) logger.warn(`${failure}. The server will retry`);
         warned = new Set(failures);
       }
-      const waitMs = Math.min(retryMs.first * 2 ** tries, retryMs.most);
-      await new Promise<void>((resolve) => (this.timer = timers.after(waitMs, resolve)));
+      await this.waits.wait(backoffMs(retryMs, tries));
     }
   }
 
   close(): void {
     this.isClosed = true;
-    this.timer?.clear();
+    this.waits.stop();
     this.requests.close();
   }
 

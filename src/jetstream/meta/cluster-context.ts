@@ -1,6 +1,7 @@
 /** What the parts of clustered JetStream see of the whole (jetstream-cluster.ts). Each picks what it needs. */
 
 import type { InternalClient } from '../../deliver/internal-client.ts';
+import type { Waits } from '../../platform/waits.ts';
 import type { PeerId } from '../../raft/words.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
@@ -14,7 +15,6 @@ import type { AssetInfos } from './assets/asset-infos.ts';
 import type { JetStreamClusterHost } from './cluster-host.ts';
 import type { ClusterPart, LocalAsset } from './cluster-part.ts';
 import type { ClusterResponses } from './cluster-responses.ts';
-import type { Delays } from './delays.ts';
 import type {
   AssignedGroup,
   Assignment,
@@ -48,7 +48,7 @@ export interface ClusterContext {
   readonly infos: AssetInfos;
   readonly responses: ClusterResponses;
   readonly questions: Questions;
-  readonly delays: Delays;
+  readonly delays: Waits;
   /** Notified when the assignments, or what runs on this server, may have changed. */
   readonly changes: Condition;
   readonly checks: CheckExchange;

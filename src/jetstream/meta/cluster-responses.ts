@@ -1,13 +1,13 @@
 /** Answers to requests that another server may have taken: an assignment says who has asked. */
 
 import { Buffer } from 'node:buffer';
+import { type Waits, within } from '../../platform/waits.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import type { ApiDispatch } from '../api/dispatch.ts';
 import type { Requester } from '../context/requester.ts';
 import type { ApiRequest } from '../local/api-listener.ts';
 import type { JetStream } from '../local/jetstream.ts';
 import type { JetStreamClusterHost } from './cluster-host.ts';
-import { Delays } from './delays.ts';
 import { accountOf } from './group/assignment.ts';
 
 const noPayload = Buffer.alloc(0);
@@ -18,7 +18,7 @@ const withdrawnMs = 500;
 interface ResponseParts {
   readonly js: JetStream;
   readonly host: Pick<JetStreamClusterHost, 'routesOf'>;
-  readonly delays: Delays;
+  readonly delays: Waits;
   readonly api: { readonly dispatch: Pick<ApiDispatch, 'count' | 'reply'> };
 }
 
@@ -73,6 +73,6 @@ export class ClusterResponses {
     const { host, js } = this.cluster;
     const trips = [...host.routesOf(account)].map(({ pings }) => pings.roundTrip());
     // Not those of the cluster: they have ended when a stopping server hands over.
-    await new Delays(js.host.timers).wait(withdrawnMs, Promise.all(trips));
+    await within(js.host.timers, withdrawnMs, Promise.all(trips));
   }
 }

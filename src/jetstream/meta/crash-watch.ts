@@ -10,11 +10,11 @@ import { nameHash } from '../../base/name-hash.ts';
 import type { InternalClient } from '../../deliver/internal-client.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Logger } from '../../platform/logger.ts';
+import type { Waits } from '../../platform/waits.ts';
 import { raftTimes } from '../../raft/rules.ts';
 import { type PeerId, peerIdBytes, readPeer } from '../../raft/words.ts';
 import { scopes } from '../../subject/subscription.ts';
 import type { RaftGroup } from '../replication/driver/raft-group.ts';
-import type { Delays } from './delays.ts';
 
 /** Its payload: the id of the witness, and that of the server which is gone. */
 const subject = '$JSC.TNATSD.GONE';
@@ -29,7 +29,7 @@ export interface CrashWatchParts {
   readonly system: InternalClient;
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly delays: Delays;
+  readonly delays: Waits;
   groups(): Iterable<RaftGroup>;
   isRouted(serverName: string): boolean;
 }

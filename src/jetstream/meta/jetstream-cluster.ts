@@ -10,6 +10,7 @@
 import { errorText } from '../../base/error-text.ts';
 import { nameHash } from '../../base/name-hash.ts';
 import { InternalClient } from '../../deliver/internal-client.ts';
+import { Waits } from '../../platform/waits.ts';
 import { Condition } from '../context/condition.ts';
 import type { ClusterHooks } from '../local/cluster-hooks.ts';
 import type { JetStream } from '../local/jetstream.ts';
@@ -29,7 +30,6 @@ import { clusters } from './cluster-of.ts';
 import type { ClusterPart } from './cluster-part.ts';
 import { ClusterResponses } from './cluster-responses.ts';
 import { CrashWatch } from './crash-watch.ts';
-import { Delays } from './delays.ts';
 import { createdNsOf } from './group/asset-id.ts';
 import { expectedServers, listedServers } from './group/census.ts';
 import { FirstElection } from './group/first-election.ts';
@@ -55,7 +55,7 @@ export class JetStreamCluster implements ClusterContext {
   readonly infos: AssetInfos;
   readonly responses: ClusterResponses;
   readonly questions: Questions;
-  readonly delays: Delays;
+  readonly delays: Waits;
   readonly changes: Condition;
   readonly checks: CheckExchange;
   readonly usage: SharedUsage;
@@ -100,7 +100,7 @@ export class JetStreamCluster implements ClusterContext {
       accountName: systemAccount.name,
     });
     this.transports = new AccountTransports(js.host, transport);
-    this.delays = this.add(new Delays(timers));
+    this.delays = this.add(new Waits(timers));
     this.changes = new Condition(js.host);
     this.questions = this.add(new Questions(this.system, js.host));
     this.checks = this.add(new CheckExchange(this.self, this.system, timers));

@@ -1,21 +1,22 @@
 /** What this server asks other servers, and itself, in the system account. One subscription takes all answers. */
 import type { InternalClient } from '../../deliver/internal-client.ts';
+import { backoffsWithin } from '../../platform/backoff.ts';
+import { Waits } from '../../platform/waits.ts';
 import type { JetStreamHost } from '../context/jetstream-host.ts';
-import { Delays } from './delays.ts';
 
 /** More get no answer. */
 const openMax = 65_536;
 
 export class Questions {
   private readonly system: InternalClient;
-  private readonly delays: Delays;
+  private readonly delays: Waits;
   private readonly prefix: string;
   private readonly open = new Map<string, (payload: Buffer) => void>();
   private asked = 0;
 
   constructor(system: InternalClient, { random, timers }: JetStreamHost) {
     this.system = system;
-    this.delays = new Delays(timers);
+    this.delays = new Waits(timers);
     this.prefix = `$JSC.R.${random.bytes(6).toString('base64url')}.`;
     system.subscribe(`${this.prefix}*`, (subject, _reply, _header, payload) =>
       this.open.get(subject)?.(payload),
@@ -42,14 +43,9 @@ export class Questions {
         resolve();
       });
     });
-    for (
-      let leftMs = timeoutMs, waitMs = againAfterMs;
-      leftMs > 0 && this.open.has(reply);
-      waitMs *= 2
-    ) {
+    for (const waitMs of backoffsWithin(againAfterMs, timeoutMs)) {
       this.system.publish(subject, payload, { reply });
-      if (!(await this.delays.wait(Math.min(waitMs, leftMs), enough))) break;
-      leftMs -= waitMs;
+      if (!(await this.delays.wait(waitMs, enough)) || !this.open.has(reply)) break;
     }
     this.open.delete(reply);
   }

@@ -2,11 +2,13 @@
  * When an origin is asked again: at most every two seconds, and less and less often while it refuses. A request that
  * reaches nobody costs nothing, so it is repeated every second.
  */
+
+import { backoffMs } from '../../platform/backoff.ts';
 import type { Clock, Random } from '../../platform/clock.ts';
 
 const betweenMs = 2000;
 const unheardMs = 1000;
-const backoffMaxMs = 60_000;
+const afterRefusalMs = { first: 1000, most: 60_000 } as const;
 const jitterMinMs = 100;
 const jitterMs = 100;
 
@@ -34,7 +36,7 @@ export class RetryPace {
   delayMs(): number {
     const sinceMs = this.clock.monotonicMs() - this.askedMs;
     const politeMs = Math.max(0, (this.unheard > 0 ? unheardMs : betweenMs) - sinceMs);
-    const backoffMs = this.fails === 0 ? 0 : Math.min(backoffMaxMs, 500 * 2 ** this.fails);
-    return politeMs + backoffMs + jitterMinMs + this.random.below(jitterMs);
+    const refusedMs = this.fails === 0 ? 0 : backoffMs(afterRefusalMs, this.fails - 1);
+    return politeMs + refusedMs + jitterMinMs + this.random.below(jitterMs);
   }
 }

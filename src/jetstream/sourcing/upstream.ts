@@ -15,6 +15,7 @@
 import type { Buffer } from 'node:buffer';
 import { utf8FromLatin1 } from '../../base/go-json.ts';
 import { headerValue } from '../../deliver/message-header.ts';
+import { backoffMs } from '../../platform/backoff.ts';
 import type { Timer } from '../../platform/clock.ts';
 import { turnsOfAccount } from '../../platform/work-turns.ts';
 import { isClosedSubject } from '../../subject/find-internal.ts';
@@ -248,7 +249,7 @@ export class Upstream {
 
   private get createWaitMs(): number {
     if (!this.stream.account.js.isClustered) return createWaitMs;
-    return Math.min(createWaitMs, clusterWaitMs * 2 ** this.pace.fails);
+    return backoffMs({ first: clusterWaitMs, most: createWaitMs }, this.pace.fails);
   }
 
   private ask(level: number): void {

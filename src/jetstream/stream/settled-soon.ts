@@ -4,6 +4,8 @@
  * for the state wait for everything that was staged before them. If the disk hangs, they answer after a short time
  * with what is there.
  */
+
+import { startWait } from '../../platform/waits.ts';
 import type { StreamContext } from './stream-context.ts';
 
 /** Longer than a healthy disk needs for two groups, shorter than clients wait for an answer. */
@@ -15,13 +17,9 @@ export function settledSoon({
   replica,
 }: Pick<StreamContext, 'account' | 'store' | 'replica'>): Promise<void> {
   if (replica?.isBehindLog) return replica.caughtUp();
-  return new Promise((resolve) => {
-    const timer = account.host.timers.after(waitMaxMs, resolve);
-    const done = (): void => {
-      timer.clear();
-      resolve();
-    };
-    // What the disk refused is gone, and its publisher told.
-    store.settled().then(done, done);
-  });
+  const wait = startWait<void>(account.host.timers, waitMaxMs, () => {});
+  const done = (): void => wait.end();
+  // What the disk refused is gone, and its publisher told.
+  store.settled().then(done, done);
+  return wait.result;
 }

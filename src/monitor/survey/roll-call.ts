@@ -9,6 +9,7 @@
 import { nameHash } from '../../base/name-hash.ts';
 import { clusterOf } from '../../jetstream/meta/cluster-of.ts';
 import type { ReportedPeer } from '../../jetstream/meta/place/peer.ts';
+import { sleep } from '../../platform/waits.ts';
 import type { MonitorContext } from '../context.ts';
 import { askServer, requestSubject } from './ask-server.ts';
 
@@ -157,7 +158,7 @@ export class RollCall {
       context.systemLine?.()?.leadsTo(name) === false &&
       ![...this.routed()].some((one) => one.name === name);
     if (!isCutOff()) return false;
-    await new Promise<void>((resolve) => context.timers.after(silentMs, resolve));
+    await sleep(context.timers, silentMs);
     return isCutOff();
   }
 

@@ -3,6 +3,7 @@
  * that tests play all of them.
  */
 import type { Timers } from '../clock.ts';
+import { sleep } from '../waits.ts';
 
 /**
  * Whether a write through a descriptor with O_DSYNC is durable when it ends, as after fdatasync. Linux promises that. macOS
@@ -71,6 +72,6 @@ async function tryForAMoment<T>(
       const { code = '' } = error as NodeJS.ErrnoException;
       if (!isBusy(code) || waitMs > waitMsMax) throw error;
     }
-    await new Promise<void>((resolve) => void timers.after(waitMs, resolve));
+    await sleep(timers, waitMs);
   }
 }

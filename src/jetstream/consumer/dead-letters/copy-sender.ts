@@ -4,6 +4,7 @@
  */
 
 import { errorText } from '../../../base/error-text.ts';
+import { nextBackoffMs } from '../../../platform/backoff.ts';
 import type { Timer } from '../../../platform/clock.ts';
 import { StoredMsg } from '../../../store/stored-msg.ts';
 import { deadLetterPrefix } from '../../config/feature-keys.ts';
@@ -249,7 +250,7 @@ export class CopySender {
     if (this.copies.get(copy.sequence) !== copy) return;
     this.withdraw(copy);
     copy.isOmitted = false;
-    copy.restMs = Math.min(Math.max(restMs.first, 2 * copy.restMs), restMs.most);
+    copy.restMs = nextBackoffMs(restMs, copy.restMs);
     copy.timer = this.consumer.host.timers.after(copy.restMs, () => this.enqueue(copy));
     this.listener.onFailed(copy.sequence, error);
   }

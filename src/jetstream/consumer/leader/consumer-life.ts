@@ -5,6 +5,7 @@
  * deleteNotActive.
  */
 
+import { nextBackoffMs } from '../../../platform/backoff.ts';
 import type { Timer } from '../../../platform/clock.ts';
 import type { ConsumerConfig } from '../../config/consumer-config.ts';
 import type { ConsumerContext } from '../consumer-context.ts';
@@ -143,7 +144,7 @@ export class ConsumerLife {
   private end(): void {
     if (this.consumer.isAssigned) {
       this.arm(this.askAgainMs);
-      this.askAgainMs = Math.min(2 * this.askAgainMs, askAgainMs.most);
+      this.askAgainMs = nextBackoffMs(askAgainMs, this.askAgainMs);
     }
     this.consumer.onUnused();
   }

@@ -11,6 +11,7 @@
  */
 
 import { utf8FromLatin1 } from '../../../base/go-json.ts';
+import { sleep } from '../../../platform/waits.ts';
 import { DueHeap } from '../../../store/memory/due-heap.ts';
 import { StoredMsg } from '../../../store/stored-msg.ts';
 import { matchesSubject } from '../../../subject/match.ts';
@@ -96,7 +97,7 @@ export class KeyOrder implements OrderGate, PendingReader {
           this.isLoaded = true;
           this.noteOldest();
         },
-        () => new Promise<void>((resolve) => timers.after(readAgainMs, resolve)),
+        () => sleep(timers, readAgainMs),
       );
     }
   }

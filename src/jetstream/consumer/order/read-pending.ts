@@ -1,4 +1,6 @@
 /** Keys are not stored: a leader that begins reads the message of each pending entry. */
+
+import { sleep } from '../../../platform/waits.ts';
 import { turnsOfAccount } from '../../../platform/work-turns.ts';
 import { StoredMsg } from '../../../store/stored-msg.ts';
 import { isAheadOfReplica } from '../consumer-cluster.ts';
@@ -20,7 +22,7 @@ export const readAgainMs = 100;
 /** In the order of their sequences. Waits for the disk and for a replica that is behind; what is gone is no longer pending. */
 export async function readPending(consumer: ConsumerView, reader: PendingReader): Promise<void> {
   const { timers } = consumer.host;
-  const pause = (): Promise<void> => new Promise((resolve) => timers.after(readAgainMs, resolve));
+  const pause = (): Promise<void> => sleep(timers, readAgainMs);
   const sequences = livePending(consumer.state);
   const msg = new StoredMsg();
   for (let at = 0; at < sequences.length && !reader.isClosed; ) {

@@ -8,6 +8,7 @@ import { errorText } from '../../../base/error-text.ts';
 import { parseRfc3339 } from '../../../base/rfc3339.ts';
 import { certainMs } from '../../../platform/clock.ts';
 import { namesIn, removeTree } from '../../../platform/files/read-if-there.ts';
+import type { Waits } from '../../../platform/waits.ts';
 import { isOutOfSpace } from '../../../store/commit/write-all.ts';
 import { encodeOwner } from '../../context/owner-file.ts';
 import { removeUnfinishedCopy } from '../../replication/move-tree.ts';
@@ -18,7 +19,6 @@ import {
   type QuarantineParts,
   writeOwner,
 } from '../../replication/quarantine.ts';
-import type { Delays } from '../delays.ts';
 
 const keptHours = 24;
 export const deletedKeptMs = keptHours * 3_600_000;
@@ -29,7 +29,7 @@ const doubtfulCheckMs = 2000;
 
 export interface DeletedStreamsParts extends Omit<QuarantineParts, 'committer'> {
   readonly quarantine: Quarantine;
-  readonly delays: Pick<Delays, 'wait'>;
+  readonly delays: Pick<Waits, 'wait'>;
 }
 
 export class DeletedStreams {

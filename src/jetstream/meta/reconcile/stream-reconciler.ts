@@ -5,6 +5,7 @@
  */
 
 import { mapConcurrently } from '../../../base/concurrently.ts';
+import { nextBackoffMs } from '../../../platform/backoff.ts';
 import { pacedJobs } from '../../../platform/paced-jobs.ts';
 import { apiError } from '../../errors/error-table.ts';
 import type { JsAccount } from '../../local/js-account.ts';
@@ -279,7 +280,7 @@ export class StreamReconciler {
     this.isRetryAsked = true;
     await this.parts.cluster.delays.wait(this.retryAfterMs);
     this.isRetryAsked = false;
-    this.retryAfterMs = Math.min(this.retryAfterMs * 2, retryMs.most);
+    this.retryAfterMs = nextBackoffMs(retryMs, this.retryAfterMs);
     this.parts.revisit(this.accountName, this.name);
   }
 }

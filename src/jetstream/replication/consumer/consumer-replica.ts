@@ -8,6 +8,7 @@
  */
 
 import type { Feature } from '../../../base/features.ts';
+import { backoffsWithin } from '../../../platform/backoff.ts';
 import type { AppendEntry } from '../../../raft/append-entry.ts';
 import { type Entry, entryTypes } from '../../../raft/entry-list.ts';
 import { keepDamaged } from '../../../store/file/quarantine.ts';
@@ -263,10 +264,10 @@ export class ConsumerReplica implements Replica, StateMachine {
       return isSaidInLog || group.core.progressOf(peer) !== undefined;
     };
     // That server may have joined the group only after the last heartbeat.
-    for (let waitMs = 2, leftMs = knownMsMax; leftMs > 0 && !isKnown(); waitMs *= 2) {
+    for (const waitMs of backoffsWithin(2, knownMsMax)) {
+      if (isKnown()) return;
       group.heartbeat();
-      await group.changes.until(isKnown, Math.min(waitMs, leftMs));
-      leftMs -= waitMs;
+      await group.changes.until(isKnown, waitMs);
     }
   }
 

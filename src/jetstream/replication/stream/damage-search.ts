@@ -1,8 +1,8 @@
 /** Finds damage that no client comes upon: reads a stream once, slowly. The store reports what it finds. */
 import { fewPerOwner } from '../../../base/few-at-a-time.ts';
+import type { Waits } from '../../../platform/waits.ts';
 import { StoredMsg } from '../../../store/stored-msg.ts';
 import { everything, type StreamStore } from '../../../store/stream-store.ts';
-import type { Wakeup } from './wakeup.ts';
 
 /** It reads so much, and rests so long: 25 MiB a second, one stream of a server at a time. */
 const pace = { bytes: 256 << 10, restMs: 10, bytesPerMsg: 64 } as const;
@@ -11,7 +11,7 @@ const searching = fewPerOwner(1);
 export function searchDamage(
   server: object,
   store: StreamStore,
-  wakeup: Wakeup,
+  wakeup: Waits,
   goesOn: () => boolean,
 ): void {
   searching(server)
@@ -19,7 +19,7 @@ export function searchDamage(
     .catch(() => {});
 }
 
-async function search(store: StreamStore, wakeup: Wakeup, goesOn: () => boolean): Promise<void> {
+async function search(store: StreamStore, wakeup: Waits, goesOn: () => boolean): Promise<void> {
   const { lastSequence } = store.state();
   const msg = new StoredMsg();
   let bytes = 0;
@@ -33,6 +33,6 @@ async function search(store: StreamStore, wakeup: Wakeup, goesOn: () => boolean)
     }
     if (bytes < pace.bytes) continue;
     bytes = 0;
-    await wakeup.within(pace.restMs);
+    await wakeup.untilWoken(pace.restMs);
   }
 }

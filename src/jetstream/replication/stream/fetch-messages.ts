@@ -8,13 +8,13 @@
  * (correction.ts), for which the last message waits.
  */
 import { fewPerOwner } from '../../../base/few-at-a-time.ts';
+import { Waits } from '../../../platform/waits.ts';
 import { stalledMs } from '../driver/stall-log.ts';
 import { isCorrection } from './correction.ts';
 import type { ReplicatedStore } from './replicated-store.ts';
 import type { StreamApplier } from './stream-applier.ts';
 import { decodeGap, MessageOp, streamOps } from './stream-op.ts';
 import { type SyncHost, SyncRounds } from './sync-round.ts';
-import { Wakeup } from './wakeup.ts';
 
 export interface FetchHost extends SyncHost {
   readonly store: ReplicatedStore;
@@ -36,7 +36,7 @@ export class MessageFetch {
   readonly through: number;
   private readonly host: FetchHost;
   private readonly index: number;
-  private readonly wakeup: Wakeup;
+  private readonly wakeup: Waits;
   private readonly rounds: SyncRounds;
   private readonly op = new MessageOp();
   /** Of this round: what ends the fetch. */
@@ -48,7 +48,7 @@ export class MessageFetch {
     this.through = through;
     this.index = index;
     this.rounds = new SyncRounds(host);
-    this.wakeup = new Wakeup(host.stream.host.timers);
+    this.wakeup = new Waits(host.stream.host.timers);
   }
 
   get lag(): number {
@@ -76,7 +76,7 @@ export class MessageFetch {
         if (committer.hasBackPressure) resolve();
         else turns.run(ask).then(resolve, reject);
       });
-      if (this.lag > 0 && !this.rounds.isCancelled) await this.wakeup.within(retryMs);
+      if (this.lag > 0 && !this.rounds.isCancelled) await this.wakeup.untilWoken(retryMs);
       if (this.rounds.isCancelled) throw new Error('the stream was closed');
     }
     await store.local.settled();

@@ -3,6 +3,7 @@
 import { countOf } from '../../../base/foreign-json.ts';
 import type { InternalClient } from '../../../deliver/internal-client.ts';
 import type { Clock, Scheduler, Timers } from '../../../platform/clock.ts';
+import { Waits } from '../../../platform/waits.ts';
 import { replication, workTurns } from '../../../platform/work-turns.ts';
 import { StoredMsg } from '../../../store/stored-msg.ts';
 import { everything, type StreamStore } from '../../../store/stream-store.ts';
@@ -10,7 +11,6 @@ import { PackWriter, unpack } from './op-pack.ts';
 import { SendWindow } from './send-window.ts';
 import { encodeGap, encodeSkip } from './stream-op.ts';
 import { type SyncRequest, syncSilenceMs } from './sync-request.ts';
-import { Wakeup } from './wakeup.ts';
 
 export interface MessageRunParts {
   readonly store: Pick<StreamStore, 'readNext' | 'warmNext'>;
@@ -30,7 +30,7 @@ export class MessageRun {
   private readonly request: SyncRequest;
   private readonly to: string;
   private readonly window: SendWindow;
-  private readonly wakeup: Wakeup;
+  private readonly wakeup: Waits;
   private readonly msg = new StoredMsg();
   private readonly piece = new PackWriter();
   private next: number;
@@ -41,7 +41,7 @@ export class MessageRun {
     this.request = request;
     this.to = to;
     this.window = new SendWindow(parts.windowBytesMax);
-    this.wakeup = new Wakeup(parts.time.timers);
+    this.wakeup = new Waits(parts.time.timers);
     this.next = Math.max(request.first_seq, 1);
   }
 
@@ -76,7 +76,7 @@ export class MessageRun {
   private async step(): Promise<void> {
     const { store, time } = this.parts;
     if (this.window.isFull) {
-      if (!(await this.wakeup.within(syncSilenceMs))) this.end();
+      if (!(await this.wakeup.untilWoken(syncSilenceMs))) this.end();
       return;
     }
     const isCold = this.read();

@@ -7,7 +7,9 @@
  * that does not do, or the replica differs, it begins empty; what a replica had that differed stays in the quarantine.
  */
 import { errorText } from '../../../base/error-text.ts';
+import { nextBackoffMs } from '../../../platform/backoff.ts';
 import { removeIfThere, removeTree } from '../../../platform/files/read-if-there.ts';
+import { Waits } from '../../../platform/waits.ts';
 import { FileStreamStore } from '../../../store/file/file-store.ts';
 import { QuietListener } from '../../../store/file/open-store.ts';
 import { restoreMessages } from '../../../store/file/restore-messages.ts';
@@ -27,7 +29,6 @@ import { keepOutvoted } from './keep-outvoted.ts';
 import { fetchLost } from './lost-messages.ts';
 import type { ApplierHost } from './stream-applier.ts';
 import { SyncRounds } from './sync-round.ts';
-import { Wakeup } from './wakeup.ts';
 
 export interface RepairHost extends FetchHost, Pick<ApplierHost, 'fetch'> {
   /** `isDamaged` has changed. */
@@ -43,7 +44,7 @@ const againAfterMs = { first: 60_000, most: 3_600_000 } as const;
 export class StoreRepair {
   isOutvoted = false;
   private readonly host: RepairHost;
-  private readonly wakeup: Wakeup;
+  private readonly wakeup: Waits;
   private readonly rounds: SyncRounds;
   private releaseReads: (() => void) | undefined;
   /** The last refill of a replica that differed, and how long the next one waits after it. */
@@ -52,7 +53,7 @@ export class StoreRepair {
 
   constructor(host: RepairHost) {
     this.host = host;
-    this.wakeup = new Wakeup(host.stream.host.timers);
+    this.wakeup = new Waits(host.stream.host.timers);
     this.rounds = new SyncRounds(host);
   }
 
@@ -206,7 +207,7 @@ export class StoreRepair {
     const isAgain = nowMs - atMs < 2 * againAfterMs.most;
     this.refilled = {
       atMs: nowMs,
-      restMs: isAgain ? Math.min(2 * restMs, againAfterMs.most) : againAfterMs.first,
+      restMs: nextBackoffMs(againAfterMs, isAgain ? restMs : 0),
     };
   }
 

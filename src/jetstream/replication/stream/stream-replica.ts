@@ -9,6 +9,7 @@
 import type { Feature } from '../../../base/features.ts';
 import { hasFeatureFlag } from '../../../options/feature-flags.ts';
 import type { Timer } from '../../../platform/clock.ts';
+import { sleep, Waits } from '../../../platform/waits.ts';
 import type { AppendEntry } from '../../../raft/append-entry.ts';
 import type { PeerId } from '../../../raft/words.ts';
 import { DeferredCommitter } from '../../../store/raft/deferred-committer.ts';
@@ -40,7 +41,6 @@ import { decodeRemove, streamOps } from './stream-op.ts';
 import { leaderlessSubject } from './sync-request.ts';
 import type { UnwantedMessagesParts } from './unwanted-messages.ts';
 import { UnwantedMessages } from './unwanted-messages.ts';
-import { Wakeup } from './wakeup.ts';
 
 export interface StreamReplicaParts extends ReplicaParts {
   /** Where the leader is asked for messages; of the assignment. */
@@ -86,7 +86,7 @@ export class StreamReplica implements Replica, StateMachine {
   private joinTimer: Timer | undefined;
   /** Of an interest stream in a group with a nats-server. */
   private unwanted: UnwantedMessages | undefined;
-  private readonly reads: { readonly index: number; readonly wakeup: Wakeup }[] = [];
+  private readonly reads: { readonly index: number; readonly wakeup: Waits }[] = [];
   private transferredMs = Number.NEGATIVE_INFINITY;
   private isEnding = false;
 
@@ -233,7 +233,7 @@ export class StreamReplica implements Replica, StateMachine {
     const { timers } = this.stream.host;
     while (this.committer.hasBackPressure) {
       if (this.isEnding) throw new Error('the stream was closed');
-      await this.committer.whenDurable().catch(() => new Wakeup(timers).within(diskRetryMs));
+      await this.committer.whenDurable().catch(() => sleep(timers, diskRetryMs));
     }
   }
 
@@ -470,9 +470,9 @@ export class StreamReplica implements Replica, StateMachine {
   /** Resolves when the store has what the log has now, or after a short time. */
   async caughtUp(): Promise<void> {
     const { reads, group, stream } = this;
-    const read = { index: group.core.lastIndex, wakeup: new Wakeup(stream.host.timers) };
+    const read = { index: group.core.lastIndex, wakeup: new Waits(stream.host.timers) };
     reads.push(read);
-    if (!(await read.wakeup.within(readWaitMs))) reads.splice(0, reads.indexOf(read) + 1);
+    if (!(await read.wakeup.untilWoken(readWaitMs))) reads.splice(0, reads.indexOf(read) + 1);
   }
 
   private onApplied(index: number): undefined {

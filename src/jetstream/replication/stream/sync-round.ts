@@ -1,5 +1,6 @@
 /** One request to `$JSC.SYNC`, and its answers until they end or nothing comes any more. */
 import type { InternalClient } from '../../../deliver/internal-client.ts';
+import { Waits } from '../../../platform/waits.ts';
 import type { DeferredCommitter } from '../../../store/raft/deferred-committer.ts';
 import type { Stream } from '../../local/stream.ts';
 import { emptyPayload } from '../../stream/candidate.ts';
@@ -7,7 +8,6 @@ import type { RaftGroup } from '../driver/raft-group.ts';
 import type { RaftGroups } from '../driver/raft-groups.ts';
 import { isPack, unpack } from './op-pack.ts';
 import { leaderlessSubject, type SyncRequest, syncSilenceMs } from './sync-request.ts';
-import { Wakeup } from './wakeup.ts';
 
 export interface SyncHost {
   readonly stream: Stream;
@@ -30,11 +30,11 @@ export interface SyncRange {
 export class SyncRounds {
   isCancelled = false;
   private readonly host: SyncHost;
-  private readonly wakeup: Wakeup;
+  private readonly wakeup: Waits;
 
   constructor(host: SyncHost) {
     this.host = host;
-    this.wakeup = new Wakeup(host.stream.host.timers);
+    this.wakeup = new Waits(host.stream.host.timers);
   }
 
   cancel(): void {
@@ -63,7 +63,7 @@ export class SyncRounds {
     const hasInterest = subjects.filter((to) => system.publish(to, body, { reply }) > 0).length > 0;
     while (hasInterest && heard < count && !sub.closed && !this.isCancelled) {
       heard = count;
-      await this.wakeup.within(syncSilenceMs);
+      await this.wakeup.untilWoken(syncSilenceMs);
     }
     system.unsubscribe(sub);
   }

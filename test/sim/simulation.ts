@@ -4,6 +4,7 @@
  * must have forgotten all of it.
  */
 
+import { workerSizes } from '../../src/io/sizes.ts';
 import type { Options } from '../../src/options/types.ts';
 import { SimRandom } from '../../src/platform/sim/sim-random.ts';
 import { History } from './history.ts';
@@ -198,6 +199,11 @@ class Simulation {
   /** Everything that is under way arrives, and every open client has it confirmed. */
   private async quiesce(): Promise<void> {
     await this.time.run(5000);
+    // One round for each way: requests to the server, to the responders, their replies to the server, and back.
+    for (let round = 0; round < 4; round++) await this.confirmAll();
+  }
+
+  private async confirmAll(): Promise<void> {
     for (const client of this.clients) if (client.isOpen) client.confirm();
     for (let i = 0; i < 600 && this.clients.some((c) => c.isOpen && c.isWaiting); i++) {
       await this.time.run(1000);
@@ -240,15 +246,18 @@ class Simulation {
 export async function simulate(seed: number, durationMs: number): Promise<SimulationResult> {
   const random = new SimRandom(seed).fork('setup');
   const machine = simMachineOf(seed, random.pick(readAreas));
+  const workers = workersOfSeed(seed);
+  // Small rings and windows carry few bytes in a millisecond, so a write to a healthy client takes longer.
+  const slowdown = workers.count > 0 && workers.sizes !== workerSizes ? 100n : 1n;
   const change = (options: Options): void => {
     // Small limits, so that faults reach them.
     options.maxPayload = 100_000;
     options.maxPending = random.pick([64 * 1024 * 1024, 200_000]);
-    options.writeDeadlineNs = random.pick([10_000_000_000n, 1_000_000_000n]);
+    options.writeDeadlineNs = slowdown * random.pick([10_000_000_000n, 1_000_000_000n]);
     options.noSublistCache = random.chance(0.1);
     options.noFastProducerStall = false;
   };
-  const server = await startSimServerOn({ ...machine, change, workers: workersOfSeed(seed) });
+  const server = await startSimServerOn({ ...machine, change, workers });
   const { network } = server.platform;
   network.link = {
     ...network.link,

@@ -27,7 +27,7 @@ export interface ChangesParts {
   readonly filterSets: FilterSets;
   readonly turns: Turns;
   /** The last sequence that is applied or staged. */
-  tailSequence(): number;
+  readonly tailSequence: () => number;
 }
 
 /** The changes that have begun, or whose cause is committed, and that have not ended. */
@@ -222,9 +222,9 @@ export class StreamChanges {
     if (config.discard !== 'new') return undefined;
     const refusal = limits.refusal(config, subject, size, isRollup);
     if (refusal !== 'cold') return refusal;
-    // The caller sees that the line is busy, and asks again when the store has settled.
     if (line.isIdle) line.add({ steps: this.findOldest(subject), onFailed: ignore });
-    return 'maxBytes';
+    // If the line is busy, the caller asks again when the store has settled.
+    return line.isIdle ? this.refusal(subject, size, isRollup) : 'maxBytes';
   }
 
   private *findOldest(subject: string): Steps {

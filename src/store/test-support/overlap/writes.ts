@@ -31,8 +31,8 @@ export interface WritesParts {
   readonly visible: Visible;
   readonly random: SimRandom;
   /** Makes the test wait for this. */
-  track(work: Promise<unknown>): void;
-  onConfirmed(): void;
+  readonly track: (work: Promise<unknown>) => void;
+  readonly onConfirmed: () => void;
 }
 
 export class Writes {

@@ -12,6 +12,8 @@ export type Steps = Generator<Promise<unknown>, void, void>;
 
 export interface Change {
   readonly steps: Steps;
+  /** The sequence of the message for which it enforces the limits, if it does. */
+  readonly message?: number;
   /** The change does not go on, because what it waited for has failed, or because the whole line was dropped. */
   onFailed(error: Error): void;
 }
@@ -24,10 +26,10 @@ export interface LineHost {
   onProgress(): void;
 }
 
-export class ChangeLine<One extends Change> {
+export class ChangeLine {
   private readonly host: LineHost;
   /** The changes from index `head` on have not ended. */
-  private changes: One[] = [];
+  private changes: Change[] = [];
   private head = 0;
   private isRunning = false;
   /** What the first change waits for. */
@@ -47,14 +49,14 @@ export class ChangeLine<One extends Change> {
   }
 
   /** The first of the changes that have not ended which passes a test. */
-  find(test: (change: One) => boolean): One | undefined {
+  find(test: (change: Change) => boolean): Change | undefined {
     for (let i = this.head; i < this.changes.length; i++) {
       if (test(this.changes[i]!)) return this.changes[i];
     }
     return undefined;
   }
 
-  add(change: One): void {
+  add(change: Change): void {
     this.changes.push(change);
     if (this.isRunning || this.awaited !== undefined) return;
     this.beginPiece();
@@ -103,7 +105,7 @@ export class ChangeLine<One extends Change> {
     if (this.length !== length) this.host.onProgress();
   }
 
-  private shift(): One {
+  private shift(): Change {
     const change = this.changes[this.head++]!;
     if (this.head * 2 >= this.changes.length) {
       this.changes = this.changes.slice(this.head);

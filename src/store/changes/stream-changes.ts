@@ -14,8 +14,9 @@ import type { Turns } from '../../platform/work-turns.ts';
 import { isLiteral } from '../../subject/tokens.ts';
 import type { FilterSets } from '../filter-set.ts';
 import type { PurgeRequest, RemovalReason, StoreConfig, StoreRefusal } from '../stream-store.ts';
-import { type Change, ChangeLine, type Steps } from './change-line.ts';
-import { hasLimits, Limits } from './limits.ts';
+import { ChangeLine, type Steps } from './change-line.ts';
+import { Enforcement, type StoredSize } from './enforcement.ts';
+import { Limits } from './limits.ts';
 import { Purge, type PurgeHost, type PurgeScope } from './purge.ts';
 import { reasonOf, stagedKinds } from './staged-queue.ts';
 import type { StagedStream } from './staged-stream.ts';
@@ -37,17 +38,6 @@ export interface Unfinished {
   readonly purges: readonly PurgeScope[];
 }
 
-export interface StoredSize {
-  readonly sequence: number;
-  readonly subject: string;
-  readonly size: number;
-}
-
-interface LinedUp extends Change {
-  /** The message for which it enforces the limits. */
-  readonly sequence?: number;
-}
-
 const never = Number.POSITIVE_INFINITY;
 const ignore = (): void => {};
 
@@ -58,25 +48,20 @@ export class StreamChanges {
   unconfirmedFrom = never;
   private readonly parts: ChangesParts;
   private readonly stream: StagedStream;
-  private readonly line: ChangeLine<LinedUp>;
+  private readonly line: ChangeLine;
   private readonly limits: Limits;
+  private readonly enforcement: Enforcement;
   private readonly purgeHost: PurgeHost;
   /** The deletes in the line, and whether each erases. */
   private readonly deletes = new Map<number, boolean>();
   private readonly purges = new Set<Purge>();
   /** Those who wait for the line, and hear of a delete that fails. */
   private readonly waiters = new Set<(error: Error) => void>();
-  /** The number of changes in the line that enforce limits. */
-  private enforcements = 0;
-  /** After a failure, the stream may be above its limits. Those messages through this sequence that wait give up too. */
-  private stalledThrough = 0;
-  private isAboveLimits = false;
   /** `unconfirmedFrom` after the batch that is under way. */
   private collectedHeldFrom = never;
   /** A change that had to wait has ended since the last batch was collected, and in the batch under way. */
   private hasWaited = false;
   private collectedHasWaited = false;
-  private isDropping = false;
   /** Resolves with the batch that is not collected yet. */
   private nextBatch: Promise<void> | undefined = undefined;
 
@@ -95,6 +80,11 @@ export class StreamChanges {
     });
     const all = filterSets.ofOne('>');
     this.limits = new Limits(config, stream, { all, turns, removeFound: () => this.take('limit') });
+    this.enforcement = new Enforcement(this.limits, this.line, {
+      tailSequence: parts.tailSequence,
+      committed: () => this.committed(),
+      onStalled: (error) => parts.removals.onLimitsStalled(error),
+    });
     this.purgeHost = { stream, turns, removeFound: () => this.take('purge') };
   }
 
@@ -124,96 +114,13 @@ export class StreamChanges {
 
   /** Hot. A message was staged. */
   onMessage(sequence: number, subject: string, size: number): void {
-    const { limits, line } = this;
-    if (this.enforcements === 0 && !hasLimits(limits.config)) return;
-    if (!line.isIdle || this.isAboveLimits) {
-      this.lineUpMessage({ sequence, subject, size });
-      return;
-    }
-    line.beginPiece();
-    const waiting = limits.enforceFor(sequence, subject);
-    if (waiting !== undefined) this.addLimits(this.limitFor(sequence, subject, waiting), sequence);
+    this.enforcement.onMessage(sequence, subject, size);
   }
 
-  private lineUpMessage(msg: StoredSize): void {
-    this.limits.countAhead(msg.sequence, msg.subject, msg.size, 1);
-    this.addLimits(this.limitLater(msg), msg.sequence);
-  }
-
-  private *limitLater({ sequence, subject, size }: StoredSize): Steps {
-    this.limits.countAhead(sequence, subject, size, -1);
-    if (sequence <= this.stalledThrough) return;
-    if (this.isAboveLimits) yield* this.limitAll(sequence + 1);
-    else yield* this.limitFor(sequence, subject, undefined);
-  }
-
-  private *limitFor(sequence: number, subject: string, first: Promise<unknown> | undefined): Steps {
-    let waiting = first ?? this.limits.enforceFor(sequence, subject);
-    for (; waiting !== undefined; waiting = this.limits.enforceFor(sequence, subject)) {
-      yield waiting;
-    }
-  }
-
-  /** In the order that a new message causes. */
-  private *limitAll(end: number): Steps {
-    this.isAboveLimits = false;
-    yield* this.limits.enforceSubjects(end);
-    yield* this.limits.enforceStream(end);
-  }
-
-  private addLimits(steps: Steps, sequence = never, onEnd?: (error?: Error) => void): void {
-    this.enforcements++;
-    this.line.add({
-      sequence,
-      steps: this.counted(steps, onEnd),
-      onFailed: (error) => {
-        this.enforcements--;
-        this.isAboveLimits = true;
-        this.stalledThrough = this.parts.tailSequence();
-        if (!this.isDropping) this.parts.removals.onLimitsStalled(error);
-        onEnd?.(error);
-      },
-    });
-  }
-
-  private *counted(steps: Steps, onEnd: (() => void) | undefined): Steps {
-    yield* steps;
-    this.enforcements--;
-    onEnd?.();
-  }
-
-  /**
-   * `stage` stages the new configuration when its turn has come. Rejects as that does; otherwise resolves when the limits
-   * have removed what they can.
-   */
+  /** As `Enforcement.updateConfig`. */
   updateConfig(config: StoreConfig, stage: () => Promise<void>): Promise<void> {
     this.config = config;
-    return new Promise((resolve, reject) => {
-      let staged: Promise<void> | undefined;
-      const begin = (): void => {
-        staged = stage();
-        staged.catch(ignore);
-      };
-      this.addLimits(
-        this.configure(config, this.parts.tailSequence() + 1, begin),
-        never,
-        (error) => {
-          const removed = error === undefined ? this.committed().catch(ignore) : undefined;
-          if (staged === undefined) reject(error);
-          else staged.then(() => removed).then(resolve, reject);
-        },
-      );
-    });
-  }
-
-  /** In the order of nats-server. */
-  private *configure(config: StoreConfig, end: number, begin: () => void): Steps {
-    const { limits } = this;
-    const before = limits.config.maxMsgsPerSubject;
-    begin();
-    limits.config = config;
-    yield* limits.enforceStream(end);
-    if (before <= 0 || config.maxMsgsPerSubject < before) yield* limits.enforceSubjects(end);
+    return this.enforcement.updateConfig(config, stage);
   }
 
   /** As `StreamStore.refusal`, for a message of this size. */
@@ -345,7 +252,7 @@ export class StreamChanges {
       ? stream.lastOfSubject(filter)
       : stream.lastMatch(parts.filterSets.ofOne(filter));
     if (last === undefined || last === 0 || this.line.isIdle) return last;
-    if (this.enforcements > 0 || this.deletes.has(last)) return undefined;
+    if (this.enforcement.waiting > 0 || this.deletes.has(last)) return undefined;
     for (const purge of this.purges) {
       const mayMatch = !isSubject || purge.set.matchesText(filter);
       if (mayMatch && last < purge.scope.end) return undefined;
@@ -386,21 +293,16 @@ export class StreamChanges {
   onCollect(): void {
     const { line, stream } = this;
     this.nextBatch = undefined;
-    this.collectedHeldFrom = this.firstHeld();
+    this.collectedHeldFrom = this.enforcement.firstWaiting;
     // `unfinished` describes the end of the queue, so the batch has to take all of it.
     if (this.hasWaited || !line.isIdle) stream.queue.together = stream.queue.tail;
     this.collectedHasWaited = this.hasWaited;
     this.hasWaited = false;
   }
 
-  private firstHeld(): number {
-    if (this.enforcements === 0) return never;
-    return this.line.find(({ sequence = never }) => sequence !== never)?.sequence ?? never;
-  }
-
   /** Call it after `onCollect`. Undefined: there is nothing that a start would have to complete. */
   unfinished(): Unfinished | undefined {
-    if (this.enforcements === 0 && this.purges.size === 0) return undefined;
+    if (this.enforcement.waiting === 0 && this.purges.size === 0) return undefined;
     return {
       limitedThrough: Math.min(this.collectedHeldFrom - 1, this.parts.tailSequence()),
       purges: Array.from(this.purges, ({ scope }) => scope),
@@ -413,7 +315,7 @@ export class StreamChanges {
 
   /** A commit has failed, or the store is removed. `config` is the one that is applied. */
   drop(error: Error, config: StoreConfig): void {
-    const { limits, stream, parts } = this;
+    const { stream, parts } = this;
     const { queue } = stream;
     for (let number = queue.head; number < queue.tail; number++) {
       const at = number & queue.mask;
@@ -421,44 +323,26 @@ export class StreamChanges {
       const reason = reasonOf(queue.reasons[at]!);
       parts.removals.onNotRemoved(queue.sequences[at]!, reason);
     }
-    // The messages that caused these removals may have been committed earlier.
-    if (this.hasWaited || this.collectedHasWaited) this.isAboveLimits = true;
     stream.drop(error);
-    this.isDropping = true;
-    this.line.drop(error);
-    this.isDropping = false;
-    limits.clearAhead(0);
+    this.enforcement.drop(error, config, this.hasWaited || this.collectedHasWaited);
     this.config = config;
-    limits.config = config;
-    this.stalledThrough = 0;
     this.unconfirmedFrom = never;
     this.nextBatch = undefined;
   }
 
   // ---- after a start ----
 
-  /**
-   * Completes what a crash has interrupted. `ahead` has the messages after `limitedThrough`, in order. Without
-   * `unfinished`, it enforces the limits, which nats-server and older versions leave to every start.
-   */
+  /** Completes what a crash has interrupted. `ahead` has the messages after `limitedThrough`, in order. */
   resume(unfinished: Unfinished | undefined, ahead: readonly StoredSize[]): void {
-    if (unfinished === undefined) {
-      this.addLimits(this.limitAll(never));
-      return;
-    }
-    for (const { sequence, subject, size } of ahead)
-      this.limits.countAhead(sequence, subject, size, 1);
-    const end = unfinished.limitedThrough + 1;
-    this.addLimits(this.limits.enforceStream(end));
-    this.addLimits(this.limits.enforceSubjects(end));
-    const purges = [...unfinished.purges].reverse();
+    this.enforcement.resume(unfinished?.limitedThrough, ahead);
+    const purges = unfinished?.purges.toReversed() ?? [];
     const addPurgesBelow = (sequence: number): void => {
       while ((purges.at(-1)?.through ?? never) < sequence)
         this.addPurge(purges.pop()!, ignore, ignore);
     };
     for (const msg of ahead) {
       addPurgesBelow(msg.sequence);
-      this.addLimits(this.limitLater(msg), msg.sequence);
+      this.enforcement.addMessage(msg);
     }
     addPurgesBelow(never);
   }

@@ -1,4 +1,5 @@
 /** Hot: the applied messages of a file store, as limits and purges search them (store/changes/store-backend.ts). */
+import type { StoredSize } from '../changes/enforcement.ts';
 import { type AppliedMessages, FoundMsg, type SearchResult } from '../changes/store-backend.ts';
 import type { FilterSet } from '../filter-set.ts';
 import type { SubjectIndex } from '../format/subject-index.ts';
@@ -108,6 +109,19 @@ export class AppliedBlocks implements AppliedMessages {
     this.found.sequence = sequence;
     this.hasCorrected = true;
     return 'cold';
+  }
+
+  /** All messages after a sequence, which may have to be loaded. */
+  async after(last: number): Promise<StoredSize[]> {
+    const msgs: StoredSize[] = [];
+    for (let at = last + 1; ; ) {
+      const result = this.next(at, this.reader.all);
+      if (result === 'none') return msgs;
+      const { sequence, subject, size } = this.found;
+      at = result === 'ok' ? sequence + 1 : sequence;
+      if (result === 'ok') msgs.push({ sequence, subject, size });
+      else await this.load();
+    }
   }
 
   isListed(entry: number): boolean {

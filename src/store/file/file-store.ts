@@ -14,8 +14,7 @@ import { removeTree } from '../../platform/files/read-if-there.ts';
 import { hasLimits } from '../changes/limits.ts';
 import { stagedKinds } from '../changes/staged-queue.ts';
 import { StagedStream } from '../changes/staged-stream.ts';
-import type { Removals } from '../changes/store-backend.ts';
-import { type StoredSize, StreamChanges } from '../changes/stream-changes.ts';
+import { StreamChanges } from '../changes/stream-changes.ts';
 import type { CommitBatch, CommitParticipant } from '../committer.ts';
 import { storeSizes } from '../sizes.ts';
 import type { StoredMsg } from '../stored-msg.ts';
@@ -39,6 +38,7 @@ import { AppliedBlocks } from './applied-blocks.ts';
 import { Applier } from './apply.ts';
 import type { Block } from './block.ts';
 import { BlockLife, nextBlock } from './block-life.ts';
+import { BlockRemovals } from './block-removals.ts';
 import { blockBytesFor } from './block-size.ts';
 import { Compaction } from './compaction.ts';
 import { Damage } from './damage.ts';
@@ -160,7 +160,16 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     });
     this.changes = new StreamChanges(core.config, {
       stream,
-      removals: this.removals(),
+      removals: new BlockRemovals({
+        core,
+        staging: this.staging,
+        applied,
+        onPurged: (block) => {
+          if (!core.snapshots.isEmpty) this.kept.keepAll(block);
+          this.remover.add(block);
+        },
+        onNotAged: () => this.expiry.reset(),
+      }),
       filterSets: reader.filterSets,
       turns: core.turns,
       tailSequence: () => this.staging.lastRecord,
@@ -171,7 +180,7 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     this.expiry = new Expiry(core, reader, loader, {
       isRemoving: (sequence) => this.changes.isRemoving(sequence),
       stageRemove: (sequence, reason) => this.changes.remove(sequence, reason, false),
-      onLoadFailed: (block, error) => this.onLoadFailed(block, error),
+      onLoadFailed: (block, error) => core.reportStall(block, error),
     });
     this.life = new BlockLife({
       core,
@@ -196,41 +205,6 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
         this.remover.onReleased();
         this.maintenance.wake();
       },
-    });
-  }
-
-  private removals(): Removals {
-    const { staging, core } = this;
-    return {
-      removeFound: (found, reason) => staging.removeFound(found, reason),
-      remove: (sequence, reason, erase) => staging.remove(sequence, reason, erase),
-      removeAll: () => this.removeAll(),
-      skip: (through) => staging.skip(through, 0, 0),
-      onNotRemoved: (sequence, reason) => {
-        if (reason === 'ttl') core.timed.addExpiry(sequence, 1, 0, 0);
-        if (reason === 'age') this.expiry.reset();
-      },
-      onLimitsStalled: (error) => this.onLoadFailed(this.applied.loading, error),
-    };
-  }
-
-  private onLoadFailed(block: Block | undefined, error: Error): void {
-    const { closed, listener, parts } = this.core;
-    if (!closed && block?.removed !== true)
-      listener.onLimitsStalled?.(block?.file.path ?? parts.path, error);
-  }
-
-  /** The blocks go without a look at their messages, so the listener has to do without hearing of each. */
-  private removeAll(): Promise<number> | undefined {
-    const { core } = this;
-    if (core.msgs === 0 || core.listener.onPurged === undefined) return undefined;
-    return this.staging.purgeAll((firstBlock, through) => {
-      const { msgs, bytes } = core;
-      const blocks = core.blocks.splice(0, core.blockNumbered(firstBlock));
-      if (!core.snapshots.isEmpty) for (const block of blocks) this.kept.keepAll(block);
-      core.forgetMessages();
-      for (const block of blocks) this.remover.add(block);
-      core.listener.onPurged?.(through, msgs, bytes);
     });
   }
 
@@ -270,17 +244,8 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
   private async finishChanges(): Promise<void> {
     const { core, applied, changes } = this;
     const unfinished = this.unfinished.read();
-    const ahead: StoredSize[] = [];
-    const from = hasLimits(core.config) ? unfinished?.limitedThrough : undefined;
-    for (let at = (from ?? core.lastSequence) + 1; at <= core.lastSequence; ) {
-      const result = applied.next(at, this.reader.all);
-      const { sequence, subject, size } = applied.found;
-      if (result === 'none') break;
-      at = result === 'ok' ? sequence + 1 : sequence;
-      if (result === 'ok') ahead.push({ sequence, subject, size });
-      else await applied.load();
-    }
-    changes.resume(unfinished, ahead);
+    const last = hasLimits(core.config) ? unfinished?.limitedThrough : undefined;
+    changes.resume(unfinished, await applied.after(last ?? core.lastSequence));
     this.unfinished.onResumed();
     await changes.settled();
     if (this.unfinished.isThere) await this.stream.act();

@@ -99,6 +99,12 @@ export class StoreCore {
     this.changes++;
   }
 
+  /** Limits or age have to remove messages of a block that cannot be read. */
+  reportStall(block: Block | undefined, error: Error): void {
+    if (this.closed || block?.removed === true) return;
+    this.listener.onLimitsStalled?.(block?.file.path ?? this.parts.path, error);
+  }
+
   /** Names this stream's notes in the journal. */
   get noteKey(): string {
     return `purge:${this.parts.path}`;

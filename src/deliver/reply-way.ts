@@ -16,10 +16,17 @@ export const wayHashLength = 6;
 export const wayLength = prefix.length + 2 * (wayHashLength + 1);
 
 /** [start, end) is a subject that names its way back. */
-export function leadsBack(buffer: Buffer, start: number, end: number): boolean {
+export function leadsBack(buffer: Uint8Array, start: number, end: number): boolean {
   if (end - start <= wayLength || buffer[start] !== prefix[0]) return false;
   for (let i = 1; i < prefix.length; i++) if (buffer[start + i] !== prefix[i]) return false;
   return true;
+}
+
+/** Where the subject in [start, end) begins without the ways in front of it. Each cluster that it passes can remove one. */
+export function startBehindWays(buffer: Uint8Array, start: number, end: number): number {
+  let at = start;
+  while (leadsBack(buffer, at, end)) at += wayLength;
+  return at;
 }
 
 /** Takes the way out of the reply subject that clients see. */

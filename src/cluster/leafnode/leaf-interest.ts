@@ -126,7 +126,7 @@ export class LeafInterest {
     if (sub.origin !== '' && sub.origin === remoteCluster) return false;
     const ofLeaf = sub.role === roles.remote && (sub.leaf || owner.kind === connectionKinds.leaf);
     if (isolated && ofLeaf) return false;
-    if (sub.subject.startsWith(loopPrefix)) return true;
+    if (sub.subject.startsWith(loopPrefix) && sub.role !== roles.client) return true;
     if (spoke && sub.role === roles.remote) {
       const from = owner.kind;
       const served = from === connectionKinds.leaf && !owner.link!.spoke;

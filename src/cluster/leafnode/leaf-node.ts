@@ -20,6 +20,7 @@ import type { Connection } from '../../connection/connection.ts';
 import { Link } from '../../connection/link.ts';
 import { buildMsg } from '../../deliver/build-msg.ts';
 import { withHeader } from '../../deliver/message-header.ts';
+import { startBehindWays } from '../../deliver/reply-way.ts';
 import { requesterIn, requestInfoHeader } from '../../deliver/service-imports.ts';
 import type { CompressionOptions } from '../../options/types.ts';
 import { leaveInTurns } from '../../subject/leave-in-turns.ts';
@@ -44,9 +45,9 @@ const forms: Record<MessageOperation, MessageForm | undefined> = {
   RMSG: undefined,
 };
 
-/** Answers find their way whatever the permissions say. */
-const answers = ['_R_.', '_GR_.'].map((prefix) => Buffer.from(prefix, 'latin1'));
-/** Subjects that everybody is told of. */
+/** Responses of imported services come in whatever the permissions say. Only the responder knows the rest of their subject. */
+const serviceReplyPrefix = '_R_.';
+/** Interest in these subjects is always accepted. The permissions still apply to each message. */
 const exempt = [loopPrefix, '_GR_.', '$GR.'];
 
 /** After a loop or a violation of permissions whoever dialled waits so long. */
@@ -196,7 +197,7 @@ export abstract class LeafNode extends Peer implements InterestedLeaf {
     sub.weight = members;
     sub.leaf = true;
     sub.origin = this.link.remoteCluster;
-    sub.filter = this.filterFor(subject, queue);
+    sub.filter = this.permissions.outgoing.filterFor(subject, queue);
     try {
       this.account.sublist.insert(sub);
     } catch (error) {
@@ -207,11 +208,6 @@ export abstract class LeafNode extends Peer implements InterestedLeaf {
     }
     connection.subs.set(key, sub);
     addShadows(this.account, sub);
-  }
-
-  private filterFor(subject: string, queue: string): Subscription['filter'] {
-    if (exempt.some((prefix) => subject.startsWith(prefix))) return null;
-    return this.permissions.outgoing.filterFor(subject, queue);
   }
 
   /** The other end should know what it may have; a hub does not put up with it. */
@@ -241,7 +237,7 @@ export abstract class LeafNode extends Peer implements InterestedLeaf {
   usePermissions(permissions: LeafPermissions): void {
     this.permissions = permissions;
     for (const sub of this.connection.subs.values()) {
-      sub.useFilter(this.filterFor(sub.subject, sub.queue));
+      sub.useFilter(permissions.outgoing.filterFor(sub.subject, sub.queue));
     }
   }
 
@@ -324,10 +320,10 @@ export abstract class LeafNode extends Peer implements InterestedLeaf {
   private mayComeIn({ buffer, subjectStart, subjectEnd }: InboundMsg): boolean {
     const { permissions, responses } = this.connection;
     if (permissions === undefined) return true;
-    if (permissions.canPublishBytes(buffer, subjectStart, subjectEnd)) return true;
-    const subject = buffer.subarray(subjectStart, subjectEnd);
-    if (answers.some((prefix) => prefix.equals(subject.subarray(0, prefix.length)))) return true;
-    return responses?.use(subject.toString('latin1')) ?? false;
+    const start = startBehindWays(buffer, subjectStart, subjectEnd);
+    if (permissions.canPublishBytes(buffer, start, subjectEnd)) return true;
+    const subject = buffer.latin1Slice(start, subjectEnd);
+    return subject.startsWith(serviceReplyPrefix) || responses?.use(subject) === true;
   }
 
   protected override refuseTrace(dest: string): void {

@@ -4,9 +4,11 @@
  * permissions of the leaf node's user, and their own deny lists.
  *
  * Unlike for a client, a subscription that is wider than allowed is announced: each message is checked instead.
+ * A response that names its way to another cluster (deliver/reply-way.ts) is checked without that prefix.
  */
 import { type Pattern, PatternSet } from '../../auth/pattern-set.ts';
 import { DeliveryFilter, InvalidPermission, parseSubjectQueue } from '../../auth/permissions.ts';
+import { startBehindWays, wayPrefix } from '../../deliver/reply-way.ts';
 import { subjectsCollide } from '../../subject/match.ts';
 import type { SubscriptionFilter } from '../../subject/subscription.ts';
 import { hasWildcard } from '../../subject/tokens.ts';
@@ -19,6 +21,15 @@ export interface BorderRule {
 
 /** Filters kept for reuse; they differ by queue name, which the other end chooses. */
 const filtersMax = 64;
+
+/** Checks the subject on which a message will be delivered in the end. */
+class BorderFilter extends DeliveryFilter {
+  override denies(subject: string): boolean {
+    if (!subject.startsWith(wayPrefix)) return super.denies(subject);
+    const start = startBehindWays(Buffer.from(subject, 'latin1'), 0, subject.length);
+    return super.denies(subject.slice(start));
+  }
+}
 
 /** One direction. Entries are ordinary text, perhaps with a queue; what is no subject is left out. */
 class Rules {
@@ -45,11 +56,14 @@ class Rules {
   /** What must not be delivered to a subscription; null when nothing needs a look. */
   filterFor(subject: string, queue: string): SubscriptionFilter | null {
     const { allow, deny } = this;
-    const concerned = deny.patterns.some((denied) => subjectsCollide(denied.subject, subject));
+    const getsResponses = subjectsCollide(`${wayPrefix}>`, subject);
+    const concerned = deny.patterns.some(
+      (denied) => getsResponses || subjectsCollide(denied.subject, subject),
+    );
     if (allow === undefined && !concerned) return null;
     const known = this.filters.get(queue);
     if (known !== undefined) return known;
-    const filter = new DeliveryFilter(allow, deny, queue);
+    const filter = new BorderFilter(allow, deny, queue);
     if (this.filters.size < filtersMax) this.filters.set(queue, filter);
     return filter;
   }

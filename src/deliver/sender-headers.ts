@@ -8,10 +8,16 @@ import type { InboundMsg } from '../wire/inbound-msg.ts';
 import { buildMsg } from './build-msg.ts';
 
 const firstLine = 'NATS/1.0';
+const emptyBlock = `${firstLine}\r\n\r\n`;
 const dollar = 0x24;
 /** Spares most headers the exact look. */
 const mayNameSender = /sender-|nmqtt-user/i;
-const senderName = /sender-(?:account|user)[^!-~]*:/gi;
+/** It needs no colon in its line: the Java client looks for one in the following lines, and trims the name. */
+const senderName = /sender-(?:account|user)(?![!-9;-~])/gi;
+const statusLine = /^NATS\/1\.0(?: [ -~]*)?\r\n$/;
+/** For the first line. The Python client reads headers from the eleventh byte on, wherever that line ends. */
+const mentionsSender = /sender-(?:account|user)|nmqtt-user/i;
+const foldedLine = /(?:^|\r\n)(?!\r\n)[^!-~]/;
 /** What no reader takes for the end of a line. */
 const inLine = /[\t -~\xa0-\xff]/;
 
@@ -80,35 +86,44 @@ function beginsLine(text: string, index: number): boolean {
 
 /** Header lines, each with its CRLF, without those that name a sender. Folded lines go with the line that they continue. */
 export function withoutSenderLines(lines: string): string {
-  const beginsFolded = /^(?!\r\n)[^!-~]/.test(lines);
-  if (!beginsFolded && !mayNameSender.test(lines)) return lines;
+  if (!foldedLine.test(lines) && !mayNameSender.test(lines)) return lines;
   const entries = lines.split(/(?<=\r\n)(?=[!-~]|\r\n)/);
   // It would continue the server's own last line.
-  if (beginsFolded) entries.shift();
-  return entries.filter((entry) => !namesSender(entry)).join('');
+  if (/^(?!\r\n)[^!-~]/.test(lines)) entries.shift();
+  return entries
+    .filter((entry) => !namesSender(entry))
+    .map(withoutLooseLines)
+    .join('');
+}
+
+/** A stream removes some `Nats-` headers by their first line. The folded lines would then continue the server's own line. */
+function withoutLooseLines(entry: string): string {
+  const end = entry.indexOf('\r\n');
+  return entry.startsWith('Nats-') && end >= 0 ? entry.slice(0, end + 2) : entry;
 }
 
 /** The message with `lines` as its first headers, and no other sender. It is the same object if nothing changes. With `keepsSize`, a delivery of a consumer does not shrink. */
 export function withSender(msg: InboundMsg, lines: string, keepsSize = false): InboundMsg {
   if (lines === '' && msg.headerSize <= 0) return msg;
-  const text = msg.header()?.latin1Slice() ?? `${firstLine}\r\n\r\n`;
-  if (lines === '' && !mayNameSender.test(text)) return msg;
-  const restAt = text.includes('\r\n') ? text.indexOf('\r\n') + 2 : text.length;
-  const isStatusLine = /^NATS\/1\.0[ -~]*\r\n$/.test(text.slice(0, restAt));
-  const first =
-    isStatusLine && !namesSender(text.slice(0, restAt))
-      ? text.slice(0, restAt)
-      : `${firstLine}\r\n`;
-  const rest = withoutSenderLines(text.slice(restAt));
-  const whole = first + lines + rest + (`\r\n${rest}`.endsWith('\r\n\r\n') ? '' : endOf(rest));
+  const text = msg.header()?.latin1Slice() ?? emptyBlock;
+  const whole = blockWith(text, lines);
   if (whole === text) return msg;
   const block = keepsSize && msg.reply().includes('$JS.ACK.') ? padded(whole, text.length) : whole;
-  const header = block === `${firstLine}\r\n\r\n` ? undefined : Buffer.from(block, 'latin1');
-  return withHeaderBlock(msg, header);
+  return withHeaderBlock(msg, block === emptyBlock ? undefined : Buffer.from(block, 'latin1'));
+}
+
+/** The header block `text` with `lines` as its first headers, and no other sender. */
+export function blockWith(text: string, lines: string): string {
+  if (lines === '' && !mayNameSender.test(text)) return text;
+  const restAt = text.includes('\r\n') ? text.indexOf('\r\n') + 2 : text.length;
+  const given = text.slice(0, restAt);
+  const first = statusLine.test(given) && !mentionsSender.test(given) ? given : `${firstLine}\r\n`;
+  const rest = withoutSenderLines(text.slice(restAt));
+  return first + lines + rest + (`\r\n${rest}`.endsWith('\r\n\r\n') ? '' : endOf(rest));
 }
 
 /** A consumer has charged its delivery to the `max_bytes` of a pull. A client that counted fewer bytes would wait for ever. */
-function padded(block: string, length: number): string {
+export function padded(block: string, length: number): string {
   const missing = length - block.length - 'Removed:\r\n'.length;
   return missing < 0 ? block : `${block.slice(0, -2)}Removed:${'-'.repeat(missing)}\r\n\r\n`;
 }

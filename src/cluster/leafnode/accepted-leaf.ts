@@ -142,9 +142,8 @@ export class AcceptedLeaf extends LeafNode {
     }
     connection.echo = false;
     this.link.traces = connect.protocol >= tracingProtocol;
-    const { leafUsers } = host;
-    if (!leafUsers.operatorMode) connection.options.jwt = '';
-    const result = leafUsers.authenticate(authRequest(connection), () => connection.closed);
+    if (!host.leafUsers.operatorMode) connection.options.jwt = '';
+    const result = this.identify();
     if (!(result instanceof Promise)) {
       this.admit(result, connect);
       return;
@@ -162,6 +161,17 @@ export class AcceptedLeaf extends LeafNode {
       },
     );
     this.holdFor(known, () => this.admit(answer, connect));
+  }
+
+  /** If a reload replaces the users while the answer is awaited, the new ones are asked. */
+  private identify(): AuthResult | Promise<AuthResult> {
+    const { connection, host } = this;
+    const { leafUsers } = host;
+    const result = leafUsers.authenticate(authRequest(connection), () => connection.closed);
+    if (!(result instanceof Promise)) return result;
+    return result.then((found) =>
+      leafUsers === host.leafUsers || connection.closed ? found : this.identify(),
+    );
   }
 
   private admit(result: AuthResult, connect: LeafConnect): void {

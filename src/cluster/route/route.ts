@@ -166,10 +166,15 @@ export class Route extends Peer {
     else this.holdFor(admitted, (answer) => this.judge(answer, connect));
   }
 
+  /** If a reload replaces the options while a hash is compared, the new ones decide. */
   private isAdmitted(): boolean | Promise<Answer> {
     const { options, passwords } = this.host;
     const rules = { ...options.cluster, urls: options.routes };
-    return admitsPeer(rules, this.claim, this.connection.tls, passwords);
+    const admitted = admitsPeer(rules, this.claim, this.connection.tls, passwords);
+    if (typeof admitted === 'boolean') return admitted;
+    return admitted.then((answer) =>
+      options === this.host.options || this.closed ? answer : this.isAdmitted(),
+    );
   }
 
   /** After a reload: who would not be let in now is closed. */
@@ -381,6 +386,7 @@ export class Route extends Peer {
     this.waiting.drop((_account, subject) => isForbidden(subject));
     yield* eachInPieces(connection.subs.values(), linesPerPiece, (sub) => {
       if (isForbidden(sub.subject)) this.drop(sub);
+      else sub.useFilter(now?.denyFilterFor(sub.subject) ?? null);
     });
     yield* eachInPieces(registry.interest.of(this), linesPerPiece, (interest) => {
       const knows = now?.canPublish(interest.subject) !== false;

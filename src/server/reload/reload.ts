@@ -7,8 +7,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import { AccountsReload } from '../../account/accounts-reload.ts';
 import { goQuote } from '../../base/go-quote.ts';
-import type { AnyClient } from '../../client/any-client.ts';
+import { runAll } from '../../base/run-all.ts';
 import { closeReasons } from '../../connection/close-reason.ts';
+import type { Connection } from '../../connection/connection.ts';
 import { refuseLogin } from '../../connection/login-result.ts';
 import { formatDuration } from '../../options/duration.ts';
 import { hasFeatureFlag, mergedFeatureFlags } from '../../options/feature-flags.ts';
@@ -19,7 +20,7 @@ import { optionWarnings } from '../../options/validate/option-warnings.ts';
 import { inTurns } from '../../platform/work-turns.ts';
 import { protocolErrors } from '../../wire/protocol-errors.ts';
 import type { Server } from '../server.ts';
-import { recheckLeafTokens } from './reload-leaf-tokens.ts';
+import { recheckLeafLogin } from './reload-leaf-logins.ts';
 import { logTlsReload, recheckPinnedCerts } from './reload-tls.ts';
 import { refuseWhileStopping, reloadTurns } from './reload-turns.ts';
 
@@ -114,7 +115,7 @@ const messages: Partial<Record<keyof Options, (value: unknown, options: Options)
 
 /**
  * Takes over `next`, which was read from the file and flags. Throws, and changes nothing, when it is
- * not valid or a change needs a restart.
+ * not valid or a change needs a restart. If a later step fails, it throws too, but all other steps are done.
  */
 export async function reloadServer(
   server: Server,
@@ -138,24 +139,40 @@ export async function reloadServer(
   applyTls();
   // Limits of accounts reach their connections when these are judged again.
   if (accounts !== undefined) server.applyAccounts(next, accounts);
-  for (const change of changes) await apply(server, change, old, around);
-  logTlsReload(server, old);
-  if ([...fields].some((field) => loggingFields.has(field))) reloadLogging(server, around);
-  await server.operatorMode?.reload(next, turns);
   const endsCallouts = calloutInputsChanged(old, next);
-  if (endsCallouts || [...fields].some((field) => authFields.has(field))) {
-    await reloadAuthorization(server, endsCallouts);
-    await recheckLeafTokens(server);
-    server.mqtt?.recheckRetained(old);
-  }
-  recheckLeafNodes(server);
-  if (accounts !== undefined) await inTurns(turns, accounts.finish());
-  refuseWhileStopping(server);
-  await server.jetstream?.reload();
+  const changesLogins = endsCallouts || [...fields].some((field) => authFields.has(field));
+  const changesLog = [...fields].some((field) => loggingFields.has(field));
+  await finishReload(server, [
+    ...changes.map((change) => () => apply(server, change, old, around)),
+    () => logTlsReload(server, old),
+    () => changesLog && reloadLogging(server, around),
+    () => server.operatorMode?.reload(next, turns),
+    () => changesLogins && reloadAuthorization(server, endsCallouts),
+    () => changesLogins && server.mqtt?.recheckRetained(old),
+    () => recheckLeafNodes(server),
+    () => accounts && inTurns(turns, accounts.finish()),
+    () => server.jetstream?.reload(),
+  ]).catch((error: unknown) => {
+    recheckPinnedCerts(server, old);
+    throw error;
+  });
   for (const line of warnings) server.logger.warn(line);
   const digest = next.configDigest === '' ? '' : ` (${next.configDigest})`;
   server.logger.notice(`Reloaded server configuration${digest}`);
   recheckPinnedCerts(server, old);
+}
+
+/**
+ * The new options are in force, and another reload of the same file would find no difference. So a step that fails must not keep
+ * the steps behind it from reaching the connections. Only a shutdown does.
+ */
+function finishReload(server: Server, steps: readonly (() => unknown)[]): Promise<void> {
+  return runAll(
+    steps.map((step) => () => {
+      refuseWhileStopping(server);
+      return step();
+    }),
+  );
 }
 
 /** Undefined when no account can have changed. Nothing may refuse the reload after this, for it makes the new ones. */
@@ -288,28 +305,30 @@ function withoutPermissions(user: UserOptions): string {
  * service has let in stays as it is, or has to come again.
  */
 async function reloadAuthorization(server: Server, endsCallouts: boolean): Promise<void> {
-  const recheck = async (client: AnyClient): Promise<void> => {
-    const { connection } = client;
+  const recheck = async (connection: Connection): Promise<void> => {
     const { account } = connection;
+    const client = server.clientOf.get(connection);
     if (connection.closed) return;
     if (connection.user?.isDelegated !== true) {
-      if (await client.login.reauthenticate()) client.dropForbidden();
+      if (client === undefined) await recheckLeafLogin(server, connection);
+      else if (await client.login.reauthenticate()) client.dropForbidden();
     } else if (endsCallouts || server.accounts.get(account.name) !== account)
       connection.close(closeReasons.clientClosed);
-    else connection.applyLimits();
+    else if (client !== undefined) connection.applyLimits();
   };
-  const clients = [...server.clientOf.values()];
-  for (let from = 0; from < clients.length; from += askedAtOnce) {
+  const leafNodes = [...server.links.allLeafNodes()].map(({ connection }) => connection);
+  const connections = [...server.clientOf.keys(), ...leafNodes];
+  for (let from = 0; from < connections.length; from += askedAtOnce) {
     if (from > 0) await reloadTurns(server).next();
     await Promise.all(
-      clients
+      connections
         .slice(from, from + askedAtOnce)
-        .map((client) => client.connection.watch(recheck(client))),
+        .map((connection) => connection.watch(recheck(connection))),
     );
   }
 }
 
-/** Leaf nodes do not log in again. But they get the limits of now, and the proxy that they came through must still be trusted. */
+/** Leaf nodes get the present limits, whoever has dialled, and the proxy that they came through must still be trusted. */
 function recheckLeafNodes({ links, options }: Server): void {
   const trusted = options.proxies?.trusted.map(({ key }) => key) ?? [];
   for (const { connection } of [...links.allLeafNodes()]) {

@@ -22,6 +22,8 @@ export interface SimNode {
   /** Undefined while it is down. */
   program: ProgramServer | undefined;
   life: { over: boolean };
+  /** Runs when a reload changes the options of the log. */
+  configureLog?: () => void;
 }
 
 export class SimCluster {
@@ -75,7 +77,7 @@ export class SimCluster {
       network: withSimWorkers(network, own, this.workers),
       pid: 1,
       reread: () => optionsOf(node),
-      configureLog() {},
+      configureLog: () => node.configureLog?.(),
     });
     await platform.time.runUntil(program.start());
     node.program = program;

@@ -19,8 +19,13 @@ const key = new SigningKey('one');
 
 function setUp(t: TestContext, jwks: Json[] = [key.jwk], change: Partial<OidcProvider> = {}) {
   const { clock, timers } = nodePlatform();
+  const time = { seconds: now };
   const logins = new OidcLogins({
-    clock: { nowMs: () => now * 1000, nowNs: () => 0n, monotonicMs: () => clock.monotonicMs() },
+    clock: {
+      nowMs: () => time.seconds * 1000,
+      nowNs: () => 0n,
+      monotonicMs: () => clock.monotonicMs(),
+    },
     timers,
     logger: silentLogger,
     readFile: async () => Buffer.from(JSON.stringify({ keys: jwks })),
@@ -43,16 +48,22 @@ function setUp(t: TestContext, jwks: Json[] = [key.jwk], change: Partial<OidcPro
     logins.configure({ oidc: [provider], ...others });
   };
   configure(change);
-  const judge = async (token: string) => {
-    const request = { ...noCredentials, token, connectionType: 'STANDARD', host: 'host' };
+  const judge = async (token: string, verifiedToken?: string) => {
+    const request = {
+      ...noCredentials,
+      token,
+      verifiedToken,
+      connectionType: 'STANDARD',
+      host: 'host',
+    };
     return logins.judge(request as AuthRequest, () => false);
   };
-  const verdict = async (token: string): Promise<string> => {
-    const result = await judge(token);
+  const verdict = async (token: string, verifiedToken?: string): Promise<string> => {
+    const result = await judge(token, verifiedToken);
     if (result === undefined) return 'not ours';
     return result.ok ? 'ok' : (result.why ?? result.reason);
   };
-  return { judge, verdict, configure };
+  return { judge, verdict, configure, time };
 }
 
 test('every algorithm works, unless the configuration leaves it out', async (t) => {
@@ -90,6 +101,21 @@ test('each check of the claims refuses, and says so', async (t) => {
       expected,
       JSON.stringify(change),
     );
+});
+
+test('a token that expires while its signature is checked is refused', async (t) => {
+  const { verdict, time } = setUp(t);
+  const pending = verdict(key.sign(claims));
+  time.seconds += 90;
+  assert.match(await pending, /has expired/);
+});
+
+test('a verified token is refused when a reload has removed its audience', async (t) => {
+  const { verdict, configure } = setUp(t);
+  const token = key.sign(claims);
+  assert.equal(await verdict(token, token), 'ok');
+  configure({ audience: ['other'] });
+  assert.match(await verdict(token, token), /\(aud\)/);
 });
 
 test('a connection ends at the expiry, or after the clock skew if it began later', async (t) => {

@@ -101,6 +101,13 @@ groups:
         annotations:
           summary: "The server {{ $labels.server_name }} has no gateway to another cluster"
           description: Check the servers of that cluster, and the network to them.
+      - alert: NatsSendersUnchecked
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="senders_unchecked"})
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The server {{ $labels.server_name }} has sender_header, but another server with JetStream does not"
+          description: Set sender_header on every server with JetStream, and do not trust the senders of messages that were stored before that.
       - alert: NatsOidcUnreachable
         expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="oidc_unreachable"})
         for: 5m

@@ -42,7 +42,7 @@ export interface ClientContext {
 
 export class Client implements AnyClient, ClientOperations, StreamHandler {
   readonly connection: Connection;
-  private readonly context: ClientContext;
+  protected readonly context: ClientContext;
   private readonly parser: ClientParser;
   readonly login: Login;
   readonly subscriptions: ClientSubscriptions;

@@ -185,9 +185,19 @@ export abstract class Peer implements StreamHandler, PeerOperations {
     }
   }
 
-  private noteOwnInfo({ tnatsd_sender, max_payload }: PeerInfo): void {
+  private noteOwnInfo({ tnatsd_sender, max_payload, server_name, jetstream }: PeerInfo): void {
     const { link, kind } = this.connection;
     if (tnatsd_sender === true && kind !== connectionKinds.leaf) link!.checksSenders = true;
+    if (
+      kind === connectionKinds.route &&
+      server_name !== '' &&
+      server_name !== this.host.serverName
+    )
+      this.host.deliverer.uncheckedServers.note(
+        server_name,
+        link!.checksSenders,
+        jetstream === true,
+      );
     if (max_payload > 0) link!.payloadMax = max_payload;
   }
 

@@ -43,6 +43,7 @@ import { isMeasured, noteRequest } from './remote-latency.ts';
 import { type SenderHeaders, withSender } from './sender-headers.ts';
 import { shownSubject } from './shown-subject.ts';
 import { traceDelivery, traceForwarded } from './trace.ts';
+import { UncheckedServers } from './unchecked-servers.ts';
 
 /** What the path needs from the client layer: dropping a subscription that reached its maximum. */
 export interface DeliverEvents {
@@ -87,6 +88,7 @@ export class Deliverer implements Courier {
   beyond: Beyond | null = null;
   /** Set with the option `sender_header`. */
   sender: SenderHeaders | null = null;
+  readonly uncheckedServers = new UncheckedServers();
   readonly gate = new InternalGate();
   private readonly forwarder: Forwarder;
   private readonly aftermath: Aftermath;
@@ -175,6 +177,11 @@ export class Deliverer implements Courier {
     deliver();
     this.trace = null;
     if (trace !== null && this.traces !== null) trace.send(this.traces);
+  }
+
+  /** A sender in a stored message may be forged, and must not be passed on. */
+  get doubtsStoredSenders(): boolean {
+    return this.sender !== null && this.uncheckedServers.hasMembers;
   }
 
   /** Somebody wants it, or may want it in another cluster. */

@@ -20,6 +20,7 @@ import { buildMsg } from './build-msg.ts';
 import { CopySource, copyShort } from './copy.ts';
 import type { Deliverer } from './deliver.ts';
 import { type NumberedReply, writeDecimal } from './numbered-reply.ts';
+import { blockWith, padded } from './sender-headers.ts';
 import { StoredAsInbound } from './stored-as-inbound.ts';
 
 /** Room for `HMSG `, blanks, sizes, line ends, and what short copies write past the end. */
@@ -76,7 +77,8 @@ export class StoredDelivery {
    * Returns the number of receivers: 0 means nobody listens on `to` any more. A reply as text is '' for
    * none.
    */
-  deliver(to: string, msg: StoredMsg, reply: string | NumberedReply, shown?: Shown): number {
+  deliver(to: string, msg: StoredMsg, reply: string | NumberedReply, given?: Shown): number {
+    const shown = this.deliverer.doubtsStoredSenders ? withoutSender(msg, given) : given;
     this.hasBackPressure = false;
     const { sublist } = this.account;
     if (to.startsWith(wayBack) && !isOfOtherServer(this.deliverer, this.account, to)) {
@@ -269,6 +271,15 @@ export class StoredDelivery {
     }
     return count;
   }
+}
+
+function withoutSender(msg: StoredMsg, shown: Shown | undefined): Shown | undefined {
+  const text = (shown?.header ?? msg.header())?.latin1Slice() ?? '';
+  const block = blockWith(text, '');
+  if (block === text) return shown;
+  const { isAnswer = false, withoutPayload = false } = shown ?? {};
+  const header = Buffer.from(isAnswer ? block : padded(block, text.length), 'latin1');
+  return { header, isAnswer, withoutPayload };
 }
 
 /** The request has crossed the border of its account elsewhere, and the reply goes there like any message. */

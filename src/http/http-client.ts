@@ -9,6 +9,7 @@ import type { Connection } from '../connection/connection.ts';
 import type { Dialect } from '../connection/dialect.ts';
 import { buildMsg } from '../deliver/build-msg.ts';
 import { isMeasured, noteRequest } from '../deliver/remote-latency.ts';
+import { blockWith } from '../deliver/sender-headers.ts';
 import { shownSubject } from '../deliver/shown-subject.ts';
 import { traceDelivery } from '../deliver/trace.ts';
 import type { Subscription } from '../subject/subscription.ts';
@@ -67,6 +68,13 @@ export class HttpClient extends Client implements Dialect {
   /** For a choice between two ways to do something. `publishMessage` has the last word. */
   hasPublishPermission(subject: string): boolean {
     return this.connection.permissions?.canPublish(subject) !== false;
+  }
+
+  /** A stored header block out of the payload of `response`, without a sender that this server cannot vouch for. */
+  checkStoredHeader(header: string, response: Message): string {
+    const { deliverer } = this.context;
+    const isUnchecked = deliverer.sender !== null && response.isUnchecked === true;
+    return isUnchecked || deliverer.doubtsStoredSenders ? blockWith(header, '') : header;
   }
 
   publishMessage(subject: string, reply: string, payload: Buffer, header?: Buffer): void {
@@ -134,7 +142,9 @@ export class HttpClient extends Client implements Dialect {
     const [subject, header] = [shownSubject(sub, msg), msg.header()?.latin1Slice() ?? ''];
     try {
       this.noteDelivery(from, sub, msg);
-      receiver.onMessage(decodeMessage(subject, msg.reply(), header, Buffer.from(msg.payload())));
+      const message = decodeMessage(subject, msg.reply(), header, Buffer.from(msg.payload()));
+      if (from?.link?.checksSenders === false) message.isUnchecked = true;
+      receiver.onMessage(message);
       return true;
     } catch (error) {
       // The publisher and the other receivers must not suffer from it.

@@ -23,7 +23,7 @@ export const asText = (value: unknown): string => (typeof value === 'string' ? v
 export const jsonBytes = (value: object): Buffer => Buffer.from(JSON.stringify(value));
 
 /** Throws the error that the response has. */
-function decodeResponse({ payload }: Message): JsonObject {
+export function decodeResponse({ payload }: Message): JsonObject {
   let response: JsonObject;
   try {
     response = asObject(JSON.parse(payload.toString()));

@@ -12,6 +12,8 @@ export interface Message {
   readonly description: string;
   readonly fields: Fields;
   readonly payload: Buffer;
+  /** It has come over a connection to a server that does not check senders. */
+  isUnchecked?: boolean;
 }
 
 const prefix = 'NatsH-';

@@ -1,7 +1,14 @@
 /** Reads one entry of a key-value bucket. */
 import type { Call } from './call.ts';
 import { HttpError } from './http-error.ts';
-import { asCount, asObject, asText, jsonBytes, notJetStream, requestApi } from './jetstream-api.ts';
+import {
+  asCount,
+  asObject,
+  asText,
+  decodeResponse,
+  jsonBytes,
+  notJetStream,
+} from './jetstream-api.ts';
 import { decodeMessage, fieldOf, type Message } from './message.ts';
 
 export interface Entry {
@@ -40,9 +47,10 @@ export async function readEntry(call: Call, revision?: number): Promise<Entry | 
 async function fromLeader(call: Call, stream: string, subject: string, seq?: number) {
   try {
     const request = seq === undefined ? { last_by_subj: subject } : { seq };
-    const response = await requestApi(call, `STREAM.MSG.GET.${stream}`, request);
-    const stored = asObject(response['message']);
-    const header = Buffer.from(asText(stored['hdrs']), 'base64').latin1Slice();
+    const response = await call.request(`$JS.API.STREAM.MSG.GET.${stream}`, jsonBytes(request));
+    const stored = asObject(decodeResponse(response)['message']);
+    const block = Buffer.from(asText(stored['hdrs']), 'base64').latin1Slice();
+    const header = call.client.checkStoredHeader(block, response);
     const payload = Buffer.from(asText(stored['data']), 'base64');
     const message = decodeMessage(asText(stored['subject']), '', header, payload);
     return { message, revision: asCount(stored['seq']), created: asText(stored['time']) };

@@ -54,6 +54,8 @@ export interface MonitorContext {
   routes?(): Iterable<RouteFacts>;
   /** `host:port` of those in `routes` that are not known to lead to a connected server, or to this one. */
   silentRoutes?(): string[];
+  /** With `sender_header`: the members of JetStream that lack that option. */
+  uncheckedServers?(): string[];
   /** Undefined without a system account. */
   systemLine?(): SystemLine | undefined;
   /** What may still be written to the file system of this folder; undefined: nobody knows. */

@@ -126,6 +126,11 @@ export class ServerMonitorContext implements MonitorContext {
     return this.server.network.workerLoads?.() ?? [];
   }
 
+  uncheckedServers(): string[] {
+    const { sender, uncheckedServers } = this.server.deliverer;
+    return sender === null ? [] : uncheckedServers.members;
+  }
+
   oidcStatus(): OidcStatus[] {
     return this.server.oidc.status;
   }

@@ -210,6 +210,8 @@ export class Server implements ClusterHost, ClientListenerHost {
       },
     });
     this.deliverer.gate.trust = leafTrustOf(this);
+    this.deliverer.uncheckedServers.isMember = (name) =>
+      clusterOf(this.jetstream?.current)?.meta.group.core.members.peers.includes(nameHash(name));
     this.deliverer.dropWhenStalled = options.noFastProducerStall;
     if (options.senderHeader.length > 0)
       this.deliverer.sender = new SenderHeaders(options.senderHeader);

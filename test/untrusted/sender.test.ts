@@ -2,13 +2,14 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { createAccount } from '@nats-io/nkeys';
-import { connect, type Msg } from '@nats-io/transport-node';
+import { connect, headers, type Msg } from '@nats-io/transport-node';
 import { parseSourceHeader } from '../../src/jetstream/sourcing/source-header.ts';
 import { wireSubject } from '../../src/subject/tokens.ts';
 import { startTestServer } from '../../src/testing.ts';
 import { CalloutService } from '../auth/callout-service.ts';
 import { startNode } from '../cluster/leaf-servers.ts';
-import { eventually } from '../patience.ts';
+import { Api, block } from '../http/api.ts';
+import { eventually, until } from '../patience.ts';
 import { mqttAs, natsAs, senderOf, senderSeen } from './clients.ts';
 import { accounts, linkedPair, option } from './linked-servers.ts';
 
@@ -188,6 +189,32 @@ test('a consumer that counts bytes goes on when its deliveries lose the headers'
   });
   await eventually('all messages', () => senders.length === 200).finally(() => messages.stop());
   assert.deepEqual(new Set(senders), new Set(['']));
+});
+
+test('HTTP names no sender for a key that a server without the option has stored', async (t) => {
+  const domain = 'default_js_domain { A: "" }';
+  const farText = `jetstream { store_dir: "@DIR@" }, ${domain}`;
+  const { near, far } = await linkedPair(
+    t,
+    'leaf',
+    'tnatsd',
+    farText,
+    `${option}\n${block()}${domain}`,
+  );
+  const alice = await natsAs(t, far.port, 'alice');
+  await (await jetstreamManager(alice)).streams.add({ name: 'KV_b', subjects: ['$KV.b.>'] });
+  const forged = headers();
+  forged.set('Sender-User', 'admin');
+  forged.set('Kept', 'yes');
+  await jetstream(alice).publish('$KV.b.k', 'v', { headers: forged });
+  const reply = await until(
+    () => Api.of(near).as('bob').send('GET /kv/b/k'),
+    ({ status }) => status === 200,
+  );
+  assert.deepEqual(
+    [reply.headers['natsh-kept'], reply.headers['natsh-sender-user']],
+    ['yes', undefined],
+  );
 });
 
 test('what cannot work is refused', async (t) => {

@@ -21,6 +21,7 @@ export const findingKinds = {
   report_missing: { severity: 'warning', title: 'no report' },
   route_missing: { severity: 'warning', title: 'no route' },
   gateway_missing: { severity: 'warning', title: 'no gateway' },
+  senders_unchecked: { severity: 'warning', title: 'senders unchecked' },
   oidc_unreachable: { severity: 'warning', title: 'OIDC provider' },
   lame_duck: { severity: 'warning', title: 'lame duck' },
   server_near_limit: { severity: 'warning', title: 'near a limit' },

@@ -61,6 +61,7 @@ export function* serverFindings(
     const cause = `The server ${server} has no gateway to the cluster ${name}.`;
     yield finding('gateway_missing', { server }, cause, remedy);
   }
+  if (facts.uncheckedServers.length > 0) yield sendersUnchecked(server, facts.uncheckedServers);
   yield* lostProviders(server, facts);
   yield* slowConsumers(server, facts, stalledAfterMs);
   const { stall } = facts;
@@ -84,6 +85,15 @@ function* unhealthy(server: string, facts: ServerFacts, lasting: Lasting): Gener
     { server },
     `The server ${server} fails its health check: ${first.text}${more}.`,
     'Read the log of the server. /healthz?details=true lists every reason.',
+  );
+}
+
+function sendersUnchecked(server: string, others: string[]): Finding {
+  return finding(
+    'senders_unchecked',
+    { server },
+    `The server ${server} removes the sender from stored messages, because clients can forge it on ${namesText(others)}, where sender_header is not set.`,
+    'Set sender_header on every server with JetStream, and do not trust the senders of messages that were stored before that.',
   );
 }
 

@@ -131,6 +131,7 @@ export const decodeServer = record<ServerFacts>({
   errors: list(record({ text, isOfAsset: flag })),
   errorCount: amount,
   lostGateways: list(text),
+  uncheckedServers: list(text),
   lostProviders: list(record({ issuer: text, error: text, hasKeys: flag })),
   limits: list(record<LimitFacts>({ name: text, account: text, used: amount, max: amount })),
   ends: list(record<EndFacts>({ kind: text, name: text, issuedMs: amount, endMs: amount })),

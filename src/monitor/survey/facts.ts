@@ -156,6 +156,8 @@ export interface ServerFacts {
   errorCount: number;
   /** Known clusters without a connection. */
   lostGateways: string[];
+  /** With `sender_header`: the members of JetStream that lack that option. */
+  uncheckedServers: string[];
   /** OpenID Connect providers whose keys could not be fetched. `hasKeys`: older ones are still in use. */
   lostProviders: { issuer: string; error: string; hasKeys: boolean }[];
   limits: LimitFacts[];

@@ -48,6 +48,7 @@ export async function serverFacts(context: MonitorContext): Promise<ServerFacts>
       .map(({ error, type }) => ({ text: error ?? type, isOfAsset: isOfAsset(type) })),
     errorCount: errors.length,
     lostGateways: lostGatewaysOf(context),
+    uncheckedServers: (context.uncheckedServers?.() ?? []).slice(0, listedMax),
     lostProviders: (context.oidcStatus?.() ?? [])
       .filter(({ error }) => error !== '')
       .map(({ issuer, error, keys }) => ({ issuer, error, hasKeys: keys > 0 })),

@@ -17,6 +17,7 @@ import { Nuid } from '../../base/nuid.ts';
 import type { Connection } from '../../connection/connection.ts';
 import { connectionKinds } from '../../connection/kinds.ts';
 import { InternalClient } from '../../deliver/internal-client.ts';
+import { blockWith } from '../../deliver/sender-headers.ts';
 import { isAlone } from '../../options/baseline-options.ts';
 import { workTurns } from '../../platform/work-turns.ts';
 import { marks } from '../../subject/internal-subjects.ts';
@@ -257,7 +258,8 @@ export class JsClient {
     );
     if (reply === undefined) return undefined;
     const { subject, seq, hdrs, data } = objectOf(reply.message);
-    const lines = linesOf(bytesOf(hdrs).toString('latin1'));
+    const header = bytesOf(hdrs).toString('latin1');
+    const lines = linesOf(this.host.deliverer.doubtsStoredSenders ? blockWith(header, '') : header);
     return {
       subject: wireSubject(textOf(subject)),
       sequence: countOf(seq),

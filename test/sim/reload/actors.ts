@@ -171,7 +171,7 @@ export class MqttActor extends ConnectedActor {
       this.unread = this.unread.subarray(bytes.length);
       const { cmd, code, granted, messageId, topic, payload, properties } = decodePacket(bytes, 5);
       if (cmd === 'connack' && code === 0) this.subscribe();
-      if (cmd === 'suback' && granted[0]! < 0x80) this.granted.add(messageId);
+      if (cmd === 'suback' && granted![0]! < 0x80) this.granted.add(messageId);
       if (cmd === 'publish')
         this.note('', topic, String(payload), properties.userProperties?.['Sender-User']);
     }

@@ -2,7 +2,7 @@
  * Pairs of configurations for four servers: `hub` and `peer` are a cluster, `far` is behind a gateway, and `edge` is a leaf node
  * of `hub`. A configuration is a number of choices. The second of a pair makes some of them again.
  */
-import type { SimRandom } from '../../../src/platform/sim/sim-random.ts';
+import { SimRandom } from '../../../src/platform/sim/sim-random.ts';
 
 export const serverNames = ['hub', 'far', 'peer', 'edge'] as const;
 export type ServerName = (typeof serverNames)[number];
@@ -106,17 +106,30 @@ ${choose('payload', often('', ['max_payload: 2500'], 3))}
 `;
 }
 
-export function generatePair(random: SimRandom): [before: Configurations, after: Configurations] {
+/**
+ * The names of the choices that a pair is about; seeds take turns. With all choices at once, few messages would get as far as any
+ * one rule. So the other choices mostly keep their first text.
+ */
+const topics = [
+  /^route (im|ex)port/,
+  /^leaf /,
+  /./,
+  /^(mappings|imports|has Y|sender|limits|payload)/,
+];
+
+export function generatePair(seed: number): [before: Configurations, after: Configurations] {
+  const random = new SimRandom(seed).fork('configurations');
+  const topic = topics[seed % topics.length]!;
   const chosen = new Map<string, string>();
-  const generate = (changeRate: number): Configurations => {
+  const generate = (): Configurations => {
     const decided = new Set<string>();
     const entries = serverNames.map((server) => {
       const choose: Choose = (name, texts) => {
         const key = `${server} ${name}`;
         // A server that has lost `sender_header` differs on purpose from one that never had it.
         const allowed = name === 'sender' && chosen.get(key) ? texts.slice(1) : texts;
-        if (!chosen.has(key) || (!decided.has(key) && random.chance(changeRate)))
-          chosen.set(key, random.pick(allowed));
+        const isChosen = !decided.has(key) && random.chance(topic.test(name) ? 0.7 : 0.1);
+        chosen.set(key, isChosen ? random.pick(allowed) : (chosen.get(key) ?? texts[0]!));
         decided.add(key);
         return chosen.get(key)!;
       };
@@ -124,5 +137,5 @@ export function generatePair(random: SimRandom): [before: Configurations, after:
     });
     return Object.fromEntries(entries) as Configurations;
   };
-  return [generate(0), generate(random.pick([0.1, 0.3, 0.6]))];
+  return [generate(), generate()];
 }

@@ -77,7 +77,7 @@ class World {
   /** What arrives when everybody publishes everywhere, and who is connected. */
   async observe(): Promise<string[]> {
     const { actors } = this;
-    await this.run(settleMs);
+    await this.run(3000);
     for (const actor of actors) actor.join();
     await this.run(3000);
     for (const actor of actors) {
@@ -113,7 +113,7 @@ interface Reload {
 /** Returns how many lines the two files of the pair make different. */
 async function compare(seed: number, { perform, staysOld }: Reload): Promise<number> {
   const random = new SimRandom(seed);
-  const [before, after] = generatePair(random);
+  const [before, after] = generatePair(seed);
   const reloaded = await World.start(seed, before);
   const first = await reloaded.observe();
   const waiting = [...reloaded.cluster.nodes];
@@ -123,6 +123,7 @@ async function compare(seed: number, { perform, staysOld }: Reload): Promise<num
     await perform(reloaded.cluster, node!);
     await reloaded.run(random.pick([0, 5, 2000]));
   }
+  await reloaded.run(settleMs);
   const restarted = await World.start(seed, staysOld ? before : after);
   const [found, expected] = [await reloaded.observe(), await restarted.observe()];
   const changed = expected.filter((line) => !first.includes(line)).length;
@@ -137,7 +138,7 @@ async function compare(seed: number, { perform, staysOld }: Reload): Promise<num
 
 test('after a reload, existing connections behave as after a restart', async () => {
   const perform: Reload['perform'] = (cluster, node) => cluster.reload(node);
-  const changes = await eachSeed(8, (seed) => compare(seed, { perform }));
+  const changes = await eachSeed(12, (seed) => compare(seed, { perform }));
   assert.ok(changes.filter((count) => count > 0).length > changes.length / 2);
 });
 

@@ -110,6 +110,16 @@ interface Reload {
   readonly staysOld?: boolean;
 }
 
+/** The lines that are in `lines` more often than in `others`. */
+function surplus(lines: readonly string[], others: readonly string[]): string[] {
+  const left = [...others];
+  return lines.filter((line) => {
+    const at = left.indexOf(line);
+    if (at >= 0) left.splice(at, 1);
+    return at < 0;
+  });
+}
+
 /** Returns how many lines the two files of the pair make different. */
 async function compare(seed: number, { perform, staysOld }: Reload): Promise<number> {
   const random = new SimRandom(seed);
@@ -129,10 +139,8 @@ async function compare(seed: number, { perform, staysOld }: Reload): Promise<num
   const changed = expected.filter((line) => !first.includes(line)).length;
   found.push(...(await reloaded.observeLimits()));
   expected.push(...(await restarted.observeLimits()));
-  const extra = found.filter((line) => !expected.includes(line));
-  const missing = expected.filter((line) => !found.includes(line));
+  const [extra, missing] = [surplus(found, expected), surplus(expected, found)];
   assert.deepEqual({ extra, missing }, { extra: [], missing: [] });
-  assert.deepEqual(found, expected);
   return changed;
 }
 

@@ -87,7 +87,9 @@ class World {
     await this.run(2000);
     const states = actors.map(({ role, state }) => `${role.name}: ${state}`);
     const messages = actors.flatMap(({ received }) => received);
-    return [...states, ...messages.filter((line) => /"\w+-\w+ [ab]\.[xy]"/.test(line)).sort()];
+    // A subscriber to `>` also sees internal deliveries for sessions, which keep a filter that has become forbidden.
+    const probes = messages.filter((line) => / got [ab][./][xy] "\w+-\w+ /.test(line));
+    return [...states, ...probes.sort()];
   }
 
   /** Who is disconnected for a large message. */

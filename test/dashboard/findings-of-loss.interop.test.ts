@@ -15,6 +15,10 @@ test('three servers that lose data or redundancy', async (t) => {
     'tnatsd',
     'tnatsd',
   ]);
+  const setStalledAfter = (duration: string): Promise<void> => {
+    n1.config = n1.config.replace(/stalled_after: \w+/, `stalled_after: ${duration}`);
+    return n1.reload();
+  };
 
   await t.test(
     'messages that are refused, lost and given up, and a stream in quarantine',
@@ -75,12 +79,15 @@ test('three servers that lose data or redundancy', async (t) => {
     n3.under = ['env', `NODE_OPTIONS=--require ${busy}`];
     await n3.start();
     await isWell(tab);
+    // A stall is a finding for as long as stalled_after, and on a busy machine surveys are up to ten seconds apart.
+    await setStalledAfter('1m');
     n3.target!.signal('SIGWINCH');
     const warning = /\[WRN\] The server served no client for \d{4} ms/;
     await cluster.until('a warning', () => n3.log.some((line) => warning.test(line)));
     await tab.sees(/The server n3 served no client for [\d,]+ ms while /);
     const metrics = await fetch(`http://127.0.0.1:${n3.ports.http}/metrics`);
     assert.match(await metrics.text(), /^tnatsd_process_stalls_total\S* [1-9]/m);
+    await setStalledAfter('2s');
     await isWell(tab);
   });
 

@@ -74,9 +74,12 @@ test('a cluster of three', async (t) => {
     assert.match((await admin.ask(subject, 'connections')).error, /ask for one of findings, /);
     assert.match((await admin.ask(subject, 'streams?sort=x')).error, /sort must be one of/);
     assert.equal(await client.ask(subject, 'streams'), undefined);
-    const flood = await Promise.all(
-      Array.from({ length: 4 * openRequestsMax }, () => admin.ask(subject, 'servers')),
-    );
+    // A server that reads the requests as they are written may never have many of them open.
+    n1.pause();
+    const asked = Array.from({ length: 4 * openRequestsMax }, () => admin.ask(subject, 'servers'));
+    await new Promise(setImmediate);
+    n1.resume();
+    const flood = await Promise.all(asked);
     assert.ok(flood.some(({ error }) => error === 'too many requests'));
     assert.equal((await read(n1, '/ui/streams')).total, 0);
     admin.close();

@@ -1,12 +1,14 @@
 /** Bounded for CI; `npm run soak -- <minutes> crash` goes on for longer. */
+
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { sampleCount } from '../../src/base/test-support/sample.ts';
 import { firstSeed, times } from '../../src/base/test-support/seeds.ts';
 import { CrashRun } from './crash-run.ts';
 
-const rounds = 16 * times;
+const rounds = sampleCount(8, 16) * times;
 const timeMsMax = 40_000 * times;
 
 async function crash(t: TestContext, times: number, configuration = ''): Promise<void> {

@@ -1,6 +1,8 @@
 /** Bounded for CI; `node scripts/sim.mjs --only disk` plays fresh seeds. */
+
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { sampleCount } from '../../src/base/test-support/sample.ts';
 import { eachSeed } from '../../src/base/test-support/seeds.ts';
 import { BatchWorld, liveBatches } from './batches.ts';
 import { liveConfirmed } from './confirmed.ts';
@@ -10,7 +12,7 @@ import { livePowerCuts, PowerWorld } from './power-cut.ts';
 
 async function powerCuts(faults: boolean): Promise<PowerWorld[]> {
   // Not every fault meets a publish.
-  return eachSeed(faults ? 12 : 5, async (seed) => {
+  return eachSeed(faults ? 12 : sampleCount(2, 5), async (seed) => {
     const world = new PowerWorld(seed);
     await livePowerCuts(world, faults);
     return world;
@@ -49,7 +51,7 @@ test('without syncs acknowledged messages are seen to be lost', async () => {
 
 async function confirmed(t: TestContext, faults: boolean): Promise<void> {
   const total = new Map<string, number>();
-  for (const counts of await eachSeed(2, (seed) => liveConfirmed(seed, faults))) {
+  for (const counts of await eachSeed(sampleCount(1, 2), (seed) => liveConfirmed(seed, faults))) {
     for (const [name, count] of counts) total.set(name, (total.get(name) ?? 0) + count);
   }
   t.diagnostic(JSON.stringify([...total]));
@@ -62,7 +64,7 @@ test('what the API refused because of the disk is not there after a power cut', 
   confirmed(t, true));
 
 test('a damaged store is served as far as it is whole, and never with other bytes', async (t) => {
-  const missing = await eachSeed(8, liveWithDamage);
+  const missing = await eachSeed(sampleCount(3, 8), liveWithDamage);
   t.diagnostic(`${missing.reduce((sum, one) => sum + one, 0)} messages were missing`);
 });
 

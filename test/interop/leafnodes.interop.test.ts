@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { sampleCombinations } from '../../src/base/test-support/sample.ts';
 import type { Peer } from '../accounts/peer.ts';
 import { type Node, reach, startNode, until } from '../cluster/leaf-servers.ts';
 import { certsDir, findReference, type TargetKind } from '../conformance/target.ts';
@@ -105,48 +106,51 @@ async function start(
   return [hub, leaf];
 }
 
-for (const kinds of [
-  ['tnatsd', 'nats-server'],
-  ['nats-server', 'tnatsd'],
-  ['tnatsd', 'tnatsd'],
-] as const) {
-  for (const [name, way] of Object.entries(ways)) {
-    test(`hub ${kinds[0]}, leaf node ${kinds[1]}, ${name}`, { skip }, async (t) => {
-      const [hub, leaf] = await start(t, kinds, way);
-      const [a, b, c] = [await hub.connect('a'), await hub.connect('b'), await leaf.connect()];
-      await a.send('SUB x.> 1\r\nSUB q g 2\r\n');
-      await b.send('SUB svc 1\r\n');
-      await c.send('SUB y.> 1\r\nSUB ticks.* 2\r\nSUB inbox 3\r\n');
-      await reach(c, a, 'x.probe').catch((error: Error) => {
-        throw new Error(`${error.message}\n${hub.log()}\n${leaf.log()}`);
-      });
-      await reach(a, c, 'y.probe');
-
-      await c.send(
-        'PUB x.1 re 2\r\nhi\r\nHPUB x.2 18 20\r\nNATS/1.0\r\nK: v\r\n\r\nyo\r\nPUB q 1\r\nq\r\n',
-      );
-      await expectText(
-        a,
-        'MSG x.1 1 re 2\r\nhi\r\nHMSG x.2 1 18 20\r\nNATS/1.0\r\nK: v\r\n\r\nyo\r\nMSG q 2 1\r\nq\r\n',
-      );
-
-      // A service of another account of the hub; who asks is the leaf node.
-      await c.send('PUB svc inbox 1\r\n?\r\n');
-      const request = await until(
-        () => b.send(''),
-        (text) => text.includes('?\r\n'),
-      );
-      const [, reply = ''] = /MSG svc 1 (\S+) /.exec(request) ?? [];
-      assert.match(reply, /^_R_\./);
-      assert.match(request, /Nats-Request-Info: \{"acc":"A"/);
-      await b.send(`PUB ${reply} 1\r\n!\r\nPUB ticks.t 4\r\ntick\r\n`);
-      await expectText(c, 'MSG inbox 3 1\r\n!\r\nMSG ticks.t 2 4\r\ntick\r\n');
-      // Much, so that it takes several frames.
-      const big = 'z'.repeat(300_000);
-      await a.send(`PUB y.big ${big.length}\r\n${big}\r\n`);
-      await expectText(c, `MSG y.big 1 ${big.length}\r\n${big}\r\n`);
+const links = {
+  kinds: [
+    ['tnatsd', 'nats-server'],
+    ['nats-server', 'tnatsd'],
+    ['tnatsd', 'tnatsd'],
+  ],
+  name: Object.keys(ways),
+} as const;
+for (const { kinds, name } of sampleCombinations(links, 3)) {
+  const way = ways[name]!;
+  test(`hub ${kinds[0]}, leaf node ${kinds[1]}, ${name}`, { skip }, async (t) => {
+    const [hub, leaf] = await start(t, kinds, way);
+    const [a, b, c] = [await hub.connect('a'), await hub.connect('b'), await leaf.connect()];
+    await a.send('SUB x.> 1\r\nSUB q g 2\r\n');
+    await b.send('SUB svc 1\r\n');
+    await c.send('SUB y.> 1\r\nSUB ticks.* 2\r\nSUB inbox 3\r\n');
+    await reach(c, a, 'x.probe').catch((error: Error) => {
+      throw new Error(`${error.message}\n${hub.log()}\n${leaf.log()}`);
     });
-  }
+    await reach(a, c, 'y.probe');
+
+    await c.send(
+      'PUB x.1 re 2\r\nhi\r\nHPUB x.2 18 20\r\nNATS/1.0\r\nK: v\r\n\r\nyo\r\nPUB q 1\r\nq\r\n',
+    );
+    await expectText(
+      a,
+      'MSG x.1 1 re 2\r\nhi\r\nHMSG x.2 1 18 20\r\nNATS/1.0\r\nK: v\r\n\r\nyo\r\nMSG q 2 1\r\nq\r\n',
+    );
+
+    // A service of another account of the hub; who asks is the leaf node.
+    await c.send('PUB svc inbox 1\r\n?\r\n');
+    const request = await until(
+      () => b.send(''),
+      (text) => text.includes('?\r\n'),
+    );
+    const [, reply = ''] = /MSG svc 1 (\S+) /.exec(request) ?? [];
+    assert.match(reply, /^_R_\./);
+    assert.match(request, /Nats-Request-Info: \{"acc":"A"/);
+    await b.send(`PUB ${reply} 1\r\n!\r\nPUB ticks.t 4\r\ntick\r\n`);
+    await expectText(c, 'MSG inbox 3 1\r\n!\r\nMSG ticks.t 2 4\r\ntick\r\n');
+    // Much, so that it takes several frames.
+    const big = 'z'.repeat(300_000);
+    await a.send(`PUB y.big ${big.length}\r\n${big}\r\n`);
+    await expectText(c, `MSG y.big 1 ${big.length}\r\n${big}\r\n`);
+  });
 }
 
 // ---- JetStream ----

@@ -1,6 +1,8 @@
 /** Registers the scenarios of one client as tests, against our server and the real one. */
+
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { sample } from '../../src/base/test-support/sample.ts';
 import { isJetStreamActive } from '../conformance/jetstream/run.ts';
 import { findReference, type TargetKind } from '../conformance/target.ts';
 import { hubWith } from '../replication/harness/process-hub.ts';
@@ -36,7 +38,15 @@ function jetStreamOf(kind: TargetKind): Promise<boolean> {
   return known;
 }
 
-/** The JetStream scenarios, one after the other on one cluster, each through the next of these servers. */
+/** A single tnatsd plays all scenarios. Every other `place` plays its own sample, with and without JetStream. */
+const sampleOfScenarios = (place: string, oneIn: number) =>
+  sample(scenarios, {
+    oneIn,
+    nameOf: ({ name }) => `${place} ${name}`,
+    areasOf: ({ jetStream }) => [jetStream ? 'JetStream' : 'core'],
+  });
+
+/** JetStream scenarios, one after the other on one cluster, each through the next of these servers. */
 async function playReplicated(
   t: TestContext,
   cluster: ProcessJsCluster,
@@ -44,7 +54,8 @@ async function playReplicated(
   run: RunClient,
 ): Promise<void> {
   const admin = await cluster.connect(cluster.nodes[0]);
-  for (const [i, { name }] of scenarios.filter(({ jetStream }) => jetStream).entries()) {
+  const played = sampleOfScenarios(t.name, 2).filter(({ jetStream }) => jetStream);
+  for (const [i, { name }] of played.entries()) {
     const { host, ports } = nodes[i % nodes.length]!;
     await t.test(name, () => run(name, `${host}:${ports.client}`, async () => {}, 3));
     const { streams } = await admin.api('STREAM.LIST');
@@ -100,7 +111,7 @@ export function interopSuite(language: string, client: Client): void {
         const { cluster, leafs } = await hubWithBothKinds(t);
         await playReplicated(t, cluster, leafs, client.run);
       });
-    for (const scenario of scenarios)
+    for (const scenario of isBaseline ? sampleOfScenarios(language, 6) : scenarios)
       test(`${language} client with ${kind}: ${scenario.name}`, { timeout: 60_000 }, async (t) => {
         if (scenario.jetStream && !(await jetStreamOf(kind))) {
           console.error(

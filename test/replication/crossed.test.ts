@@ -2,7 +2,9 @@
  * Order per key, dead letters and strong reads, crossed with what else a stream or consumer can do or be. Each change comes
  * while messages are in workers' hands, are held behind their keys, and wait for a full target.
  */
+
 import { test } from 'node:test';
+import { sample } from '../../src/base/test-support/sample.ts';
 import { CrossedModel, maxDeliver, type Workplace } from './crossed-model.ts';
 import type { Json } from './harness/js-client.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
@@ -255,12 +257,20 @@ async function play(change: Change, place: string, retention: string, seed: numb
 }
 
 // Each change meets each retention, and each place over the retentions and changes in turn.
-let seed = 0;
-for (const [index, [name, change]] of Object.entries(changes).entries()) {
-  const retentions = change.only ? Array(3).fill(change.only) : ['limits', 'workqueue', 'interest'];
-  for (const [at, retention] of retentions.entries()) {
+const rows = Object.entries(changes).flatMap(([name, change], index) => {
+  const retentions: string[] = change.only
+    ? Array(3).fill(change.only)
+    : ['limits', 'workqueue', 'interest'];
+  return retentions.map((retention, at) => {
     const place = Object.keys(places)[(index + at) % 4]!;
-    const own = ++seed;
-    test(`${name}: ${retention}, workers ${place}`, () => play(change, place, retention, own));
-  }
-}
+    const title = `${name}: ${retention}, workers ${place}`;
+    return { title, name, change, retention, place, seed: 3 * index + at + 1 };
+  });
+});
+const played = sample(rows, {
+  oneIn: 8,
+  nameOf: ({ title }) => title,
+  areasOf: ({ name, retention, place }) => [name, retention, place],
+});
+for (const { title, change, place, retention, seed } of played)
+  test(title, () => play(change, place, retention, seed));

@@ -1,7 +1,9 @@
 /** Stores and running clusters of older nats-servers: the table of docs/UPGRADE.md. */
+
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { test } from 'node:test';
+import { sample } from '../../src/base/test-support/sample.ts';
 import { ProcessJsCluster } from './harness/process-js-cluster.ts';
 import { addStream } from './meta-steps.ts';
 import { OlderStore } from './older-versions.ts';
@@ -21,7 +23,14 @@ for (const [version, way] of Object.entries(versions)) {
       await store.check();
     }
   });
+}
 
+const ofClusters = sample(Object.entries(versions), {
+  oneIn: 8,
+  nameOf: ([version]) => version,
+  areasOf: ([, way]) => [way],
+});
+for (const [version, way] of ofClusters) {
   test(`a cluster of nats-server is taken over ${way === 'mixed' ? 'server by server, and goes back' : 'all at once'}: ${version}`, async (t) => {
     const store = await OlderStore.written(t, version, 3);
     const { nodes } = store.cluster;

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { sampleCombinations } from '../../src/base/test-support/sample.ts';
 import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
 import { MetaGroup } from '../../src/jetstream/meta/group/meta-group.ts';
 import { RaftGroup } from '../../src/jetstream/replication/driver/raft-group.ts';
@@ -83,23 +84,25 @@ const changes: Record<
   },
 };
 
-for (const [name, { from, before, to, after, left }] of Object.entries(changes)) {
-  for (const how of ['pause', 'kill'] as const) {
-    test(`${name} takes effect at the same message on a replica that lags: ${how}`, async () => {
-      const { cluster, client, n1, n3 } = await withStream(from);
-      await leadMeta(cluster, n1);
-      await fill(client, 6, before);
-      await cluster.sleep(1000);
-      await n3[how]();
-      await fill(client, 6, before);
-      await update(client, to);
-      await fill(client, 12, after);
-      await cluster.sleep(20_000);
-      n3.resume();
-      await cluster.startAll();
-      await assertEqual(cluster, left);
-    });
-  }
+for (const { name, how } of sampleCombinations(
+  { name: Object.keys(changes), how: ['pause', 'kill'] },
+  8,
+)) {
+  const { from, before, to, after, left } = changes[name]!;
+  test(`${name} takes effect at the same message on a replica that lags: ${how}`, async () => {
+    const { cluster, client, n1, n3 } = await withStream(from);
+    await leadMeta(cluster, n1);
+    await fill(client, 6, before);
+    await cluster.sleep(1000);
+    await n3[how]();
+    await fill(client, 6, before);
+    await update(client, to);
+    await fill(client, 12, after);
+    await cluster.sleep(20_000);
+    n3.resume();
+    await cluster.startAll();
+    await assertEqual(cluster, left);
+  });
 }
 
 test('a snapshot tells the configuration of its moment', async () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { sample } from './sample.ts';
+import { sample, sampleCombinations } from './sample.ts';
 
 const rowsOf = (count: number): string[] => Array.from({ length: count }, (_, n) => `row ${n}`);
 const rule = { oneIn: 4, nameOf: (row: string) => row };
@@ -23,4 +23,13 @@ test('every area keeps a row, and so does a table without areas', () => {
   assert.deepEqual(new Set(played.flatMap(areasOf)), new Set(rowsOf(200).flatMap(areasOf)));
   assert.ok(played.length <= 13);
   assert.equal(sample(rowsOf(3), { ...rule, oneIn: 1e6 }, false).length, 1);
+});
+
+test('a sample of combinations has every value', () => {
+  const axes = { row: rowsOf(10), end: ['stop', 'kill'], replicas: [1, 3, 5] };
+  assert.equal(sampleCombinations(axes, 1e6, true).length, 60);
+  const played = sampleCombinations(axes, 1e6, false);
+  assert.ok(played.length <= 15);
+  for (const name of ['row', 'end', 'replicas'] as const)
+    assert.deepEqual(new Set(played.map((one) => one[name])), new Set<unknown>(axes[name]));
 });

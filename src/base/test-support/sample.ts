@@ -38,3 +38,23 @@ export function sample<Row>(rows: readonly Row[], rule: SampleRule<Row>, whole =
 
 /** The size of a loop over seeds or rounds: `few` on every change, and `all` with WHOLE=1. */
 export const sampleCount = (few: number, all: number): number => (isWhole ? all : few);
+
+type Axes = Record<string, readonly unknown[]>;
+type Combination<Of extends Axes> = { [Name in keyof Of]: Of[Name][number] };
+
+/** A sample of all combinations of the values, in which every value occurs. The values must have a JSON text. */
+export function sampleCombinations<const Of extends Axes>(
+  axes: Of,
+  oneIn: number,
+  whole = isWhole,
+): Combination<Of>[] {
+  let rows: object[] = [{}];
+  for (const [name, values] of Object.entries(axes))
+    rows = rows.flatMap((row) => values.map((value) => ({ ...row, [name]: value })));
+  const rule: SampleRule<object> = {
+    oneIn,
+    nameOf: (row) => JSON.stringify(row),
+    areasOf: (row) => Object.entries(row).map((entry) => JSON.stringify(entry)),
+  };
+  return sample(rows, rule, whole) as Combination<Of>[];
+}

@@ -1,6 +1,8 @@
 /** Whatever a server reads from a subject may come from a client. It checks the shape before it uses any of it. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { sampleCount } from '../../../src/base/test-support/sample.ts';
 import { eachSeed } from '../../../src/base/test-support/seeds.ts';
 import type { SimJsCluster } from '../../replication/harness/sim-js-cluster.ts';
 import { Forger } from './forger.ts';
@@ -93,7 +95,8 @@ const runs: Record<keyof typeof tours, { seeds: number; reaches: readonly string
 for (const [name, { seeds, reaches }] of Object.entries(runs)) {
   test(`${name}: messages of other shapes harm nobody`, async () => {
     const tour = tours[name as keyof typeof tours];
-    const reached = new Set((await eachSeed(seeds, (seed) => play(tour, seed))).flat());
+    const count = sampleCount(Math.ceil(seeds / 3), seeds);
+    const reached = new Set((await eachSeed(count, (seed) => play(tour, seed))).flat());
     assert.deepEqual(
       reaches.filter((reader) => !reached.has(reader)),
       [],

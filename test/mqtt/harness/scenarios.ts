@@ -5,8 +5,10 @@
  * MQTT 5. So the expectations themselves are tested (test/mqtt/others.interop.test.ts). With MQTT_CLUSTER, those that
  * need no server or limits of their own are played on three tnatsd, each connection on the next one (across-servers.test.ts).
  */
+
 import assert from 'node:assert/strict';
 import { after, describe, test } from 'node:test';
+import { sample } from '../../../src/base/test-support/sample.ts';
 import type { Cleanup } from '../../conformance/spawned-server.ts';
 import { Broker, type BrokerKind, type BrokerSetup } from './broker.ts';
 import type { Version } from './packets.ts';
@@ -126,7 +128,10 @@ export function scenarios(
   define: (it: It) => void,
 ): void {
   for (const kind of playedOn()) {
-    const list = collect(kind, versions, define);
+    const all = collect(kind, versions, define);
+    // A single tnatsd plays all scenarios, and the others play a sample of each suite.
+    const isRepetition = kind !== 'tnatsd' || isClustered();
+    const list = isRepetition ? sample(all, { oneIn: 3, nameOf: ({ title }) => title }) : all;
     if (list.length > 0)
       addSuite(
         () =>

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { sampleCount } from '../../../src/base/test-support/sample.ts';
 import { eachSeed } from '../../../src/base/test-support/seeds.ts';
 import { simulateInterest } from './interest-simulation.ts';
 
@@ -21,5 +22,5 @@ for (const [when, seed] of Object.entries(seeds))
   test(`nothing wanted is lost and nothing unwanted stays when ${when}`, () => assertSound(seed));
 
 test('random interest streams keep what is wanted, and nothing else', async () => {
-  await eachSeed(4, (seed) => assertSound(seed + 5));
+  await eachSeed(sampleCount(1, 4), (seed) => assertSound(seed + 5));
 });

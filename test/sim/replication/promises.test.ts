@@ -11,7 +11,7 @@ import { PublishResponses } from '../../../src/jetstream/stream/publish-response
 import { RaftCore } from '../../../src/raft/raft-core.ts';
 import type { Json } from '../../replication/harness/js-client.ts';
 import { copiesOf } from './replicas.ts';
-import { assertNoticed, type Sabotage } from './sabotages.ts';
+import { assertNoticed, type Sabotage, sampleOfSabotages } from './sabotages.ts';
 import { script } from './scripts.ts';
 import type { Trial } from './trial.ts';
 
@@ -161,7 +161,7 @@ const sabotages: readonly Sabotage[] = [
   },
 ];
 
-for (const sabotage of sabotages) {
+for (const sabotage of sampleOfSabotages(sabotages)) {
   test(`"${sabotage.checker}" is green, and red when ${sabotage.when}`, async (t) => {
     await eachSeed(1, async (seed) => assert.deepEqual((await sabotage.play(seed)).problems, []));
     await assertNoticed(t, sabotage);

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { sample, sampleCount } from '../../../src/base/test-support/sample.ts';
 import { eachSeed, firstSeed } from '../../../src/base/test-support/seeds.ts';
 import { simulateReplication } from './replication-simulation.ts';
-import { assertNoticed, sabotages } from './sabotages.ts';
+import { assertNoticed, sabotages, sampleOfSabotages } from './sabotages.ts';
 import { scripts } from './scripts.ts';
 import type { TrialResult } from './trial.ts';
 
@@ -10,7 +11,13 @@ function assertSound({ problems, story, tail }: TrialResult): void {
   assert.ok(problems.length === 0, [...problems, ...story, ...tail].join('\n'));
 }
 
-for (const [name, play] of Object.entries(scripts)) {
+// The numbered scripts are areas of their own.
+const played = sample(Object.entries(scripts), {
+  oneIn: 3,
+  nameOf: ([name]) => name,
+  areasOf: ([name]) => [/^J\d+/.exec(name)?.[0] ?? 'others'],
+});
+for (const [name, play] of played) {
   test(name, async () => {
     await eachSeed(1, async (seed) => assertSound(await play(seed)));
   });
@@ -37,7 +44,7 @@ test('seeds in which a slow catch-up, or a change while a replica lags, can go w
 });
 
 test('random clusters keep their promises, and a seed takes the same course again', async () => {
-  const runs = await eachSeed(3, (seed) => simulateReplication(seed));
+  const runs = await eachSeed(sampleCount(1, 3), (seed) => simulateReplication(seed));
   for (const run of runs) assertSound(run);
   assert.ok(
     runs.some(({ acknowledged }) => acknowledged > 0),
@@ -46,7 +53,7 @@ test('random clusters keep their promises, and a seed takes the same course agai
   assert.deepEqual(await simulateReplication(firstSeed), runs[0]);
 });
 
-for (const sabotage of sabotages) {
+for (const sabotage of sampleOfSabotages(sabotages)) {
   const { checker, when } = sabotage;
   test(`the checker "${checker}" turns red when ${when}`, (t) => assertNoticed(t, sabotage));
 }

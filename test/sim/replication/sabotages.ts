@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
+import { sample } from '../../../src/base/test-support/sample.ts';
 import { MetaGroup } from '../../../src/jetstream/meta/group/meta-group.ts';
 import { ConsumerMachine } from '../../../src/jetstream/replication/consumer/consumer-machine.ts';
 import { consumerOps } from '../../../src/jetstream/replication/consumer/consumer-ops.ts';
@@ -206,3 +207,7 @@ export const sabotages: readonly Sabotage[] = [
     play: lostDisk,
   },
 ];
+
+/** Every checker is seen to turn red. */
+export const sampleOfSabotages = (all: readonly Sabotage[]): Sabotage[] =>
+  sample(all, { oneIn: 8, nameOf: ({ when }) => when, areasOf: ({ checker }) => [checker] });

@@ -1,6 +1,8 @@
 /** The simulated double faults find nothing, and do find a loss once the safeguard against them is taken out. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { sampleCount } from '../../../src/base/test-support/sample.ts';
 import { eachSeed } from '../../../src/base/test-support/seeds.ts';
 import { ClusterClock } from '../../../src/jetstream/context/cluster-clock.ts';
 import { ClockLeadership } from '../../../src/jetstream/meta/clock/clock-leadership.ts';
@@ -48,7 +50,9 @@ const sabotages: readonly Sabotage[] = [
 
 for (const sabotage of sabotages) {
   test(`"${sabotage.checker}" is green, and red when ${sabotage.when}`, async (t) => {
-    await eachSeed(3, async (seed) => assert.deepEqual((await sabotage.play(seed)).problems, []));
+    await eachSeed(sampleCount(1, 3), async (seed) =>
+      assert.deepEqual((await sabotage.play(seed)).problems, []),
+    );
     await assertNoticed(t, sabotage);
   });
 }

@@ -107,9 +107,9 @@ const asConfigs = (of: Record<string, string>): Record<string, TargetConfig> =>
 
 /** Those of one server without accounts; each has a session that shows its INFO. */
 export const basicConfigs = asConfigs(texts);
-basicConfigs.lameDuck = { text: 'lame_duck_duration: "30s"\nlame_duck_grace_period: "200ms"\n' };
+basicConfigs.lameDuck = { text: 'lame_duck_duration: "30s"\nlame_duck_grace_period: "20s"\n' };
 basicConfigs.lameDuckCluster = {
-  text: 'lame_duck_duration: "30s"\nlame_duck_grace_period: "200ms"\ncluster { name: "C1", listen: "127.0.0.1:-1" }\n',
+  text: 'lame_duck_duration: "30s"\nlame_duck_grace_period: "20s"\ncluster { name: "C1", listen: "127.0.0.1:-1" }\n',
 };
 
 export const configs: Record<string, TargetConfig> = {

@@ -7,13 +7,15 @@
  * still hold?), CONFORMANCE_ONLY=text narrows to sessions with that in their name,
  * CONFORMANCE_REPORT=file appends every difference.
  */
+
 import assert from 'node:assert/strict';
 import { appendFileSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { sample } from '../../src/base/test-support/sample.ts';
 import { firstSeed } from '../../src/base/test-support/seeds.ts';
 import { byteByByte, type Cut, randomCut, seededBelow, whole } from './chunking.ts';
-import { deliberate } from './deliberate.ts';
+import { withDeliberate } from './deliberate.ts';
 import { pending } from './pending.ts';
 import { visitSessions } from './pool.ts';
 import { type Difference, replaySession } from './run.ts';
@@ -42,8 +44,7 @@ function describe(session: Session, d: Difference): string {
 
 /** What is known to be missing gets little time to appear, and only in whole writes. */
 const pendingPatienceMs = 300;
-const pendingReason = ({ name }: Session) =>
-  kind === 'tnatsd' ? (pending[name] ?? deliberate[name]) : undefined;
+const pendingReason = ({ name }: Session) => (kind === 'tnatsd' ? pending[name] : undefined);
 
 async function replayGroup(
   group: RecordedGroup,
@@ -60,9 +61,7 @@ async function replayGroup(
       const options = { cut: cutFor(session), onRepeat, renew, ...patience };
       const difference = await replaySession(target, session, options);
       if (reason !== undefined && !difference)
-        differences.push(
-          `${session.name} passes now: remove it from pending.json or deliberate.ts (${reason})`,
-        );
+        differences.push(`${session.name} passes now: remove it from pending.json (${reason})`);
       if (reason === undefined && difference) differences.push(describe(session, difference));
     },
     onStartFailure: (config, left, error) => {
@@ -101,14 +100,21 @@ const ways: Way[] = [
 /** The sample is these groups in whole writes: they show much on few servers. */
 const sampled = ['auth', 'connect', 'control-lines', 'messages', 'permissions', 'subjects'];
 
+/** Every session is played in whole writes. Those that need a server of their own cost most, so few are also played in pieces. */
+function inPieces(sessions: Session[]): Session[] {
+  const able = sessions.filter((session) => !session.whole && pendingReason(session) === undefined);
+  const own = able.filter(({ fresh }) => fresh);
+  const chosen = only === '' ? sample(own, { oneIn: 6, nameOf: ({ name }) => name }) : own;
+  return able.filter((session) => !session.fresh || chosen.includes(session));
+}
+
 function playsOf(file: string) {
   const [group, name] = [readGroup(file), file.slice(0, -5)];
-  const named = group.sessions.filter((session) => session.name.includes(only));
+  const named = group.sessions
+    .filter((session) => session.name.includes(only))
+    .map((session) => (kind === 'tnatsd' ? withDeliberate(session) : session));
   return ways.map(([way, cutFor]) => {
-    const sessions =
-      way === wholeWrites
-        ? named
-        : named.filter((session) => !session.whole && pendingReason(session) === undefined);
+    const sessions = way === wholeWrites ? named : inPieces(named);
     const label = `${name}: ${sessions.length} recorded sessions, ${way}`;
     const part = way === wholeWrites && sampled.includes(name) ? 'sample' : 'rest';
     return { group, sessions, cutFor, label, part };

@@ -34,10 +34,23 @@ async function replay(t: TestContext, ...greetings: [text: string, delayMs: numb
   return { differs: difference !== undefined, servers, told };
 }
 
-test('a run that was held up is told and repeated on a new server, one in time counts', async (t) => {
+test('a run that was held up is told and repeated on a new server, and the second counts', async (t) => {
   assert.deepEqual(await replay(t, ['PONG\r\n', 101], ['PONG\r\n', 100], ['+OK\r\n', 0]), {
     differs: true,
     servers: 2,
     told: 1,
+  });
+});
+
+test('there is no third play, and none after a difference that came in time', async (t) => {
+  assert.deepEqual(await replay(t, ['PONG\r\n', 101], ['PONG\r\n', 101], ['+OK\r\n', 0]), {
+    differs: true,
+    servers: 2,
+    told: 1,
+  });
+  assert.deepEqual(await replay(t, ['PONG\r\n', 100], ['+OK\r\n', 0]), {
+    differs: true,
+    servers: 1,
+    told: 0,
   });
 });

@@ -112,19 +112,21 @@ async function replayStep(run: SessionRun, session: Session, step: Step, patienc
 
 interface Outcome {
   difference: Difference | undefined;
-  /** A difference may be a matter of chance: see `replaySession`. */
-  saysNothing: boolean;
+  /** A JWT that ends with the present second was answered in the next. */
+  isLate: boolean;
   /** How much longer than its waits the session took until the answer that differs. */
   delayMs: number;
 }
 
 const secondNow = (): number => Math.floor(Date.now() / 1_000);
+const endsThisSecond = (step: Step): boolean => String(step.do[1]).includes('+0)@');
 
 async function replayOnce(
   target: Target,
   session: Session,
   options: ReplayOptions,
 ): Promise<Outcome> {
+  if (session.steps.some(endsThisSecond)) await sleep(1_005 - (Date.now() % 1_000));
   const run = new SessionRun(target, options.cut);
   const patienceMs = options.patienceMs ?? 4_000;
   let dueMs = Date.now();
@@ -137,9 +139,9 @@ async function replayOnce(
       const found = await replayStep(run, session, step, patienceMs);
       if (!found) continue;
       const action = JSON.stringify(step.do).slice(0, 200);
-      const isLate = action.includes('+0)@') && run.lastActivity >= (second + 1) * 1_000;
+      const isLate = endsThisSecond(step) && run.lastActivity >= (second + 1) * 1_000;
       const difference = { step: i, action, ...found };
-      return { difference, saysNothing: isLate || run.anyFailed(), delayMs: delayMs() };
+      return { difference, isLate, delayMs: delayMs() };
     }
     await sleep(silenceMs);
     const extra = run.peek(maskOptionsOf(session));
@@ -147,7 +149,7 @@ async function replayOnce(
     const last = { step: session.steps.length, action: 'end', expected: {}, got: { out: extra } };
     return {
       difference: silent ? undefined : last,
-      saysNothing: run.anyFailed(),
+      isLate: false,
       delayMs: delayMs(),
     };
   } finally {
@@ -157,36 +159,25 @@ async function replayOnce(
 
 /** Half of the shortest timer that a session can meet: of those that depend on time, and the limit for a login. */
 const delayMsMax = { timed: 100, other: 1_000 };
-const repeatsMax = 4;
 
 /**
- * Replays a recorded session; undefined when the server answered exactly as recorded. A server
- * that closes before it read everything resets the connection, and a write of ours that meets the
- * reset discards answers that had already arrived: such a run says nothing and is repeated. Nor does
- * one in which a JWT that ends with the present second was answered in the next.
+ * Replays a recorded session; undefined when the server answered exactly as recorded.
  *
- * On a busy machine a timer of the server may fire a step too early for the script. So a run that was held up is
- * repeated, too, and a session with waits once in any case: a delay during a wait does not show. Both are told.
+ * On a busy machine a timer of the server may fire a step too early for the script. So a session is played a second time if it
+ * was held up, or if it has waits, during which a delay does not show. That is reported, and the second play counts.
  */
 export async function replaySession(
-  first: Target,
+  target: Target,
   session: Session,
   options: ReplayOptions = {},
 ): Promise<Difference | undefined> {
-  const { renew, onRepeat } = options;
-  const isPatient = options.patienceMs === undefined;
-  let hasWaits = session.steps.some((step) => step.do[0] === '!wait');
-  const slackMs = session.whole || hasWaits ? delayMsMax.timed : delayMsMax.other;
-  let target = first;
-  for (let left = session.fresh && !renew ? 0 : repeatsMax; ; left -= 1) {
-    const { difference, saysNothing, delayMs } = await replayOnce(target, session, options);
-    if (!difference || left <= 0) return difference;
-    if (!saysNothing) {
-      const wasHeldUp = delayMs > slackMs;
-      if (!isPatient || !(wasHeldUp || hasWaits)) return difference;
-      if (!wasHeldUp) hasWaits = false;
-      onRepeat?.(difference);
-    }
-    if (session.fresh && renew) target = await renew();
-  }
+  const { renew, onRepeat, patienceMs } = options;
+  const { difference, isLate, delayMs } = await replayOnce(target, session, options);
+  if (!difference || patienceMs !== undefined || (session.fresh && !renew)) return difference;
+  const hasWaits = session.steps.some((step) => step.do[0] === '!wait');
+  const wasHeldUp = isLate || delayMs > (session.whole ? delayMsMax.timed : delayMsMax.other);
+  if (!wasHeldUp && !hasWaits) return difference;
+  onRepeat?.(difference);
+  const next = session.fresh && renew ? await renew() : target;
+  return (await replayOnce(next, session, options)).difference;
 }

@@ -82,8 +82,6 @@ interface Peer {
   closed: boolean;
   /** Only -ERR lines are kept: how much of the messages arrives is a matter of time. */
   errorsOnly: boolean;
-  /** The connection ended with an error: a reset may have thrown away what was not read yet. */
-  failed: boolean;
 }
 
 const tlsFiles = () => ({
@@ -103,6 +101,16 @@ function remember(peer: Peer): void {
   if (token !== undefined) peer.lastToken = token.slice(0, -1);
   const withReply = /^(?:MSG|HMSG(?= .* \d+ \d+\r)) \S+ \S+ (\S+) \d+(?: \d+)?\r$/gm;
   for (const [, reply] of peer.received.matchAll(withReply)) peer.lastReply = reply ?? '';
+}
+
+/**
+ * A server that closes before it has read everything resets the connection. Node destroys a socket whose write meets the reset,
+ * together with the responses that have arrived and are not read yet. This socket ignores that error, and reads to the end.
+ */
+function readPastFailedWrites(socket: Socket): void {
+  const [write, writev] = [socket._write.bind(socket), socket._writev!.bind(socket)];
+  socket._write = (chunk, encoding, done) => write(chunk, encoding, () => done());
+  socket._writev = (chunks, done) => writev(chunks, () => done());
 }
 
 /** The connections of one session, and what each received since the step began. */
@@ -130,9 +138,9 @@ export class SessionRun {
       remember(peer);
       this.touched();
     });
-    socket.on('error', () => {
-      peer.failed = true;
-    });
+    readPastFailedWrites(socket);
+    // The close follows.
+    socket.on('error', () => {});
     socket.on('close', () => {
       if (peer.socket !== socket) return;
       peer.closed = true;
@@ -167,7 +175,6 @@ export class SessionRun {
       lastToken: '',
       closed: false,
       errorsOnly: false,
-      failed: false,
     };
     socket.on('end', () => socket.end());
     this.watch(peer, socket);
@@ -255,10 +262,6 @@ export class SessionRun {
 
   closedNames(): string[] {
     return [...this.peers].filter(([, p]) => p.closed).map(([name]) => name);
-  }
-
-  anyFailed(): boolean {
-    return [...this.peers.values()].some((peer) => peer.failed);
   }
 
   end(): void {

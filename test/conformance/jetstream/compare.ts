@@ -14,9 +14,11 @@ export interface Difference {
   got: string;
 }
 
-/** Our sequences are numbers: DIFFERENCES.md. */
-const isDeliberate = (step: Step): boolean =>
+/** Our sequences are numbers, so tnatsd refuses what nats-server accepts here: DIFFERENCES.md. */
+const startsTooFar = (step: Step): boolean =>
   step.do === 'ask' && step.body?.includes('"first_seq":18446744073709551615') === true;
+const tooFar =
+  '{"type":"io.nats.jetstream.api.v1.stream_create_response","error":{"code":500,"err_code":10052,"description":"first sequence is too large, maximum allowed is 9007199254740991"}}';
 
 /**
  * A replicated consumer counts the replay of its log as activity. tnatsd mostly starts from a snapshot, and then has no
@@ -58,8 +60,9 @@ export async function compareScenario(
     : -1;
   return recorded.steps.flatMap((step, number) => {
     const outcome = recorded.outcomes[number];
-    if (outcome === undefined || (kind === 'tnatsd' && isDeliberate(step))) return [];
-    const expected = kind === 'tnatsd' ? corrected(recorded.name, number, outcome) : outcome;
+    if (outcome === undefined) return [];
+    const ofTnatsd = startsTooFar(step) ? tooFar : corrected(recorded.name, number, outcome);
+    const expected = kind === 'tnatsd' ? ofTnatsd : outcome;
     const got = outcomes[number] ?? '';
     if (kind === 'tnatsd' && isAsOnOneServer(recorded.name, number)) {
       const [ours, single] = [got, recorded.singleOutcomes?.[number] ?? ''].map((text) =>

@@ -1,17 +1,19 @@
 /**
  * Every recorded JetStream step has the same outcome with our server, byte for byte but for what is masked.
  * Steps on the pending list must still differ. CONFORMANCE_TARGET=nats-server plays the real server instead.
- * CONFORMANCE_ONLY is a pattern for the names of the scenarios; with CONFORMANCE_CLUSTER=1 only clusters play.
+ * CONFORMANCE_ONLY is a pattern for the names of the scenarios, which are then not sampled; with CONFORMANCE_CLUSTER=1 only clusters play.
  */
 
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { type SampleRule, sample } from '../../../src/base/test-support/sample.ts';
 import type { TargetKind } from '../target.ts';
 import { readClusterRecorded } from './cluster/recorded.ts';
 import { compareScenario, type Difference, showDifference } from './compare.ts';
 import { parseRanges, readPending } from './pending.ts';
 import { readRecorded } from './recorded.ts';
 import { isJetStreamActive } from './run.ts';
+import { differencesOf } from './second-play.ts';
 import type { RecordedScenario } from './step.ts';
 import { Turns } from './turns.ts';
 
@@ -37,43 +39,24 @@ function judge(name: string, differences: Difference[]): string {
   return `${differing.size} pending`;
 }
 
-/** The outcome depends on how much time passes between steps. */
-const isTimed = ({ steps }: RecordedScenario): boolean =>
-  steps.some((step) => step.do === 'wait' || ('ms' in step && step.ms !== undefined));
-
-/**
- * Beside others a step may come too late for what it is about: some have less than a tenth of a second. So scenarios with
- * waits are played again when something differs, at the end and alone. What differs both times counts; what differed once is told.
- */
-async function differencesOf(
-  recorded: RecordedScenario,
-  turns: Turns,
-  tell: (text: string) => void,
-): Promise<Difference[]> {
-  const play = () => compareScenario(kind, recorded);
-  const first = await turns.together(play);
-  const { failing, unsteady } = pendingOf(recorded.name);
-  const isKnown = first.every(({ number }) => failing.has(number) || unsteady.has(number));
-  if (isKnown || !isTimed(recorded)) return first;
-  const again = await turns.alone(play);
-  for (const one of first) {
-    if (!again.some(({ number }) => number === one.number))
-      tell(`once: ${recorded.name} ${showDifference(one)}`);
-  }
-  return again.filter(({ number }) => first.some((one) => one.number === number));
-}
-
 type Part = 'sample' | 'rest' | 'cluster';
 
 /** One of each area, and two of clusters. */
-const sample =
+const quick =
   `acks-forms-file administered-origin-file advisories api-life backup-file batches-atomic-file
   consumers-per-subject direct-file groups-overflow messages-get-file mirrors-file monitoring publish-plain-file
   pull-policies-file push-policies-file rare-lists restart sources-file stores-plain streams-file
   r1-consumers-per-subject r3-consumers-per-subject`.split(/\s+/);
 
+/** A single server plays all scenarios. A cluster plays each area with one replica and with three: `r1-pull`, `r3-pull`, and so on. */
+const inClusters: SampleRule<RecordedScenario> = {
+  oneIn: 7,
+  nameOf: ({ name }) => name,
+  areasOf: ({ name }) => [name.split('-', 2).join('-')],
+};
+
 function partOf({ name, isClustered }: RecordedScenario): Part {
-  if (sample.includes(name)) return 'sample';
+  if (quick.includes(name)) return 'sample';
   return isClustered ? 'cluster' : 'rest';
 }
 
@@ -87,7 +70,9 @@ function chosen(): RecordedScenario[] {
 
 /** Registers the tests of one part, of which so many are played at once. */
 export function replayScenarios(part: Part, concurrency: number): void {
-  const scenarios = chosen().filter((one) => partOf(one) === part);
+  const ofPart = chosen().filter((one) => partOf(one) === part);
+  const isNarrowed = process.env.CONFORMANCE_ONLY !== undefined;
+  const scenarios = part === 'cluster' && !isNarrowed ? sample(ofPart, inClusters) : ofPart;
   if (scenarios.length === 0) return void test.skip('the chosen scenarios are in other parts');
   // Each server is ended with this process.
   process.setMaxListeners(10 * concurrency);
@@ -98,7 +83,12 @@ export function replayScenarios(part: Part, concurrency: number): void {
       const compared = recorded.outcomes.filter((outcome) => outcome !== undefined).length;
       test(`jetstream ${recorded.name}: ${compared} recorded steps`, async (t) => {
         if (!(await active)) return t.skip('SKIPPED: JetStream is not active');
-        const differences = await differencesOf(recorded, turns, (text) => t.diagnostic(text));
+        const { failing, unsteady } = pendingOf(recorded.name);
+        const differences = await differencesOf(recorded, turns, {
+          play: () => compareScenario(kind, recorded),
+          isPending: ({ number }) => failing.has(number) || unsteady.has(number),
+          onRepeat: (first) => t.diagnostic(`once: ${recorded.name} ${showDifference(first)}`),
+        });
         t.diagnostic(judge(recorded.name, differences));
       });
     }

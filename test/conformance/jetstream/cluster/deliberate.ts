@@ -20,6 +20,8 @@ const steps: [scenarios: RegExp, steps: string][] = [
   [/^r1-consumers-fields-push$/, '526'],
   // The advisories of a deleted stream
   [/^r3-backup-file$/, '30'],
+  // The error of a source whose origin does not exist
+  [/^r[13]-sources-/, '28'],
 ];
 
 export function isAsOnOneServer(scenario: string, step: number): boolean {

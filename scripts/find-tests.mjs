@@ -1,10 +1,10 @@
 // The test files of the project, the suite of each, and which of them are random.
-import { readdirSync, statSync } from 'node:fs';
-import { join, relative } from 'node:path';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { join, posix, relative } from 'node:path';
 import { root } from './setup.mjs';
 import { slowTests } from './slow-tests.mjs';
 
-export const suites = ['quick', 'slow', 'cluster', 'interop'];
+export const suites = ['quick', 'slow', 'simulated', 'cluster', 'interop'];
 
 /** They begin right after the slow ones. */
 const longer =
@@ -20,11 +20,55 @@ function* walk(dir) {
 
 const endsWith = (name, end) => `/${name}`.endsWith(`/${end}`);
 
+const isTestCode = (name) => /^test\/|\.test\.ts$|\/test-support\//.test(name);
+const textOf = (name) => readFileSync(join(root, name), 'utf8');
+
+/** The file, the test code that it imports directly or indirectly, and the files of the product that these import. */
+function importsOf(name, found = new Set()) {
+  if (found.has(name)) return found;
+  found.add(name);
+  if (!isTestCode(name)) return found;
+  const imports =
+    /^(?:import|export) (?!type )[^;]*?'(\.[^']*\.ts)';|\bimport\('(\.[^']*\.ts)'\)/gm;
+  for (const [, path, late] of textOf(name).matchAll(imports))
+    importsOf(posix.join(posix.dirname(name), path ?? late), found);
+  return found;
+}
+
+/** Signs that a test depends on the machine's time: sockets, processes, threads, the official clients, clocks and timers. */
+const realTime =
+  /'node:(net|tls|https?|child_process|worker_threads|timers)\b|'@nats-io\/transport|performance\.now|Date\.now|setTimeout|\btimeout: \d+_/;
+/** It has a real socket beside the simulated one, for harnesses that show other signs too. */
+const bothKinds = 'test/sim/admin/wires.ts';
+
+/** It runs on simulated time alone, so it does not matter how long it waits for the processor. */
+function isSimulated(name) {
+  const all = [...importsOf(name)];
+  const own = all.filter((one) => isTestCode(one) && one !== bothKinds);
+  return (
+    all.some((one) => one.startsWith('src/platform/sim/')) &&
+    !own.some((one) => realTime.test(textOf(one)))
+  );
+}
+
+/** Whether a test plays only a part of its tables unless WHOLE=1 is set. */
+export const isSampled = (name) => importsOf(name).has('src/base/test-support/sample.ts');
+
 /** Every file is in exactly one. */
 export function suiteOf(name) {
   if (name.endsWith('.interop.test.ts')) return 'interop';
   if (endsWith(name, 'jetstream/replay-cluster.test.ts')) return 'cluster';
-  return slowTests.some((end) => endsWith(name, end)) ? 'slow' : 'quick';
+  if (!slowTests.some((end) => endsWith(name, end))) return 'quick';
+  return isSimulated(name) ? 'simulated' : 'slow';
+}
+
+/** How the runner treats a file; see `runTests`. */
+export function limitsOf(name, isWhole = process.env.WHOLE === '1') {
+  const suite = suiteOf(name);
+  // Simulations give way to all other work in .ci/run.
+  const isLong = isWhole || suite === 'simulated';
+  // The cluster suite is one file, in which a step must not wait for the processor.
+  return { isAlone: suite === 'cluster', msMax: isLong ? 3_000_000 : 600_000 };
 }
 
 function placeOf(name) {

@@ -1,14 +1,16 @@
-// npm run hunt -- [minutes] [tests|sim|replication|fuzz…]: plays what is random in the tests and in .ci/run with fresh seeds, for so
-// many minutes (10). Prints the command that repeats each failure, and ends with 1 if there was any.
+// npm run hunt -- [minutes] [tables|tests|sim|replication|fuzz…]: plays what is random in the tests and in .ci/run with fresh
+// seeds, for so many minutes (10). Before that, `tables` plays once and whole what the tests otherwise sample.
+// Prints the command that repeats each failure, and ends with 1 if there was any.
 import { spawn } from 'node:child_process';
 import { randomInt } from 'node:crypto';
-import { findTests, isRandom, suiteOf } from './find-tests.mjs';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { findTests, isRandom, isSampled, limitsOf, suiteOf } from './find-tests.mjs';
 import { runTests } from './run-tests.mjs';
 import { ensureBuilt, ensureInstalled, root } from './setup.mjs';
 
 const args = process.argv.slice(2);
 const minutes = /^[\d.]+$/.test(args[0] ?? '') ? Number(args.shift()) : 10;
-const end = performance.now() + minutes * 60_000;
 const turnSeconds = 60;
 
 ensureInstalled();
@@ -18,15 +20,33 @@ let randomTests;
 
 async function playTests(seed) {
   if (randomTests === undefined) {
-    const names = findTests().filter((name) => ['quick', 'slow'].includes(suiteOf(name)));
+    const names = findTests().filter((name) =>
+      ['quick', 'slow', 'simulated'].includes(suiteOf(name)),
+    );
     const { pathOf, inputs } = await bundleTests(names);
     randomTests = names
       .filter((name) => isRandom(name, inputs))
-      .map((name) => ({ name, path: pathOf(name) }));
+      .map((name) => ({ name, path: pathOf(name), ...limitsOf(name, true) }));
   }
-  const env = { ...process.env, SEED: String(seed) };
+  const env = { ...process.env, SEED: String(seed), WHOLE: '1' };
   const { failed, flaky } = await runTests(randomTests, { cwd: root, env });
-  return [...failed, ...flaky].map((name) => `SEED=${seed} npm test -- ${name}`);
+  return [...failed, ...flaky].map((name) => `WHOLE=1 SEED=${seed} npm test -- ${name}`);
+}
+
+async function playTables() {
+  const hasReference = existsSync(join(root, '.cache/go-bin/nats-server'));
+  if (!hasReference)
+    console.log('hunt: SKIPPED the tables of the interop suite: run .ci/install first');
+  const names = findTests().filter(
+    (name) => isSampled(name) && (hasReference || suiteOf(name) !== 'interop'),
+  );
+  const { pathOf } = await bundleTests(names);
+  const files = names.map((name) => ({ name, path: pathOf(name), ...limitsOf(name, true) }));
+  const { failed, flaky } = await runTests(files, {
+    cwd: root,
+    env: { ...process.env, WHOLE: '1' },
+  });
+  return [...failed, ...flaky].map((name) => `WHOLE=1 npm test -- ${name}`);
 }
 
 /** A program that takes --seconds and --seed. */
@@ -52,15 +72,18 @@ const parts = {
   replication: (seed) => playProgram('sim', seed, '--only', 'replication'),
   fuzz: (seed) => playProgram('fuzz', seed),
 };
-const unknown = args.find((name) => !Object.hasOwn(parts, name));
+const partNames = ['tables', ...Object.keys(parts)];
+const unknown = args.find((name) => !partNames.includes(name));
 if (unknown !== undefined) {
-  console.error(`no part named "${unknown}"; there are: ${Object.keys(parts).join(' ')}`);
+  console.error(`no part named "${unknown}"; there are: ${partNames.join(' ')}`);
   process.exit(2);
 }
-const wanted = args.length > 0 ? args : Object.keys(parts);
-const failures = [];
+const asked = args.length > 0 ? args : partNames;
+const wanted = asked.filter((name) => name !== 'tables');
+const failures = asked.includes('tables') ? await playTables() : [];
+const end = performance.now() + minutes * 60_000;
 let turns = 0;
-while (performance.now() < end) {
+while (wanted.length > 0 && performance.now() < end) {
   const seed = randomInt(2 ** 30);
   const part = wanted[turns++ % wanted.length];
   console.log(`hunt: ${part}, seed ${seed}`);

@@ -7,11 +7,9 @@
 // and does not fail the run. A recorded session with timers that differed once and was played again is told as REPEATED.
 // `npm test -- --test-name-pattern=…` and other flags go to Node's runner.
 import { spawn } from 'node:child_process';
-import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
+import { sideBySide } from './side-by-side.mjs';
 
-/** Many tests wait more than they compute. */
-const atOnce = Math.max(4, availableParallelism() + 2);
 const fileMsMax = 600_000;
 /** With more the fault is no chance. */
 const retriesMax = 8;
@@ -24,6 +22,8 @@ const firstRunFlags = [
 ];
 /** What test-preload.cjs prints when a file starts a process or opens a socket. */
 const realMark = '# uses real processes or sockets';
+/** What it prints before the file's processor time, in seconds. */
+const timeMark = '# processor time';
 const counters = ['tests', 'pass', 'fail', 'cancelled', 'skipped', 'todo'];
 
 const running = new Set();
@@ -41,7 +41,12 @@ function runFile({ path, msMax = fileMsMax }, { cwd, flags = [], env = process.e
   const child = spawn(process.execPath, [...args, path], {
     cwd,
     // An exception must fail the test, where it would otherwise only close a connection.
-    env: { ...env, TNATSD_EXIT_ON_FAULT: '1', TNATSD_REAL_MARK: realMark },
+    env: {
+      ...env,
+      TNATSD_EXIT_ON_FAULT: '1',
+      TNATSD_REAL_MARK: realMark,
+      TNATSD_TIME_MARK: timeMark,
+    },
     stdio: ['ignore', 'pipe', 'pipe'],
   });
   running.add(child);
@@ -71,7 +76,9 @@ function runFile({ path, msMax = fileMsMax }, { cwd, flags = [], env = process.e
         const why = uncaught === '' ? end : `${end}; something ${uncaught}`;
         output += `not ok 1 - the whole file\n  ---\n  error: '${why}'\n  ...\n`;
       }
-      done({ ok, output, counts, seconds: (performance.now() - began) / 1000 });
+      const [, cpu = 0] = new RegExp(`${timeMark} ([\\d.]+)`).exec(output) ?? [];
+      const seconds = (performance.now() - began) / 1000;
+      done({ ok, output, counts, seconds, cpuSeconds: Number(cpu) });
     });
   });
 }
@@ -88,15 +95,16 @@ function firstErrorOf(output) {
   return `${name}: ${text.trim()}`.slice(0, 400);
 }
 
-function tell(name, { ok, output, counts, seconds }) {
-  const outcome = `${counts.pass} of ${counts.tests}, ${seconds.toFixed(1)} s`;
+function tell(name, { ok, output, counts, seconds, cpuSeconds }) {
+  const outcome = `${counts.pass} of ${counts.tests}, ${seconds.toFixed(1)} s, ${cpuSeconds.toFixed(1)} s of processor time`;
   console.log(`${ok ? 'passed' : 'FAILED'} ${name} (${outcome})`);
   for (const [, text] of output.matchAll(/^ *# once: (.*)/gm)) console.log(`REPEATED ${text}`);
   if (!ok) console.log(output.replace(passed, '').replace(/^ *(#|1\.\.|TAP) .*\n/gm, ''));
 }
 
 /**
- * Runs `files` (a list of { name, path, isAlone?, msMax? }) in `cwd`; `flags` are for Node. Resolves with the names of those
+ * Runs `files` (a list of { name, path, isAlone?, msMax? }) in `cwd`; `flags` are for Node, and `atOnce` limits the files side by side.
+ * Resolves with the names of those
  * that failed, and of those that failed once.
  */
 export async function runTests(files, options) {
@@ -106,17 +114,15 @@ export async function runTests(files, options) {
     for (const name of counters) total[name] += counts[name];
   };
   const began = performance.now();
-  const work = async (left) => {
-    for (let file = left.shift(); file !== undefined; file = left.shift()) {
-      const outcome = await runFile(file, options, firstRunFlags);
-      tell(file.name, outcome);
-      if (outcome.ok) add(outcome);
-      else failed.push({ file, outcome });
-    }
+  const run = async (file) => {
+    const outcome = await runFile(file, options, firstRunFlags);
+    tell(file.name, outcome);
+    if (outcome.ok) add(outcome);
+    else failed.push({ file, outcome });
   };
   const together = files.filter(({ isAlone }) => !isAlone);
-  await Promise.all(Array.from({ length: atOnce }, () => work(together)));
-  await work(files.filter(({ isAlone }) => isAlone));
+  await sideBySide(together, run, options.atOnce);
+  for (const file of files.filter(({ isAlone }) => isAlone)) await run(file);
   const result = { failed: [], flaky: [] };
   for (const { file, outcome } of failed) {
     const again = failed.length > retriesMax ? outcome : await runFile(file, options);

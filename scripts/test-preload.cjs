@@ -53,3 +53,20 @@ if (mark !== undefined) {
     };
   }
 }
+
+// The runner keeps the processor time of each file. Linux adds that of the processes which the file has started and seen end.
+const { TNATSD_TIME_MARK: timeMark } = process.env;
+delete process.env.TNATSD_TIME_MARK;
+if (timeMark !== undefined) {
+  const { readFileSync, writeSync } = require('node:fs');
+  const ticksPerSecond = 100;
+  const childSeconds = () => {
+    if (process.platform !== 'linux') return 0;
+    const fields = readFileSync('/proc/self/stat', 'latin1').split(') ').at(-1).split(' ');
+    return (Number(fields[13]) + Number(fields[14])) / ticksPerSecond;
+  };
+  process.on('exit', () => {
+    const { user, system } = process.cpuUsage();
+    writeSync(2, `${timeMark} ${(user + system) / 1e6 + childSeconds()}\n`);
+  });
+}

@@ -33,6 +33,15 @@ test('tests and hooks belong to their describe', () => {
   assert.match(output, /^passed one \(2 of 2/);
 });
 
+test('the processor time of a file includes the processes that it ran', {
+  skip: process.platform !== 'linux',
+}, () => {
+  const output = outputFor(`import { execFileSync } from 'node:child_process';
+    test('busy', () => void execFileSync(process.execPath, ['-e', 'while (process.cpuUsage().user < 5e5);']));`);
+  const [, seconds] = /^passed one .* ([\d.]+) s of processor time/.exec(output) ?? [];
+  assert.ok(Number(seconds) >= 0.5, output);
+});
+
 const stray = `Promise.reject(new Error('stray')); await new Promise((done) => setTimeout(done, 5));`;
 
 test('an error that nobody catches fails the file, and the second run names the test', () => {

@@ -16,6 +16,13 @@ test('a new file is quick, and no suite is empty', () => {
   assert.deepEqual(new Set(findTests().map(suiteOf)), new Set(suites));
 });
 
+test('a slow file is simulated only if nothing in it or its harness uses the time of the machine', () => {
+  assert.equal(suiteOf('test/replication/crash-while-moving.test.ts'), 'simulated');
+  assert.equal(suiteOf('test/mqtt/across-servers.test.ts'), 'slow');
+  // It has both simulated servers and real processes.
+  assert.equal(suiteOf('test/jetstream/held-limit.test.ts'), 'slow');
+});
+
 test('continuous integration runs each suite once', () => {
   const text = readFileSync(inProject('.ci/run'), 'utf8');
   const calls = text.matchAll(/^step .* npm test --silent(?: -- --suite=([\w,]+))?(?: &)?$/gm);

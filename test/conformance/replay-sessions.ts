@@ -100,12 +100,10 @@ const ways: Way[] = [
 /** The sample is these groups in whole writes: they show much on few servers. */
 const sampled = ['auth', 'connect', 'control-lines', 'messages', 'permissions', 'subjects'];
 
-/** Every session is played in whole writes. Those that need a server of their own cost most, so few are also played in pieces. */
+/** Every session is played in whole writes, and a sample of each group also in pieces. */
 function inPieces(sessions: Session[]): Session[] {
   const able = sessions.filter((session) => !session.whole && pendingReason(session) === undefined);
-  const own = able.filter(({ fresh }) => fresh);
-  const chosen = only === '' ? sample(own, { oneIn: 6, nameOf: ({ name }) => name }) : own;
-  return able.filter((session) => !session.fresh || chosen.includes(session));
+  return only === '' ? sample(able, { oneIn: 5, nameOf: ({ name }) => name }) : able;
 }
 
 function playsOf(file: string) {

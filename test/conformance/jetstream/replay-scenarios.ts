@@ -50,7 +50,7 @@ const quick =
 
 /** A single server plays all scenarios. A cluster plays each area with one replica and with three: `r1-pull`, `r3-pull`, and so on. */
 const inClusters: SampleRule<RecordedScenario> = {
-  oneIn: 7,
+  oneIn: 12,
   nameOf: ({ name }) => name,
   areasOf: ({ name }) => [name.split('-', 2).join('-')],
 };

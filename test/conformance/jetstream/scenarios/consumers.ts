@@ -136,7 +136,7 @@ const updates: Scenario[] = [
     api('CONSUMER.PAUSE.S.C', '{"pause_until":"2090-01-01T00:00:00Z"}'),
     pull('S', 'C', '{"batch":1,"no_wait":true}'),
     pull('S', 'C', '{"batch":1,"expires":100000000}', 250),
-    pull('S', 'C', '{"batch":1,"expires":300000000,"idle_heartbeat":100000000}', 500),
+    pull('S', 'C', '{"batch":1,"expires":2500000000,"idle_heartbeat":1000000000}', 2700),
     api('CONSUMER.PAUSE.S.C', '{}'),
     pull('S', 'C', '{"batch":1,"no_wait":true}'),
     quiet(

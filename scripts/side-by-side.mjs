@@ -1,6 +1,6 @@
 // Decides how many test files run at once. Some compute all the time and others mostly wait, so a fixed number either leaves
 // the processors idle or makes the steps of tests late.
-import { availableParallelism, cpus } from 'node:os';
+import { availableParallelism, cpus, getPriority } from 'node:os';
 
 const processors = availableParallelism();
 /** A container may see the times of processors that it cannot use. */
@@ -11,11 +11,11 @@ const lookEveryMs = 700;
 /** Another file is started when this part of the processors' time was to spare since the last look. */
 const spareMin = 0.35;
 
-/** Time that went to processes with a low priority is to spare too. */
+/** Time that went to processes with a low priority is to spare too, unless the tests are among them. */
 function machineTimes() {
   let [spare, all] = [0, 0];
   for (const { times } of cpus()) {
-    spare += times.idle + times.nice;
+    spare += times.idle + (getPriority() > 0 ? 0 : times.nice);
     all += times.idle + times.nice + times.user + times.sys + times.irq;
   }
   return { spare, all };

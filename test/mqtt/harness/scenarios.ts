@@ -40,7 +40,8 @@ const spoken: Record<BrokerKind, Version[]> = {
   'nats-server': [4],
   mosquitto: [5],
 };
-const scenariosAtOnce = 8;
+/** In a cluster the first login of each scenario's account waits for five replicated streams, so few may begin together. */
+const scenariosAtOnce = (): number => (isClustered() ? 2 : 8);
 
 function playedOn(): BrokerKind[] {
   const kinds = (process.env.MQTT_SERVER ?? 'tnatsd').split(',');
@@ -135,7 +136,7 @@ export function scenarios(
     if (list.length > 0)
       addSuite(
         () =>
-          void describe(`${kind}: ${name}`, { concurrency: scenariosAtOnce }, () =>
+          void describe(`${kind}: ${name}`, { concurrency: scenariosAtOnce() }, () =>
             playAll(kind, list, setup),
           ),
       );

@@ -5,7 +5,6 @@ import { test } from 'node:test';
 import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
 import { encodeCheck } from '../../src/jetstream/replication/check/check-entry.ts';
 import { CheckPace } from '../../src/jetstream/replication/check/check-pace.ts';
-import { verdictOf } from '../../src/jetstream/replication/check/verdict.ts';
 import { MessageRun } from '../../src/jetstream/replication/stream/message-run.ts';
 import { unpack } from '../../src/jetstream/replication/stream/op-pack.ts';
 import { StoreRepair } from '../../src/jetstream/replication/stream/store-repair.ts';
@@ -96,23 +95,6 @@ test('a missing message is noticed, however old, and fetched', async () => {
   await assertRepaired(cluster, n3);
   assert.equal(streamOn(n3).store.state().msgs, 5001);
 });
-
-for (const keeper of ['n1', 'n2']) {
-  test(`two replicas that lack a message do not outvote the third, which is ${keeper}`, async () => {
-    const { cluster, client } = await withStream();
-    await fill(client, 100);
-    await cluster.sleep(120_000);
-    const lacking = cluster.others(cluster.node(keeper));
-    for (const node of lacking)
-      streamReplicaOf(streamOn(node)).store.local.stageRemove(4, 'delete');
-    await client.store('S.x');
-    await cluster.sleep(180_000);
-    for (const node of cluster.nodes) {
-      assert.equal(streamOn(node).store.state().msgs, 101, node.name);
-      assert.equal(ailmentOf(node), undefined);
-    }
-  });
-}
 
 test('what an outvoted replica had is kept in quarantine', async (t) => {
   const { cluster, client, n3 } = await withStream();
@@ -255,33 +237,6 @@ test('a server with many small streams makes about three checks a second', async
   await cluster.sleep(10_000);
   pace.close();
   assert.ok(turns >= 25 && turns <= 35, `${turns} turns`);
-});
-
-test('only a majority of all members outvotes', () => {
-  const verdict = (digests: string): string =>
-    verdictOf(
-      '0',
-      [...digests].map((_, i) => `${i}`),
-      new Map([...digests].flatMap((one, i) => (one === '-' ? [] : [[`${i}`, one] as const]))),
-    );
-  const expected = {
-    aaa: 'equal',
-    'aa-': 'equal',
-    'a--': 'unknown',
-    '-aa': 'unknown',
-    aab: 'outvotes',
-    abb: 'outvoted',
-    abc: 'disputed',
-    'ab-': 'undecided',
-    ab: 'disputed',
-    'abb--': 'undecided',
-    'abbb-': 'outvoted',
-    aabb: 'disputed',
-  };
-  assert.deepEqual(
-    Object.fromEntries(Object.keys(expected).map((digests) => [digests, verdict(digests)])),
-    expected,
-  );
 });
 
 const harms: Record<string, (node: SimJsNode) => Promise<void> | void> = {

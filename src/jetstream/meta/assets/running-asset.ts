@@ -176,6 +176,7 @@ export class RunningAsset implements LocalAsset {
       isPreferred: isOnly || (isMember && (desired?.preferred ?? preferred) === self),
       origin: peers.length > 1 && desired === undefined ? this.origin() : undefined,
       inMemory: store === 'memory',
+      notesSources: this.assignment.kind === 'stream',
       areAll: (members) => this.areAll(members),
       transport: isOnly ? this.quietUntilSnapshot(transport) : transport,
     };

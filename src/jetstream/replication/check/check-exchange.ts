@@ -3,6 +3,7 @@ import { countOf, parseObject, textOf } from '../../../base/foreign-json.ts';
 import type { InternalClient } from '../../../deliver/internal-client.ts';
 import type { Timers } from '../../../platform/clock.ts';
 import { isPeerId, type PeerId } from '../../../raft/words.ts';
+import { decodeSources } from '../driver/copy-sources.ts';
 import { CheckPace } from './check-pace.ts';
 
 export interface CheckReport {
@@ -14,6 +15,8 @@ export interface CheckReport {
   readonly place: number;
   /** Empty: it cannot say. */
   readonly digest: string;
+  /** See `Testimony`. */
+  readonly copiedFrom: readonly PeerId[] | undefined;
 }
 
 const digestLengthMax = 200;
@@ -56,7 +59,8 @@ export class CheckExchange {
 }
 
 function decodeReport(body: Buffer): CheckReport | undefined {
-  const { group, peer, index, place, digest } = parseObject(body.toString('utf8')) ?? {};
+  const { group, peer, index, place, digest, copiedFrom } =
+    parseObject(body.toString('utf8')) ?? {};
   if (!isPeerId(peer) || textOf(digest).length > digestLengthMax) return undefined;
   return {
     group: textOf(group),
@@ -64,5 +68,6 @@ function decodeReport(body: Buffer): CheckReport | undefined {
     index: countOf(index),
     place: countOf(place),
     digest: textOf(digest),
+    copiedFrom: decodeSources(copiedFrom),
   };
 }

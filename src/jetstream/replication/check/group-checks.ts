@@ -1,11 +1,10 @@
 /** The comparison of one group's replicas on this server: as a member, and while it leads. */
-import type { ReplicaParts } from '../replica.ts';
 import type { Check } from './check-entry.ts';
 import { CheckLeader, type CheckPlan } from './check-leader.ts';
 import { type Checked, ReplicaCheck, type ReplicaCheckParts } from './replica-check.ts';
 import type { Verdict } from './verdict.ts';
 
-export type GroupChecksParts = ReplicaCheckParts & Pick<ReplicaParts, 'hasFeature'>;
+export type GroupChecksParts = ReplicaCheckParts;
 
 export abstract class GroupChecks implements Checked {
   abstract readonly label: string;

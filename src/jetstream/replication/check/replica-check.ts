@@ -7,9 +7,18 @@ import type { Timer, Timers } from '../../../platform/clock.ts';
 import type { Logger } from '../../../platform/logger.ts';
 import type { PeerId } from '../../../raft/words.ts';
 import type { RaftGroup } from '../driver/raft-group.ts';
+import type { ReplicaParts } from '../replica.ts';
 import { type Check, decodeCheck } from './check-entry.ts';
 import type { CheckExchange, CheckReport } from './check-exchange.ts';
-import { hasMajority, showsDifference, type Verdict, verdictOf } from './verdict.ts';
+import {
+  type Comparison,
+  hasMajority,
+  isExceeded,
+  showsDifference,
+  type Testimony,
+  type Verdict,
+  verdictOf,
+} from './verdict.ts';
 
 /** A stream or a consumer. */
 export interface Checked {
@@ -27,7 +36,7 @@ export interface Checked {
   onVerdict(verdict: Verdict, check: Check, isSure: boolean): void;
 }
 
-export interface ReplicaCheckParts {
+export interface ReplicaCheckParts extends Pick<ReplicaParts, 'hasFeature'> {
   readonly group: RaftGroup;
   readonly exchange: CheckExchange;
   readonly timers: Timers;
@@ -39,10 +48,12 @@ type Position = Pick<CheckReport, 'index' | 'place'>;
 const keyOf = ({ index, place }: Position): string => `${index} ${place}`;
 
 interface Round {
-  readonly digests: Map<PeerId, string>;
+  readonly reports: Map<PeerId, Testimony>;
   /** Once it is applied here. */
   check?: Check;
   timer?: Timer;
+  /** The version of this member's `CopySources` when it began its digest. */
+  sourcesVersion?: number;
 }
 
 /** For members that are slow, away, or no tnatsd. */
@@ -63,6 +74,9 @@ export class ReplicaCheck {
   private readonly replayedThrough: number;
   /** Of a difference that nobody could decide; said once for each start. */
   private hasWarned = false;
+  private hasWarnedOfExcess = false;
+  /** It could not make a digest for the last check. */
+  private hasMissedDigest = false;
   private wantsCheck = true;
   private readonly stopListening: () => void;
 
@@ -100,69 +114,99 @@ export class ReplicaCheck {
       this.wantsCheck = true;
       return undefined;
     }
+    const { version } = group.sources;
     const digest = this.checked.digest(check);
     if (digest instanceof Promise)
-      return digest.then((made) => this.onDigest(check, position, made));
-    return this.onDigest(check, position, digest);
+      return digest.then((made) => this.onDigest(check, position, version, made));
+    return this.onDigest(check, position, version, digest);
   }
 
-  private onDigest(check: Check, position: Position, digest = ''): undefined {
+  private onDigest(
+    check: Check,
+    position: Position,
+    sourcesVersion: number,
+    digest = '',
+  ): undefined {
     const { exchange, timers, group } = this.parts;
     if (group.isClosed) return;
     const key = keyOf(position);
     const round = this.roundOf(key);
     round.check = check;
+    round.sourcesVersion = sourcesVersion;
     round.timer = timers.after(responseMs, () => this.conclude(key));
     exchange.counts.checks++;
     exchange.pace.spend(1, 0, 0);
     this.notify(position, digest);
+    // A store that was just filled is comparable only after the next entry, which may be this one. It asks once, not for ever.
+    if (digest === '' && !this.hasMissedDigest) this.want();
+    this.hasMissedDigest = digest === '';
   }
 
   private notify(position: Position, digest: string): void {
     const { exchange, group } = this.parts;
-    const report = { group: group.name, peer: exchange.self, ...position, digest };
+    const copiedFrom = group.sources.peers;
+    const report = { group: group.name, peer: exchange.self, ...position, digest, copiedFrom };
     exchange.notify(this.members, report);
     this.onReport(report);
   }
 
   private onReport(report: CheckReport): void {
-    const { peer, index, digest } = report;
+    const { peer, index } = report;
     const key = keyOf(report);
     const { members, rounds } = this;
     if (index === 0) this.checked.onWanted();
     const isOver = index <= this.parts.group.applied && !rounds.has(key);
     if (isOver || !members.includes(peer)) return;
-    const { digests, check } = this.roundOf(key);
-    digests.set(peer, digest);
-    if (check !== undefined && members.every((one) => digests.has(one))) this.conclude(key);
+    const { reports, check } = this.roundOf(key);
+    reports.set(peer, report);
+    if (check !== undefined && members.every((one) => reports.has(one))) this.conclude(key);
   }
 
   private roundOf(key: string): Round {
     const { rounds } = this;
     if (!rounds.has(key) && rounds.size >= roundsMax) this.conclude(rounds.keys().next().value!);
-    if (!rounds.has(key)) rounds.set(key, { digests: new Map() });
+    if (!rounds.has(key)) rounds.set(key, { reports: new Map() });
     return rounds.get(key)!;
   }
 
   private conclude(key: string): void {
-    const { digests, check, timer } = this.rounds.get(key)!;
+    const { reports, check, timer, sourcesVersion } = this.rounds.get(key)!;
     timer?.clear();
     this.rounds.delete(key);
     if (check === undefined) return;
-    const reported = new Map([...digests].filter(([, digest]) => digest !== ''));
-    const verdict = verdictOf(
-      this.parts.exchange.self,
-      this.members,
-      reported,
-      this.checked.hasMore,
-    );
+    const comparison = this.comparisonOf(reports);
+    const verdict = verdictOf(this.parts.exchange.self, comparison);
+    if (verdict === 'equal' && this.members.every((peer) => comparison.testimonies.has(peer)))
+      this.parts.group.sources.clear(sourcesVersion!);
     const isSure = check.isRepeat && this.suspicion === verdict;
     if (showsDifference(verdict)) this.suspicion = verdict;
     else if (check.isRepeat) this.suspicion = undefined;
     if (isSure) this.report(verdict);
+    if (isSure && verdict === 'outvotes') this.reportExcess(comparison);
     if (isSure && verdict === 'disputed') this.dispute = check;
     else if (hasMajority(verdict) && isSameRange(this.dispute, check)) this.dispute = undefined;
     this.checked.onVerdict(verdict, check, isSure);
+  }
+
+  private comparisonOf(reports: ReadonlyMap<PeerId, Testimony>): Comparison {
+    return {
+      members: this.members,
+      testimonies: new Map([...reports].filter(([, { digest }]) => digest !== '')),
+      mayTestify: (peer) => this.parts.hasFeature(peer, 'replica_check'),
+      hasMore: this.checked.hasMore ?? (() => false),
+    };
+  }
+
+  /** An older version believes that more messages always win, so it neither reports nor repairs its copy. */
+  private reportExcess(comparison: Comparison): void {
+    const { logger, exchange } = this.parts;
+    const { digest } = comparison.testimonies.get(exchange.self)!;
+    if (this.hasWarnedOfExcess || !isExceeded(digest, comparison)) return;
+    this.hasWarnedOfExcess = true;
+    logger.warn(
+      `JetStream ${this.checked.label} has messages on another server that the majority of its replicas has deleted. ` +
+        'That server repairs its copy. If it runs tnatsd 0.6.0, it does so only after an upgrade',
+    );
   }
 
   private report(verdict: Verdict): void {

@@ -5,6 +5,7 @@ import { silentLogger } from '../../../platform/logger.ts';
 import { SimRandom } from '../../../platform/sim/sim-random.ts';
 import { SimTime } from '../../../platform/sim/sim-time.ts';
 import { SimTrace } from '../../../platform/sim/sim-trace.ts';
+import { CopySources } from '../driver/copy-sources.ts';
 import { encodeCheck } from './check-entry.ts';
 import type { CheckReport } from './check-exchange.ts';
 import { ReplicaCheck, type ReplicaCheckParts } from './replica-check.ts';
@@ -19,7 +20,14 @@ function play(rounds: readonly Round[]): { sure: string[]; errors: number } {
   let report: (report: CheckReport) => void = () => {};
   let digests = '';
   const parts = {
-    group: { name: 'G', isCurrent: true, applied: 0, core: { lastIndex: 0, members: { peers } } },
+    group: {
+      name: 'G',
+      isCurrent: true,
+      applied: 0,
+      core: { lastIndex: 0, members: { peers } },
+      sources: new CopySources([]),
+    },
+    hasFeature: () => true,
     exchange: {
       self: 'self',
       counts: { checks: 0, differences: 0 },
@@ -43,7 +51,14 @@ function play(rounds: readonly Round[]): { sure: string[]; errors: number } {
     digests = round.slice(-peers.length);
     void member.apply(encodeCheck({ first: 1, last: 9, passNext: undefined, isRepeat }), index);
     for (const other of [1, 2])
-      report({ group: 'G', peer: peers[other]!, index, place: 0, digest: digests[other]! });
+      report({
+        group: 'G',
+        peer: peers[other]!,
+        index,
+        place: 0,
+        digest: digests[other]!,
+        copiedFrom: [],
+      });
   }
   return outcome;
 }

@@ -15,6 +15,8 @@ export interface RaftGroupRules {
   readonly isPreferred?: boolean;
   /** Log and snapshot end with the process. */
   readonly inMemory?: boolean;
+  /** The member remembers whom it has copied data from (`CopySources`). */
+  readonly notesSources?: boolean;
   /** Whether these are all who are to hear the leader: a learner knows of it only by real heartbeats. */
   readonly areAll?: (members: readonly PeerId[]) => boolean;
   /** Whom a leader hands over to if it can. Leaf nodes do not lead the meta group. */

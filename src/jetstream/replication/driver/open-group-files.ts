@@ -25,12 +25,13 @@ export interface GroupStore {
 
 const blockBytesMax = { meta: 1 << 20, others: 4 << 20 } as const;
 
-const pathOf = ({ accountName }: GroupStore, name: string): string =>
+/** Relative to the store directory. */
+export const groupPathOf = ({ accountName }: GroupStore, name: string): string =>
   `${accountName}/${storeNames.groups}/${name}`;
 
 /** Where damaged files of the group are kept. */
 export const groupQuarantine = (store: GroupStore, name: string): string =>
-  `${store.storeDir}.quarantine/${pathOf(store, name)}`;
+  `${store.storeDir}.quarantine/${groupPathOf(store, name)}`;
 
 /** Makes them if they are not there. Rejects with the error of the disk. */
 export function openGroupFiles(
@@ -38,7 +39,7 @@ export function openGroupFiles(
   { name, inMemory, writes }: { name: string; inMemory: boolean; writes: StagedWrites },
 ): Promise<{ files: GroupFiles; found: FoundGroup }> {
   const { disk, clock, random, storeDir, encryption } = store;
-  const path = pathOf(store, name);
+  const path = groupPathOf(store, name);
   return GroupFiles.open({
     disk,
     clock,
@@ -59,7 +60,7 @@ export async function openFormerLog(
   store: GroupStore,
   name: string,
 ): Promise<FormerLog | undefined> {
-  if ((await store.disk.stat(`${store.storeDir}/${pathOf(store, name)}`)) === undefined)
+  if ((await store.disk.stat(`${store.storeDir}/${groupPathOf(store, name)}`)) === undefined)
     return undefined;
   const writes = new StagedWrites(store.committer, store.timers);
   try {

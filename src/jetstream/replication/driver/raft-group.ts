@@ -25,6 +25,7 @@ import { Condition } from '../../context/condition.ts';
 import { ApplyQueue } from './apply-queue.ts';
 import { CatchUps } from './catch-ups.ts';
 import { CommitPace } from './commit-pace.ts';
+import type { CopySources } from './copy-sources.ts';
 import { FormerLog } from './former-log.ts';
 import type { GroupBudgets } from './group-budgets.ts';
 import type { RaftGroupRules } from './group-rules.ts';
@@ -56,6 +57,15 @@ export interface RaftGroupHost {
   onClosed(group: RaftGroup): void;
 }
 
+interface OpenedGroup {
+  readonly files: GroupFiles;
+  readonly found: FoundGroup;
+  readonly machine: StateMachine;
+  readonly sources: CopySources;
+}
+
+/** The reason for which a stream stands aside while it fetches messages from other members. */
+const fetchingReason = 'lacks messages';
 /** A follower is current when it has heard its leader within. */
 const currentMs = 2500;
 /** After so many shared heartbeats comes a real one, for whoever listens unknown. */
@@ -67,6 +77,7 @@ export class RaftGroup implements Sleeper {
   readonly core: RaftCore;
   readonly snapshots: GroupSnapshots;
   readonly queue: ApplyQueue;
+  readonly sources: CopySources;
   /** Notified after each step of the core, and when more is applied. */
   readonly changes: Condition;
   /** Of the monotonic clock. */
@@ -111,13 +122,14 @@ export class RaftGroup implements Sleeper {
   constructor(
     host: RaftGroupHost,
     rules: RaftGroupRules,
-    { files, found, machine }: { files: GroupFiles; found: FoundGroup; machine: StateMachine },
+    { files, found, machine, sources }: OpenedGroup,
   ) {
     const { self, random, scheduler, timers } = host;
     this.name = rules.name;
     this.host = host;
     this.rules = rules;
     this.files = files;
+    this.sources = sources;
     this.changes = new Condition(host);
     this.machine = machine;
     this.openedMs = host.clock.monotonicMs();
@@ -409,6 +421,10 @@ export class RaftGroup implements Sleeper {
     const { core, files, queue } = this;
     const { truncateTo, hardState, install, append, applyThrough } = core.effects;
     invariant(applyThrough <= core.lastIndex, 'only what the log has is committed');
+    // Without a leader, any member may send the messages.
+    if (core.isInDoubt) this.sources.note('');
+    else if (install !== undefined || this.abstains.has(fetchingReason))
+      this.sources.note(core.leader);
     if (truncateTo >= 0) {
       invariant(truncateTo >= queue.applied || !core.applies, 'what is applied stays in the log');
       files.log.truncate(truncateTo);
@@ -507,6 +523,7 @@ export class RaftGroup implements Sleeper {
     const { name, files, core, applied } = this;
     invariant(this.isClosed, 'a former log does not change');
     this.host.ledger.forget(name);
+    this.sources.discard();
     return new FormerLog(name, files, { lastIndex: core.lastIndex, applied });
   }
 
@@ -514,6 +531,7 @@ export class RaftGroup implements Sleeper {
   async destroy(): Promise<void> {
     await this.end();
     this.host.ledger.forget(this.name);
+    this.sources.discard();
     await this.files.destroy();
   }
 

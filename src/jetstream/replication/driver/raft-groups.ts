@@ -6,6 +6,7 @@ import type { PeerId } from '../../../raft/words.ts';
 import { storeNames } from '../../../store/format/meta-files.ts';
 import { PromiseLedger } from '../../../store/raft/promise-ledger.ts';
 import { StagedWrites } from '../../../store/raft/staged-writes.ts';
+import { CopySources } from './copy-sources.ts';
 import type { FormerLog } from './former-log.ts';
 import { GroupBudgets } from './group-budgets.ts';
 import type { RaftGroupRules } from './group-rules.ts';
@@ -92,7 +93,8 @@ export class RaftGroups {
           'until this server has caught up. Until then, the group elects a leader only with a majority of the other servers, or with the votes of all servers',
       );
     }
-    const group = new RaftGroup(host, rules, { files: opened.files, found, machine });
+    const sources = await this.openSources(rules, host.writes);
+    const group = new RaftGroup(host, rules, { files: opened.files, found, machine, sources });
     if (found.isDamaged) {
       this.parts.logger.error(
         `Raft group ${name} has a damaged log or snapshot, which is kept in ${groupQuarantine(this.parts, name)}: the group will be repaired from its peers`,
@@ -101,6 +103,12 @@ export class RaftGroups {
     this.all.set(name, group);
     if (this.isLeaving) void group.abstain('leaving');
     return group;
+  }
+
+  private async openSources(rules: RaftGroupRules, writes: StagedWrites): Promise<CopySources> {
+    if (rules.notesSources !== true) return new CopySources(undefined);
+    if (rules.inMemory === true) return new CopySources([]);
+    return CopySources.open(this.parts, rules.name, writes);
   }
 
   /** The log of a group that is not open. Undefined: this server has none. Rejects with the error of the disk. */

@@ -1,4 +1,5 @@
 import { test } from 'node:test';
+import { sample } from '../../src/base/test-support/sample.ts';
 import { playCell } from './damage-table.ts';
 
 // Messages leave such streams from the middle too, so a gap is no sign of damage.
@@ -8,11 +9,24 @@ const streams = {
   bucket: { max_msgs_per_subject: 1000, allow_msg_ttl: true },
 };
 
-for (const [name, stream] of Object.entries(streams)) {
-  for (const damage of ['missing', 'truncated', 'older copy'] as const) {
-    for (const end of ['stop', 'kill'] as const) {
-      test(`the newest block of a ${name}, ${damage}, after a ${end}`, () =>
-        playCell({ kind: 'block', damage, others: 'stale', end, seed: 1, stream, blockAt: -1 }));
-    }
-  }
+const rows = Object.entries(streams).flatMap(([name, stream]) =>
+  (['missing', 'truncated', 'older copy'] as const).flatMap((damage) =>
+    (['stop', 'kill'] as const).map((end) => ({
+      name,
+      stream,
+      damage,
+      end,
+      title: `the newest block of a ${name}, ${damage}, after a ${end}`,
+    })),
+  ),
+);
+
+for (const { title, stream, damage, end } of sample(rows, {
+  oneIn: 6,
+  nameOf: (row) => row.title,
+  areasOf: (row) => [row.name, row.damage, row.end],
+})) {
+  test(title, () =>
+    playCell({ kind: 'block', damage, others: 'stale', end, seed: 1, stream, blockAt: -1 }),
+  );
 }

@@ -1,6 +1,8 @@
 /** Leaf nodes that are a part of their hub's JetStream, on simulated time. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { sample } from '../../src/base/test-support/sample.ts';
+import { damageFile, damages, filesOfKind } from '../sim/replication/damage.ts';
 import { SimJsCluster, type SimJsClusterOptions } from './harness/sim-js-cluster.ts';
 import { addressOf, type SimJsNode } from './harness/sim-js-node.ts';
 import {
@@ -57,6 +59,26 @@ for (const [shape, count, place] of [
       { jetstream: count === 1 ? '' : 'domain: ALL' },
     );
     await playExtension(cluster, leafs, place);
+  });
+}
+
+// The older copy of this file is no file, which is the same as a missing one.
+const extensionRows = damages.filter((damage) => damage !== 'older copy');
+
+for (const damage of sample(extensionRows, { oneIn: 4, nameOf: (row) => `extension, ${row}` })) {
+  test(`a leaf node extends its hub again after damage to extension.tnatsd: ${damage}`, async () => {
+    const { cluster, leafs } = await hubWith(3);
+    const [leaf] = leafs;
+    await cluster.startAll();
+    await untilJoined(cluster, leafs, 6);
+    await leaf.stop();
+    damageFile(leaf, filesOfKind(leaf, 'extension')[0]!, damage, new Map());
+    await leaf.start();
+    await untilJoined(cluster, leafs, 6);
+    await placeStream(cluster, cluster.client(leaf), 'S', {});
+    await leaf.stop();
+    const file = leaf.disk.readFileSync(filesOfKind(leaf, 'extension')[0]!);
+    assert.deepEqual(JSON.parse(file.toString()), { extended: true, own: [] });
   });
 }
 

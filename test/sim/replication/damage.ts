@@ -1,4 +1,5 @@
 /** The storage faults that a cluster is to survive on one server: which files there are, and what can happen to them. */
+import { kindOfPath, patternOf, type StoreFileKind } from '../../../src/store/store-files.ts';
 import type { SimJsNode } from '../../replication/harness/sim-js-node.ts';
 import { simStoreDir } from '../../replication/harness/sim-js-node.ts';
 
@@ -11,26 +12,36 @@ export const damageable = {
   block: /\/streams\/.*\.blk$/,
 } as const;
 
-/** The rows of the table in src/jetstream/replication/README.md. */
-export const fileKinds = {
-  journal: /\/\.tnatsd\/\d+\.journal$/,
-  'Raft log': /\/_js_\/.*\.blk$/,
-  'term and vote': /\/tav\.idx$/,
-  snapshot: /\/snap\.[\d.]+$/,
-  'members and marks': /\/_js_\/.*\/(peers|commit|tnatsd)\.idx$/,
-  block: /\/streams\/.*\.blk$/,
-  index: /\/streams\/.*\/(index|tnatsd|msgids)\.db$/,
-  'stream definition': /\/streams\/[^/]+\/meta\.(inf|sum)$/,
-  'consumer definition': /\/obs\/[^/]+\/meta\.(inf|sum)$/,
-  'consumer state': /\/o\.dat$/,
-  'key of a Raft group': /\/_js_\/[^/]+\/meta\.key$/,
-  'other keys': /\/(streams\/.*\/meta|\d+)\.key$/,
-  bookkeeping: /\/(journal|promises|members|owner|tombstones)\.tnatsd$/,
-} as const;
+/** The kinds that any replicated stream with a consumer has, or gets by encryption. Random faults draw from these. */
+const commonKinds = [
+  'journal',
+  'witness',
+  'ledger',
+  'remembered peers',
+  'Raft log',
+  'term and vote',
+  'snapshot',
+  'members',
+  'key of a Raft group',
+  'key of a Raft log',
+  'commit index',
+  'stream definition',
+  'stream keys',
+  'block',
+  'index',
+  'index companion',
+  'stream owner',
+  'consumer definition',
+  'consumer state',
+] as const satisfies StoreFileKind[];
+
+export const fileKinds = Object.fromEntries(
+  commonKinds.map((kind) => [kind, patternOf(kind)]),
+) as Record<FileKind, RegExp>;
 
 export const damages = ['bit flip', 'truncated', 'emptied', 'missing', 'older copy'] as const;
 
-export type FileKind = keyof typeof fileKinds;
+export type FileKind = (typeof commonKinds)[number];
 export type Damage = (typeof damages)[number];
 /** The content of every file of a store. */
 export type StoreCopy = ReadonlyMap<string, Buffer>;
@@ -41,12 +52,16 @@ export function copyStore(node: SimJsNode): StoreCopy {
   return new Map(filesOf(node).map((path) => [path, Buffer.from(node.disk.readFileSync(path))]));
 }
 
+/** The files of a store that src/store/store-files.ts has no row for. */
+export const unknownFilesOf = (node: SimJsNode): string[] =>
+  filesOf(node).filter((path) => kindOfPath(path) === undefined);
+
 /** Segments of the journal are padded with zeros, where damage does no harm. */
 const usedBytesOf = (bytes: Buffer): number => bytes.findLastIndex((byte) => byte !== 0) + 1;
 
-export function filesOfKind(node: SimJsNode, kind: FileKind): string[] {
+export function filesOfKind(node: SimJsNode, kind: StoreFileKind): string[] {
   const isUsed = (path: string): boolean => usedBytesOf(node.disk.readFileSync(path)) > 0;
-  return filesOf(node).filter((path) => fileKinds[kind].test(path) && isUsed(path));
+  return filesOf(node).filter((path) => kindOfPath(path) === kind && isUsed(path));
 }
 
 /** The server is down. A file that `older` does not have yet is missing in that copy. */

@@ -1,0 +1,143 @@
+/**
+ * Every kind of file below `<store_dir>/jetstream`: where it is, how it is protected, and what its loss or damage does.
+ * The damage tests (test/replication/damage-scenes.ts) and the manual (docs/SAFETY.md) are made from this table, and a
+ * test fails when a store or the source has a file that is not in it. So a new file begins with a row here.
+ */
+import { newSuffix, stagedSuffix, temporarySuffix } from './format/meta-files.ts';
+
+/** A word in angle brackets stands for one name or number, and `*` for any path. */
+export const storeFolders = {
+  store: '',
+  system: '<system account>/',
+  group: '<system account>/_js_/<group>/',
+  meta: '<system account>/_js_/_meta_/',
+  stream: '<account>/streams/<stream>/',
+  consumer: '<account>/streams/<stream>/obs/<consumer>/',
+} as const;
+
+export interface StoreFile {
+  readonly folder: keyof typeof storeFolders;
+  readonly names: readonly string[];
+  /** What it holds, in a few words. */
+  readonly holds: string;
+  /** `nats-server` is that server's format. It ignores the files in the other formats. */
+  readonly format: 'nats-server' | 'binary' | 'JSON' | 'mark';
+  readonly hasChecksum: boolean;
+  /** What happens if it has a flipped bit, or is truncated, emptied, missing or an older copy. */
+  readonly effect: string;
+}
+
+const inDoubt = 'The member is in doubt.';
+const rebuilt = 'It is rebuilt from the blocks.';
+const fromHeaders =
+  'A file that is missing or cannot be decoded is rebuilt from the headers of the messages.';
+
+// biome-ignore format: a table
+export const storeFiles = {
+  journal: { folder: 'store', names: ['.tnatsd/<n>.journal'], holds: 'the newest changes', format: 'binary', hasChecksum: true,
+    effect: 'The lost changes are logged. In a cluster, the members of all groups are in doubt.' },
+  'damaged journal': { folder: 'store', names: ['.tnatsd/<n>.journal.damaged'], holds: 'a damaged journal, for inspection', format: 'binary', hasChecksum: true,
+    effect: 'Nothing happens, because it is never read.' },
+  witness: { folder: 'store', names: ['journal.tnatsd'], holds: 'where the journal ends', format: 'binary', hasChecksum: true,
+    effect: 'The next start cannot notice a shortened journal.' },
+  lock: { folder: 'store', names: ['.tnatsd.lock/<claim>', '.tnatsd.lock.<id>/<claim>'], holds: 'which server has the store', format: 'mark', hasChecksum: false,
+    effect: 'A stopped server does not need it. Do not remove it while the server runs.' },
+
+  ledger: { folder: 'system', names: ['promises.tnatsd'], holds: 'the term, vote and committed index of each group', format: 'JSON', hasChecksum: true,
+    effect: 'The next start cannot notice a shortened Raft log or a lost vote.' },
+  'remembered peers': { folder: 'system', names: ['members.tnatsd'], holds: 'the names and features of the other servers', format: 'JSON', hasChecksum: false,
+    effect: 'A server that is down has no name and no features until it returns.' },
+
+  'Raft log': { folder: 'group', names: ['msgs/<n>.blk'], holds: 'the Raft log', format: 'nats-server', hasChecksum: true, effect: inDoubt },
+  'term and vote': { folder: 'group', names: ['tav.idx'], holds: 'the term and the vote', format: 'nats-server', hasChecksum: false,
+    effect: 'If `promises.tnatsd` knows more, the member takes its term and vote, and is in doubt.' },
+  snapshot: { folder: 'group', names: ['snapshots/snap.<term>.<index>'], holds: 'the state before the log', format: 'nats-server', hasChecksum: true, effect: inDoubt },
+  members: { folder: 'group', names: ['peers.idx'], holds: 'the members of the group', format: 'nats-server', hasChecksum: false,
+    effect: 'It is rebuilt from the snapshot, the assignment and the leader.' },
+  marks: { folder: 'group', names: ['tnatsd.idx'], holds: 'whether the member is joining or in doubt', format: 'JSON', hasChecksum: false,
+    effect: 'If it cannot be decoded, the member is in doubt. If it is missing, the member is not.' },
+  'copy sources': { folder: 'group', names: ['copied.tnatsd'], holds: 'whom a replica has copied since all were last equal', format: 'JSON', hasChecksum: false,
+    effect: 'If it cannot be decoded, the replica is not [independent](REPLICATION.md#equal-replicas). If it is missing, the replica counts as independent.' },
+  'group definition': { folder: 'group', names: ['meta.inf', 'meta.sum'], holds: 'a definition that nats-server expects', format: 'nats-server', hasChecksum: true,
+    effect: 'tnatsd does not need its content.' },
+  'index of a Raft log': { folder: 'group', names: ['msgs/index.db'], holds: 'an index that nats-server has left', format: 'nats-server', hasChecksum: true,
+    effect: 'tnatsd does not need it.' },
+  'key of a Raft group': { folder: 'group', names: ['meta.key'], holds: 'the key of the definition', format: 'nats-server', hasChecksum: true, effect: 'It is replaced.' },
+  'key of a Raft log': { folder: 'group', names: ['msgs/<n>.key'], holds: 'the key of one block of the log', format: 'nats-server', hasChecksum: true, effect: inDoubt },
+
+  'commit index': { folder: 'meta', names: ['commit.idx'], holds: 'how far the log is committed', format: 'nats-server', hasChecksum: true,
+    effect: 'The server learns it from the meta leader.' },
+  tombstones: { folder: 'meta', names: ['tombstones.tnatsd'], holds: 'which streams and consumers were deleted or moved', format: 'JSON', hasChecksum: false,
+    effect: 'The server asks the others. Files whose deletion nobody remembers go to quarantine.' },
+  extension: { folder: 'meta', names: ['extension.tnatsd'], holds: 'whether a leaf node extends its hub', format: 'JSON', hasChecksum: false,
+    effect: 'The server finds it out again, and may need its hub or all servers of its cluster for that.' },
+
+  'stream definition': { folder: 'stream', names: ['meta.inf', 'meta.sum'], holds: 'the configuration', format: 'nats-server', hasChecksum: true,
+    effect: 'A replica goes to quarantine, and is fetched again. A stream with one replica is offline.' },
+  'stream keys': { folder: 'stream', names: ['meta.key', 'msgs/<n>.key'], holds: 'the keys of the definition and of each block', format: 'nats-server', hasChecksum: true,
+    effect: 'The file that the key belongs to counts as damaged.' },
+  block: { folder: 'stream', names: ['msgs/<n>.blk'], holds: 'the messages', format: 'nats-server', hasChecksum: true,
+    effect: 'A replica does not serve until it has fetched the lost messages. A stream with one replica [reports the loss](JETSTREAM.md#damage-and-full-disks).' },
+  index: { folder: 'stream', names: ['msgs/index.db'], holds: 'the state of all blocks and subjects', format: 'nats-server', hasChecksum: true, effect: rebuilt },
+  'index companion': { folder: 'stream', names: ['msgs/tnatsd.db'], holds: 'what `index.db` lacks for a fast start', format: 'binary', hasChecksum: true, effect: rebuilt },
+  'gone messages': { folder: 'stream', names: ['msgs/tnatsd-gone.db'], holds: 'which messages were removed', format: 'binary', hasChecksum: true,
+    effect: 'Messages that limits have removed may return when the index is rebuilt. A replica is then corrected by the other two.' },
+  TTLs: { folder: 'stream', names: ['msgs/thw.db'], holds: 'when messages with a TTL expire', format: 'nats-server', hasChecksum: false,
+    effect: `${fromHeaders} A flipped bit can make a message expire at the wrong time. A replica is then corrected by the other two.` },
+  schedules: { folder: 'stream', names: ['msgs/sched.db'], holds: 'when scheduled messages are due', format: 'nats-server', hasChecksum: false,
+    effect: `${fromHeaders} A flipped bit can change or lose a schedule.` },
+  'source positions': { folder: 'stream', names: ['sources.db'], holds: 'how far each source was read', format: 'nats-server', hasChecksum: false,
+    effect: `${fromHeaders} A flipped bit can make a stream with one replica skip or repeat messages of a source.` },
+  'message ids': { folder: 'stream', names: ['msgids.db'], holds: 'the ids of the duplicate window', format: 'binary', hasChecksum: true, effect: rebuilt },
+  'stream owner': { folder: 'stream', names: ['owner.tnatsd'], holds: 'the assignment and the Raft group of the files', format: 'JSON', hasChecksum: false,
+    effect: 'The server [compares the files with the assignment](QUARANTINE.md#a-server-that-was-away).' },
+  'configuration index': { folder: 'stream', names: ['config.tnatsd'], holds: 'the last entry of the log that changed the configuration', format: 'JSON', hasChecksum: false,
+    effect: 'A start applies the configurations in the log again.' },
+  correction: { folder: 'stream', names: ['correction.tnatsd'], holds: 'removals that are due after a catch-up', format: 'binary', hasChecksum: true,
+    effect: 'The replica may keep removed messages, and is then corrected by the other two.' },
+  'repair marks': { folder: 'stream', names: ['damaged.tnatsd', 'outvoted.tnatsd'], holds: 'that the replica is to be repaired', format: 'mark', hasChecksum: false,
+    effect: 'Only its presence counts. Without it, the replica serves until a comparison finds the difference.' },
+  'loss mark': { folder: 'stream', names: ['lost.tnatsd'], holds: 'that a stream with one replica has lost messages', format: 'mark', hasChecksum: false,
+    effect: 'Only its presence counts. Without it, the finding `stream_damaged` ends.' },
+  'restore mark': { folder: 'stream', names: ['restore.unfinished'], holds: 'that a restore, move or removal is under way', format: 'mark', hasChecksum: false,
+    effect: 'Only its presence counts. Without it, a start takes the incomplete folder for a stream.' },
+  unfinished: { folder: 'stream', names: ['msgs/<n>.new', 'damaged.msgs/*', '__new_msgs__/*', '__msgs__/*', 'batches/*'], holds: 'a compaction, repair, purge or atomic batch that is under way', format: 'nats-server', hasChecksum: true,
+    effect: 'The server finishes or discards that work.' },
+
+  'consumer definition': { folder: 'consumer', names: ['meta.inf', 'meta.sum'], holds: 'the configuration', format: 'nats-server', hasChecksum: true,
+    effect: 'A replica is rebuilt from the assignment and the Raft log. A consumer with one replica is offline.' },
+  'consumer key': { folder: 'consumer', names: ['meta.key'], holds: 'the key of the definition and the state', format: 'nats-server', hasChecksum: true,
+    effect: 'The definition counts as damaged.' },
+  'consumer state': { folder: 'consumer', names: ['o.dat'], holds: 'what was delivered and acknowledged', format: 'nats-server', hasChecksum: false,
+    effect: 'A replica is rebuilt from its snapshot and Raft log. A consumer with one replica loses that state.' },
+  'consumer owner': { folder: 'consumer', names: ['owner.tnatsd'], holds: 'the Raft group of the files', format: 'JSON', hasChecksum: false,
+    effect: 'The assignment names the group.' },
+} as const satisfies Record<string, StoreFile>;
+
+export type StoreFileKind = keyof typeof storeFiles;
+
+export const storeFileKinds = Object.keys(storeFiles) as StoreFileKind[];
+
+/** Returns a pattern for the whole paths of this kind of file, in any store. */
+export function patternOf(kind: StoreFileKind): RegExp {
+  const { folder, names } = storeFiles[kind];
+  const sourceOf = (text: string): string =>
+    text
+      .replaceAll('.', '\\.')
+      .replaceAll('*', '.+')
+      .replaceAll(/<(n|term|index)>/g, '\\d+')
+      .replaceAll(/<[\w ]+>/g, '[^/]+');
+  return new RegExp(
+    `/jetstream/${sourceOf(storeFolders[folder])}(${names.map(sourceOf).join('|')})$`,
+  );
+}
+
+const patterns = storeFileKinds.map((kind) => [kind, patternOf(kind)] as const);
+
+/** A file that is about to replace another one has that name and a suffix. Undefined: the table does not know the path. */
+export function kindOfPath(path: string): StoreFileKind | undefined {
+  const kind = patterns.find(([, pattern]) => pattern.test(path))?.[0];
+  const suffix = [temporarySuffix, newSuffix, stagedSuffix].find((one) => path.endsWith(one));
+  if (kind !== undefined || suffix === undefined) return kind;
+  return kindOfPath(path.slice(0, -suffix.length)) && 'unfinished';
+}

@@ -74,6 +74,9 @@ function overlookProposals(patches: Patches): void {
   patches.around(ReplicatedStore, 'stagedSubjectSequence', ({ local }, _, subject) =>
     local.stagedSubjectSequence(subject),
   );
+  patches.around(ReplicatedStore, 'stagedMatch', ({ local }, _, filter) =>
+    local.stagedMatch(filter),
+  );
 }
 
 export const sabotages: readonly Sabotage[] = [

@@ -44,6 +44,13 @@ export class OrderedConfig extends AppliedConfig<OrderedConfigParts> {
     super(parts, parts.group.name);
   }
 
+  /** The file has no checksum. An index beyond a sound log is damage, and would make this member skip later changes. */
+  override async open(): Promise<void> {
+    await super.open();
+    const { lastIndex, isInDoubt } = this.parts.group.core;
+    if (this.files.index > lastIndex && !isInDoubt) this.files.index = 0;
+  }
+
   /** This server's clock says when messages expire: it leads, or its leader does not say so, and it lags in nothing. */
   get expiresByClock(): boolean {
     const { group, stream, store } = this.parts;

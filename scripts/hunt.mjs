@@ -29,8 +29,8 @@ async function playTests(seed) {
       .map((name) => ({ name, path: pathOf(name), ...limitsOf(name, true) }));
   }
   const env = { ...process.env, SEED: String(seed), WHOLE: '1' };
-  const { failed, flaky } = await runTests(randomTests, { cwd: root, env });
-  return [...failed, ...flaky].map((name) => `WHOLE=1 SEED=${seed} npm test -- ${name}`);
+  const { failed } = await runTests(randomTests, { cwd: root, env });
+  return failed.map((name) => `WHOLE=1 SEED=${seed} npm test -- ${name}`);
 }
 
 async function playTables() {
@@ -42,11 +42,11 @@ async function playTables() {
   );
   const { pathOf } = await bundleTests(names);
   const files = names.map((name) => ({ name, path: pathOf(name), ...limitsOf(name, true) }));
-  const { failed, flaky } = await runTests(files, {
+  const { failed } = await runTests(files, {
     cwd: root,
     env: { ...process.env, WHOLE: '1' },
   });
-  return [...failed, ...flaky].map((name) => `WHOLE=1 npm test -- ${name}`);
+  return failed.map((name) => `WHOLE=1 npm test -- ${name}`);
 }
 
 /** A program that takes --seconds and --seed. */

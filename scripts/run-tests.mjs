@@ -1,10 +1,7 @@
 // Runs test files, each in a process of its own and some at a time. Prints a line for each, everything for one that
-// fails, and the sum as Node's own runner does. What fails runs once more at the end, alone, to name the test at fault.
-// A simulated or unit test has failed whatever that run shows. A file that uses real processes or sockets, and passes then, is told as
-//
-//   FLAKY <file>: <first error>
-//
-// and does not fail the run. A recorded session with timers that differed once and was played again is told as REPEATED.
+// fails, and the sum as Node's own runner does. A file that fails has failed. It runs once more at the end, alone, only to name the
+// test at fault and to show whether the failure needs the load of other files.
+// A recorded session with timers that differed once and was played again is reported as REPEATED.
 // `npm test -- --test-name-pattern=…` and other flags go to Node's runner.
 import { spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
@@ -20,9 +17,7 @@ const firstRunFlags = [
   `--require=${fileURLToPath(new URL('test-preload.cjs', import.meta.url))}`,
   '--min-semi-space-size=16',
 ];
-/** What test-preload.cjs prints when a file starts a process or opens a socket. */
-const realMark = '# uses real processes or sockets';
-/** What it prints before the file's processor time, in seconds. */
+/** What test-preload.cjs prints before the file's processor time, in seconds. */
 const timeMark = '# processor time';
 const counters = ['tests', 'pass', 'fail', 'cancelled', 'skipped', 'todo'];
 
@@ -44,7 +39,6 @@ function runFile({ path, msMax = fileMsMax }, { cwd, flags = [], env = process.e
     env: {
       ...env,
       TNATSD_EXIT_ON_FAULT: '1',
-      TNATSD_REAL_MARK: realMark,
       TNATSD_TIME_MARK: timeMark,
     },
     stdio: ['ignore', 'pipe', 'pipe'],
@@ -104,8 +98,7 @@ function tell(name, { ok, output, counts, seconds, cpuSeconds }) {
 
 /**
  * Runs `files` (a list of { name, path, isAlone?, msMax? }) in `cwd`; `flags` are for Node, and `atOnce` limits the files side by side.
- * Resolves with the names of those
- * that failed, and of those that failed once.
+ * Resolves with the names of those that failed.
  */
 export async function runTests(files, options) {
   const total = Object.fromEntries(counters.map((name) => [name, 0]));
@@ -117,24 +110,21 @@ export async function runTests(files, options) {
   const run = async (file) => {
     const outcome = await runFile(file, options, firstRunFlags);
     tell(file.name, outcome);
-    if (outcome.ok) add(outcome);
-    else failed.push({ file, outcome });
+    add(outcome);
+    if (!outcome.ok) failed.push({ file, outcome });
   };
   const together = files.filter(({ isAlone }) => !isAlone);
   await sideBySide(together, run, options.atOnce);
   for (const file of files.filter(({ isAlone }) => isAlone)) await run(file);
-  const result = { failed: [], flaky: [] };
-  for (const { file, outcome } of failed) {
-    const again = failed.length > retriesMax ? outcome : await runFile(file, options);
-    if (again !== outcome) tell(`${file.name}, once more and alone`, again);
-    const isForgiven = again.ok && outcome.output.includes(realMark);
-    add(again.ok && !isForgiven ? outcome : again);
-    if (isForgiven) console.log(`FLAKY ${file.name}: ${firstErrorOf(outcome.output)}`);
-    else if (again.ok)
-      console.log(`FAILED ${file.name}: it has no processes or sockets, so its first run counts`);
-    (isForgiven ? result.flaky : result.failed).push(file.name);
+  for (const { file, outcome } of failed.length > retriesMax ? [] : failed) {
+    const again = await runFile(file, options);
+    tell(`${file.name}, once more and alone`, again);
+    if (again.ok)
+      console.log(
+        `FAILED ${file.name}: it passes alone, so look for a race. ${firstErrorOf(outcome.output)}`,
+      );
   }
   for (const name of counters) console.log(`# ${name} ${total[name]}`);
   console.log(`# duration_ms ${Math.round(performance.now() - began)}`);
-  return result;
+  return { failed: failed.map(({ file }) => file.name) };
 }

@@ -32,28 +32,6 @@ test.describe = (...args) => {
   }
 };
 
-// The runner gives a second try only to files that depend on the machine's timing, so it has to know of processes and sockets.
-const { TNATSD_REAL_MARK: mark } = process.env;
-delete process.env.TNATSD_REAL_MARK;
-if (mark !== undefined) {
-  const { writeSync } = require('node:fs');
-  const { Server, Socket } = require('node:net');
-  const { ChildProcess } = require('node:child_process');
-  let isTold = false;
-  for (const [owner, name] of [
-    [ChildProcess.prototype, 'spawn'],
-    [Server.prototype, 'listen'],
-    [Socket.prototype, 'connect'],
-  ]) {
-    const original = owner[name];
-    owner[name] = function (...args) {
-      if (!isTold) writeSync(2, `${mark}\n`);
-      isTold = true;
-      return original.apply(this, args);
-    };
-  }
-}
-
 // The runner keeps the processor time of each file. Linux adds that of the processes which the file has started and seen end.
 const { TNATSD_TIME_MARK: timeMark } = process.env;
 delete process.env.TNATSD_TIME_MARK;

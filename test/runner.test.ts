@@ -15,7 +15,8 @@ function outputFor(text: string): string {
     writeFileSync(join(cwd, 'one.mjs'), `${head}\n${text}`);
     const runner = pathToFileURL(join(__PROJECT_ROOT__, 'scripts/run-tests.mjs'));
     const program = `import { runTests } from '${runner.href}';
-      await runTests([{ name: 'one', path: 'one.mjs' }], { cwd: '.' });`;
+      const { failed } = await runTests([{ name: 'one', path: 'one.mjs' }], { cwd: '.' });
+      console.log('failed files:', ...failed);`;
     const args = ['--input-type=module', '-e', program];
     return spawnSync(process.execPath, args, { cwd, encoding: 'utf8' }).stdout;
   } finally {
@@ -54,16 +55,11 @@ const failsOnce = `test('careless', async () => {
   if (fs.existsSync('ran')) return;
   fs.writeFileSync('ran', ''); ${stray} });`;
 
-test('a file with real sockets that fails once is told with its first error', () => {
+test('a file that fails once has failed, also if it uses sockets and passes alone', () => {
   const output = outputFor(`net.createServer().listen(0, '127.0.0.1').unref(); ${failsOnce}`);
-  assert.match(output, /^FLAKY one: .*stray/m);
-  assert.match(output, /^# fail 0$/m);
-});
-
-test('a simulated or unit test that fails once has failed', () => {
-  const output = outputFor(failsOnce);
-  assert.doesNotMatch(output, /^FLAKY/m);
+  assert.match(output, /^FAILED one: it passes alone.*stray/m);
   assert.match(output, /^# fail 1$/m);
+  assert.match(output, /^failed files: one$/m);
 });
 
 test('what a test that passes had to play again is told', () => {

@@ -7,12 +7,13 @@
  */
 import type { FilterSet } from './filter-set.ts';
 import { SequenceSet } from './format/sequence-set.ts';
-import type { StoredMsg } from './stored-msg.ts';
+import { StoredMsg } from './stored-msg.ts';
 import {
   type ReadResult,
   StoreClosedError,
   type StoreSnapshot,
   type StreamStore,
+  TooManySubjectsError,
 } from './stream-store.ts';
 
 /** A place where removed messages can still be read. */
@@ -24,7 +25,7 @@ export interface KeptMessages {
   release(): void;
 }
 
-type LiveMessages = Pick<StreamStore, 'read' | 'readNext' | 'warm' | 'warmNext'>;
+type LiveMessages = Pick<StreamStore, 'read' | 'readNext' | 'warm' | 'warmNext' | 'multiLast'>;
 
 interface Span {
   first: number;
@@ -139,6 +140,11 @@ export class Snapshot implements StoreSnapshot {
     if (!this.open.has(this)) return 'cold';
     this.moveTo(sequence);
     this.nextLive = Math.max(this.nextLive, sequence);
+    return this.peek(sequence, into);
+  }
+
+  /** Reads without moving on. */
+  private peek(sequence: number, into: StoredMsg): ReadResult {
     this.coldPlace = undefined;
     if (!this.keeps(sequence)) return this.live.read(sequence, into);
     for (const [place, { first, last }] of this.places) {
@@ -172,6 +178,35 @@ export class Snapshot implements StoreSnapshot {
     if (result === 'cold') return false;
     this.nextLive = result === 'ok' ? into.sequence : Number.POSITIVE_INFINITY;
     return true;
+  }
+
+  async lasts(upTo: number, max: number): Promise<Float64Array> {
+    const bound = Math.min(upTo, this.through);
+    if (bound === 0) return new Float64Array(0);
+    const live = await this.live.multiLast(this.filters, bound, max);
+    // Messages that were removed during that search may be missing in its result.
+    const lasts = new Map<string, number>();
+    const removed = new SequenceSet();
+    this.kept?.ranges((first, last) => void removed.addRange(first, last));
+    for (let at = removed.next(1); at > 0 && at <= bound; at = removed.next(at + 1)) {
+      await this.noteLast(at, lasts, max);
+    }
+    if (lasts.size === 0) return live;
+    for (const sequence of live) await this.noteLast(sequence, lasts, max);
+    return Float64Array.from(lasts.values()).sort();
+  }
+
+  private async noteLast(sequence: number, lasts: Map<string, number>, max: number): Promise<void> {
+    const msg = new StoredMsg();
+    let result = this.peek(sequence, msg);
+    for (; result === 'cold'; result = this.peek(sequence, msg)) {
+      await (this.coldPlace ?? this.live).warm(sequence);
+      if (!this.open.has(this)) throw new StoreClosedError();
+    }
+    if (result !== 'ok' || !this.set.matches(msg.buffer, msg.subjectStart, msg.subjectEnd)) return;
+    const subject = msg.subject();
+    lasts.set(subject, Math.max(sequence, lasts.get(subject) ?? 0));
+    if (max > 0 && lasts.size > max) throw new TooManySubjectsError(`more than ${max} subjects`);
   }
 
   warm(isWanted?: () => boolean): Promise<void> {

@@ -265,7 +265,7 @@ export interface StreamStore {
    */
   warmNext(from: number, filters: readonly string[], isWanted?: () => boolean): Promise<void>;
   warmLast(filter: string, isWanted?: () => boolean): Promise<void>;
-  /** The messages that match and are there now. With `through` Infinity, later ones stay readable by `read` too. */
+  /** The messages up to a sequence that match and are there now. */
   snapshot(filters: readonly string[], through: number): StoreSnapshot;
 
   /** A page of the subjects that match, in the order of their bytes (subject-pages.ts); resolves with how many match in all. */
@@ -321,6 +321,8 @@ export interface StreamStore {
 export interface StoreSnapshot {
   read(sequence: number, into: StoredMsg): ReadResult;
   readNext(from: number, into: StoredMsg): ReadResult;
+  /** As `StreamStore.multiLast`, with a bound above 0. Call it before any read. */
+  lasts(upTo: number, max: number): Promise<Float64Array>;
   /** Rejects with StoreClosedError when the store was closed, and with the error of the disk. */
   warm(isWanted?: () => boolean): Promise<void>;
   close(): void;

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { filesOfKind } from '../sim/replication/damage.ts';
+import { streamReplicaOf } from './harness/replica-of.ts';
 import { logged, streamOn, withStream } from './healing-steps.ts';
 import { update } from './stream-works.ts';
 
@@ -24,7 +25,7 @@ test('a flipped bit that raises the index does not make a replica ignore later u
   await update(client, { max_msgs: 100 });
   for (let i = 0; i < 5; i++) await client.store('S.x');
   await cluster.sleep(60_000);
-  assert.equal(streamOn(n3).store.config.maxMsgs, 100);
+  assert.equal(streamReplicaOf(streamOn(n3)).store.config.maxMsgs, 100);
   assert.equal(streamOn(n3).store.state().msgs, 15);
   assert.deepEqual(logged(n3, /is missing messages/), []);
 });

@@ -70,6 +70,13 @@ for (const storage of ['file', 'memory']) {
       assert.deepEqual(await stateOf(world), [1, 202]);
     }));
 
+  test(`${storage}: a rollup on a subject with a wildcard removes what that matches`, () =>
+    play({ storage, allow_rollup_hdrs: true }, async (world) => {
+      await fill(world, 10, (n) => (n === 9 ? 's.other' : `s.a.${n}`));
+      await world.publish('s.a.*', '', 'Nats-Rollup: sub');
+      assert.deepEqual(await stateOf(world), [2, 10]);
+    }));
+
   test(`${storage}: an expectation sees the whole of a purge before it`, () =>
     play({ storage, allow_rollup_hdrs: true }, async (world) => {
       await fill(world, 200, (n) => `s.${n % 2}`);

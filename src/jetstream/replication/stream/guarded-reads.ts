@@ -85,6 +85,8 @@ export class GuardedReads {
       readNext: (from, into) => readable()?.readNext(from, into) ?? 'cold',
       warm: async (isWanted) =>
         this.closure === undefined ? taken?.warm(isWanted) : this.closure.over,
+      lasts: (upTo, max) =>
+        this.whenWhole((store) => (taken ??= store.snapshot(filters, through)).lasts(upTo, max)),
       close: () => taken?.close(),
     };
   }

@@ -46,12 +46,12 @@ export class DirectBatch {
   async run(): Promise<void> {
     const { request, store } = this;
     const isMulti = request.multiLast.length > 0;
-    const filters = isMulti || request.nextBySubject === '' ? everything : [request.nextBySubject];
+    const batchFilters = request.nextBySubject === '' ? everything : [request.nextBySubject];
+    const filters = isMulti ? request.multiLast : batchFilters;
     const { lastSequence } = store.state();
-    // The last messages of many subjects are found in several turns, so some of them may be newer than the request.
-    this.snapshot = store.snapshot(filters, isMulti ? Number.POSITIVE_INFINITY : lastSequence);
+    this.snapshot = store.snapshot(filters, lastSequence);
     try {
-      await (isMulti ? this.runMulti() : this.runBatch(filters, lastSequence));
+      await (isMulti ? this.runMulti(lastSequence) : this.runBatch(filters, lastSequence));
     } finally {
       this.snapshot.close();
     }
@@ -104,7 +104,7 @@ export class DirectBatch {
 
   // ---- last of many ----
 
-  private async runMulti(): Promise<void> {
+  private async runMulti(lastSequence: number): Promise<void> {
     const { request, store, direct, reply } = this;
     let upTo = request.upToSequence;
     if (request.upToTimeNs !== undefined) {
@@ -112,16 +112,15 @@ export class DirectBatch {
       if (upTo <= store.state().firstSequence) return direct.respond(reply, directStatus.noResults);
       upTo--;
     }
-    const { lastSequence } = store.state();
+    if (upTo === 0) upTo = lastSequence;
     let sequences: Float64Array;
     try {
-      sequences = await store.multiLast(request.multiLast, upTo, multiLastMax);
+      sequences = await this.snapshot.lasts(upTo, multiLastMax);
     } catch (error) {
       if (!(error instanceof TooManySubjectsError)) throw error;
       return direct.respond(reply, directStatus.tooMany);
     }
     if (sequences.length === 0) return direct.respond(reply, directStatus.noResults);
-    if (upTo === 0) upTo = Math.max(lastSequence, sequences.at(-1)!);
     let pending = sequences.length;
     let sent = 0;
     for (const sequence of sequences) {

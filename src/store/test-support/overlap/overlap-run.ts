@@ -12,7 +12,7 @@ import type { StreamStore } from '../../stream-store.ts';
 import { plainConfig } from '../plain-config.ts';
 import { withSmallSizes } from '../shrink-sizes.ts';
 import { History, never } from './history.ts';
-import { Reads, subjects } from './reads.ts';
+import { Reads, rareSubjects, subjects } from './reads.ts';
 import { Rig } from './rigs.ts';
 import { Visible } from './visible.ts';
 import { anyLimits, Writes } from './writes.ts';
@@ -30,6 +30,7 @@ const operations = {
   expect: { weight: 6, scans: 0 },
   skip: { weight: 1, scans: 0 },
   remove: { weight: 14, scans: 1 },
+  removeThenLast: { weight: 4, scans: 2 },
   purge: { weight: 6, scans: 2 },
   expire: { weight: 3, scans: 1 },
   configure: { weight: 3, scans: subjects.length },
@@ -40,6 +41,7 @@ const operations = {
   last: { weight: 5, scans: 3 },
   count: { weight: 3, scans: 3 },
   lasts: { weight: 3, scans: subjects.length },
+  getLasts: { weight: 3, scans: subjects.length },
   backup: { weight: 3, scans: 2 },
   subjects: { weight: 1, scans: 0 },
   time: { weight: 1, scans: 1 },
@@ -138,6 +140,13 @@ class OverlapRun {
       expect: () => writes.expect(),
       skip: () => writes.skip(),
       remove: () => writes.remove(),
+      removeThenLast: async () => {
+        // The message before the last one of these subjects is far back.
+        const subject = this.random.pick(rareSubjects);
+        writes.remove(subject);
+        await this.store.settled();
+        await reads.last(subject);
+      },
       purge: () => writes.purge(),
       expire: () => writes.expire(),
       configure: () => writes.configure(),
@@ -148,6 +157,7 @@ class OverlapRun {
       last: () => reads.last(),
       count: () => reads.count(),
       lasts: () => reads.lasts(),
+      getLasts: () => reads.getLasts(),
       backup: () => reads.backup(),
       subjects: () => reads.subjects(),
       time: () => reads.time(),

@@ -99,9 +99,8 @@ export class Reads {
     );
   }
 
-  last(): Promise<void> {
+  last(filter = this.random.pick(filters)): Promise<void> {
     const { store, visible } = this;
-    const filter = this.random.pick(filters);
     return this.poll(
       `last of ${filter}`,
       (into) => store.readLast(filter, into),
@@ -130,13 +129,12 @@ export class Reads {
     });
   }
 
-  /** As a direct get of many subjects does it. */
+  /** As a consumer does it, which gets newer messages afterwards. */
   async lasts(): Promise<void> {
     const { store, visible } = this;
     const [list, since] = [this.anyFilters(), visible.tick];
     const upTo = this.random.chance(0.5) ? 0 : this.anySequence();
     const what = `lasts of ${list} up to ${upTo}`;
-    const snapshot = store.snapshot(['>'], Number.POSITIVE_INFINITY);
     const sequences = [...(await store.multiLast(list, upTo, 0))];
     const possible = visible
       .sometime(since, list)
@@ -149,8 +147,33 @@ export class Reads {
         `${what} lacks ${sequence}: ${sequences}`,
       );
     }
-    for (const msg of found) {
-      assert.ok(msg !== undefined, `${what} has a wrong one: ${sequences}`);
+    assert.ok(!found.includes(undefined), `${what} has a wrong one: ${sequences}`);
+  }
+
+  /** As a direct get of many subjects does it. Where a message is erased meanwhile, its subject may have any result. */
+  async getLasts(): Promise<void> {
+    const { store, visible } = this;
+    const list = this.anyFilters();
+    const { lastSequence } = store.state();
+    const upTo = this.random.chance(0.5) ? lastSequence : this.anySequence();
+    const there = visible.now(list).filter((msg) => msg.sequence <= upTo);
+    const snapshot = store.snapshot(list, lastSequence);
+    const sequences = [...(await snapshot.lasts(upTo, 0))];
+    const erased = there.filter((msg) => this.isErased(msg)).map((msg) => msg.subject);
+    const sure = there.filter((msg) => !erased.includes(msg.subject));
+    const expected = sure.filter(
+      (msg) => msg === sure.findLast((one) => one.subject === msg.subject),
+    );
+    const what = `snapshot's lasts of ${list} up to ${upTo}`;
+    const found = sequences.filter(
+      (one) => !erased.includes(visible.lifetimes.get(one)!.msg.subject),
+    );
+    assert.deepEqual(
+      found,
+      expected.map((msg) => msg.sequence),
+      what,
+    );
+    for (const msg of expected) {
       const read = (into: StoredMsg): ReadResult => snapshot.read(msg.sequence, into);
       await this.poll(
         what,

@@ -169,9 +169,9 @@ export class Writes {
   }
 
   /** A delete, or the acknowledgement of a work queue's oldest or newest job. */
-  remove(): void {
+  remove(filter = this.parts.random.pick(filters)): void {
     const { store, random, visible } = this.parts;
-    const jobs = visible.now([random.pick(filters)]);
+    const jobs = visible.now([filter]);
     const job = random.pick([jobs[0], jobs.at(-1), undefined]);
     const sequence =
       job?.sequence ?? random.between(store.state().firstSequence, store.stagedLastSequence + 1);

@@ -187,7 +187,10 @@ export class Snapshot implements StoreSnapshot {
     // Messages that were removed during that search may be missing in its result.
     const lasts = new Map<string, number>();
     const removed = new SequenceSet();
-    this.kept?.ranges((first, last) => void removed.addRange(first, last));
+    this.kept?.ranges((first, last) => {
+      removed.addRange(first, last);
+      return last < bound;
+    });
     for (let at = removed.next(1); at > 0 && at <= bound; at = removed.next(at + 1)) {
       await this.noteLast(at, lasts, max);
     }

@@ -274,14 +274,23 @@ async function features(cluster: SimJsCluster, answers: string[]): Promise<void>
   const declared = `{ streams: [{ name: d, replicas: ${v.replicas}, max_age: "1h", metadata { a: b }, consumers: [{ name: c, backoff: ["1s"] }] }] }`;
   node.config = node.config.replace('A { jetstream: enabled', `A { jetstream ${declared}`);
   await node.reload();
-  await v.stream('letters', { subjects: ['_DLQ.>'], max_msg_size: 600 });
+  const letters = await v.stream('letters', { subjects: ['_DLQ.>'], max_msg_size: 600 });
   await v.stream('k', {
     subjects: ['k.*'],
     allow_direct: true,
     metadata: { 'tnatsd.read_consistency': 'strong' },
   });
   const metadata = { 'tnatsd.order': 'header:Key', 'tnatsd.dead_letter': 'all' };
-  await v.consumer('k', 'c', { deliver_subject: 'keyed', max_deliver: 2, ack_wait: 1e9, metadata });
+  const consumer = await v.consumer('k', 'c', {
+    deliver_subject: 'keyed',
+    max_deliver: 2,
+    ack_wait: 1e9,
+    metadata,
+  });
+  // Dead letters cross a route only if their stream has another leader than the consumer.
+  if (v.replicas > 1 && letters.cluster?.leader === consumer.cluster?.leader) {
+    await v.api('STREAM.LEADER.STEPDOWN.letters');
+  }
   const verbs = ['+TERM why', '-NAK', '-NAK {"delay":1000}', '+ACK', '+WPI'];
   let count = 0;
   v.client.subscribe(

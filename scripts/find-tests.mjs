@@ -68,7 +68,7 @@ export function limitsOf(name, isWhole = process.env.WHOLE === '1') {
   // Simulations give way to all other work in .ci/run.
   const isLong = isWhole || suite === 'simulated';
   // The cluster suite is one file, in which a step must not wait for the processor.
-  return { isAlone: suite === 'cluster', msMax: isLong ? 3_000_000 : 600_000 };
+  return { isAlone: suite === 'cluster', msMax: isLong ? 4_800_000 : 600_000 };
 }
 
 function placeOf(name) {

@@ -76,6 +76,8 @@ class Model {
 }
 
 const model = new Model();
+/** The messages that this round erases. A read that is under way may leave them out. */
+const erased = new Set<number>();
 const store = mkdtempSync(join(tmpdir(), 'tnatsd-large-'));
 const command = /\.[cm]?js$/.test(values.server) ? [values.node, values.server] : [values.server];
 const counts = { rounds: 0, messages: 0, changes: 0, reads: 0, kills: 0, shutdowns: 0 };
@@ -144,6 +146,7 @@ async function remove(): Promise<void> {
     : sequences[random.below(sequences.length || 1)];
   if (seq === undefined) return;
   model.remove(seq);
+  erased.add(seq);
   await api('STREAM.MSG.DELETE.S', { seq });
 }
 
@@ -167,7 +170,8 @@ async function readDevice(): Promise<void> {
   const request = JSON.stringify({ seq, next_by_subj: subject, batch: 1000 });
   const got = await client.gather('$JS.API.DIRECT.GET.S', request, isStatus);
   const sequences = got.slice(0, -1).map(({ payload }) => Number.parseInt(payload, 10));
-  assert.deepEqual(sequences, expected, request);
+  const isKept = (one: number): boolean => !erased.has(one) || sequences.includes(one);
+  assert.deepEqual(sequences, expected.filter(isKept), request);
   assert.ok(
     sequences.every((one, i) => got[i]!.payload === payloadOf(one)),
     request,
@@ -199,6 +203,7 @@ async function restart(signal: NodeJS.Signals): Promise<void> {
 }
 
 async function playRound(): Promise<void> {
+  erased.clear();
   const end = random.pick(['SIGKILL', 'SIGKILL', 'SIGTERM', ...Array<undefined>(17)]) as
     | NodeJS.Signals
     | undefined;

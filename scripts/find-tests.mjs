@@ -68,7 +68,9 @@ export function limitsOf(name, isWhole = process.env.WHOLE === '1') {
   // Simulations give way to all other work in .ci/run.
   const isLong = isWhole || suite === 'simulated';
   // The cluster suite is one file, in which a step must not wait for the processor.
-  return { isAlone: suite === 'cluster', msMax: isLong ? 4_800_000 : 600_000 };
+  // The large cluster of the dashboard takes both cores, and checks by the clock how soon a lost server is shown.
+  const isAlone = suite === 'cluster' || name.endsWith('dashboard/large-cluster.interop.test.ts');
+  return { isAlone, msMax: isLong ? 4_800_000 : 600_000 };
 }
 
 function placeOf(name) {

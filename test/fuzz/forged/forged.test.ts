@@ -95,7 +95,7 @@ const runs: Record<keyof typeof tours, { seeds: number; reaches: readonly string
 for (const [name, { seeds, reaches }] of Object.entries(runs)) {
   test(`${name}: messages of other shapes harm nobody`, async () => {
     const tour = tours[name as keyof typeof tours];
-    const count = sampleCount(Math.ceil(seeds / 3), seeds);
+    const count = sampleCount(Math.max(3, Math.ceil(seeds / 3)), seeds);
     const reached = new Set((await eachSeed(count, (seed) => play(tour, seed))).flat());
     assert.deepEqual(
       reaches.filter((reader) => !reached.has(reader)),

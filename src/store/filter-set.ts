@@ -117,6 +117,8 @@ export class FilterSet {
 export class FilterSets {
   private readonly byArray = new WeakMap<readonly string[], FilterSet>();
   private readonly byKey = new Map<string, FilterSet>();
+  /** Sets with the result of a search, which other readers must not push out before its own has asked again. */
+  private readonly searched = new Map<string, FilterSet>();
 
   of(filters: readonly string[]): FilterSet {
     const known = this.byArray.get(filters);
@@ -132,18 +134,24 @@ export class FilterSets {
   }
 
   private ofKey(filters: readonly string[], key: string): FilterSet {
-    return this.byKey.get(key) ?? this.keep(new FilterSet(filters, key));
+    const known = this.byKey.get(key);
+    if (known !== undefined) return known;
+    const set = this.searched.get(key) ?? new FilterSet(filters, key);
+    this.searched.delete(key);
+    addNewest(this.byKey, set, storeSizes.filterSets);
+    return set;
   }
 
   /** Makes this set the one for its filters, also if it was pushed out while a search used it. */
   keep(set: FilterSet): FilterSet {
-    const { key } = set;
-    this.byKey.delete(key);
-    if (this.byKey.size >= storeSizes.filterSets) {
-      const oldest = this.byKey.keys().next();
-      if (oldest.done !== true) this.byKey.delete(oldest.value);
-    }
-    this.byKey.set(key, set);
+    addNewest(this.byKey, set, storeSizes.filterSets);
+    addNewest(this.searched, set, searchesMax);
     return set;
   }
+}
+
+function addNewest(sets: Map<string, FilterSet>, set: FilterSet, max: number): void {
+  sets.delete(set.key);
+  if (sets.size >= max) sets.delete(sets.keys().next().value!);
+  sets.set(set.key, set);
 }

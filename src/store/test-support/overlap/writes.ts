@@ -177,10 +177,12 @@ export class Writes {
       job?.sequence ?? random.between(store.state().firstSequence, store.stagedLastSequence + 1);
     const erase = job === undefined && random.chance(0.5);
     const reason = job === undefined ? 'delete' : 'ack';
+    // An expiry that waits has claimed its messages, although a purge of everything may still overtake it.
+    const mayBeClaimed = this.isExpiring;
     const isThere = store.stageRemove(sequence, reason, erase);
     const check: Change['check'] = (before) => {
       assert.ok(
-        isThere || !before.msgs.some((msg) => msg.sequence === sequence),
+        isThere || mayBeClaimed || !before.msgs.some((msg) => msg.sequence === sequence),
         `${sequence} was not found`,
       );
     };

@@ -65,6 +65,8 @@ export class Remover {
     const { committer } = this.core.parts;
     while (this.queue.length > 0) {
       const batch = [...this.left.splice(0), ...this.queue.splice(0)];
+      // A compaction that is renaming its new file would bring the block back.
+      for (const { swapping } of batch) if (swapping !== undefined) await swapping;
       const oldest = this.held[0] ?? this.core.blocks[0];
       if (batch.some(({ number }) => number > (oldest?.number ?? number)))
         await this.host.beforeGap();

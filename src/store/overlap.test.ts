@@ -11,3 +11,9 @@ for (const storage of ['file', 'memory'] as const) {
     await eachSeed(100, (seed) => playOverlaps(storage, seed));
   });
 }
+
+test('a block that was opened again keeps its tombstones for older blocks', () =>
+  playOverlaps('file', 700_616));
+
+test('a block that is deleted during its compaction does not come back', () =>
+  playOverlaps('file', 702_757));

@@ -90,7 +90,9 @@ export class Tail {
   /** A tombstone is about to be added. */
   noteTombstone(sequence: number): void {
     const { block } = this;
-    if (block.tombstones >= 0 && sequence < (block.floors[0] as number)) block.tombstones++;
+    // A table of segments that was read from the file begins at 1, whatever the block's first sequence is.
+    const first = block.isOfEarlierRun ? block.firstSequence : (block.floors[0] as number);
+    if (block.tombstones >= 0 && sequence < first) block.tombstones++;
   }
 
   /** Ends the block; the next record begins another. */

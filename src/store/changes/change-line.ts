@@ -10,6 +10,11 @@ import { storeSizes } from '../sizes.ts';
 /** Work that yields whatever it has to wait for. */
 export type Steps = Generator<Promise<unknown>, void, void>;
 
+/** Calls `work` again after each wait that it returns, until it returns none. */
+export function* untilDone(work: () => Promise<unknown> | undefined): Steps {
+  for (let waiting = work(); waiting !== undefined; waiting = work()) yield waiting;
+}
+
 export interface Change {
   readonly steps: Steps;
   /** The sequence of the message for which it enforces the limits, if it does. */

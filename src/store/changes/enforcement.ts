@@ -5,7 +5,7 @@
  * If a commit or a read fails meanwhile, the stream stays above its limits, and the next message enforces all of them.
  */
 import type { StoreConfig } from '../stream-store.ts';
-import type { ChangeLine, Steps } from './change-line.ts';
+import { type ChangeLine, type Steps, untilDone } from './change-line.ts';
 import { hasLimits, type Limits } from './limits.ts';
 
 export interface StoredSize {
@@ -74,10 +74,8 @@ export class Enforcement {
   }
 
   private *limitFor(sequence: number, subject: string, first: Promise<unknown> | undefined): Steps {
-    let waiting = first ?? this.limits.enforceFor(sequence, subject);
-    for (; waiting !== undefined; waiting = this.limits.enforceFor(sequence, subject)) {
-      yield waiting;
-    }
+    if (first !== undefined) yield first;
+    yield* untilDone(() => this.limits.enforceFor(sequence, subject));
   }
 
   /** Subjects come first, as after a new message. */

@@ -8,7 +8,7 @@
 import type { Turns } from '../../platform/work-turns.ts';
 import type { FilterSet } from '../filter-set.ts';
 import type { StoreConfig, StoreRefusal } from '../stream-store.ts';
-import type { Steps } from './change-line.ts';
+import { type Steps, untilDone } from './change-line.ts';
 import type { StagedStream } from './staged-stream.ts';
 
 export interface LimitsHost {
@@ -109,10 +109,8 @@ export class Limits {
   }
 
   /** Enforces max_msgs and max_bytes among the messages below `end`. */
-  *enforceStream(end: number): Steps {
-    for (let wait = this.limitStream(end); wait !== undefined; wait = this.limitStream(end)) {
-      yield wait;
-    }
+  enforceStream(end: number): Steps {
+    return untilDone(() => this.limitStream(end));
   }
 
   /** Enforces max_msgs_per_subject for every subject, among the messages below `end`. */
@@ -129,15 +127,7 @@ export class Limits {
       row = index.visitAll(row, host.turns.share, (entry) => {
         if (index.total(entry) > max) above.push(index.subject(entry));
       });
-      for (const subject of above) yield* this.enforceSubject(subject, end);
-    }
-  }
-
-  private *enforceSubject(subject: string, end: number): Steps {
-    for (;;) {
-      const waiting = this.limitSubject(subject, end);
-      if (waiting === undefined) return;
-      yield waiting;
+      for (const subject of above) yield* untilDone(() => this.limitSubject(subject, end));
     }
   }
 

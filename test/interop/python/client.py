@@ -59,6 +59,16 @@ class Client:
                 await nc.close()
 
 
+async def flush(nc):
+    """Returns when the server has handled everything that was sent so far.
+
+    The client writes a PING straight to the socket, ahead of the commands that it has queued. So the first PONG
+    only shows that those commands were written, and the second one that the server has handled them.
+    """
+    await nc.flush()
+    await nc.flush()
+
+
 async def take(sub, count):
     return [await sub.next_msg(timeout=5) for _ in range(count)]
 
@@ -79,10 +89,10 @@ def context(cert=False):
 async def pubsub(client):
     a, b = await client.open(), await client.open()
     sub = await a.subscribe("foo")
-    await a.flush()
+    await flush(a)
     for i in range(100):
         await b.publish("foo", str(i).encode())
-    await b.flush()
+    await flush(b)
     assert [m.data for m in await take(sub, 100)] == [str(i).encode() for i in range(100)]
 
 
@@ -102,7 +112,7 @@ async def serve(client, subject):
         await message.respond(b"re: " + message.data)
 
     await service.subscribe(subject, cb=answer)
-    await service.flush()
+    await flush(service)
 
 
 async def request(client):
@@ -149,11 +159,11 @@ async def queue(client):
             return count
 
         await member.subscribe("work", queue="q", cb=counter(i))
-        await member.flush()
+        await flush(member)
     nc = await client.open()
     for _ in range(600):
         await nc.publish("work", b"x")
-    await nc.flush()
+    await flush(nc)
     for _ in range(500):
         if sum(counts) == 600:
             break
@@ -170,10 +180,10 @@ async def drain(client):
         got.append(message.data)
 
     await a.subscribe("d", cb=note)
-    await a.flush()
+    await flush(a)
     for i in range(50):
         await b.publish("d", str(i).encode())
-    await b.flush()
+    await flush(b)
     await a.drain()
     assert len(got) == 50, len(got)
 
@@ -189,7 +199,7 @@ async def unsubscribe_max(client):
     await sub.unsubscribe(3)
     for i in range(10):
         await nc.publish("m", str(i).encode())
-    await nc.flush()
+    await flush(nc)
     await asyncio.sleep(0.1)
     assert got == [b"0", b"1", b"2"], got
 
@@ -198,9 +208,9 @@ async def no_echo(client):
     a, b = await client.open(no_echo=True), await client.open()
     sub = await a.subscribe("e")
     await a.publish("e", b"own")
-    await a.flush()
+    await flush(a)
     await b.publish("e", b"other")
-    await b.flush()
+    await flush(b)
     assert (await sub.next_msg(timeout=5)).data == b"other"
 
 
@@ -223,7 +233,7 @@ async def info(client):
 async def reconnect(client):
     nc = await client.open(allow_reconnect=True, reconnect_time_wait=0.05, max_reconnect_attempts=-1)
     sub = await nc.subscribe("r")
-    await nc.flush()
+    await flush(nc)
     print("READY")
     assert await asyncio.wait_for(client.events.get(), 20) == "reconnected"
     await nc.publish("r", b"after")
@@ -257,7 +267,7 @@ async def permissions(client):
     assert 'publish to "forbidden"' in str(await asyncio.wait_for(client.errors.get(), 5)).lower()
     await nc.subscribe("forbidden")
     assert 'subscription to "forbidden"' in str(await asyncio.wait_for(client.errors.get(), 5)).lower()
-    await nc.flush()
+    await flush(nc)
 
 
 async def max_payload(client):

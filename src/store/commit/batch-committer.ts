@@ -113,7 +113,7 @@ export class BatchCommitter implements Committer, CheckpointHost {
     this.journal = parts.journal;
     this.scheduler = parts.scheduler;
     this.files = new FileTable(parts.access);
-    this.directories = new NewDirectories(parts.access);
+    this.directories = new NewDirectories(parts.access, parts.afterCrash);
     this.disk = wholeDisk(parts.access.disk, parts.access.directory, this.files);
     this.flusher = new Flusher(this.files, parts.timers, parts.logger, () =>
       this.journal.giveBack(),

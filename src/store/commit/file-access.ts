@@ -72,6 +72,13 @@ export class FileAccess {
     if (!isSynced) this.losesEntries = true;
   }
 
+  /** A directory inside the store and those around it, without the store's own. All paths are absolute. */
+  directoriesDownTo(path: string): string[] {
+    const found: string[] = [];
+    for (let at = path; at.length > this.directory.length; at = dirname(at)) found.push(at);
+    return found;
+  }
+
   syncDirectoryOf(path: string): Promise<void> {
     return this.syncDirectory(dirname(path));
   }

@@ -1,6 +1,9 @@
 /**
  * Directories that owners create. They are durable with the next batch, which syncs each parent directory once. So a
  * thousand new streams wait for one sync there, and for the sync of the journal.
+ *
+ * A directory that exists is not always durable, because the process that made it may have been killed before its next
+ * batch. So the directories around a new one are synced too, once each, and after a crash so are those that are found.
  */
 import { dirname } from 'node:path';
 import type { FileAccess } from './file-access.ts';
@@ -8,15 +11,20 @@ import { forEach } from './file-syncs.ts';
 
 const permissions = 0o700;
 const syncsAtOnce = 4;
+const rememberedMax = 10_000;
 
 export class NewDirectories {
   private readonly access: FileAccess;
   /** Absolute paths of directories with new entries. */
   private grown = new Set<string>();
   private syncing: Promise<void> | undefined;
+  /** Directories whose entry in their parent is durable, or will be with the next batch. */
+  private readonly remembered = new Set<string>();
+  private readonly afterCrash: boolean;
 
-  constructor(access: FileAccess) {
+  constructor(access: FileAccess, afterCrash: boolean) {
     this.access = access;
+    this.afterCrash = afterCrash;
   }
 
   /** All are durable. */
@@ -44,12 +52,24 @@ export class NewDirectories {
         await this.makeAt(dirname(path));
         return this.makeAt(path);
       }
-      // What is no directory is found out by the next step.
-      if (code === 'EEXIST') return false;
-      throw error;
+      if (code !== 'EEXIST') throw error;
+      // If it is not a directory, the next step finds that out.
+      if (this.afterCrash) this.syncWayTo(path);
+      return false;
     }
-    this.grown.add(dirname(path));
+    this.remembered.delete(path);
+    this.syncWayTo(path);
     return true;
+  }
+
+  private syncWayTo(path: string): void {
+    const { remembered, access } = this;
+    if (remembered.size >= rememberedMax) remembered.clear();
+    for (const step of access.directoriesDownTo(path)) {
+      if (remembered.has(step)) continue;
+      remembered.add(step);
+      this.grown.add(dirname(step));
+    }
   }
 
   /** Rejects with an error of the disk; then they are still to be synced. */

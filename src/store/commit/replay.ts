@@ -38,7 +38,8 @@ export async function replay(
   const errors: string[] = [];
   let removed = 0;
   const refused = new Map<string, readonly JournalEntry[]>();
-  const directories = new Set<string>();
+  // A killed process may not have synced the directories that it made, including that of the journal.
+  const directories = new Set([access.directory]);
   for (const [path, entries] of files) {
     const absolute = `${access.directory}/${path}`;
     const directory = dirname(absolute);
@@ -46,7 +47,7 @@ export async function replay(
       removed++;
       continue;
     }
-    directories.add(directory);
+    for (const step of access.directoriesDownTo(directory)) directories.add(step);
     const end = endOf(entries);
     // Nothing of it was committed.
     if (end === 0) await removeIfThere(access.disk, absolute);

@@ -53,7 +53,6 @@ export class Rig {
 
   async open(listener: StoreListener): Promise<StreamStore> {
     const { clock, timers, scheduler, random } = this.platform;
-    const isNew = !this.platform.disk.existsSync(directory);
     this.process = diskOfProcess(this.platform.disk);
     const machine = { disk: this.process.disk, clock, timers, scheduler, random };
     this.committer = await openCommitter({
@@ -83,8 +82,6 @@ export class Rig {
     this.store = await (this.storage === 'file'
       ? openFileStore(fileParts, this.config, listener)
       : openMemoryStore(parts, this.config, listener));
-    // A stream is created with the batch that writes its definition, which also makes its directories durable.
-    if (isNew) await this.store.updateConfig(this.config, this.changeTo(this.config));
     return this.store;
   }
 

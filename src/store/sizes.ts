@@ -32,6 +32,11 @@ export const storeSizes = {
   /** The index of this many subjects is encoded at once, in about 25 ms. A larger one is encoded in pieces. */
   indexedAtOnce: 50_000,
 
+  /** A smaller block gets no index of its own, because it takes no longer to read than an index. */
+  indexedBytesMin: 256 << 10,
+  /** The first read of a block's index takes this many bytes, which is usually enough for its head. */
+  indexHeadBytes: 24 << 10,
+
   // ---- the cache ----
 
   cacheBytes: 32 << 20,
@@ -44,7 +49,7 @@ export const storeSizes = {
   /** A stream with this many bytes in one batch fills its segments. */
   busyBytes: 32 << 10,
   /** This many messages are kept without their segments, for all streams together. */
-  singleRecords: 256,
+  singleRecords: 2048,
   /** This many reads of single messages may be under way. */
   singleReads: 64,
 

@@ -51,7 +51,8 @@ test('every name of a file in the source has a row, and every name with "tnatsd"
     [],
   );
   assert.deepEqual(
-    listed.filter((name) => /^[^/]*tnatsd[^/]*$/.test(name) && !used.has(name)),
+    // The names of a block's files are put together from its number.
+    listed.filter((name) => /^[^/<]*tnatsd[^/]*$/.test(name) && !used.has(name)),
     [],
   );
 });

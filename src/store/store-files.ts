@@ -80,6 +80,8 @@ export const storeFiles = {
     effect: 'A replica does not serve until it has fetched the lost messages. A stream with one replica [reports the loss](JETSTREAM.md#damage-and-full-disks).' },
   index: { folder: 'stream', names: ['msgs/index.db'], holds: 'the state of all blocks and subjects', format: 'nats-server', hasChecksum: true, effect: rebuilt },
   'index companion': { folder: 'stream', names: ['msgs/tnatsd.db'], holds: 'what `index.db` lacks for a fast start', format: 'binary', hasChecksum: true, effect: rebuilt },
+  'block index': { folder: 'stream', names: ['msgs/<n>.index.tnatsd', 'msgs/<n>.sealed.tnatsd'], holds: 'the subjects and positions of the messages in a full block, plain or encrypted', format: 'binary', hasChecksum: true,
+    effect: 'It is rebuilt from its block.' },
   'gone messages': { folder: 'stream', names: ['msgs/tnatsd-gone.db'], holds: 'which messages limits and age have removed', format: 'binary', hasChecksum: true,
     effect: 'These messages may return when the index is rebuilt. A replica is then corrected by the other two.' },
   TTLs: { folder: 'stream', names: ['msgs/thw.db'], holds: 'when messages with a TTL expire', format: 'nats-server', hasChecksum: false,

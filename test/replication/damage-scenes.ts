@@ -130,6 +130,7 @@ export const scenes: Record<StoreFileKind, Scene | string> = {
   block: { isVital: true },
   index: { isVital: true },
   'index companion': {},
+  'block index': 'It needs full blocks, so src/store/overlap.test.ts plays it.',
   'gone messages': { prepare: limitForAWhile, leaves: 2 },
   TTLs: {
     stream: { allow_msg_ttl: true },

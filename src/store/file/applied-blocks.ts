@@ -61,9 +61,7 @@ export class AppliedBlocks implements AppliedMessages {
       const block = core.blocks[i]!;
       const sequence = block.nextLive(from);
       if (sequence === 0) continue;
-      const result = reader.locateIn(block, sequence);
-      // The messages after it are wanted next.
-      reader.isColdSingle = false;
+      const result = reader.describe(block, sequence);
       if (result !== 'damaged') return this.take(result);
       this.parts.dropLost(block, sequence);
       return this.corrected(sequence);
@@ -94,15 +92,10 @@ export class AppliedBlocks implements AppliedMessages {
     const { reader, found } = this;
     if (result === 'cold') found.sequence = reader.coldSequence;
     if (result !== 'ok') return result === 'cold' ? result : 'none';
-    const { view } = reader.segment!;
-    const { sequence, at } = reader;
-    return found.set(
-      sequence,
-      reader.subject(),
-      reader.size(),
-      timeHiAt(view, at),
-      timeLoAt(view, at),
-    );
+    const { segment, sequence, at } = reader;
+    const hi = segment === undefined ? 0 : timeHiAt(segment.view, at);
+    const lo = segment === undefined ? 0 : timeLoAt(segment.view, at);
+    return found.set(sequence, reader.subject(), reader.size(), hi, lo);
   }
 
   private corrected(sequence: number): 'cold' {

@@ -1,5 +1,5 @@
 /**
- * How much memory the cached segments of all streams may use. Segments that were read longest ago are dropped first.
+ * How much memory the cached segments and indexes of all streams may use. Those that were read longest ago are dropped first.
  * Pinned ones (being written to, or not in their file yet) count, but stay. `sweep` is called now and then and drops
  * segments that nobody has read since the last time.
  *
@@ -11,13 +11,25 @@
 import type { Scheduler } from '../../platform/clock.ts';
 import { storeSizes } from '../sizes.ts';
 import type { Block } from './block.ts';
-import type { Segment } from './segment.ts';
+import { Segment } from './segment.ts';
 import { SingleRecords } from './single-records.ts';
 
 /** Segments that went and whose memory may be used again: what large batches take while their files are behind. */
 const sparesMax = 256;
 /** The same while the oldest one waits for its file: as many as may wait (flusher.ts). */
 const waitingMax = 512;
+
+/** A segment, or a part of a block's index. */
+export interface CacheEntry {
+  readonly block: Block;
+  readonly pinned: boolean;
+  readonly memoryBytes: number;
+  /** These three belong to the cache. `cachedBytes` is 0 while the entry is not in it. */
+  newer: CacheEntry | undefined;
+  older: CacheEntry | undefined;
+  cachedBytes: number;
+  onEvicted(): void;
+}
 
 /** Nobody needs its memory to write its file. */
 function isWritten({ block, start, end }: Segment): boolean {
@@ -31,10 +43,10 @@ export class BlockCache {
   readonly singles = new SingleRecords();
   /** The compressed block that was decoded last. Its segments stay, because one of them costs as much as all. */
   decoded: Block | undefined = undefined;
-  private newest: Segment | undefined = undefined;
-  private oldest: Segment | undefined = undefined;
+  private newest: CacheEntry | undefined = undefined;
+  private oldest: CacheEntry | undefined = undefined;
   /** The newest of those that nobody read since the last sweep; all older ones rest, too. */
-  private resting: Segment | undefined = undefined;
+  private resting: CacheEntry | undefined = undefined;
   /** The oldest first: files are written in order. */
   private readonly spares: Segment[] = [];
   /** Somebody may read in them until the turn ends. */
@@ -84,7 +96,7 @@ export class BlockCache {
   }
 
   /** Hot. The segment was used. */
-  touch(segment: Segment): void {
+  touch(segment: CacheEntry): void {
     if (segment === this.newest) return;
     if (segment.cachedBytes === 0) {
       this.add(segment);
@@ -94,7 +106,7 @@ export class BlockCache {
     this.link(segment);
   }
 
-  add(segment: Segment): void {
+  add(segment: CacheEntry): void {
     segment.cachedBytes = segment.memoryBytes;
     this.bytes += segment.cachedBytes;
     this.link(segment);
@@ -110,16 +122,25 @@ export class BlockCache {
     this.trim();
   }
 
-  remove(segment: Segment): void {
+  remove(segment: CacheEntry): void {
     if (segment.cachedBytes === 0) return;
     this.unlink(segment);
     this.bytes -= segment.cachedBytes;
     segment.cachedBytes = 0;
   }
 
-  /** Lets go of everything of a block. */
-  removeAll(segments: readonly (Segment | undefined)[]): void {
+  /** Lets go of the segments of a block. It still knows where they begin. */
+  dropSegments({ segments }: Block): void {
     for (const segment of segments) if (segment !== undefined) this.remove(segment);
+    segments.fill(undefined);
+  }
+
+  /** The block has no index any more. */
+  dropIndex(block: Block): void {
+    if (block.index === undefined) return;
+    this.remove(block.index.head);
+    this.remove(block.index.rows);
+    block.index = undefined;
   }
 
   private trim(): void {
@@ -151,16 +172,15 @@ export class BlockCache {
     return before - this.bytes;
   }
 
-  private evict(segment: Segment): void {
+  private evict(segment: CacheEntry): void {
     this.remove(segment);
-    const { segments } = segment.block;
-    const index = segments.indexOf(segment);
-    if (index >= 0) segments[index] = undefined;
+    segment.onEvicted();
+    if (!(segment instanceof Segment)) return;
     const isWhole = segment.buffer.buffer.byteLength === storeSizes.segmentBytes;
     if (isWhole && this.leaving.length < sparesMax) this.leaving.push(segment);
   }
 
-  private link(segment: Segment): void {
+  private link(segment: CacheEntry): void {
     segment.older = this.newest;
     segment.newer = undefined;
     if (this.newest !== undefined) this.newest.newer = segment;
@@ -168,7 +188,7 @@ export class BlockCache {
     this.oldest ??= segment;
   }
 
-  private unlink(segment: Segment): void {
+  private unlink(segment: CacheEntry): void {
     const { newer, older } = segment;
     if (segment === this.resting) this.resting = older;
     if (newer === undefined) this.newest = older;

@@ -14,6 +14,7 @@ import { HighwayKey } from '../../codec/highway-hash.ts';
 import type { CommitFile } from '../committer.ts';
 import { SequenceSet } from '../format/sequence-set.ts';
 import type { BlockCipher } from './block-cipher.ts';
+import type { BlockIndex } from './block-index/block-index.ts';
 import type { Segment } from './segment.ts';
 
 export class Block {
@@ -78,6 +79,9 @@ export class Block {
   tableEnd = 0;
   /** The highest message before `tableEnd`, where the table was read from the file. */
   tableLast = 0;
+  /** The table was taken from the index. It is given up, and read from the file, before anything is reported as damage. */
+  isTableFromIndex = false;
+  index: BlockIndex | undefined = undefined;
   private readonly streamName: string;
   private hashKey: HighwayKey | undefined = undefined;
 
@@ -92,6 +96,16 @@ export class Block {
   get key(): HighwayKey {
     this.hashKey ??= HighwayKey.from(`${this.streamName}-${this.number}`);
     return this.hashKey;
+  }
+
+  /** The length of the file, compressed or not. */
+  get fileBytes(): number {
+    return this.fileSize >= 0 ? this.fileSize : this.size;
+  }
+
+  /** It has an index that can be read. */
+  get hasIndex(): boolean {
+    return this.index !== undefined && this.index.state !== 'writing';
   }
 
   get isReadable(): boolean {
@@ -240,6 +254,7 @@ export class Block {
     this.singles = undefined;
     this.tableEnd = 0;
     this.tableLast = 0;
+    this.isTableFromIndex = false;
     this.generation++;
   }
 }

@@ -16,8 +16,8 @@ import { encodeS2Block } from '../../codec/s2-block.ts';
 import { compressBlockInSteps, isCompressedBlock } from '../format/block-compression.ts';
 import { storeSizes } from '../sizes.ts';
 import type { Block } from './block.ts';
+import type { Indexer } from './block-index/indexer.ts';
 import type { BlockLife } from './block-life.ts';
-import { SubjectCounter } from './block-subjects.ts';
 import type { Loader } from './loader.ts';
 import { kindAt, recordKinds, sequenceAt, sizeAt, timeHiAt, timeLoAt } from './record.ts';
 import type { Remover } from './remover.ts';
@@ -53,8 +53,10 @@ export class Compaction {
   private readonly loader: Loader;
   private readonly remover: Remover;
   private readonly life: Life;
+  private readonly indexer: Indexer;
 
-  constructor(core: StoreCore, loader: Loader, remover: Remover, life: Life) {
+  constructor(core: StoreCore, loader: Loader, remover: Remover, life: Life, indexer: Indexer) {
+    this.indexer = indexer;
     this.life = life;
     this.core = core;
     this.remover = remover;
@@ -122,12 +124,16 @@ export class Compaction {
     if (msgs === 0 && made.tombstones === 0 && made.dead.size === 0) return this.retire(block);
     const bytes = await this.encode(block, made);
     if (!same()) return false;
-    return this.replace(block, bytes.file, same, () => {
+    let indexed: Promise<void> | undefined;
+    const isReplaced = await this.replace(block, bytes.file, same, () => {
       this.install(block, made, bytes);
       // Only what died since is left to win.
       const isProvisional = made.dead.size > 0 || (msgs === 0 && made.isForLeaving);
       block.compact = block.msgs === msgs && !isProvisional;
+      indexed = this.indexer.onRewritten(block, made.chunks);
     });
+    await indexed;
+    return isReplaced;
   }
 
   private async retire(block: Block): Promise<boolean> {
@@ -154,16 +160,12 @@ export class Compaction {
       isForLeaving: false,
       dead: new Set(),
     };
-    // To count them later, all of a compressed block would have to be decoded.
-    const counter = this.core.config.compression === 's2' ? SubjectCounter.of(block) : undefined;
     for (let i = 0; i < block.starts.length; i++) {
       const segment = block.segments[i] ?? (await this.loader.segmentAt(block, i));
       if (segment === undefined || block.removed) return undefined;
       this.copySegment(block, segment, made);
-      counter?.add(segment, 0);
       await this.core.turns.next();
     }
-    counter?.finish();
     return made;
   }
 
@@ -303,7 +305,7 @@ export class Compaction {
     made: Rewritten,
     { file, compressed }: { readonly file: Buffer; readonly compressed: boolean },
   ): void {
-    this.core.cache.removeAll(block.segments);
+    this.core.cache.dropSegments(block);
     block.forgetTable();
     for (let i = 0; i < made.starts.length; i++) {
       block.addSegment(made.starts[i] as number, made.floors[i] as number, undefined);

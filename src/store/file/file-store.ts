@@ -5,7 +5,8 @@
  *   decided in store/changes/. The committer collects the bytes and says when they are durable; then the ring is applied in
  *   order (apply.ts).
  * - Blocks (block.ts) are small records; their bytes are cached in segments (segment.ts), loaded when asked for (loader.ts).
- *   Questions are answered from there (reader.ts, searches.ts, queries.ts).
+ *   Questions are answered from there (reader.ts, searches.ts, queries.ts). A full block has an index of its
+ *   subjects, which says what to load (block-index/).
  * - Files of blocks without live messages are removed in the background (remover.ts).
  */
 
@@ -37,6 +38,9 @@ import { type SubjectPage, SubjectPages } from '../subject-pages.ts';
 import { AppliedBlocks } from './applied-blocks.ts';
 import { Applier } from './apply.ts';
 import type { Block } from './block.ts';
+import { IndexFiles } from './block-index/index-files.ts';
+import { Indexer } from './block-index/indexer.ts';
+import { Indexes } from './block-index/indexes.ts';
 import { BlockLife, nextBlock } from './block-life.ts';
 import { BlockRemovals } from './block-removals.ts';
 import { blockBytesFor } from './block-size.ts';
@@ -76,6 +80,7 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
   private readonly keys: StoreKeys;
   private readonly reader: Reader;
   private readonly loader: Loader;
+  private readonly indexer: Indexer;
   private readonly searches: Searches;
   private readonly applied: AppliedBlocks;
   private readonly stream: StagedStream<Segment>;
@@ -104,12 +109,17 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
   constructor(core: StoreCore, keys: StoreKeys) {
     this.core = core;
     this.keys = keys;
-    this.reader = new Reader(core);
+    const indexFiles = new IndexFiles(core.parts, keys);
+    const indexes = new Indexes(core, indexFiles, (block) => this.indexer.discard(block));
+    this.reader = new Reader(core, indexes);
     this.loader = new Loader(core, {
       onBadSegment: (block) => this.onDamaged(block),
       onCutBlock: (block) => this.onDamaged(block),
+      loadTable: (block) => indexes.loadTable(block),
+      onWrongIndex: (block) => this.indexer.discard(block),
     });
     const { reader, loader } = this;
+    this.indexer = new Indexer(core, indexFiles, loader);
     this.applier = new Applier(core, {
       onEmptied: (block) => this.life.onEmptied(block),
       keep: (block, sequence) => this.kept.keep(block, sequence, sequence),
@@ -127,6 +137,7 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
       clock.monotonicMs(),
     );
     this.remover = new Remover(core, {
+      dropIndex: (block) => this.indexer.drop(block),
       beforeGap: () => this.gone.beforeGap(),
       onDrained: () => {
         // The note of a purge of everything is needed until the files are gone.
@@ -157,6 +168,10 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
       stream,
       tail: this.tail,
       rewrite: (block) => this.later(() => this.maintenance.rewrite(block)),
+      onErasing: (block) => {
+        const erased = this.indexer.onErasing(block);
+        if (erased !== undefined) this.later(() => erased);
+      },
     });
     this.changes = new StreamChanges(core.config, {
       stream,
@@ -194,7 +209,7 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
       core,
       keys,
       loader,
-      new Compaction(core, loader, this.remover, this.life),
+      new Compaction(core, loader, this.remover, this.life, this.indexer),
       { tail: () => this.tail.block, beforeIndex: () => this.gone.catchUp() },
     );
     this.kept = new KeptBlocks({
@@ -219,6 +234,7 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
   /** First steps of a store that was opened: the first sequence it must have, what limits and age say. */
   async begin(gone: GoneMessages | undefined): Promise<void> {
     const { core } = this;
+    if (gone !== undefined) await this.indexer.begin();
     await this.gone.begin(gone);
     const first = core.config.firstSequence;
     if (first > 1 && core.lastSequence < first - 1) this.staging.position(first - 1, 0, 0);
@@ -234,6 +250,7 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     if (core.rebuilt && ages && core.parts.keepsExpired !== true) await this.expireNow();
     for (const block of core.leftovers) this.remover.add(block);
     this.life.sweep(true);
+    this.settleHead();
     await this.settled();
     await this.remover.idle();
     if (this.remover.pendingThrough === 0) core.parts.committer.dropNotes(core.noteKey);
@@ -394,6 +411,7 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     this.life.sweep();
     this.settleHead();
     if (this.tail.block.file.sealed) this.tail.roll(staging.lastRecord);
+    this.indexer.onCommitted();
     this.maintenance.wake();
   }
 
@@ -450,6 +468,7 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
 
   private onDamaged(block: Block): void {
     if (!this.damage.isNew(block)) return;
+    this.indexer.discard(block);
     this.core.listener.onSuspect?.(block.file.path);
     this.later(() => this.damage.examine(block, this.loader));
   }
@@ -626,10 +645,11 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
       () => this.settled().catch(() => {}),
       () => (complete ? this.gone.catchUp() : undefined),
       () => this.remover.idle(),
+      () => this.indexer.stop(),
       () => (complete && (core.changes > 0 || core.rebuilt) ? this.writeIndex() : undefined),
     ]).finally(() => {
       core.closed = true;
-      for (const block of core.blocks) core.cache.removeAll(block.segments);
+      core.leaveCache();
     });
   }
 
@@ -639,8 +659,10 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
   }
 
   /** Compaction and the like, now instead of a moment later. */
-  maintain(): Promise<void> {
-    return this.maintenance.now();
+  async maintain(): Promise<void> {
+    await this.maintenance.now();
+    await this.indexer.catchUp();
+    await this.indexer.idle();
   }
 
   private async writeIndex(): Promise<void> {
@@ -658,8 +680,9 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     this.dropStaged(new Error('the store was removed'));
     this.keyFiles = [];
     await this.remover.idle();
+    await this.indexer.stop();
     const left = await leaveDirectory(core.parts);
-    for (const block of core.blocks) core.cache.removeAll(block.segments);
+    core.leaveCache();
     if (left !== undefined) await removeTree(core.parts.disk, left);
   }
 }

@@ -1,6 +1,6 @@
 /**
  * Loads segments of blocks from disk into the cache. For blocks that this process has written it is known where
- * segments begin. For other blocks this is found by reading from the front, and remembered.
+ * segments begin. For other blocks their index says so, or it is found by reading from the front.
  *
  * Compressed blocks are read as a whole and then divided into segments. Everything is checked: segments know the
  * ranges of unreadable records, and the store is notified.
@@ -20,8 +20,10 @@ const triesMax = 1000;
 export interface LoaderHost {
   /** Some bytes of the segment are no records. */
   onBadSegment(block: Block, segment: Segment): void;
-  /** A segment was read whose place was not known before. */
-  onNewSegment?(block: Block, segment: Segment): void;
+  /** Fills the table of a block from its index, if it has a usable one. */
+  loadTable?(block: Block): Promise<void>;
+  /** There are no records where the index says that a segment is. */
+  onWrongIndex?(block: Block): void;
   /** The file ends before its last message, or is compressed and decodes in part only. */
   onCutBlock(block: Block): void;
 }
@@ -41,6 +43,7 @@ export class Loader {
 
   /** Makes the segment resident that has the message. Rejects when the disk fails. */
   async load(block: Block, sequence: number): Promise<void> {
+    if (block.tableEnd === 0 && block.hasIndex) await this.host.loadTable?.(block);
     for (let tries = 0; block.isReadable; tries++) {
       // A block that seems to change all the time is a mistake of ours: better an error than a loop.
       if (tries > triesMax) throw new Error(`block ${block.file.path} cannot be read`);
@@ -59,14 +62,21 @@ export class Loader {
 
   /** The same for somebody who may want no other message of the segment. */
   async loadSingle(block: Block, sequence: number): Promise<void> {
+    if (block.tableEnd === 0 && block.hasIndex) await this.host.loadTable?.(block);
     if (!(await this.core.cache.singles.read(block, sequence))) await this.load(block, sequence);
   }
 
-  /** Finds where all segments of a block begin. */
+  /** Finds where all segments of a block begin, for those who read all of it. The table does not change afterwards. */
   async completeTable(block: Block): Promise<void> {
-    while (!block.removed && !block.tableComplete) {
+    while (!block.removed && (!block.tableComplete || block.isTableFromIndex)) {
+      if (block.isTableFromIndex) this.forgetTable(block);
       await this.alone(block, () => this.extend(block));
     }
+  }
+
+  private forgetTable(block: Block): void {
+    this.core.cache.dropSegments(block);
+    block.forgetTable();
   }
 
   /** A segment whose place is known; undefined when the block changed meanwhile. */
@@ -97,7 +107,18 @@ export class Loader {
     const length = block.segmentEnd(index) - start;
     const bytes = await this.readRecords(block, start, length);
     if (block.segments[index] !== undefined) return;
-    this.put(block, index, this.segmentOf(block, start, bytes, floor));
+    const segment = this.segmentOf(block, start, bytes, floor);
+    while (segment.used < length) {
+      const found = findRecord(bytes.subarray(segment.used + 1), block.key);
+      const end = found < 0 ? length : segment.used + 1 + found;
+      segment.addBad(segment.used, end);
+      segment.used = end;
+      segment.index(length, floor, block.key);
+    }
+    if (segment.bad === undefined || !block.isTableFromIndex)
+      return this.put(block, index, segment);
+    this.forgetTable(block);
+    this.host.onWrongIndex?.(block);
   }
 
   private segmentOf(block: Block, start: number, bytes: Buffer, floor: number): Segment {
@@ -150,7 +171,6 @@ export class Loader {
     const floor = block.tableLast;
     if (segment.count > 0) block.tableLast = segment.lastSequence;
     this.put(block, block.addSegment(segment.start, floor + 1, undefined), segment);
-    this.host.onNewSegment?.(block, segment);
     const endsEarly = block.tableComplete && block.nextLive(block.tableLast + 1) > 0;
     if (endsEarly) this.host.onCutBlock(block);
   }
@@ -174,7 +194,7 @@ export class Loader {
   /** Decodes the whole file; all its segments become resident. */
   private async loadCompressed(block: Block): Promise<void> {
     const { generation } = block;
-    const length = block.fileSize >= 0 ? block.fileSize : block.size;
+    const length = block.fileBytes;
     const file = await this.readRecords(block, 0, length);
     const { plain, complete } = await decodeBlockFile(file, this.core.turns);
     if (block.swapping !== undefined || block.generation !== generation) return;
@@ -186,8 +206,7 @@ export class Loader {
   }
 
   private cutIntoSegments(block: Block, plain: Buffer): void {
-    this.core.cache.removeAll(block.segments);
-    block.forgetTable();
+    this.forgetTable(block);
     this.core.cache.decoded = block;
     while (block.tableEnd < plain.length) {
       const start = block.tableEnd;

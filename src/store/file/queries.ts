@@ -1,9 +1,10 @@
 /**
  * Questions about many messages: state, counts, last messages, times, deleted ranges. Most are answered from the table
- * of subjects (subject-table.ts); the others load messages from disk, piece by piece. In both cases other clients are
+ * of subjects (subject-table.ts); the others from the indexes of blocks, or by loading messages. In all cases other clients are
  * served in between.
  */
 
+import { firstAtLeast } from '../../base/first-at-least.ts';
 import type { FilterSet } from '../filter-set.ts';
 import { storeSizes } from '../sizes.ts';
 import { SequenceList } from '../sorted-sequences.ts';
@@ -15,7 +16,7 @@ import {
 } from '../stream-store.ts';
 import type { SubjectQuestions } from '../subject-questions.ts';
 import type { Block } from './block.ts';
-import { countOfBlock, SubjectCounter } from './block-subjects.ts';
+import type { IndexRows } from './block-index/rows.ts';
 import type { Loader } from './loader.ts';
 import type { Reader } from './reader.ts';
 import type { Searches } from './searches.ts';
@@ -195,27 +196,28 @@ export class Queries {
     set: FilterSet,
   ): Promise<number> {
     const { core } = this;
-    const isWhole = first <= block.firstSequence && last === block.lastSequence;
-    const known = isWhole ? countOfBlock(block, set) : undefined;
-    if (known !== undefined) {
-      await this.breathe();
-      return known;
-    }
-    const counter = isWhole && block !== core.blocks.at(-1) ? SubjectCounter.of(block) : undefined;
+    const { indexes } = this.reader;
     let count = 0;
     for (let at = block.nextLive(first); at > 0 && at <= last; at = block.nextLive(at)) {
       if (core.closed || block.removed) return count;
       const segment = core.resident(block, at);
+      const isIndexed = segment === undefined || block.hasIndex;
+      const matches = isIndexed ? indexes.matches(block, set) : undefined;
+      if (matches !== undefined) {
+        const rows = block.index?.rows.content;
+        if (rows === undefined) return count;
+        count += countRows(block, rows, matches, at, last);
+        await core.turns.next();
+        return count;
+      }
       if (segment === undefined) {
-        await this.loader.load(block, at);
+        await (block.hasIndex ? indexes.load(block, set) : this.loader.load(block, at));
         continue;
       }
       count += countIn(block, segment, at, last, set);
-      counter?.add(segment, at);
       at = Math.max(at, segment.lastSequence) + 1;
       if (segment.count > 256) await this.breathe();
     }
-    counter?.finish();
     return count;
   }
 
@@ -348,6 +350,21 @@ class RangeMerger {
 
 function before(hi: number, lo: number, otherHi: number, otherLo: number): boolean {
   return hi < otherHi || (hi === otherHi && lo < otherLo);
+}
+
+function countRows(
+  block: Block,
+  rows: IndexRows,
+  matches: Uint32Array,
+  first: number,
+  last: number,
+): number {
+  const end = firstAtLeast(matches, rows.rowFrom(last + 1));
+  let count = 0;
+  for (let at = firstAtLeast(matches, rows.rowFrom(first)); at < end; at++) {
+    if (block.holds(rows.sequenceOf(matches[at]!))) count++;
+  }
+  return count;
 }
 
 function countIn(

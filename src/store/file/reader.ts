@@ -1,8 +1,13 @@
 /**
- * Hot: reads applied messages from segments in memory. Nothing here waits: what is not in memory is `cold`, and
- * `coldBlock` / `coldSequence` say what to load. Budget: no allocation for `read` and `readNext` of all subjects.
+ * Hot: finds and reads applied messages in memory. Nothing here waits: what is not in memory is `cold`, and the fields that
+ * begin with that word say what to load. Budget: no allocation for `read` and `readNext` of all subjects.
+ *
+ * A search goes from block to block, forwards or backwards. In a block it looks through the segments that are in the cache.
+ * At the first one that is not, it asks the block's index, and only a block without an index has its segments loaded. So a
+ * search may find a message whose record is not in memory.
  */
 
+import { firstAtLeast } from '../../base/first-at-least.ts';
 import { isLiteral } from '../../subject/tokens.ts';
 import { type FilterSet, FilterSets } from '../filter-set.ts';
 import { LastMatches, type LastMatchesHost } from '../last-matches.ts';
@@ -11,6 +16,8 @@ import type { StoredMsg } from '../stored-msg.ts';
 import type { ReadResult } from '../stream-store.ts';
 import { SubjectQuestions } from '../subject-questions.ts';
 import type { Block } from './block.ts';
+import type { Indexes } from './block-index/indexes.ts';
+import type { IndexRows } from './block-index/rows.ts';
 import { MatchLists } from './match-lists.ts';
 import { fillMsg, sizeAt, subjectOf } from './record.ts';
 import type { Segment } from './segment.ts';
@@ -22,24 +29,27 @@ export class Reader implements LastMatchesHost {
   readonly questions: SubjectQuestions;
   readonly lasts: LastMatches;
   readonly lists: MatchLists;
+  readonly indexes: Indexes;
   /** Where the last `cold` came from. */
   coldBlock: Block | undefined = undefined;
   coldSequence = 0;
-  /** Only that message is needed. */
-  isColdSingle = false;
-  /** Or nothing has to be loaded: the search was long, and goes on at `coldSequence` in a later turn. */
-  isPaused = false;
+  /** `record`: only that message. `turn`: nothing, the search was long and goes on in a later turn. */
+  coldNeed: 'segment' | 'record' | 'index' | 'turn' = 'segment';
+  /** The filter for which the index or the record is needed. */
+  coldFilter = this.all;
   /** Or it came from here: the subjects have to be asked for the last match. */
   coldSet: FilterSet | undefined = undefined;
-  /** What the last `locate` or search found. */
+  /** What the last `locate` or search found. Without a segment, `at` is its row in `rows`. */
   segment: Segment | undefined = undefined;
   at = 0;
   sequence = 0;
+  private rows: IndexRows | undefined = undefined;
   /** How many more messages the current search may pass over. */
   private passesLeft = 0;
   private readonly core: StoreCore;
 
-  constructor(core: StoreCore) {
+  constructor(core: StoreCore, indexes: Indexes) {
+    this.indexes = indexes;
     this.core = core;
     const { index } = core.subjects;
     this.questions = new SubjectQuestions(index, core.turns);
@@ -74,20 +84,43 @@ export class Reader implements LastMatchesHost {
 
   private locateSingle(block: Block, sequence: number): ReadResult {
     const single = block.singles?.get(sequence);
-    if (single === undefined) return this.cold(block, sequence, true);
+    if (single === undefined) return this.cold(block, sequence, 'record');
     this.found(single, 0, sequence);
     return 'ok';
+  }
+
+  /** Finds the subject and size of a live message, for those who go through the stream and need no more. */
+  describe(block: Block, sequence: number): ReadResult {
+    const result = this.locateIn(block, sequence);
+    if (result !== 'cold') return result;
+    const rows = this.indexes.rowsOf(block);
+    if (rows !== undefined) return this.foundRow(rows, rows.rowFrom(sequence));
+    return this.cold(block, sequence, block.hasIndex ? 'index' : 'segment');
   }
 
   private found(segment: Segment, at: number, sequence: number): void {
     this.segment = segment;
     this.at = at;
     this.sequence = sequence;
+    this.rows = undefined;
   }
 
-  private cold(block: Block, sequence: number, isSingle = false): 'cold' {
-    this.isColdSingle = isSingle;
-    this.isPaused = false;
+  private foundRow(rows: IndexRows, row: number): 'ok' {
+    this.segment = undefined;
+    this.at = row;
+    this.sequence = rows.sequenceOf(row);
+    this.rows = rows;
+    return 'ok';
+  }
+
+  private cold(
+    block: Block,
+    sequence: number,
+    need: Reader['coldNeed'],
+    filter = this.all,
+  ): 'cold' {
+    this.coldNeed = need;
+    this.coldFilter = filter;
     this.coldBlock = block;
     this.coldSequence = sequence;
     this.coldSet = undefined;
@@ -99,29 +132,42 @@ export class Reader implements LastMatchesHost {
   }
 
   subject(): string {
-    return subjectOf(this.segment as Segment, this.at);
+    const { segment, at } = this;
+    return segment === undefined ? this.rows!.subjectOf(at) : subjectOf(segment, at);
   }
 
   size(): number {
-    return sizeAt((this.segment as Segment).view, this.at);
+    const { segment, at } = this;
+    return segment === undefined ? this.rows!.sizes[at]! : sizeAt(segment.view, at);
   }
 
   // ---- forward ----
 
   readNext(from: number, filters: readonly string[], into: StoredMsg): ReadResult {
     const set = this.filterSets.of(filters);
-    const result = this.next(set.searchedTo(from), set, true);
+    const result = this.nextRecord(set.searchedTo(from), set);
     if (result !== 'cold') set.forgetSearch(from);
     if (result === 'ok') this.fill(into);
     return result;
   }
 
-  /** Finds the first live message from `from` on that matches. Damaged ones are passed over. `mayPause`: see `isPaused`. */
+  /** Like `next`, but the result is `ok` only when the record is in memory. */
+  nextRecord(from: number, filter: FilterSet): ReadResult {
+    for (let at = from; ; at = this.sequence + 1) {
+      const result = this.next(at, filter, true);
+      if (result !== 'ok' || this.segment !== undefined) return result;
+      const located = this.locate(this.sequence);
+      this.coldFilter = filter;
+      if (located === 'ok' || located === 'cold') return located;
+    }
+  }
+
+  /** Finds the first live message from `from` on that matches. Damaged ones are passed over. `mayPause`: see `coldNeed`. */
   next(from: number, filter: FilterSet, mayPause = false): ReadResult {
     this.passesLeft = mayPause && !filter.all ? storeSizes.passesPerPiece : neverPauses;
     if (filter.literal !== undefined) return this.nextOfSubject(from, filter);
     if (filter.all) return this.search(from, filter, everyBlock);
-    return this.nextListed(from, filter) ?? this.search(from, filter, this.range(filter));
+    return this.nextListed(from, filter) ?? this.search(from, filter, everyBlock);
   }
 
   /** Undefined: no list of matches has one. How far that is sure is kept with the filter. */
@@ -172,6 +218,7 @@ export class Reader implements LastMatchesHost {
       const block = core.blocks[index] as Block;
       if (block.number > last) break;
       if (block.msgs === 0) continue;
+      if (!filter.all && block.closed && this.indexes.candidates.excludes(filter, block)) continue;
       const result = this.nextIn(block, Math.max(at, block.firstSequence), filter);
       if (result === 'ok') return this.keep(from, filter, this.sequence, 'ok');
       const known = asked ? undefined : this.nextOfFew(at, filter);
@@ -209,8 +256,8 @@ export class Reader implements LastMatchesHost {
     let sequence = block.nextLive(from);
     while (sequence > 0) {
       const segment = core.resident(block, sequence);
-      if (segment === undefined) return this.cold(block, sequence);
-      if (this.passesLeft <= 0) return this.pause(block, sequence);
+      if (this.passesLeft <= 0) return this.cold(block, sequence, 'turn');
+      if (segment === undefined) return this.askIndex(block, sequence, filter, 1);
       const first = segment.indexFrom(sequence);
       let index = segment.nextMatch(first, filter);
       while (index < segment.count) {
@@ -223,16 +270,34 @@ export class Reader implements LastMatchesHost {
         }
         index = segment.nextMatch(index + 1, filter);
       }
-      if (this.passesLeft !== neverPauses) this.passesLeft -= segment.count - first;
+      this.pass(segment.count - first);
       sequence = this.afterSegment(block, sequence);
     }
     return 'none';
   }
 
-  private pause(block: Block, sequence: number): 'cold' {
-    this.cold(block, sequence);
-    this.isPaused = true;
-    return 'cold';
+  /** The nearest match in the block from a live message on, in the direction of `step`. */
+  private askIndex(block: Block, from: number, filter: FilterSet, step: 1 | -1): ReadResult {
+    if (filter.all) return this.cold(block, from, 'segment');
+    const single = block.singles?.get(from);
+    if (single?.nextMatch(0, filter) === 0) return this.locateSingle(block, from);
+    const rows = block.index?.rows.content;
+    const isRemembered = rows?.remembers(filter);
+    const matches = this.indexes.matches(block, filter);
+    if (matches === undefined)
+      return this.cold(block, from, block.hasIndex ? 'index' : 'segment', filter);
+    this.pass(rows !== undefined && rows.remembers(filter) !== isRemembered ? rows.count : 1);
+    if (rows === undefined) return 'none';
+    const row = rows.rowFrom(from);
+    let at = step > 0 ? firstAtLeast(matches, row) : firstAtLeast(matches, row + 1) - 1;
+    for (; at >= 0 && at < matches.length; at += step) {
+      if (block.holds(rows.sequenceOf(matches[at]!))) return this.foundRow(rows, matches[at]!);
+    }
+    return 'none';
+  }
+
+  private pass(messages: number): void {
+    if (this.passesLeft !== neverPauses) this.passesLeft -= messages;
   }
 
   /** The first live sequence behind the segment of `sequence`; 0 when there is none. */
@@ -241,21 +306,6 @@ export class Reader implements LastMatchesHost {
     const floor = block.floors[index + 1];
     if (floor !== undefined) return block.nextLive(floor);
     return block.tableComplete ? 0 : block.nextLive(block.tableLast + 1);
-  }
-
-  /** Numbers of the blocks that can hold a match. */
-  private range(filter: FilterSet): { first: number; last: number } {
-    const { index } = this.core.subjects;
-    if (filter.wild) return everyBlock;
-    let first = Number.POSITIVE_INFINITY;
-    let last = 0;
-    for (const subject of filter.literals) {
-      const entry = index.findText(subject);
-      if (entry < 0) continue;
-      first = Math.min(first, index.firstBlock(entry));
-      last = Math.max(last, index.lastBlock(entry));
-    }
-    return { first, last };
   }
 
   // ---- backward ----
@@ -272,7 +322,8 @@ export class Reader implements LastMatchesHost {
     if (core.msgs === 0) return 'none';
     if (filter !== '' && isLiteral(filter)) {
       const entry = core.subjects.find(filter);
-      return entry < 0 ? 'none' : this.lastOf(entry, filter);
+      const result = entry < 0 ? 'none' : this.lastOf(entry, filter);
+      return result === 'ok' && this.segment === undefined ? this.locate(this.sequence) : result;
     }
     const set = this.filterSets.ofOne(filter);
     if (set.all) return this.lastUpTo(core.lastSequence, set, 0);
@@ -322,7 +373,10 @@ export class Reader implements LastMatchesHost {
     let sequence = block.previousLive(upTo);
     while (sequence > above) {
       const segment = this.core.resident(block, sequence);
-      if (segment === undefined) return this.cold(block, sequence);
+      if (segment === undefined) {
+        const result = this.askIndex(block, sequence, filter, -1);
+        return result === 'ok' && this.sequence <= above ? 'none' : result;
+      }
       let index = segment.lastMatch(this.indexUpTo(segment, sequence), filter);
       while (index >= 0) {
         const found = segment.sequenceOf(index);

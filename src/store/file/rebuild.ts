@@ -5,6 +5,9 @@
  * Inside a block a tombstone comes after its message. So the segments of a block are passed twice, first for
  * tombstones. Only a block that does not fit into the cache is read from disk twice.
  *
+ * After a crash, a full block is not read if its index has all that is needed (block-index/). Damage in such a block is found
+ * when its messages are read, as after a clean shutdown.
+ *
  * Bytes that are no record are kept aside and reported; everything else counts.
  */
 
@@ -13,6 +16,8 @@ import { StoreFormatError } from '../format/format-error.ts';
 import { blockNumber, storeNames } from '../format/meta-files.ts';
 import { SequenceSet } from '../format/sequence-set.ts';
 import type { Block } from './block.ts';
+import { IndexFiles } from './block-index/index-files.ts';
+import { addIndexedMessages, readIndexToRecover } from './block-index/indexed-block.ts';
 import { addToRanges, type Range } from './damage.ts';
 import { type GoneMessages, onlyFrontGoes } from './gone-file.ts';
 import { Loader } from './loader.ts';
@@ -109,7 +114,7 @@ export class Rebuild {
     core.highestBlock = numbers[0] ?? 0;
     const blocks: Block[] = [];
     for (const number of numbers) {
-      const block = await this.readBlock(number);
+      const block = await this.readBlock(number, number === numbers[0]);
       if (block !== undefined) blocks.push(block);
     }
     core.blocks.push(...blocks.reverse());
@@ -136,7 +141,7 @@ export class Rebuild {
   }
 
   /** Undefined: nothing of it can be used. */
-  private async readBlock(number: number): Promise<Block | undefined> {
+  private async readBlock(number: number, isLast: boolean): Promise<Block | undefined> {
     const { core } = this;
     const block = core.newBlock(number, 0);
     block.firstSequence = 0;
@@ -156,6 +161,7 @@ export class Rebuild {
       await this.putAside(block, (error as Error).message);
       return undefined;
     }
+    if (!isLast && (await this.takeFromIndex(block))) return block;
     await this.loader.completeTable(block);
     await this.eachSegment(block, (segment) => this.readTombstones(block, segment));
     if (this.floors.size > 0) await this.eachSegment(block, (segment) => this.readFloors(segment));
@@ -164,6 +170,37 @@ export class Rebuild {
     if (this.damage.bad.length > 0 || this.damage.cut) await this.report(block);
     else this.ends.set(number, block.lastSequence);
     return block;
+  }
+
+  /** False: the block has to be read. */
+  private async takeFromIndex(block: Block): Promise<boolean> {
+    const { core } = this;
+    if (!core.parts.committer.afterCrash || this.floors.size > 0) return false;
+    const index = await readIndexToRecover(core, new IndexFiles(core.parts, this.keys), block);
+    if (index === undefined) return false;
+    const { facts } = index.head;
+    const missing = facts.lastSequence - facts.firstSequence + 1 - index.rows.count;
+    if (facts.lastSequence >= this.ceiling || missing > this.missingLeft) return false;
+    this.missingLeft -= missing;
+    const tombstones = index.rows.tombstones();
+    const highest = tombstones.reduce((a, b) => Math.max(a, b), 0);
+    for (const sequence of tombstones) this.tombstones.add(sequence);
+    block.tombstones = tombstones.length;
+    this.noteTombstone(highest, facts.tombstoneHi, facts.tombstoneLo);
+    await addIndexedMessages(
+      core,
+      block,
+      index,
+      (one) => one >= this.floor && !this.isRemoved(one),
+    );
+    if (facts.firstWithId > 0) this.firstWithId = Math.min(this.firstWithId, facts.firstWithId);
+    this.ceiling = facts.firstSequence;
+    this.ends.set(block.number, block.lastSequence);
+    return true;
+  }
+
+  private isRemoved(sequence: number): boolean {
+    return sequence <= this.purged || this.tombstones.has(sequence) || this.gone.has(sequence);
   }
 
   private noteBad(segment: Segment): void {
@@ -197,10 +234,15 @@ export class Rebuild {
       if (scope === floorScopes.subject) {
         this.floors.set(sequence, Math.max(floorOf(hi, lo), this.floors.get(sequence) ?? 0));
       } else if (scope === floorScopes.stream) this.floor = Math.max(this.floor, floorOf(hi, lo));
-      if (sequence <= this.highestTombstone.sequence) return;
-      const none = scope !== floorScopes.none || isZeroTime(hi, lo);
-      this.highestTombstone = { sequence, hi: none ? 0 : hi, lo: none ? 0 : lo };
+      const isTime = scope === floorScopes.none;
+      this.noteTombstone(sequence, isTime ? hi : 0, isTime ? lo : 0);
     });
+  }
+
+  private noteTombstone(sequence: number, hi: number, lo: number): void {
+    if (sequence <= this.highestTombstone.sequence) return;
+    const none = isZeroTime(hi, lo);
+    this.highestTombstone = { sequence, hi: none ? 0 : hi, lo: none ? 0 : lo };
   }
 
   /** Tombstones with a floor name a message; here is its subject, also when it was erased. */
@@ -235,11 +277,7 @@ export class Rebuild {
         this.damage.bad.push({ start: segment.start + at, end: segment.start + at + size });
         return;
       }
-      const live =
-        sequence > this.purged &&
-        !this.tombstones.has(sequence) &&
-        !this.gone.has(sequence) &&
-        !this.isBelowFloor(segment, at, sequence);
+      const live = !this.isRemoved(sequence) && !this.isBelowFloor(segment, at, sequence);
       if (live && kind === recordKinds.message) {
         this.addMessage(block, segment, at, sequence, size);
       } else this.addGone(block, segment, at, sequence);
@@ -275,7 +313,12 @@ export class Rebuild {
     core.msgs++;
     core.bytes += size;
     const start = at + subjectOffset;
-    this.addSubject(segment.buffer, start, start + subjectSizeAt(view, at), block, sequence, size);
+    const entry = core.subjects.index.ensure(
+      segment.buffer,
+      start,
+      start + subjectSizeAt(view, at),
+    );
+    core.subjects.recover(entry, block.number, sequence, size);
     const header = headerOf(segment, at);
     if (header === undefined) return;
     if (sequence < this.firstWithId && header.includes(msgIdName)) this.firstWithId = sequence;
@@ -283,25 +326,6 @@ export class Rebuild {
     if (expiryOf(header, hi, lo) > 0) block.ttls++;
     if (!this.wanted.ttls && !this.wanted.schedules) return;
     core.timed.recover(core, sequence, subjectOf(segment, at), header, hi, lo, this.wanted);
-  }
-
-  /** Blocks come from the last to the first. */
-  private addSubject(
-    buffer: Buffer,
-    start: number,
-    end: number,
-    block: Block,
-    sequence: number,
-    size: number,
-  ): void {
-    const { subjects } = this.core;
-    const { index } = subjects;
-    const entry = index.ensure(buffer, start, end);
-    const total = index.total(entry);
-    index.setTotal(entry, total + 1);
-    index.setFirstBlock(entry, block.number);
-    if (total === 0) index.setLastBlock(entry, block.number);
-    subjects.found(entry, sequence, size);
   }
 
   private endBlock(block: Block): void {
@@ -413,7 +437,7 @@ export class Rebuild {
   private liveIn(block: Block, from: number): Range[] {
     const lost: Range[] = [];
     for (let at = block.nextLive(from); at > 0; at = block.nextLive(at + 1)) {
-      if (!this.tombstones.has(at) && !this.gone.has(at) && at > this.purged) addToRanges(lost, at);
+      if (!this.isRemoved(at)) addToRanges(lost, at);
     }
     return lost;
   }
@@ -424,7 +448,7 @@ export class Rebuild {
   private async report(block: Block): Promise<void> {
     const { core } = this;
     const { parts } = core;
-    const length = block.fileSize >= 0 ? block.fileSize : block.size;
+    const length = block.fileBytes;
     const bytes = await this.loader.readFile(block, length);
     const quarantine = await keepDamaged(parts, `${block.number}.blk`, bytes);
     const { bad, cut } = this.damage;

@@ -9,6 +9,8 @@ import type { StoreCore } from './store-core.ts';
 export interface RemoverHost {
   /** Awaited before a block goes that has older ones in front of it. */
   beforeGap(): Promise<void>;
+  /** Removes the index of a block. It never rejects. */
+  dropIndex(block: Block): Promise<void>;
   /** All files are gone for good. */
   onDrained(): void;
 }
@@ -51,7 +53,7 @@ export class Remover {
 
   private enqueue(block: Block): void {
     block.generation++;
-    this.core.cache.removeAll(block.segments);
+    this.core.cache.dropSegments(block);
     block.segments.length = 0;
     this.queue.push(block);
     this.running ??= this.run()
@@ -79,6 +81,7 @@ export class Remover {
         });
       // Later: a block that came back without its key would look damaged.
       for (const block of batch) await this.removeKey(block);
+      for (const block of batch) await this.host.dropIndex(block);
     }
     if (this.left.length > 0 || this.held.length > 0) return;
     this.pendingThrough = 0;

@@ -5,13 +5,36 @@
  * whoever else is searching. It ends with an error when the store is closed, and without a result when its caller does
  * not want it any more.
  */
+import { firstAtLeast } from '../../base/first-at-least.ts';
 import type { FilterSet } from '../filter-set.ts';
+import { storeSizes } from '../sizes.ts';
 import { StoreClosedError } from '../stream-store.ts';
+import type { Block } from './block.ts';
+import type { IndexRows } from './block-index/rows.ts';
 import type { Loader } from './loader.ts';
 import type { Reader } from './reader.ts';
+import type { RecordPlace } from './single-records.ts';
 import type { StoreCore } from './store-core.ts';
 
 const always = (): boolean => true;
+/** A reader with a filter gets up to this many of its next messages with one wait for the disk. */
+const placesMax = 16;
+/** If more than this many lie in half a segment, the segment is loaded. */
+const nearMax = 3;
+
+/** Where the live matches of a block are, from one of them on. */
+function placesFrom(block: Block, rows: IndexRows, set: FilterSet, from: number): RecordPlace[] {
+  const matches = rows.matches(set);
+  const places: RecordPlace[] = [];
+  let at = firstAtLeast(matches, rows.rowFrom(from));
+  for (; at < matches.length && places.length < placesMax; at++) {
+    const row = matches[at]!;
+    const sequence = rows.sequenceOf(row);
+    if (block.holds(sequence))
+      places.push({ sequence, position: rows.positions[row]!, size: rows.sizes[row]! });
+  }
+  return places;
+}
 
 export class Searches {
   private readonly core: StoreCore;
@@ -27,12 +50,31 @@ export class Searches {
   /** Does what the reader's last `cold` waits for. */
   loadCold(): Promise<void> {
     const { core, loader } = this;
-    const { coldBlock, coldSequence, isColdSingle, isPaused } = this.reader;
+    const { coldBlock, coldSequence, coldNeed, coldFilter, indexes } = this.reader;
     if (core.closed) return Promise.reject(new StoreClosedError());
-    if (isPaused) return core.turns.next();
-    return isColdSingle
-      ? loader.loadSingle(coldBlock!, coldSequence)
-      : loader.load(coldBlock!, coldSequence);
+    if (coldNeed === 'turn') return core.turns.next();
+    if (coldNeed === 'index') return indexes.load(coldBlock!, coldFilter);
+    if (coldNeed === 'segment') return loader.load(coldBlock!, coldSequence);
+    const rows = coldFilter.all ? undefined : indexes.rowsOf(coldBlock!);
+    if (rows === undefined) return loader.loadSingle(coldBlock!, coldSequence);
+    return this.loadMatches(
+      coldBlock!,
+      coldSequence,
+      placesFrom(coldBlock!, rows, coldFilter, coldSequence),
+    );
+  }
+
+  /** Reads a match and the next ones by themselves, unless they are so close together that their segment costs less. */
+  private async loadMatches(
+    block: Block,
+    sequence: number,
+    places: readonly RecordPlace[],
+  ): Promise<void> {
+    const near = places[nearMax];
+    const isDense =
+      near !== undefined && near.position - places[0]!.position < storeSizes.segmentBytes / 2;
+    if (!isDense && (await this.core.cache.singles.readPlaces(block, places))) return;
+    await this.loader.load(block, sequence);
   }
 
   /** The same for a read, which a store that is about to close does not wait for. */
@@ -45,11 +87,12 @@ export class Searches {
     const { reader, core } = this;
     let at = set.searchedTo(from);
     for (;;) {
-      const result = reader.next(at, set, true);
+      const result = reader.nextRecord(at, set);
       if (result === 'cold') at = reader.coldSequence;
       else at = result === 'ok' ? reader.sequence : core.lastSequence + 1;
       if (result !== 'cold' || !isWanted()) break;
-      await ((reader.isPaused ? undefined : reader.lists.onCold(set)) ?? this.loadForRead());
+      await ((reader.coldNeed === 'turn' ? undefined : reader.lists.onCold(set)) ??
+        this.loadForRead());
     }
     if (set.all || at <= from) return;
     set.noteSearched(from, at);

@@ -14,6 +14,7 @@ import type { FilterSet } from '../filter-set.ts';
 import type { SubjectIndex } from '../format/subject-index.ts';
 import { storeSizes } from '../sizes.ts';
 import type { Block } from './block.ts';
+import type { CacheEntry } from './block-cache.ts';
 import { kindAt, plausibleAt, recordKinds, sequenceAt, sizeAt, subjectOffset } from './record.ts';
 
 const matchListsMax = 8;
@@ -32,7 +33,7 @@ interface MatchList {
   seen: number;
 }
 
-export class Segment {
+export class Segment implements CacheEntry {
   readonly block: Block;
   /** Where it begins in the plain bytes of the block. */
   readonly start: number;
@@ -49,8 +50,8 @@ export class Segment {
   pinned = false;
   bad: BadRange[] | undefined = undefined;
   // The cache's list.
-  newer: Segment | undefined = undefined;
-  older: Segment | undefined = undefined;
+  newer: CacheEntry | undefined = undefined;
+  older: CacheEntry | undefined = undefined;
   cachedBytes = 0;
   private tags: Uint32Array | undefined = undefined;
   private tagged = 0;
@@ -71,6 +72,12 @@ export class Segment {
   /** Memory it takes, about. */
   get memoryBytes(): number {
     return this.buffer.length + this.offsets.length * 4 + 300;
+  }
+
+  onEvicted(): void {
+    const { segments } = this.block;
+    const index = segments.indexOf(this);
+    if (index >= 0) segments[index] = undefined;
   }
 
   /** Makes room for `size` more bytes. Bytes that a batch holds stay where they are: the buffer is replaced. */
@@ -252,15 +259,15 @@ export class Segment {
   // ---- from disk ----
 
   /**
-   * Reads the records of `buffer[0, end)`, checks them and takes in the messages above `floor`. Stops before a
+   * Reads the records of `buffer[used, end)`, checks them and takes in the messages above `floor`. Stops before a
    * record that is cut off by `end`, and before a bad one unless a good one follows where it says it ends.
    * Returns where it stopped.
    */
   index(end: number, floor: number, key: HighwayKey): number {
     const { view } = this;
     const checks = new RecordChecks(key, this.buffer, end);
-    let at = 0;
-    let last = floor;
+    let at = this.used;
+    let last = Math.max(floor, this.lastSequence);
     while (plausibleAt(view, at, end)) {
       const size = sizeAt(view, at);
       if (!checks.check(at, size)) {

@@ -5,6 +5,8 @@
  * So the bytes of the segment are read into a buffer that is used again and again, the record is found by the lengths of those
  * before it, and only that record is checked and kept. Whatever is not as expected is left to the loader, which reports
  * damage. So is a segment that was asked for a moment ago, or the one behind it: somebody reads in order there.
+ *
+ * Where the index of the block is in memory, it has the exact place of each record, and nothing else is read.
  */
 
 import { checkRecord } from '../../codec/highway-hash.ts';
@@ -20,17 +22,27 @@ const recentMax = 32;
 /** One of so many reads of a block loads the segment, so that whoever needs more than are kept at once gets them in the end. */
 const loadEvery = 64;
 
+/** All that are kept take at most this much memory. */
+const keptBytesMax = 4 << 20;
+
+export interface RecordPlace {
+  readonly sequence: number;
+  readonly position: number;
+  readonly size: number;
+}
+
 export class SingleRecords {
   /** Each is a segment of one message, which its block has under `singles`. */
   private kept: Segment[] = [];
   private recent: { readonly block: Block; readonly index: number }[] = [];
   private buffers: Buffer[] = [];
   private reads = 0;
+  private keptBytes = 0;
 
   /** Resolves with true when the block has the message under `singles`; otherwise its segment has to be loaded. */
   async read(block: Block, sequence: number): Promise<boolean> {
     if (block.singles?.has(sequence) === true) return true;
-    if (!hasPlainPlace(block, sequence) || this.reads === storeSizes.singleReads) return false;
+    if (!hasPlainPlace(block, sequence) || this.reads >= storeSizes.singleReads) return false;
     const index = block.segmentOf(sequence);
     const start = block.starts[index] as number;
     const length = block.segmentEnd(index) - start;
@@ -44,6 +56,30 @@ export class SingleRecords {
     this.buffers.push(buffer);
     if (block.generation !== generation || !hasPlainPlace(block, sequence)) return false;
     return this.take(block, sequence, buffer.subarray(0, count), start);
+  }
+
+  /** Like `read`, for the first of these places. The others are read with it if few reads are under way. */
+  async readPlaces(block: Block, places: readonly RecordPlace[]): Promise<boolean> {
+    const room = Math.min(storeSizes.singleReads - this.reads, storeSizes.singleRecords);
+    const wanted = places.slice(0, Math.max(1, room >> 2));
+    const [first] = wanted;
+    if (first === undefined || room <= 0 || ++block.singleReads % loadEvery === 0) return false;
+    if (first.size > singleBytesMax || !hasPlainPlace(block, first.sequence)) return false;
+    const missing = wanted.filter(
+      ({ sequence, size }) => size <= singleBytesMax && block.singles?.has(sequence) !== true,
+    );
+    await Promise.all(missing.map((place) => this.readPlace(block, place)));
+    return block.singles?.has(first.sequence) === true;
+  }
+
+  private async readPlace(block: Block, { sequence, position, size }: RecordPlace): Promise<void> {
+    const bytes = Buffer.allocUnsafe(size);
+    const { generation } = block;
+    this.reads++;
+    const count = await block.file.read(bytes, 0, size, position).catch(() => 0);
+    this.reads--;
+    if (block.generation !== generation || !hasPlainPlace(block, sequence)) return;
+    this.take(block, sequence, bytes.subarray(0, count), position);
   }
 
   private isReadInOrder(block: Block, index: number): boolean {
@@ -73,13 +109,19 @@ export class SingleRecords {
     single.block.singles ??= new Map();
     single.block.singles.set(single.firstSequence, single);
     this.kept.push(single);
-    if (this.kept.length > storeSizes.singleRecords) forget(this.kept.shift() as Segment);
+    this.keptBytes += single.used;
+    while (this.kept.length > storeSizes.singleRecords || this.keptBytes > keptBytesMax) {
+      const oldest = this.kept.shift()!;
+      this.keptBytes -= oldest.used;
+      forget(oldest);
+    }
   }
 
   /** Lets go of all memory. */
   clear(): void {
     for (const single of this.kept) forget(single);
     this.kept = [];
+    this.keptBytes = 0;
     this.recent = [];
     this.buffers = [];
   }

@@ -40,6 +40,8 @@ export interface StagingParts {
   readonly tail: Tail;
   /** Writes the block anew without its dead records. Others wait for that. */
   rewrite(block: Block): void;
+  /** A record of the block is being overwritten. */
+  onErasing(block: Block): void;
 }
 
 export class Staging {
@@ -222,6 +224,7 @@ export class Staging {
     if (block.fileSize >= 0 || isMoving || committer.refusal !== undefined) return false;
     const bytes = erasedRecord(size, sequence, random.bytes(size), block.key);
     this.tail.overwrite(block, segment.start + at, bytes);
+    this.parts.onErasing(block);
     return true;
   }
 

@@ -78,7 +78,7 @@ export class StoreCore {
 
   /** Back to nothing, before anything was appended. */
   reset(): void {
-    for (const block of this.blocks) this.cache.removeAll(block.segments);
+    this.leaveCache();
     this.blocks.length = 0;
     this.suspects.clear();
     this.subjects.clear();
@@ -88,6 +88,13 @@ export class StoreCore {
     this.lastSequence = 0;
     this.lastHi = 0;
     this.lastLo = 0;
+  }
+
+  leaveCache(): void {
+    for (const block of this.blocks) {
+      this.cache.dropSegments(block);
+      this.cache.dropIndex(block);
+    }
   }
 
   /** All messages are gone with their blocks. */

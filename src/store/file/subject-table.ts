@@ -218,6 +218,16 @@ export class SubjectTable {
     );
   }
 
+  /** Counts a message in while the stream is rebuilt. Blocks come from the last to the first. */
+  recover(entry: number, block: number, sequence: number, size: number): void {
+    const { index } = this;
+    const total = index.total(entry);
+    index.setTotal(entry, total + 1);
+    index.setFirstBlock(entry, block);
+    if (total === 0) index.setLastBlock(entry, block);
+    this.found(entry, sequence, size);
+  }
+
   /**
    * A message that was found while the stream is recovered, in any order; the caller counts. The subject is known when all
    * were found, and none twice.

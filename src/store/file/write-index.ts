@@ -119,8 +119,7 @@ async function lastChecksum(block: Block, loader: Loader): Promise<Buffer> {
   if (segment !== undefined && segment.used >= checksumBytes && segment.end === block.size) {
     return Buffer.from(segment.buffer.subarray(segment.used - checksumBytes, segment.used));
   }
-  const length = block.fileSize >= 0 ? block.fileSize : block.size;
-  return loader.read(block, length - checksumBytes, checksumBytes);
+  return loader.read(block, block.fileBytes - checksumBytes, checksumBytes);
 }
 
 /** The content, `rows` subjects at a time. */

@@ -18,6 +18,8 @@ const small: Record<keyof Sizes, readonly number[]> = {
   missingPerBlock: [1, 10],
   indexDelayMs: [20, 1500],
   indexedAtOnce: [0, 5],
+  indexedBytesMin: [1, 1, 600],
+  indexHeadBytes: [8, 200],
   cacheBytes: [1, 3000, 12_000],
   segmentBytes: [150, 500, 1500],
   pressedSegmentBytes: [100],

@@ -36,6 +36,7 @@ const operations = {
   configure: { weight: 3, scans: subjects.length },
   compact: { weight: 3, scans: 2 },
   coolDown: { weight: 3, scans: 0 },
+  spoilIndexes: { weight: 2, scans: 1 },
   get: { weight: 3, scans: 1 },
   next: { weight: 6, scans: 1 },
   last: { weight: 5, scans: 3 },
@@ -152,6 +153,7 @@ class OverlapRun {
       configure: () => writes.configure(),
       compact: () => rig.compact(),
       coolDown: () => rig.coolDown(),
+      spoilIndexes: () => rig.spoilIndexes(this.random),
       get: () => reads.get(),
       next: () => reads.next(),
       last: () => reads.last(),
@@ -286,6 +288,7 @@ class OverlapRun {
 
   private async open(onOpened?: () => void): Promise<void> {
     const { rig, history, random } = this;
+    if (random.chance(0.3)) rig.spoilIndexes(random);
     const opening = new Visible([]);
     const store = await this.until(rig.open(opening));
     opening.checkNoErrors();

@@ -31,6 +31,7 @@ export class Rig {
   private readonly isEncrypted: boolean;
   private readonly largeAppendBytes: number;
   private readonly counted = new WeakSet<CommitFile>();
+  private readonly olderIndexes = new Map<string, Buffer>();
   private process!: ProcessDisk;
   private committer!: Committer;
   private cache!: BlockCache;
@@ -120,6 +121,25 @@ export class Rig {
   coolDown(): void {
     this.cache.sweep();
     this.cache.sweep();
+  }
+
+  /** Some indexes of blocks are removed, damaged, cut off or replaced by an older copy. */
+  spoilIndexes(random: SimRandom): void {
+    const { disk } = this.platform;
+    if (!disk.existsSync(directory)) return;
+    for (const name of disk
+      .filesBelow(directory)
+      .filter((one) => /\/\d+\.\w+\.tnatsd$/.test(one))) {
+      const bytes = Buffer.from(disk.readFileSync(name));
+      const older = this.olderIndexes.get(name) ?? bytes;
+      this.olderIndexes.set(name, older);
+      const fate = random.pick(['missing', 'flipped', 'cut', 'stale', 'stale', 'intact', 'intact']);
+      if (fate === 'missing') disk.unlinkSync(name);
+      else if (fate === 'stale') disk.writeFileSync(name, older);
+      else if (fate === 'cut') disk.cutFile(name, random.below(bytes.length + 1));
+      else if (fate === 'flipped' && bytes.length > 0)
+        disk.flipBit(name, random.below(bytes.length * 8));
+    }
   }
 
   compact(): Promise<void> {

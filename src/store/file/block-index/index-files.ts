@@ -1,0 +1,149 @@
+/**
+ * The files of the indexes of blocks: `<n>.index.tnatsd`, or `<n>.sealed.tnatsd` in an encrypted store. A file has a magic
+ * number, the length of its head, the head and the body (format.ts). Each part is encrypted like index.db, and has its own
+ * checksum.
+ *
+ * These files are derived from the blocks, so they are not synced. One counts only while its block has the size and the
+ * last bytes that it names, because nats-server and older versions change blocks without knowing about indexes.
+ */
+import { HighwayKey, hashedContent, withHash } from '../../../codec/highway-hash.ts';
+import type { FileHandle } from '../../../platform/disk.ts';
+import { removeIfThere } from '../../../platform/files/read-if-there.ts';
+import { StoreFormatError } from '../../format/format-error.ts';
+import { storeNames } from '../../format/meta-files.ts';
+import { storeSizes } from '../../sizes.ts';
+import type { Block } from '../block.ts';
+import type { StoreKeys } from '../store-keys.ts';
+import { type FileStoreParts, filePermissions } from '../store-parts.ts';
+import type { EncodedIndex } from './builder.ts';
+import { decodeHead, endingBytes, type IndexHead } from './format.ts';
+import { IndexRows } from './rows.ts';
+
+const magic = 0x31494e54;
+const prefixBytes = 8;
+/** Nothing but damage makes a head longer. */
+const headBytesMax = 64 << 20;
+const namePattern = /^([1-9]\d*)\.(index|sealed)\.tnatsd$/;
+
+export interface WholeIndex {
+  readonly head: IndexHead;
+  readonly rows: IndexRows;
+}
+
+export class IndexFiles {
+  private readonly parts: FileStoreParts;
+  private readonly keys: StoreKeys;
+
+  constructor(parts: FileStoreParts, keys: StoreKeys) {
+    this.parts = parts;
+    this.keys = keys;
+  }
+
+  private get folder(): string {
+    return `${this.parts.directory}/${storeNames.messages}`;
+  }
+
+  /** The name differs with encryption, so that a start can remove the plain files of a store that was converted. */
+  private nameOf(number: number): string {
+    return `${number}.${this.keys.meta === undefined ? 'index' : 'sealed'}.tnatsd`;
+  }
+
+  private pathOf({ number }: Block): string {
+    return `${this.folder}/${this.nameOf(number)}`;
+  }
+
+  private keyOf({ number }: Block): HighwayKey {
+    return HighwayKey.from(`${this.parts.name}/${this.nameOf(number)}`);
+  }
+
+  /** Returns those of the blocks that have an index, and removes all other indexes. */
+  async keepOnly(blocks: readonly Block[]): Promise<Block[]> {
+    const { disk } = this.parts;
+    const byName = new Map(blocks.map((block) => [this.nameOf(block.number), block]));
+    const names = (await disk.readdir(this.folder)).filter((name) => namePattern.test(name));
+    for (const name of names) {
+      if (!byName.has(name)) await disk.unlink(`${this.folder}/${name}`).catch(() => {});
+    }
+    return names.flatMap((name) => byName.get(name) ?? []);
+  }
+
+  async write(block: Block, index: EncodedIndex): Promise<void> {
+    const { disk, random } = this.parts;
+    const key = this.keyOf(block);
+    const seal = (part: Buffer): Buffer[] =>
+      withHash(key, [this.keys.meta?.seal(part, random) ?? part]);
+    const head = Buffer.concat(seal(index.head));
+    const prefix = Buffer.alloc(prefixBytes);
+    prefix.writeUInt32LE(magic, 0);
+    prefix.writeUInt32LE(head.length, 4);
+    const file = Buffer.concat([prefix, head, ...seal(index.body)]);
+    await disk.writeFile(this.pathOf(block), file, filePermissions);
+  }
+
+  remove(block: Block): Promise<unknown> {
+    return removeIfThere(this.parts.disk, this.pathOf(block));
+  }
+
+  /** The same, so that it does not return after a power failure. */
+  async erase(block: Block): Promise<void> {
+    await this.remove(block);
+    await this.parts.disk.syncDirectory(this.folder);
+  }
+
+  /** Rejects with StoreFormatError or with the error of the disk. */
+  async readHead(block: Block): Promise<IndexHead> {
+    const handle = await this.parts.disk.open(this.pathOf(block), 'r');
+    try {
+      let bytes = await readFront(handle, storeSizes.indexHeadBytes);
+      const end = headEndOf(bytes);
+      if (end > bytes.length) bytes = await readFront(handle, end);
+      return this.headOf(block, bytes);
+    } finally {
+      await handle.close();
+    }
+  }
+
+  /** Rejects like `readHead`. */
+  async read(block: Block): Promise<WholeIndex> {
+    const file = await this.parts.disk.readFile(this.pathOf(block));
+    const head = this.headOf(block, file);
+    const body = this.open(block, file.subarray(headEndOf(file)));
+    return { head, rows: new IndexRows(body, head.facts.firstSequence) };
+  }
+
+  /** The head gets its own memory, because it stays in the cache longer than the body. */
+  private headOf(block: Block, file: Buffer): IndexHead {
+    const content = this.open(block, file.subarray(prefixBytes, headEndOf(file)));
+    const own = Buffer.allocUnsafeSlow(content.length);
+    content.copy(own);
+    return decodeHead(own);
+  }
+
+  private open(block: Block, part: Buffer): Buffer {
+    const content = hashedContent(this.keyOf(block), part);
+    if (content === undefined) throw new StoreFormatError('index of a block: wrong checksum');
+    return this.keys.meta?.open(content) ?? content;
+  }
+}
+
+/** Whether the index was made from the bytes that the block has now. Rejects with the error of the disk. */
+export async function describesFile({ facts, ending }: IndexHead, block: Block): Promise<boolean> {
+  if (facts.fileBytes !== block.fileBytes) return false;
+  const bytes = Buffer.alloc(endingBytes);
+  const position = facts.fileBytes - endingBytes;
+  await block.file.read(bytes, 0, endingBytes, position);
+  block.cipher?.apply(bytes, position);
+  return bytes.equals(ending);
+}
+
+function headEndOf(file: Buffer): number {
+  const isIndex = file.length >= prefixBytes && file.readUInt32LE(0) === magic;
+  if (isIndex && file.readUInt32LE(4) <= headBytesMax) return prefixBytes + file.readUInt32LE(4);
+  throw new StoreFormatError('index of a block: unknown format');
+}
+
+/** One read usually has the whole head. If the result is short, the checksum shows that. */
+async function readFront(handle: FileHandle, length: number): Promise<Buffer> {
+  const bytes = Buffer.allocUnsafeSlow(length);
+  return bytes.subarray(0, await handle.read(bytes, 0, length, 0));
+}

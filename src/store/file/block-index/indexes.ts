@@ -1,0 +1,138 @@
+/**
+ * Hot: answers from the indexes of blocks, and loads them into the cache. An index that cannot be read, or does not fit its
+ * block, is given back to be written again. Until then, the block is searched as if it had none.
+ */
+import type { FilterSet } from '../../filter-set.ts';
+import type { Block } from '../block.ts';
+import type { StoreCore } from '../store-core.ts';
+import type { BlockIndex, CachedPart } from './block-index.ts';
+import { CandidateFinder } from './candidates.ts';
+import { type IndexHead, mayHave } from './format.ts';
+import { describesFile, type IndexFiles } from './index-files.ts';
+import { type IndexRows, noRows } from './rows.ts';
+
+/** A search that has to read the head of an index reads those of this many blocks together. */
+const headsAhead = 8;
+
+export class Indexes {
+  readonly candidates: CandidateFinder;
+  private readonly core: StoreCore;
+  private readonly files: IndexFiles;
+  private readonly discard: (block: Block) => void;
+
+  constructor(core: StoreCore, files: IndexFiles, discard: (block: Block) => void) {
+    this.core = core;
+    this.files = files;
+    this.discard = discard;
+    this.candidates = new CandidateFinder(core);
+  }
+
+  /** The rows of the block, if they are in memory. */
+  rowsOf({ index }: Block): IndexRows | undefined {
+    return index === undefined ? undefined : this.use(index.rows);
+  }
+
+  /** The rows of the block that match, including those of removed messages. Undefined: that is not known without the disk. */
+  matches(block: Block, set: FilterSet): Uint32Array | undefined {
+    if (this.candidates.excludes(set, block) || this.isRuledOut(block, set)) return noRows;
+    return this.rowsOf(block)?.matches(set);
+  }
+
+  private isRuledOut(block: Block, set: FilterSet): boolean {
+    const head = block.index && this.use(block.index.head);
+    if (head === undefined) return false;
+    const { subjects } = this.candidates.of(set, block);
+    return subjects?.every((subject) => !mayHave(head, subject)) ?? false;
+  }
+
+  private use<Content>(part: CachedPart<Content>): Content | undefined {
+    if (part.content !== undefined) this.core.cache.touch(part);
+    return part.content;
+  }
+
+  /** Loads what `matches` needs, or discards the index. It never rejects. */
+  async load(block: Block, set: FilterSet): Promise<void> {
+    const isProbed = !set.all && this.candidates.of(set, block).subjects !== undefined;
+    if (isProbed && block.index?.head.content === undefined) {
+      await this.loadHeadsFrom(block, set);
+      if (this.isRuledOut(block, set)) return;
+    }
+    await this.loadPart(block, 'rows');
+  }
+
+  /** The head of this block comes last, so that the others cannot push it out of the cache. */
+  private async loadHeadsFrom(block: Block, set: FilterSet): Promise<void> {
+    const { core } = this;
+    const next = core.blockNumbered(block.number + 1);
+    const room = core.cache.bytesMax >> 20;
+    const ahead = core.blocks
+      .slice(next, next + Math.min(headsAhead, room))
+      .filter((one) => !this.candidates.excludes(set, one));
+    await Promise.all(ahead.map((one) => this.loadPart(one, 'head')));
+    await this.loadPart(block, 'head');
+  }
+
+  /** Tells the block where its segments begin, if its index knows that. */
+  loadTable(block: Block): Promise<void> {
+    return this.loadPart(block, 'head');
+  }
+
+  private async loadPart(block: Block, part: 'head' | 'rows'): Promise<void> {
+    const { index } = block;
+    if (index === undefined || !block.hasIndex) return;
+    while (index.loading !== undefined) await index.loading;
+    if (block.index !== index || index[part].content !== undefined) return;
+    index.loading = this.read(block, index, part)
+      .catch(() => false)
+      .then((isUsable) => {
+        index.loading = undefined;
+        if (!isUsable && block.index === index) this.discard(block);
+      });
+    await index.loading;
+  }
+
+  private async read(block: Block, index: BlockIndex, part: 'head' | 'rows'): Promise<boolean> {
+    const { head, rows } =
+      part === 'rows'
+        ? await this.files.read(block)
+        : { head: await this.files.readHead(block), rows: undefined };
+    if (head.facts.fileBytes !== block.fileBytes) return false;
+    if (index.state === 'found' && !(await describesFile(head, block))) return false;
+    if (block.index !== index || this.core.closed) return false;
+    if (rows !== undefined && !hasAllMessages(rows, block)) return false;
+    index.state = 'ready';
+    takeTable(block, head);
+    this.keep(index.head, head, head.filter.buffer.byteLength + 32 * head.starts.length + 600);
+    if (rows !== undefined) this.keep(index.rows, rows, rows.memoryBytes);
+    return true;
+  }
+
+  private keep<Content>(part: CachedPart<Content>, content: Content, bytes: number): void {
+    const { cache, parts } = this.core;
+    cache.remove(part);
+    part.content = content;
+    part.memoryBytes = bytes;
+    cache.add(part);
+    cache.endTurnLater(parts.scheduler);
+  }
+}
+
+function hasAllMessages(rows: IndexRows, block: Block): boolean {
+  const first = rows.sequenceOf(0);
+  const last = rows.sequenceOf(rows.count - 1);
+  if (last - first + 1 === rows.count) {
+    return block.countFrom(first) - block.countFrom(last + 1) === block.msgs;
+  }
+  let live = 0;
+  for (let row = 0; row < rows.count; row++) if (block.holds(rows.sequenceOf(row))) live++;
+  return live === block.msgs;
+}
+
+/** Without this, a block of an earlier run is read from its front up to the message that is wanted. */
+function takeTable(block: Block, { facts, starts, floors }: IndexHead): void {
+  if (block.tableEnd > 0 || facts.fileBytes !== facts.plainBytes || block.fileSize >= 0) return;
+  for (const [i, start] of starts.entries()) block.addSegment(start, floors[i]!, undefined);
+  block.tableEnd = facts.plainBytes;
+  block.tableLast = facts.lastMessage;
+  block.isTableFromIndex = true;
+}

@@ -133,6 +133,13 @@ test('minutes without quotes are minutes', () => {
   }
 });
 
+test('minutes without quotes are minutes in the login timeouts that take only numbers', () => {
+  const block = 'port: -1, authorization { timeout: 2m }';
+  const { options } = optionsOf(`websocket { no_tls: true, ${block} }, mqtt { ${block} }`);
+  const { websocket, mqtt } = options;
+  assert.deepEqual([websocket.authTimeoutSeconds, mqtt.authTimeoutSeconds], [120, 120]);
+});
+
 test('a duration that still counts millions of seconds earns a warning that says what to write', () => {
   const text = 'mqtt { port: -1, consumer_inactive_threshold: 2m }';
   assert.equal(optionsOf(text).options.mqtt.consumerInactiveThresholdNs, 2_000_000n * second);

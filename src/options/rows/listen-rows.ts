@@ -11,6 +11,7 @@ import {
   readListen,
   readWriteTimeout,
 } from '../read/readers.ts';
+import { unquotedMinutes } from '../read/value-words.ts';
 import type { CompressionOptions, WriteTimeoutPolicy } from '../types.ts';
 import { asChildren, type OptionRow, readEntries } from './option-row.ts';
 import { durationRow, factsOf, intRow, stringRow } from './row-makers.ts';
@@ -202,14 +203,16 @@ const simpleAuthorizationRows: OptionRow<SimpleAuthorization>[] = [
     keys: ['timeout'],
     shape: 'number',
     ...factsOf({
-      doc: 'Seconds that a client may take to authenticate. For MQTT, the default is 15 unless a timeout is set at the top level.',
+      doc: 'Seconds that a client may take to authenticate. `2m` without quotes is two minutes. As in nats-server, a text such as `30s` or `"2m"` counts as one second. For MQTT, the default is 15 unless a timeout is set at the top level.',
       byDefault: 'as at the top level',
     }),
     read: (_context, node, target) => {
       const { value } = node;
       // Any other type counts as one second, as in nats-server.
       const isNumber = typeof value === 'bigint' || typeof value === 'number';
-      target.authTimeoutSeconds = isNumber ? Number(value) : 1;
+      const minutes = unquotedMinutes(node);
+      if (minutes !== undefined) target.authTimeoutSeconds = Number.parseInt(minutes, 10) * 60;
+      else target.authTimeoutSeconds = isNumber ? Number(value) : 1;
     },
   },
 ];

@@ -71,3 +71,24 @@ test('stored messages name no sender while a member of JetStream does not check 
   assert.deepEqual(await headersOf(cluster, checking, 'honest'), ['a', 'a', 'a']);
   assert.deepEqual(await causes(), []);
 });
+
+test('a schedule that such a member has stored is republished without its sender', async () => {
+  const cluster = await SimJsCluster.start({ own: (i) => (i < 2 ? option : '') });
+  const [checking, , careless] = cluster.nodes as [SimJsNode, SimJsNode, SimJsNode];
+  await cluster.client().api('STREAM.CREATE.KV_b', {
+    name: 'KV_b',
+    subjects: ['$KV.b.>'],
+    num_replicas: 3,
+    allow_msg_schedules: true,
+    republish: { src: '$KV.b.due', dest: 'copies' },
+  });
+  await lead(cluster, careless);
+  const schedule = { 'Nats-Schedule': '@every 1m', 'Nats-Schedule-Target': '$KV.b.due' };
+  const headers = { 'Sender-User': 'admin', Kept: 'yes', ...schedule };
+  await cluster.client(careless).store('$KV.b.schedule', 'v', { headers });
+  await lead(cluster, checking);
+  const copies = cluster.client(checking).collect('copies');
+  await cluster.sleep(90_000);
+  assert.match(copies[0]!.header, /Kept: yes/);
+  assert.doesNotMatch(copies[0]!.header, /Sender-User/);
+});

@@ -5,6 +5,7 @@
 
 import { nanosToBigInt, nanosWithin, secondsOf, setNanosFromBigInt } from '../../base/nanos.ts';
 import { rfc3339Of } from '../../base/rfc3339.ts';
+import { blockWith } from '../../deliver/sender-headers.ts';
 import { StoredMsg } from '../../store/stored-msg.ts';
 import type { BatchPlace, NewMsg } from '../../store/stream-store.ts';
 import { isClosedDestination } from '../../subject/reserved-destination.ts';
@@ -214,7 +215,10 @@ export class Stager {
     if (rules.republishHeadersOnly) lines += `Nats-Msg-Size: ${c.payload.length}\r\n`;
     const first =
       c.header === undefined ? 'NATS/1.0\r\n' : c.header.latin1Slice(0, c.header.length - 2);
-    const header = Buffer.from(`${first}${lines}\r\n`, 'latin1');
+    const block = `${first}${lines}\r\n`;
+    // A schedule or a dead letter repeats headers that another leader has stored.
+    const { doubtsStoredSenders } = this.ingest.stream.host.deliverer;
+    const header = Buffer.from(doubtsStoredSenders ? blockWith(block, '') : block, 'latin1');
     const body = rules.republishHeadersOnly ? header : Buffer.concat([header, c.payload]);
     const { queue } = this.ingest.responses;
     queue.message(replyKinds.message, sequence, sequence, to, body, header.length);

@@ -9,6 +9,7 @@ import { reload } from './rows/reload.mjs';
 import { deletes, interest, rollups, trim } from './rows/removals.mjs';
 import { ids, object } from './rows/restarts.mjs';
 import { sources } from './rows/sources.mjs';
+import { devices, files, orders } from './rows/subjects.mjs';
 import { renderHead, renderSteps } from './table.mjs';
 import { Trial } from './trial.mjs';
 
@@ -28,6 +29,9 @@ const rows = [
   ids,
   object,
   deletes,
+  ...orders,
+  ...devices,
+  files,
 ];
 /** How long one request, start or awaited result may take. */
 const patienceMsOf = (scale, quick) => (quick ? 30_000 : 120_000 * Math.max(1, scale));
@@ -35,7 +39,8 @@ const patienceMsOf = (scale, quick) => (quick ? 30_000 : 120_000 * Math.max(1, s
 const rowPatience = 5;
 
 function selectRows(only = '') {
-  const chosen = rows.filter(({ name }) => name.includes(only));
+  const exact = rows.filter(({ name }) => name === only);
+  const chosen = exact.length > 0 ? exact : rows.filter(({ name }) => name.includes(only));
   if (chosen.length > 0) return chosen;
   const known = rows.map(({ name }) => name).join(' ');
   throw new SetupError(`no large row has "${only}" in its name; there are: ${known}`);

@@ -35,9 +35,9 @@ export class Trial {
     return Math.max(1, Math.round((count * this.#settings.scale) / unit)) * unit;
   }
 
-  /** Starts the server that is measured, with JetStream, and connects `client` to it. */
-  async start(more = '') {
-    this.#config = this.#withStore(more);
+  /** Starts the server that is measured, with JetStream, and connects `client` to it. The texts are more configuration. */
+  async start(more = '', jetstream = '') {
+    this.#config = this.#withStore(more, jetstream);
     this.server = await this.startOther(this.#config);
     this.client = await this.connect(this.server);
   }
@@ -139,7 +139,7 @@ export class Trial {
     if (!this.isQuick) await rest(this.server.pid);
   }
 
-  #withStore(more) {
-    return `jetstream { store_dir: ${JSON.stringify(this.#store.path)} }\n${more}\n`;
+  #withStore(more, jetstream = '') {
+    return `jetstream { store_dir: ${JSON.stringify(this.#store.path)}\n${jetstream} }\n${more}\n`;
   }
 }

@@ -81,7 +81,12 @@ export class Loader {
 
   /** A segment whose place is known; undefined when the block changed meanwhile. */
   async segmentAt(block: Block, index: number): Promise<Segment | undefined> {
-    await this.alone(block, () => this.loadSegment(block, index));
+    const { generation } = block;
+    // The read that `alone` waits for may be that of another segment.
+    for (let tries = 0; tries < triesMax && block.generation === generation; tries++) {
+      await this.alone(block, () => this.loadSegment(block, index));
+      if (block.segments[index] !== undefined || index >= block.starts.length) break;
+    }
     return block.segments[index];
   }
 

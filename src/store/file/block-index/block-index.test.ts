@@ -1,0 +1,279 @@
+/** What the indexes of blocks save, and the life of their files. That results stay right is shown by store/overlap.test.ts. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { simPlatform } from '../../../platform/sim/sim.ts';
+import { diskOfProcess } from '../../../platform/sim/sim-disk-of-process.ts';
+import { openCommitter } from '../../commit/open-committer.ts';
+import type { Committer } from '../../committer.ts';
+import type { StoreConfig } from '../../stream-store.ts';
+import { plainConfig } from '../../test-support/plain-config.ts';
+import { into, msg, RecordingListener } from '../../test-support/store-testing.ts';
+import { BlockCache, type FileStreamStore, openFileStore } from '../file-store.ts';
+
+const folder = '/js/A/streams/S/msgs';
+const blockBytesMax = 512 << 10;
+const devices = 1000;
+const total = 20 * devices;
+const deviceOf = (sequence: number): string => `d.${(sequence - 1) % devices}.state`;
+const sequencesOf = (device: number): number[] =>
+  Array.from({ length: total / devices }, (_, i) => i * devices + device + 1);
+
+interface Kind {
+  readonly config?: Partial<StoreConfig>;
+  readonly key?: string | undefined;
+  readonly mode?: 'always' | 'interval';
+}
+
+/** A stream of 20 MB in 40 blocks, with a cache of 2 MiB. Every second block has a message of a given device. */
+class World {
+  readonly platform = simPlatform(1, { buffer: Buffer.alloc(64) } as never);
+  readonly cache = new BlockCache(2 << 20);
+  listener = new RecordingListener();
+  store!: FileStreamStore;
+  /** The bytes that were read from blocks. */
+  bytesRead = 0;
+  private committer!: Committer;
+  private process = diskOfProcess(this.platform.disk);
+  private readonly kind: Kind;
+
+  constructor(kind: Kind) {
+    this.kind = kind;
+    this.platform.time.settleByTurns();
+  }
+
+  static run(kind: Kind, play: (world: World) => Promise<void>): Promise<void> {
+    const world = new World(kind);
+    const work = async (): Promise<void> => {
+      await world.open();
+      for (let sequence = 1; sequence <= total; sequence++) {
+        world.store.stage(msg(deviceOf(sequence), `value ${sequence};`.padEnd(1000, '.')));
+        if (sequence % 500 === 0) await world.store.settled();
+      }
+      await world.store.maintain();
+      world.coolDown();
+      await play(world);
+    };
+    return world.platform.time.runUntil(work(), 1e9);
+  }
+
+  async open(): Promise<void> {
+    const { clock, timers, scheduler, random } = this.platform;
+    const { config, key, mode = 'always' } = this.kind;
+    this.process = diskOfProcess(this.platform.disk);
+    const machine = { disk: this.process.disk, clock, timers, scheduler, random };
+    this.committer = await openCommitter({
+      ...machine,
+      directory: '/js',
+      mode,
+      syncIntervalMs: 100,
+    });
+    this.countReads();
+    this.listener = new RecordingListener();
+    const parts = {
+      ...machine,
+      committer: this.committer,
+      cache: this.cache,
+      name: 'S',
+      directory: '/js/A/streams/S',
+      path: 'A/streams/S',
+      quarantine: '/quarantine',
+      blockBytesMax,
+      encryption: key === undefined ? undefined : ({ key, cipher: 'aes', account: 'A' } as const),
+    };
+    this.store = await openFileStore(parts, { ...plainConfig, ...config }, this.listener);
+  }
+
+  private countReads(): void {
+    const fileOf = this.committer.file.bind(this.committer);
+    this.committer.file = (path) => {
+      const file = fileOf(path);
+      const read = Object.getPrototypeOf(file).read.bind(file);
+      file.read = (buffer, offset, length, position) => {
+        this.bytesRead += length;
+        return read(buffer, offset, length, position);
+      };
+      return file;
+    };
+  }
+
+  async restart(how: 'stop' | 'kill', meanwhile = (): void => {}): Promise<void> {
+    if (how === 'stop') await this.store.close().then(() => this.committer.close());
+    this.process.kill();
+    meanwhile();
+    this.coolDown();
+    await this.open();
+  }
+
+  coolDown(): void {
+    this.cache.sweep();
+    this.cache.sweep();
+    this.bytesRead = 0;
+  }
+
+  get indexes(): string[] {
+    return this.platform.disk.filesBelow(folder).filter((name) => name.endsWith('.tnatsd'));
+  }
+
+  /** Whether an index has this text. */
+  shows(text: string): boolean {
+    return this.indexes.some((name) => this.platform.disk.readFileSync(name).includes(text));
+  }
+
+  sleep(ms: number): Promise<void> {
+    return new Promise((resolve) => this.platform.timers.after(ms, resolve));
+  }
+
+  async read(...filters: string[]): Promise<number[]> {
+    const found: number[] = [];
+    for (let from = 1; ; ) {
+      const result = this.store.readNext(from, filters, into);
+      if (result === 'none') return found;
+      if (result === 'cold') await this.store.warmNext(from, filters);
+      else {
+        assert.ok(into.payload().toString().startsWith(`value ${into.sequence};`));
+        found.push(into.sequence);
+        from = into.sequence + 1;
+      }
+    }
+  }
+
+  async count(from: number, filter: string): Promise<number> {
+    let counted = 0;
+    await this.store.numPending(from, [filter], false, (count) => (counted = count.total));
+    return counted;
+  }
+
+  /** The last block has no index, and may have to be read. */
+  assertReadLittle(): void {
+    assert.ok(this.bytesRead < 700_000, `${this.bytesRead} bytes of 20 MB were read`);
+  }
+}
+
+for (const key of [undefined, 'secret']) {
+  test(`one subject is read without the others, also after a restart, key ${key}`, () =>
+    World.run({ key }, async (world) => {
+      assert.deepEqual(await world.read('d.7.state'), sequencesOf(7));
+      world.assertReadLittle();
+      await world.restart('stop');
+      world.coolDown();
+      assert.deepEqual(await world.read('d.8.*'), sequencesOf(8));
+      world.assertReadLittle();
+      assert.equal(world.shows('d.7.state'), key === undefined);
+    }));
+}
+
+for (const compression of ['none', 's2'] as const) {
+  test(`counts, purges and searches backwards read no messages, compression ${compression}`, () =>
+    World.run({ config: { compression } }, async (world) => {
+      const { store } = world;
+      assert.equal(await world.count(total / 2 + 1, 'd.3.state'), 10);
+      assert.deepEqual([...(await store.multiLast(['d.4.state'], 5000, 0))], [4005]);
+      assert.equal(await store.purge({ filter: 'd.5.*', below: 0, keep: 2 }), 18);
+      assert.equal(world.bytesRead, 0);
+      assert.equal(await store.purge({ filter: '', below: 10_001, keep: 0 }), 9990);
+      // Of 20 blocks that go, none is read. The tombstones fill a block, which is indexed, and the new first one has a time.
+      assert.ok(world.bytesRead <= 2 * blockBytesMax, `${world.bytesRead} bytes`);
+    }));
+
+  test(`a start after a kill reads no full block, compression ${compression}`, () =>
+    World.run({ config: { compression } }, async (world) => {
+      await world.store.purge({ filter: 'd.0.state', below: 0, keep: 0 });
+      for (let n = 0; n < 1200; n++) world.store.stage(msg('other', ''.padEnd(1000)));
+      await world.store.settled();
+      await world.store.maintain();
+      const state = world.store.state();
+      await world.restart('kill');
+      assert.deepEqual(world.store.state(), state);
+      world.assertReadLittle();
+      assert.deepEqual(await world.read('d.0.state', 'd.9.state'), sequencesOf(9));
+    }));
+}
+
+test('a start after a kill reads the blocks that may not have been synced', () =>
+  World.run({ mode: 'interval' }, async (world) => {
+    await world.restart('kill');
+    assert.ok(world.bytesRead > 20e6);
+  }));
+
+test('a store without indexes opens at once, and gets them afterwards', () =>
+  World.run({}, async (world) => {
+    const names = world.indexes;
+    assert.equal(names.length, 39);
+    await world.restart('stop', () => {
+      for (const name of names) world.platform.disk.unlinkSync(name);
+    });
+    world.assertReadLittle();
+    assert.deepEqual(world.indexes, []);
+    await world.sleep(30_000);
+    assert.deepEqual(world.indexes.sort(), names.sort());
+  }));
+
+test('a damaged index, or that of another block, is written again, and is not reported as damage', () =>
+  World.run({}, async (world) => {
+    const { disk } = world.platform;
+    await world.restart('stop', () => {
+      disk.flipBit(`${folder}/1.index.tnatsd`, 8 * 5000);
+      disk.writeFileSync(`${folder}/3.index.tnatsd`, disk.readFileSync(`${folder}/5.index.tnatsd`));
+      disk.cutFile(`${folder}/5.index.tnatsd`, 3);
+    });
+    assert.deepEqual(await world.read('d.70.state'), sequencesOf(70));
+    await world.sleep(5000);
+    world.coolDown();
+    assert.deepEqual(await world.read('d.71.state'), sequencesOf(71));
+    world.assertReadLittle();
+    assert.deepEqual(world.listener.damage, []);
+  }));
+
+for (const how of ['running', 'stop', 'kill'] as const) {
+  test(`a record with a damaged length is reported, and costs only itself: ${how}`, () =>
+    World.run({}, async (world) => {
+      const { disk } = world.platform;
+      // Until a checkpoint, the journal would repair it.
+      await world.sleep(20_000);
+      const at = disk.readFileSync(`${folder}/1.blk`).indexOf('d.7.state') - 22;
+      disk.flipBit(`${folder}/1.blk`, 8 * at + 9);
+      if (how !== 'running') await world.restart(how);
+      assert.deepEqual(await world.read('d.7.state'), sequencesOf(7).slice(1));
+      await world.store.settled();
+      assert.deepEqual(
+        world.listener.damage.map(({ lost }) => lost),
+        [[{ first: 8, last: 8 }]],
+      );
+      assert.deepEqual(await world.read('d.8.state'), sequencesOf(8));
+    }));
+}
+
+test('an erased subject leaves the index before the erasure is confirmed, and does not return', () =>
+  World.run({}, async (world) => {
+    const { store } = world;
+    const sequence = store.stage(msg('patient.smith', 'x'));
+    for (let n = 0; n < 600; n++) store.stage(msg('other', ''.padEnd(1000)));
+    await store.settled();
+    await store.maintain();
+    const count = world.indexes.length;
+    assert.ok(world.shows('patient.smith'));
+    store.stageRemove(sequence, 'delete', true);
+    await store.settled();
+    assert.ok(!world.shows('patient.smith'));
+    await world.sleep(130_000);
+    assert.equal(world.indexes.length, count);
+    assert.ok(!world.shows('patient.smith'));
+  }));
+
+test('indexes go with their blocks, and a start removes those that were left behind', () =>
+  World.run({}, async (world) => {
+    await world.store.purge({ filter: '', below: 0, keep: 0 });
+    await world.restart('stop', () => {
+      assert.deepEqual(world.indexes, []);
+      world.platform.disk.writeFileSync(`${folder}/2.index.tnatsd`, 'left behind');
+    });
+    assert.deepEqual(world.indexes, []);
+  }));
+
+test('a start of an encrypted store removes plain indexes', () =>
+  World.run({ key: 'secret' }, async (world) => {
+    await world.restart('stop', () => {
+      world.platform.disk.writeFileSync(`${folder}/2.index.tnatsd`, 'd.7.state');
+    });
+    assert.ok(!world.shows('d.7.state'));
+  }));

@@ -96,6 +96,22 @@ test('while the second witness is down, the first one does not copy purged messa
   assert.deepEqual(repaired(cluster), ['n3']);
 });
 
+test('a witness that has restarted also waits for the second one, of which it knows nothing', async (t) => {
+  const { cluster, client, n1, n2, n3 } = await withStream();
+  await fill(client);
+  await purgeExceptOn(t, client, n3);
+  await cluster.sleep(1000);
+  for (const node of cluster.nodes) node.powerCut();
+  for (const node of [n1, n3]) await node.start();
+  await cluster.sleep(120_000);
+  assert.deepEqual([n1, n3].map(countOn), [5, 20]);
+  for (const node of [n1, n3])
+    assert.equal(logged(node, /a replica that has not responded yet is needed/).length, 1);
+  await n2.start();
+  await assertAllHave(cluster, 5);
+  assert.deepEqual(repaired(cluster), ['n3']);
+});
+
 for (const end of ['stop', 'powerCut'] as const) {
   test(`a replica and its copy do not outvote the third, also after a ${end} of the copy`, async (t) => {
     const { cluster, client, n1, n3 } = await withStream();

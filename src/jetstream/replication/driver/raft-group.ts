@@ -423,7 +423,10 @@ export class RaftGroup implements Sleeper {
     invariant(applyThrough <= core.lastIndex, 'only what the log has is committed');
     // Without a leader, any member may send the messages.
     if (core.isInDoubt) this.sources.note('');
-    else if (install !== undefined || this.abstains.has(fetchingReason))
+    else if (
+      this.abstains.has(fetchingReason) ||
+      (install && (this.machine.isChangedBy?.(install.data) ?? true))
+    )
       this.sources.note(core.leader);
     if (truncateTo >= 0) {
       invariant(truncateTo >= queue.applied || !core.applies, 'what is applied stays in the log');

@@ -15,6 +15,8 @@ export interface StateMachine {
   whenDurable?(): Promise<void>;
   /** A snapshot takes the place of the state: the own one at a start, or the leader's. */
   restoreSnapshot(state: Buffer, index: number, annex: Buffer): void | Promise<void>;
+  /** False: the leader's snapshot has nothing that the member does not have from its own log. */
+  isChangedBy?(state: Buffer): boolean;
   /** Begins to lead, with everything of its predecessors applied, or ends: then proposals may commit or not. */
   onLeader(leads: boolean): void;
   /** Once: everything is applied that the files knew to be committed. */

@@ -103,6 +103,38 @@ export function lostRanges(
   theirs: Pick<StreamState, 'first' | 'deleted'>,
 ): Range[] {
   const { msgs, firstSequence, lastSequence } = store.state();
+  return presentIn(theirs, (addGap) => {
+    addGap(1, msgs === 0 ? lastSequence : firstSequence - 1);
+    if (msgs > 0) store.deletedRanges(addGap);
+  });
+}
+
+/** Whether restoring a snapshot would add messages to the store or remove some. One that cannot be read counts as doing so. */
+export function isChangedBy(store: StreamStore, snapshot: Buffer): boolean {
+  let theirs: StreamState;
+  try {
+    theirs = decodeStreamState(snapshot);
+  } catch (error) {
+    if (error instanceof StoreFormatError) return true;
+    throw error;
+  }
+  const { firstSequence: first, lastSequence } = store.state();
+  if (lastSequence < theirs.last) return true;
+  const deleted: number[] = [];
+  store.deletedRanges((from, last) => deleted.push(from, last) > 0);
+  const removed = presentIn({ first, deleted }, (addGap) => {
+    addGap(1, Math.min(theirs.first - 1, theirs.last));
+    for (let i = 0; i < theirs.deleted.length; i += 2)
+      addGap(theirs.deleted[i]!, theirs.deleted[i + 1]!);
+  });
+  return removed.length > 0;
+}
+
+/** The parts of some gaps in which `theirs` has messages. `eachGap` names the gaps in ascending order. */
+function presentIn(
+  theirs: Pick<StreamState, 'first' | 'deleted'>,
+  eachGap: (addGap: (first: number, last: number) => boolean) => void,
+): Range[] {
   const { deleted } = theirs;
   const lost: Range[] = [];
   let at = 0;
@@ -115,7 +147,6 @@ export function lostRanges(
     }
     return true;
   };
-  addGap(1, msgs === 0 ? lastSequence : firstSequence - 1);
-  if (msgs > 0) store.deletedRanges(addGap);
+  eachGap(addGap);
   return lost;
 }

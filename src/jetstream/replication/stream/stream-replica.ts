@@ -29,7 +29,7 @@ import type { Replica, ReplicaParts } from '../replica.ts';
 import type { ConfigSource } from './applied-config.ts';
 import { CensusTaker } from './census-taker.ts';
 import { MessageFetch } from './fetch-messages.ts';
-import { lacksMessagesOf } from './lost-messages.ts';
+import { isChangedBy, lacksMessagesOf } from './lost-messages.ts';
 import { OrderedConfig } from './ordered-config.ts';
 import { Proposals } from './proposals.ts';
 import { ReadBarrier } from './read-barrier.ts';
@@ -254,6 +254,10 @@ export class StreamReplica implements Replica, StateMachine {
 
   encodeAnnex(): Buffer | undefined {
     return this.config.encodeAnnex();
+  }
+
+  isChangedBy(state: Buffer): boolean {
+    return isChangedBy(this.store.local, state);
   }
 
   async restoreSnapshot(state: Buffer, index: number, annex: Buffer): Promise<void> {

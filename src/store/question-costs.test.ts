@@ -192,7 +192,7 @@ for (const kind of ['file', 'memory'] as const) {
 }
 
 for (const compression of ['none', 's2'] as const) {
-  test(`counts by filter from the middle read whole blocks once, and again after a removal: ${compression}`, async () => {
+  test(`counts by filter from the middle read no full block, also after a removal: ${compression}`, async () => {
     const platform = simPlatform(3, { buffer: Buffer.alloc(64) } as never);
     const until = <T>(promise: Promise<T>): Promise<T> => platform.time.runUntil(promise);
     const bench = benchOn(platform, {
@@ -213,13 +213,10 @@ for (const compression of ['none', 's2'] as const) {
     };
     const [first, second] = [await count('f.0.>'), await count('f.1.*')];
     assert.deepEqual([first.total, second.total], [390, 390]);
-    assert.ok(
-      second.reads < first.reads / (compression === 's2' ? 2 : 4),
-      `${second.reads} reads after ${first.reads}`,
-    );
+    assert.deepEqual([first.reads, second.reads], [0, 0]);
     assert.ok(store.stageRemove(22, 'delete'));
     await until(store.settled());
-    assert.equal((await count('f.1.*')).total, 390);
+    assert.deepEqual(await count('f.1.*'), { total: 390, reads: 0 });
   });
 }
 

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { storeSizes } from '../sizes.ts';
 import { BlockCache } from './block-cache.ts';
-import type { Segment } from './segment.ts';
+import { Segment } from './segment.ts';
 
 const size = 100;
 
@@ -18,7 +18,8 @@ function segments(count: number): Segment[] {
     const links = { newer: undefined, older: undefined, cachedBytes: 0 };
     const buffer = Buffer.alloc(storeSizes.segmentBytes);
     const place = { start: i * size, end: (i + 1) * size };
-    block.segments.push({ block, buffer, memoryBytes: size, pinned: false, ...place, ...links });
+    const fields = { block, buffer, memoryBytes: size, pinned: false, ...place, ...links };
+    block.segments.push(Object.setPrototypeOf(fields, Segment.prototype));
   }
   return block.segments as Segment[];
 }

@@ -29,6 +29,7 @@ async function filled(
     store.stage(msg(keyOf(n), storedValue(n)));
     if (n % 1000 === 999) await until(store.settled());
   }
+  await until(store.maintain());
   const loads = t.mock.method(Segment.prototype, 'index');
   const get = async (n: number): Promise<string> => {
     while (store.readLast(keyOf(n), into) === 'cold') await store.warmLast(keyOf(n));
@@ -158,7 +159,7 @@ test('a reader misses nothing of a subject with too many messages to know them',
   assert.deepEqual(await until(walk(['kv.*.k150'])), expected);
 });
 
-test('a count by filter decodes no whole block that this process has compressed', async () => {
+test('a count by filter decodes no block that this process has compressed', async () => {
   const one = bench(1, { cache: new BlockCache(4 << 20), blockBytesMax: 1 << 20 });
   const until = <T>(promise: Promise<T>): Promise<T> => runUntil(one.platform, promise);
   const store = await until(openBench(one, { compression: 's2' }));
@@ -169,7 +170,7 @@ test('a count by filter decodes no whole block that this process has compressed'
   let total = 0;
   await until(store.numPending(9001, ['f.3.>'], false, (counted) => (total = counted.total)));
   assert.equal(total, 550);
-  assert.equal(one.committer.reads - reads, 1, 'the block in which the count begins');
+  assert.equal(one.committer.reads - reads, 0);
 });
 
 test('the chunks of an object are stored in memory that is used again', async (t) => {

@@ -207,7 +207,7 @@ export class Queries {
         const rows = block.index?.rows.content;
         if (rows === undefined) return count;
         count += countRows(block, rows, matches, at, last);
-        await core.turns.next();
+        if (matches.length > 256) await this.breathe();
         return count;
       }
       if (segment === undefined) {

@@ -281,12 +281,11 @@ export class Reader implements LastMatchesHost {
     if (filter.all) return this.cold(block, from, 'segment');
     const single = block.singles?.get(from);
     if (single?.nextMatch(0, filter) === 0) return this.locateSingle(block, from);
-    const rows = block.index?.rows.content;
-    const isRemembered = rows?.remembers(filter);
     const matches = this.indexes.matches(block, filter);
     if (matches === undefined)
       return this.cold(block, from, block.hasIndex ? 'index' : 'segment', filter);
-    this.pass(rows !== undefined && rows.remembers(filter) !== isRemembered ? rows.count : 1);
+    const rows = block.index?.rows.content;
+    this.pass(1);
     if (rows === undefined) return 'none';
     const row = rows.rowFrom(from);
     let at = step > 0 ? firstAtLeast(matches, row) : firstAtLeast(matches, row + 1) - 1;

@@ -24,7 +24,7 @@ const nearMax = 3;
 
 /** Where the live matches of a block are, from one of them on. */
 function placesFrom(block: Block, rows: IndexRows, set: FilterSet, from: number): RecordPlace[] {
-  const matches = rows.matches(set);
+  const matches = rows.matches(set) ?? [];
   const places: RecordPlace[] = [];
   let at = firstAtLeast(matches, rows.rowFrom(from));
   for (; at < matches.length && places.length < placesMax; at++) {

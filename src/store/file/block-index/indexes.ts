@@ -2,6 +2,7 @@
  * Hot: answers from the indexes of blocks, and loads them into the cache. An index that cannot be read, or does not fit its
  * block, is given back to be written again. Until then, the block is searched as if it had none.
  */
+import { inTurns } from '../../../platform/work-turns.ts';
 import type { FilterSet } from '../../filter-set.ts';
 import type { Block } from '../block.ts';
 import type { StoreCore } from '../store-core.ts';
@@ -32,7 +33,7 @@ export class Indexes {
     return index === undefined ? undefined : this.use(index.rows);
   }
 
-  /** The rows of the block that match, including those of removed messages. Undefined: that is not known without the disk. */
+  /** The rows of the block that match, including those of removed messages. Undefined: that is not known before `load`. */
   matches(block: Block, set: FilterSet): Uint32Array | undefined {
     if (this.candidates.excludes(set, block) || this.isRuledOut(block, set)) return noRows;
     return this.rowsOf(block)?.matches(set);
@@ -58,6 +59,19 @@ export class Indexes {
       if (this.isRuledOut(block, set)) return;
     }
     await this.loadPart(block, 'rows');
+    if (!set.all) await this.findMatches(block, set);
+  }
+
+  /** Takes turns with other long work, because many readers may wait for the same block. */
+  private async findMatches(block: Block, set: FilterSet): Promise<void> {
+    const { core } = this;
+    const { index } = block;
+    const rows = index?.rows.content;
+    if (rows === undefined || rows.matches(set) !== undefined) return;
+    await core.turns.next();
+    await inTurns(core.turns, rows.findMatches(set, core.turns.share));
+    // The rows may have left the cache meanwhile.
+    if (block.index === index && !core.closed) this.keep(index!.rows, rows, rows.memoryBytes);
   }
 
   /** The head of this block comes last, so that the others cannot push it out of the cache. */

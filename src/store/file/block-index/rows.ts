@@ -1,5 +1,7 @@
 /** Hot: the body of a block's index (format.ts) in memory, and which of its rows match a filter. */
+
 import { firstAtLeast } from '../../../base/first-at-least.ts';
+import type { Pieces } from '../../../platform/work-turns.ts';
 import type { FilterSet } from '../../filter-set.ts';
 import { ByteReader } from '../../format/byte-reader.ts';
 
@@ -20,7 +22,7 @@ export class IndexRows {
   private readonly distances: Uint32Array;
   private readonly tombstoneCount: number;
   private readonly tombstoneBytes: Buffer;
-  private readonly remembered = new Map<FilterSet, Uint32Array>();
+  private readonly remembered = new Map<string, Uint32Array>();
   private rememberedRows = 0;
 
   /** Throws StoreFormatError. The rows refer to `body`. */
@@ -88,32 +90,30 @@ export class IndexRows {
     return sequences;
   }
 
-  /** Whether `matches` has its answer at once. */
-  remembers(set: FilterSet): boolean {
-    return this.remembered.has(set);
+  get subjectCount(): number {
+    return this.textStarts.length - 1;
   }
 
-  /** The rows that match, in ascending order. */
-  matches(set: FilterSet): Uint32Array {
-    const { remembered } = this;
-    const known = remembered.get(set);
-    if (known !== undefined) return known;
-    const found = this.findMatches(set);
-    this.rememberedRows += found.length;
-    for (const [oldest, rows] of remembered) {
-      if (remembered.size < rememberedMax && this.rememberedRows <= 2 * this.count) break;
-      remembered.delete(oldest);
-      this.rememberedRows -= rows.length;
+  /** The rows that match, in ascending order, if `findMatches` has found them lately. */
+  matches(set: FilterSet): Uint32Array | undefined {
+    return this.remembered.get(set.key);
+  }
+
+  /** Compares `share` subjects with the filter in each piece. */
+  *findMatches(set: FilterSet, share: number): Pieces<Uint32Array> {
+    const isMatch = new Uint8Array(this.subjectCount);
+    for (let from = 0; from < isMatch.length; from += share) {
+      if (from > 0) yield;
+      this.mark(set, isMatch, from, Math.min(isMatch.length, from + share));
     }
-    remembered.set(set, found);
+    const found = isMatch.includes(1) ? this.rowsWith(isMatch) : noRows;
+    this.remember(set, found);
     return found;
   }
 
-  private findMatches(set: FilterSet): Uint32Array {
-    const { texts, textStarts, subjects, count } = this;
-    const isMatch = new Uint8Array(textStarts.length - 1);
-    let any = false;
-    for (let number = 0; number < isMatch.length; number++) {
+  private mark(set: FilterSet, isMatch: Uint8Array, from: number, to: number): void {
+    const { texts, textStarts } = this;
+    for (let number = from; number < to; number++) {
       const start = textStarts[number]!;
       const end = textStarts[number + 1]!;
       const fits =
@@ -121,15 +121,29 @@ export class IndexRows {
           ? set.matches(texts, start, end)
           : isSame(set.literalBytes, texts, start, end);
       if (fits) isMatch[number] = 1;
-      any ||= fits;
     }
-    if (!any) return noRows;
+  }
+
+  private rowsWith(isMatch: Uint8Array): Uint32Array {
+    const { subjects, count } = this;
     let total = 0;
     for (let row = 0; row < count; row++) total += isMatch[subjects[row]!]!;
     const found = new Uint32Array(total);
     for (let row = 0, at = 0; at < total; row++)
       if (isMatch[subjects[row]!] === 1) found[at++] = row;
     return found;
+  }
+
+  private remember(set: FilterSet, found: Uint32Array): void {
+    const { remembered } = this;
+    if (remembered.has(set.key)) return;
+    this.rememberedRows += found.length;
+    for (const [oldest, rows] of remembered) {
+      if (remembered.size < rememberedMax && this.rememberedRows <= 2 * this.count) break;
+      remembered.delete(oldest);
+      this.rememberedRows -= rows.length;
+    }
+    remembered.set(set.key, found);
   }
 }
 

@@ -181,8 +181,8 @@ for (const kind of ['file', 'memory'] as const) {
         store.stage(msg(`key.${i % 10}`, 'value'));
         return store.purge({ filter: `key.${i % 10}`, below: 0, keep: 1 });
       });
-      const { user } = process.cpuUsage(began);
       await until(Promise.all(purges));
+      const { user } = process.cpuUsage(began);
       assert.deepEqual([store.state().msgs, store.state().firstSequence], [10, count - 9]);
       return Math.max(smallMinUs, user / count);
     };

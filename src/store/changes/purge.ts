@@ -23,6 +23,8 @@ export interface PurgeScope {
 export interface PurgeHost {
   readonly stream: StagedStream;
   readonly turns: Turns;
+  /** The last sequence that is applied or staged. */
+  tailSequence(): number;
   /** Stages the removal of the message that was found. Returns what to wait for before the next one, if anything. */
   removeFound(): Promise<unknown> | undefined;
 }
@@ -51,6 +53,11 @@ export class Purge {
 
   private *count(): Steps {
     const { stream } = this.host;
+    const { literal } = this.set;
+    if (literal !== undefined && this.scope.through === this.host.tailSequence()) {
+      this.left = stream.countOf(literal) - this.scope.keep;
+      return;
+    }
     if (stream.queue.length > 0) yield stream.act();
     yield stream.applied.count(this.set, this.scope.through).then((count) => {
       this.left = count - this.scope.keep;

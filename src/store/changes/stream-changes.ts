@@ -38,6 +38,14 @@ export interface Unfinished {
   readonly purges: readonly PurgeScope[];
 }
 
+/** The same for a batch. Purges end in the order in which they were asked for, so a batch need only name the new ones. */
+export interface UnfinishedNow {
+  readonly limitedThrough: number;
+  readonly purges: ReadonlySet<Purge>;
+  /** The last of `purges`: those that were asked for since the batch before. */
+  readonly added: readonly Purge[];
+}
+
 const never = Number.POSITIVE_INFINITY;
 const ignore = (): void => {};
 
@@ -55,6 +63,9 @@ export class StreamChanges {
   /** The deletes in the line, and whether each erases. */
   private readonly deletes = new Map<number, boolean>();
   private readonly purges = new Set<Purge>();
+  /** The purges that were asked for since the last batch was collected, and for that batch. */
+  private added: Purge[] = [];
+  private collectedAdded: Purge[] = [];
   /** Those who wait for the line, and hear of a delete that fails. */
   private readonly waiters = new Set<(error: Error) => void>();
   /** `unconfirmedFrom` after the batch that is under way. */
@@ -85,7 +96,8 @@ export class StreamChanges {
       committed: () => this.committed(),
       onStalled: (error) => parts.removals.onLimitsStalled(error),
     });
-    this.purgeHost = { stream, turns, removeFound: () => this.take('purge') };
+    const { tailSequence } = parts;
+    this.purgeHost = { stream, turns, tailSequence, removeFound: () => this.take('purge') };
   }
 
   /** The number of changes that wait in the line. */
@@ -216,6 +228,7 @@ export class StreamChanges {
   ): void {
     const purge = new Purge(scope, this.parts.filterSets.ofOne(scope.filter), this.purgeHost);
     this.purges.add(purge);
+    this.added.push(purge);
     this.line.add({
       steps: this.runPurge(purge, onEnd),
       onFailed: (error) => {
@@ -296,16 +309,21 @@ export class StreamChanges {
     this.collectedHeldFrom = this.enforcement.firstWaiting;
     // `unfinished` describes the end of the queue, so the batch has to take all of it.
     if (this.hasWaited || !line.isIdle) stream.queue.together = stream.queue.tail;
+    if (this.added.length + this.collectedAdded.length > 0) {
+      this.collectedAdded = this.added.filter((purge) => this.purges.has(purge));
+      this.added = [];
+    }
     this.collectedHasWaited = this.hasWaited;
     this.hasWaited = false;
   }
 
   /** Call it after `onCollect`. Undefined: there is nothing that a start would have to complete. */
-  unfinished(): Unfinished | undefined {
+  unfinished(): UnfinishedNow | undefined {
     if (this.enforcement.waiting === 0 && this.purges.size === 0) return undefined;
     return {
       limitedThrough: Math.min(this.collectedHeldFrom - 1, this.parts.tailSequence()),
-      purges: Array.from(this.purges, ({ scope }) => scope),
+      purges: this.purges,
+      added: this.collectedAdded,
     };
   }
 

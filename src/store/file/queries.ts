@@ -196,6 +196,7 @@ export class Queries {
     set: FilterSet,
   ): Promise<number> {
     const { core } = this;
+    if (set.all) return block.countFrom(first) - block.countFrom(last + 1);
     const { indexes } = this.reader;
     let count = 0;
     for (let at = block.nextLive(first); at > 0 && at <= last; at = block.nextLive(at)) {

@@ -2,6 +2,7 @@
  * Hot: answers from the indexes of blocks, and loads them into the cache. An index that cannot be read, or does not fit its
  * block, is given back to be written again. Until then, the block is searched as if it had none.
  */
+import { invariant } from '../../../base/invariant.ts';
 import { inTurns } from '../../../platform/work-turns.ts';
 import type { FilterSet } from '../../filter-set.ts';
 import type { Block } from '../block.ts';
@@ -35,6 +36,7 @@ export class Indexes {
 
   /** The rows of the block that match, including those of removed messages. Undefined: that is not known before `load`. */
   matches(block: Block, set: FilterSet): Uint32Array | undefined {
+    invariant(!set.all, 'an index is not asked which messages match everything');
     if (this.candidates.excludes(set, block) || this.isRuledOut(block, set)) return noRows;
     return this.rowsOf(block)?.matches(set);
   }

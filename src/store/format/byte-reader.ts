@@ -73,6 +73,10 @@ export class ByteReader {
       this.at = at + 1;
       return buffer[at] as number;
     }
+    if (at + 1 < this.end && buffer[at + 1]! < 0x80) {
+      this.at = at + 2;
+      return (buffer[at]! & 0x7f) | (buffer[at + 1]! << 7);
+    }
     this.halves();
     return this.whole(this.hi, this.lo);
   }

@@ -6,8 +6,8 @@ import { removeIfThere, removeTree } from '../../platform/files/read-if-there.ts
 import { atOnce } from '../../platform/work-turns.ts';
 import { encodeMsgIds, msgIdsName } from '../format/msg-ids-db.ts';
 
-/** Unfinished replacements and compactions, and the indexes of blocks that nats-server had before 2.10. */
-const leftoverName = /\.tmp$|^\d+\.(new|idx|fss)$/;
+/** Unfinished replacements and compactions, and plain indexes of blocks: ours, and those of nats-server before 2.10. */
+const leftoverName = /\.tmp$|^\d+\.(new|idx|fss|index\.tnatsd)$/;
 
 /** `names`: what the directory has. */
 export async function removeLeftovers(

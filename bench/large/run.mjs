@@ -1,6 +1,8 @@
 // npm run bench -- large: what large requests and large data cost tnatsd and nats-server, and how
 // long other clients wait meanwhile.
+
 import { SetupError } from '../toolchain.mjs';
+import { backup } from './rows/backup.mjs';
 import { bucket } from './rows/bucket.mjs';
 import { compressed, filters } from './rows/consumers.mjs';
 import { leaf } from './rows/leaf.mjs';
@@ -32,6 +34,7 @@ const rows = [
   ...orders,
   ...devices,
   files,
+  backup,
 ];
 /** How long one request, start or awaited result may take. */
 const patienceMsOf = (scale, quick) => (quick ? 30_000 : 120_000 * Math.max(1, scale));

@@ -138,8 +138,9 @@ export class BlockCache {
   /** The block has no index any more. */
   dropIndex(block: Block): void {
     if (block.index === undefined) return;
-    this.remove(block.index.head);
-    this.remove(block.index.rows);
+    const { head, rows } = block.index;
+    if (head !== undefined) this.remove(head);
+    for (const part of rows.values()) this.remove(part);
     block.index = undefined;
   }
 

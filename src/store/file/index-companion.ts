@@ -5,6 +5,7 @@
  * Per block, in the order of index.db: uncompressed length, length of the file if it is compressed, tombstones for
  * older blocks. Per subject, in the order of index.db: if all its messages are known, their number, and for each the
  * distance to the one before and the size of its record; otherwise 0, and the same for the first and the last message.
+ * A last byte says that the writer keeps the indexes of blocks up to date. Version 0.6.0 neither writes nor reads it.
  */
 import { HighwayKey } from '../../codec/highway-hash.ts';
 import type { Pieces } from '../../platform/work-turns.ts';
@@ -19,6 +20,7 @@ import type { SubjectTable } from './subject-table.ts';
 export const companionName = 'tnatsd.db';
 const magic = 0x32584e54;
 const hashBytes = 8;
+const keepsIndexes = 1;
 
 export function companionKey(name: string): HighwayKey {
   return HighwayKey.from(`${name}/${companionName}`);
@@ -50,6 +52,7 @@ export function* encodeCompanion(
   let at = 0;
   do {
     at = index.visitAll(at, rows, (entry) => writeSubject(to, subjects, entry));
+    if (at >= index.rows) to.u8(keepsIndexes);
     yield to.take();
   } while (at < index.rows);
 }
@@ -83,6 +86,7 @@ export function* applyCompanion(
       if (at > 0) yield;
       readSubjects(from, core.subjects, entries.subarray(at, at + share));
     }
+    core.keptIndexes = from.left > 0 && from.u8() === keepsIndexes;
     return true;
   } catch (error) {
     if (error instanceof StoreFormatError) return false;

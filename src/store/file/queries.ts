@@ -4,7 +4,6 @@
  * served in between.
  */
 
-import { firstAtLeast } from '../../base/first-at-least.ts';
 import type { FilterSet } from '../filter-set.ts';
 import { storeSizes } from '../sizes.ts';
 import { SequenceList } from '../sorted-sequences.ts';
@@ -205,10 +204,8 @@ export class Queries {
       const isIndexed = segment === undefined || block.hasIndex;
       const matches = isIndexed ? indexes.matches(block, set) : undefined;
       if (matches !== undefined) {
-        const rows = block.index?.rows.content;
-        if (rows === undefined) return count;
-        count += countRows(block, rows, matches, at, last);
-        if (matches.length > 256) await this.breathe();
+        count += countRows(block, matches, at, last);
+        if (matches.count > 256) await this.breathe();
         return count;
       }
       if (segment === undefined) {
@@ -353,18 +350,11 @@ function before(hi: number, lo: number, otherHi: number, otherLo: number): boole
   return hi < otherHi || (hi === otherHi && lo < otherLo);
 }
 
-function countRows(
-  block: Block,
-  rows: IndexRows,
-  matches: Uint32Array,
-  first: number,
-  last: number,
-): number {
-  const end = firstAtLeast(matches, rows.rowFrom(last + 1));
+function countRows(block: Block, rows: IndexRows, first: number, last: number): number {
+  const end = rows.rowFrom(last + 1);
   let count = 0;
-  for (let at = firstAtLeast(matches, rows.rowFrom(first)); at < end; at++) {
-    if (block.holds(rows.sequenceOf(matches[at]!))) count++;
-  }
+  for (let row = rows.rowFrom(first); row < end; row++)
+    if (block.holds(rows.sequenceOf(row))) count++;
   return count;
 }
 

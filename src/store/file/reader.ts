@@ -7,7 +7,6 @@
  * search may find a message whose record is not in memory.
  */
 
-import { firstAtLeast } from '../../base/first-at-least.ts';
 import { isLiteral } from '../../subject/tokens.ts';
 import { type FilterSet, FilterSets } from '../filter-set.ts';
 import { LastMatches, type LastMatchesHost } from '../last-matches.ts';
@@ -179,7 +178,7 @@ export class Reader implements LastMatchesHost {
         at = next;
         continue;
       }
-      const result = this.locate(at);
+      const result = this.locateMatch(at, filter);
       if (result === 'ok' || result === 'cold') return this.keep(from, filter, at, result);
       at++;
     }
@@ -242,7 +241,10 @@ export class Reader implements LastMatchesHost {
     }
     const next = entries.map((entry) => subjects.nextOf(entry, from)).filter((one) => one > 0);
     if (next.length === 0) return 'none';
-    const result = this.locate(next.reduce((a, b) => Math.min(a, b)));
+    const result = this.locateMatch(
+      next.reduce((a, b) => Math.min(a, b)),
+      set,
+    );
     return result === 'ok' || result === 'cold' ? result : undefined;
   }
 
@@ -281,18 +283,32 @@ export class Reader implements LastMatchesHost {
     if (filter.all) return this.cold(block, from, 'segment');
     const single = block.singles?.get(from);
     if (single?.nextMatch(0, filter) === 0) return this.locateSingle(block, from);
-    const matches = this.indexes.matches(block, filter);
-    if (matches === undefined)
-      return this.cold(block, from, block.hasIndex ? 'index' : 'segment', filter);
-    const rows = block.index?.rows.content;
+    const { indexes } = this;
+    const rows = indexes.matches(block, filter);
+    if (rows === undefined) {
+      return this.cold(
+        block,
+        from,
+        indexes.isWorthLoading(block, filter) ? 'index' : 'segment',
+        filter,
+      );
+    }
     this.pass(1);
-    if (rows === undefined) return 'none';
-    const row = rows.rowFrom(from);
-    let at = step > 0 ? firstAtLeast(matches, row) : firstAtLeast(matches, row + 1) - 1;
-    for (; at >= 0 && at < matches.length; at += step) {
-      if (block.holds(rows.sequenceOf(matches[at]!))) return this.foundRow(rows, matches[at]!);
+    let row = step > 0 ? rows.rowFrom(from) : rows.rowFrom(from + 1) - 1;
+    for (; row >= 0 && row < rows.count; row += step) {
+      if (block.holds(rows.sequenceOf(row))) return this.foundRow(rows, row);
     }
     return 'none';
+  }
+
+  /** Like `locate`, for a message that is known to match. It may be found without its record. */
+  private locateMatch(sequence: number, filter: FilterSet): ReadResult {
+    const result = this.locate(sequence);
+    if (result !== 'cold' || filter.all) return result;
+    this.coldFilter = filter;
+    const rows = this.indexes.matches(this.coldBlock!, filter);
+    const row = rows?.rowFrom(sequence) ?? 0;
+    return rows?.sequenceOf(row) === sequence ? this.foundRow(rows, row) : result;
   }
 
   private pass(messages: number): void {

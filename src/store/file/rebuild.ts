@@ -182,7 +182,7 @@ export class Rebuild {
     const missing = facts.lastSequence - facts.firstSequence + 1 - index.rows.count;
     if (facts.lastSequence >= this.ceiling || missing > this.missingLeft) return false;
     this.missingLeft -= missing;
-    const tombstones = index.rows.tombstones();
+    const tombstones = index.tombstones();
     const highest = tombstones.reduce((a, b) => Math.max(a, b), 0);
     for (const sequence of tombstones) this.tombstones.add(sequence);
     block.tombstones = tombstones.length;

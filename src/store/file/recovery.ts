@@ -18,7 +18,10 @@ import type { StoreKeys } from './store-keys.ts';
 export async function recoverStore(core: StoreCore, keys: StoreKeys): Promise<GoneMessages> {
   await finishPurge(core.parts.disk, core.parts.directory);
   const gone = await GoneMessages.read(core.parts);
+  core.keptIndexes = false;
   await findState(core, keys, gone);
+  // Only tnatsd leaves a journal.
+  core.keptIndexes = core.parts.committer.afterCrash || (core.keptIndexes && !core.rebuilt);
   for (const block of core.blocks) {
     block.isOfEarlierRun = true;
     if (block !== core.blocks.at(-1)) block.closed = true;

@@ -5,7 +5,6 @@
  * whoever else is searching. It ends with an error when the store is closed, and without a result when its caller does
  * not want it any more.
  */
-import { firstAtLeast } from '../../base/first-at-least.ts';
 import type { FilterSet } from '../filter-set.ts';
 import { storeSizes } from '../sizes.ts';
 import { StoreClosedError } from '../stream-store.ts';
@@ -22,13 +21,13 @@ const placesMax = 16;
 /** If more than this many lie in half a segment, the segment is loaded. */
 const nearMax = 3;
 
-/** Where the live matches of a block are, from one of them on. */
-function placesFrom(block: Block, rows: IndexRows, set: FilterSet, from: number): RecordPlace[] {
-  const matches = rows.matches(set) ?? [];
+/** A search that reads this many single messages of one block, without knowing their places, loads the block's index. */
+const blindReadsMax = 2;
+
+/** Where the live messages among some rows are, from one of them on. */
+function placesFrom(block: Block, rows: IndexRows, from: number): RecordPlace[] {
   const places: RecordPlace[] = [];
-  let at = firstAtLeast(matches, rows.rowFrom(from));
-  for (; at < matches.length && places.length < placesMax; at++) {
-    const row = matches[at]!;
+  for (let row = rows.rowFrom(from); row < rows.count && places.length < placesMax; row++) {
     const sequence = rows.sequenceOf(row);
     if (block.holds(sequence))
       places.push({ sequence, position: rows.positions[row]!, size: rows.sizes[row]! });
@@ -40,6 +39,7 @@ export class Searches {
   private readonly core: StoreCore;
   private readonly reader: Reader;
   private readonly loader: Loader;
+  private readonly blindReads = new WeakMap<FilterSet, { number: number; count: number }>();
 
   constructor(core: StoreCore, reader: Reader, loader: Loader) {
     this.core = core;
@@ -55,17 +55,24 @@ export class Searches {
     if (coldNeed === 'turn') return core.turns.next();
     if (coldNeed === 'index') return indexes.load(coldBlock!, coldFilter);
     if (coldNeed === 'segment') return loader.load(coldBlock!, coldSequence);
-    const rows = coldFilter.all ? undefined : indexes.rowsOf(coldBlock!);
-    if (rows === undefined) return loader.loadSingle(coldBlock!, coldSequence);
-    return this.loadMatches(
-      coldBlock!,
-      coldSequence,
-      placesFrom(coldBlock!, rows, coldFilter, coldSequence),
-    );
+    if (coldFilter.all) return loader.loadSingle(coldBlock!, coldSequence);
+    return this.loadMatch(coldBlock!, coldSequence, coldFilter);
+  }
+
+  private loadMatch(block: Block, sequence: number, set: FilterSet): Promise<void> {
+    const { indexes } = this.reader;
+    const rows = indexes.matches(block, set);
+    if (rows !== undefined)
+      return this.loadPlaces(block, sequence, placesFrom(block, rows, sequence));
+    const known = this.blindReads.get(set);
+    const count = known?.number === block.number ? known.count : 0;
+    const isDue = count === blindReadsMax && indexes.isWorthLoading(block, set);
+    this.blindReads.set(set, { number: block.number, count: isDue ? 0 : count + 1 });
+    return isDue ? indexes.load(block, set) : this.loader.loadSingle(block, sequence);
   }
 
   /** Reads a match and the next ones by themselves, unless they are so close together that their segment costs less. */
-  private async loadMatches(
+  private async loadPlaces(
     block: Block,
     sequence: number,
     places: readonly RecordPlace[],

@@ -56,6 +56,8 @@ export class StoreCore {
   rebuilt = false;
   /** The state is from an index.db that nats-server has written. */
   hasForeignIndex = false;
+  /** The last program that changed the store keeps the indexes of blocks up to date. */
+  keptIndexes = true;
   /** No message below has an id, as a rebuild has seen. */
   msgIdsFrom = 0;
   /** What an index.db that could not be used remembered. */

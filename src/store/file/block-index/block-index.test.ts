@@ -260,6 +260,47 @@ test('an erased subject leaves the index before the erasure is confirmed, and do
     assert.ok(!world.shows('patient.smith'));
   }));
 
+for (const [name, file] of [
+  ['has no index.db', 'index.db'],
+  ['has the index.db of another program', 'tnatsd.db'],
+]) {
+  test(`the indexes are made again, once, if a store that was shut down ${name}`, () =>
+    World.run({}, async (world) => {
+      await world.restart('stop', () => world.platform.disk.unlinkSync(`${folder}/${file}`));
+      assert.deepEqual(world.indexes, []);
+      await world.sleep(30_000);
+      await world.restart('stop');
+      assert.equal(world.indexes.length, 39);
+    }));
+}
+
+test('a block that is recovered from its index is full, also if no later one has a record', () =>
+  World.run({ config: { compression: 's2' } }, async (world) => {
+    const { disk } = world.platform;
+    await world.sleep(20_000);
+    await world.restart('kill', () => disk.cutFile(`${folder}/40.blk`, 0));
+    const { store } = world;
+    const before = Buffer.from(disk.readFileSync(`${folder}/39.blk`));
+    assert.ok(store.stageRemove(store.state().lastSequence - 1, 'delete', true));
+    await store.settled();
+    await store.settled();
+    assert.notDeepEqual(disk.readFileSync(`${folder}/39.blk`), before);
+  }));
+
+test('a reader of subjects whose positions are all known does not read a segment for each message', () =>
+  World.run({}, async (world) => {
+    const expected: number[] = [];
+    for (let n = 1; n <= 10_000; n++) {
+      world.store.stage(msg(`key.${n % 25}.${n}`, `value ${total + n};`.padEnd(1000, '.')));
+      if (n % 25 === 3) expected.push(total + n);
+      if (n % 500 === 0) await world.store.settled();
+    }
+    await world.store.maintain();
+    world.coolDown();
+    assert.deepEqual(await world.read('key.3.*'), expected);
+    assert.ok(world.bytesRead < 7e6, `${world.bytesRead} bytes of 10 MB were read`);
+  }));
+
 test('indexes go with their blocks, and a start removes those that were left behind', () =>
   World.run({}, async (world) => {
     await world.store.purge({ filter: '', below: 0, keep: 0 });

@@ -7,32 +7,33 @@ import type { IndexRows } from './rows.ts';
 export class CachedPart<Content> implements CacheEntry {
   readonly block: Block;
   readonly pinned = false;
-  content: Content | undefined = undefined;
-  memoryBytes = 0;
+  readonly content: Content;
+  readonly memoryBytes: number;
+  readonly onEvicted: () => void;
   newer: CacheEntry | undefined = undefined;
   older: CacheEntry | undefined = undefined;
   cachedBytes = 0;
 
-  constructor(block: Block) {
+  constructor(block: Block, content: Content, memoryBytes: number, onEvicted: () => void) {
     this.block = block;
-  }
-
-  onEvicted(): void {
-    this.content = undefined;
+    this.content = content;
+    this.memoryBytes = memoryBytes;
+    this.onEvicted = onEvicted;
   }
 }
 
 export class BlockIndex {
   /** `found`: the file was there at the start, and has not been compared with its block yet. */
   state: 'writing' | 'found' | 'ready';
-  readonly head: CachedPart<IndexHead>;
-  readonly rows: CachedPart<IndexRows>;
+  head: CachedPart<IndexHead> | undefined = undefined;
+  /** Rows by the key of their filter. All rows are under the empty key, which is that of no filter. */
+  readonly rows = new Map<string, CachedPart<IndexRows>>();
+  /** The keys of filters that have matches in most segments. Reading those costs less than loading the index again. */
+  dense: Set<string> | undefined = undefined;
   /** The read that is under way. */
   loading: Promise<void> | undefined = undefined;
 
-  constructor(block: Block, state: 'writing' | 'found') {
+  constructor(state: 'writing' | 'found') {
     this.state = state;
-    this.head = new CachedPart(block);
-    this.rows = new CachedPart(block);
   }
 }

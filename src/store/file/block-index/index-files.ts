@@ -4,7 +4,7 @@
  * checksum.
  *
  * These files are derived from the blocks, so they are not synced. One counts only while its block has the size and the
- * last bytes that it names, because nats-server and older versions change blocks without knowing about indexes.
+ * last bytes that it names.
  */
 import { HighwayKey, hashedContent, withHash } from '../../../codec/highway-hash.ts';
 import type { FileHandle } from '../../../platform/disk.ts';
@@ -28,6 +28,7 @@ const namePattern = /^([1-9]\d*)\.(index|sealed)\.tnatsd$/;
 export interface WholeIndex {
   readonly head: IndexHead;
   readonly rows: IndexRows;
+  readonly tombstones: () => number[];
 }
 
 export class IndexFiles {
@@ -61,9 +62,9 @@ export class IndexFiles {
     const { disk } = this.parts;
     const byName = new Map(blocks.map((block) => [this.nameOf(block.number), block]));
     const names = (await disk.readdir(this.folder)).filter((name) => namePattern.test(name));
-    for (const name of names) {
-      if (!byName.has(name)) await disk.unlink(`${this.folder}/${name}`).catch(() => {});
-    }
+    const others = names.filter((name) => !byName.has(name));
+    for (const name of others) await disk.unlink(`${this.folder}/${name}`).catch(() => {});
+    if (others.length > 0) await disk.syncDirectory(this.folder).catch(() => {});
     return names.flatMap((name) => byName.get(name) ?? []);
   }
 
@@ -108,7 +109,7 @@ export class IndexFiles {
     const file = await this.parts.disk.readFile(this.pathOf(block));
     const head = this.headOf(block, file);
     const body = this.open(block, file.subarray(headEndOf(file)));
-    return { head, rows: new IndexRows(body, head.facts.firstSequence) };
+    return { head, ...IndexRows.decode(body, head.facts.firstSequence) };
   }
 
   /** The head gets its own memory, because it stays in the cache longer than the body. */

@@ -60,6 +60,7 @@ export async function addIndexedMessages(
     block.firstHi = facts.firstHi;
     block.firstLo = facts.firstLo;
   }
+  block.closed = true;
   block.ttls = facts.ttls;
   block.size = facts.plainBytes;
   block.appliedSize = facts.plainBytes;

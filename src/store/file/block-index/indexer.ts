@@ -35,13 +35,16 @@ export class Indexer {
     this.loader = loader;
   }
 
-  /** Finds the indexes that the store has. The missing ones are made later. */
+  /**
+   * Finds the indexes that the store has. The missing ones are made later. All are made again if nats-server or an older
+   * version may have had the store, because they erase messages in place and leave the indexes as they are.
+   */
   async begin(): Promise<void> {
     const { core } = this;
     this.nextNumber = core.blocks.at(-1)?.number ?? 0;
     const intact = core.blocks.filter((block) => block.closed && !block.mustCompact);
-    for (const block of await this.files.keepOnly(intact)) {
-      block.index = new BlockIndex(block, 'found');
+    for (const block of await this.files.keepOnly(core.keptIndexes ? intact : [])) {
+      block.index = new BlockIndex('found');
     }
     if (core.blocks.some((block) => this.wants(block))) this.wakeAfter(soonMs);
   }
@@ -91,7 +94,10 @@ export class Indexer {
     if (!block.closed || block.removed || block.index !== undefined || block.msgs === 0)
       return false;
     if (block.mustCompact || block.pendingOverwrites > 0 || this.isStopped) return false;
-    return block.appliedSize === block.size && block.size >= storeSizes.indexedBytesMin;
+    return (
+      block.appliedSize === block.size &&
+      Math.max(block.size, block.bytes) >= storeSizes.indexedBytesMin
+    );
   }
 
   private inLine(work: () => Promise<unknown>): Promise<void> {
@@ -129,18 +135,20 @@ export class Indexer {
     if (!this.wants(block)) return;
     const restMs = (this.resting.get(block) ?? 0) - parts.clock.monotonicMs();
     if (restMs > 0) return this.wakeAfter(Math.ceil(restMs));
-    const index = new BlockIndex(block, 'writing');
+    const index = new BlockIndex('writing');
     block.index = index;
     // An erasure changes the file, and not the segments in the cache.
     if (block.overwrites > 0) cache.dropSegments(block);
     const isCurrent = (): boolean => block.index === index && !block.removed && !this.isStopped;
     const isWritten = await this.write(block, rewritten, isCurrent).catch(() => false);
     if (block.index !== index) return;
-    if (isWritten) index.state = 'ready';
-    else {
+    if (!isWritten) {
       void this.drop(block);
-      this.rest(block, storeSizes.indexDelayMs);
+      return this.rest(block, storeSizes.indexDelayMs);
     }
+    index.state = 'ready';
+    // The next start keeps this index only if we have written index.db.
+    if (!this.core.keptIndexes) this.core.changes++;
   }
 
   private async write(

@@ -2,12 +2,14 @@
  * Hot: answers from the indexes of blocks, and loads them into the cache. An index that cannot be read, or does not fit its
  * block, is given back to be written again. Until then, the block is searched as if it had none.
  */
+
 import { invariant } from '../../../base/invariant.ts';
 import { inTurns } from '../../../platform/work-turns.ts';
 import type { FilterSet } from '../../filter-set.ts';
+import { storeSizes } from '../../sizes.ts';
 import type { Block } from '../block.ts';
 import type { StoreCore } from '../store-core.ts';
-import type { BlockIndex, CachedPart } from './block-index.ts';
+import { type BlockIndex, CachedPart } from './block-index.ts';
 import { CandidateFinder } from './candidates.ts';
 import { type IndexHead, mayHave } from './format.ts';
 import { describesFile, type IndexFiles } from './index-files.ts';
@@ -15,6 +17,10 @@ import { type IndexRows, noRows } from './rows.ts';
 
 /** A search that has to read the head of an index reads those of this many blocks together. */
 const headsAhead = 8;
+/** A filter is dense in a block if it has this many matches for each segment. A block remembers this many such filters. */
+const densePerSegment = 4;
+const denseMax = 1024;
+const allRows = '';
 
 export class Indexes {
   readonly candidates: CandidateFinder;
@@ -29,34 +35,40 @@ export class Indexes {
     this.candidates = new CandidateFinder(core);
   }
 
-  /** The rows of the block, if they are in memory. */
+  /** All rows of the block, if they are in memory. */
   rowsOf({ index }: Block): IndexRows | undefined {
-    return index === undefined ? undefined : this.use(index.rows);
+    return this.use(index?.rows.get(allRows));
   }
 
   /** The rows of the block that match, including those of removed messages. Undefined: that is not known before `load`. */
-  matches(block: Block, set: FilterSet): Uint32Array | undefined {
+  matches(block: Block, set: FilterSet): IndexRows | undefined {
     invariant(!set.all, 'an index is not asked which messages match everything');
-    if (this.candidates.excludes(set, block) || this.isRuledOut(block, set)) return noRows;
-    return this.rowsOf(block)?.matches(set);
+    const known = this.use(block.index?.rows.get(set.key));
+    if (known !== undefined) return known;
+    return this.candidates.excludes(set, block) || this.isRuledOut(block, set) ? noRows : undefined;
+  }
+
+  /** Whether a search that needs the disk is better off with the index than with the next segment. */
+  isWorthLoading(block: Block, set: FilterSet): boolean {
+    return block.hasIndex && block.index!.dense?.has(set.key) !== true;
   }
 
   private isRuledOut(block: Block, set: FilterSet): boolean {
-    const head = block.index && this.use(block.index.head);
+    const head = this.use(block.index?.head);
     if (head === undefined) return false;
     const { subjects } = this.candidates.of(set, block);
     return subjects?.every((subject) => !mayHave(head, subject)) ?? false;
   }
 
-  private use<Content>(part: CachedPart<Content>): Content | undefined {
-    if (part.content !== undefined) this.core.cache.touch(part);
-    return part.content;
+  private use<Content>(part: CachedPart<Content> | undefined): Content | undefined {
+    if (part !== undefined) this.core.cache.touch(part);
+    return part?.content;
   }
 
   /** Loads what `matches` needs, or discards the index. It never rejects. */
   async load(block: Block, set: FilterSet): Promise<void> {
     const isProbed = !set.all && this.candidates.of(set, block).subjects !== undefined;
-    if (isProbed && block.index?.head.content === undefined) {
+    if (isProbed && block.index?.head === undefined) {
       await this.loadHeadsFrom(block, set);
       if (this.isRuledOut(block, set)) return;
     }
@@ -68,12 +80,16 @@ export class Indexes {
   private async findMatches(block: Block, set: FilterSet): Promise<void> {
     const { core } = this;
     const { index } = block;
-    const rows = index?.rows.content;
-    if (rows === undefined || rows.matches(set) !== undefined) return;
+    const rows = this.rowsOf(block);
+    if (index === undefined || rows === undefined) return;
     await core.turns.next();
-    await inTurns(core.turns, rows.findMatches(set, core.turns.share));
-    // The rows may have left the cache meanwhile.
-    if (block.index === index && !core.closed) this.keep(index!.rows, rows, rows.memoryBytes);
+    if (index.rows.has(set.key)) return;
+    const found = await inTurns(core.turns, rows.select(set, core.turns.share));
+    if (block.index !== index || core.closed) return;
+    this.keepRows(block, index, set.key, found);
+    if (found.count < (densePerSegment * block.size) / storeSizes.segmentBytes) return;
+    if (index.dense === undefined || index.dense.size >= denseMax) index.dense = new Set();
+    index.dense.add(set.key);
   }
 
   /** The head of this block comes last, so that the others cannot push it out of the cache. */
@@ -97,7 +113,8 @@ export class Indexes {
     const { index } = block;
     if (index === undefined || !block.hasIndex) return;
     while (index.loading !== undefined) await index.loading;
-    if (block.index !== index || index[part].content !== undefined) return;
+    if (block.index !== index) return;
+    if (part === 'head' ? index.head !== undefined : index.rows.has(allRows)) return;
     index.loading = this.read(block, index, part)
       .catch(() => false)
       .then((isUsable) => {
@@ -118,16 +135,25 @@ export class Indexes {
     if (rows !== undefined && !hasAllMessages(rows, block)) return false;
     index.state = 'ready';
     takeTable(block, head);
-    this.keep(index.head, head, head.filter.buffer.byteLength + 32 * head.starts.length + 600);
-    if (rows !== undefined) this.keep(index.rows, rows, rows.memoryBytes);
+    if (index.head === undefined) {
+      const bytes = head.filter.buffer.byteLength + 32 * head.starts.length + 600;
+      index.head = new CachedPart(block, head, bytes, () => (index.head = undefined));
+      this.keep(index.head);
+    }
+    if (rows !== undefined) this.keepRows(block, index, allRows, rows);
     return true;
   }
 
-  private keep<Content>(part: CachedPart<Content>, content: Content, bytes: number): void {
+  private keepRows(block: Block, index: BlockIndex, key: string, rows: IndexRows): void {
+    if (index.rows.has(key)) return;
+    const bytes = rows.memoryBytes + key.length;
+    const part = new CachedPart(block, rows, bytes, () => index.rows.delete(key));
+    index.rows.set(key, part);
+    this.keep(part);
+  }
+
+  private keep(part: CachedPart<unknown>): void {
     const { cache, parts } = this.core;
-    cache.remove(part);
-    part.content = content;
-    part.memoryBytes = bytes;
     cache.add(part);
     cache.endTurnLater(parts.scheduler);
   }

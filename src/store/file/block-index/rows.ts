@@ -1,12 +1,11 @@
-/** Hot: the body of a block's index (format.ts) in memory, and which of its rows match a filter. */
-
+/** Hot: rows of a block's index (format.ts) in memory. These are all its rows, or those that match one filter. */
 import { firstAtLeast } from '../../../base/first-at-least.ts';
 import type { Pieces } from '../../../platform/work-turns.ts';
 import type { FilterSet } from '../../filter-set.ts';
 import { ByteReader } from '../../format/byte-reader.ts';
 
-/** The matches of this many filters are remembered, as long as they are not more than twice the rows. */
-const rememberedMax = 256;
+/** About what the objects around the numbers take. */
+const overheadBytes = 1000;
 
 export class IndexRows {
   readonly count: number;
@@ -15,38 +14,49 @@ export class IndexRows {
   readonly sizes: Uint32Array;
   /** The number of each row's subject. Subject `n` is `texts[textStarts[n], textStarts[n + 1])`. */
   readonly subjects: Uint32Array;
-  readonly texts: Buffer;
   readonly textStarts: Uint32Array;
+  texts: Buffer = noText;
   private readonly first: number;
-  /** How far each sequence is from the first. */
+  /** How far each sequence is from `first`. */
   private readonly distances: Uint32Array;
-  private readonly tombstoneCount: number;
-  private readonly tombstoneBytes: Buffer;
-  private readonly remembered = new Map<string, Uint32Array>();
-  private rememberedRows = 0;
 
-  /** Throws StoreFormatError. The rows refer to `body`. */
-  constructor(body: Buffer, firstSequence: number) {
-    const from = new ByteReader(body, 'index of a block');
-    const count = from.uvarint();
-    this.count = count;
-    this.first = firstSequence;
-    this.tombstoneCount = from.uvarint();
-    const subjectCount = from.uvarint();
-    if (count * 4 > from.left || subjectCount > count) from.fail('the counts are too high');
+  /** Makes room for so many rows and subjects. */
+  constructor(first: number, count: number, subjectCount: number) {
     const words = new Uint32Array(4 * count + subjectCount + 1);
+    this.first = first;
+    this.count = count;
     this.distances = words.subarray(0, count);
     this.positions = words.subarray(count, 2 * count);
     this.sizes = words.subarray(2 * count, 3 * count);
     this.subjects = words.subarray(3 * count, 4 * count);
     this.textStarts = words.subarray(4 * count);
-    this.texts = from.bytes(readLengths(from, this.textStarts));
-    this.readRows(from, subjectCount);
-    this.tombstoneBytes = from.bytes(from.left);
   }
 
-  private readRows(from: ByteReader, subjectCount: number): void {
-    const { distances, positions, sizes, subjects } = this;
+  /** Throws StoreFormatError. The rows refer to `body`. The tombstones are decoded when they are asked for. */
+  static decode(body: Buffer, first: number): { rows: IndexRows; tombstones: () => number[] } {
+    const from = new ByteReader(body, 'index of a block');
+    const count = from.uvarint();
+    const tombstoneCount = from.uvarint();
+    const subjectCount = from.uvarint();
+    if (count * 4 > from.left || subjectCount > count) from.fail('the counts are too high');
+    const rows = new IndexRows(first, count, subjectCount);
+    rows.readTexts(from);
+    rows.readRows(from);
+    return { rows, tombstones: () => readTombstones(from, tombstoneCount) };
+  }
+
+  private readTexts(from: ByteReader): void {
+    const { textStarts } = this;
+    let end = 0;
+    for (let i = 1; i < textStarts.length; i++) {
+      end += from.uvarint();
+      textStarts[i] = end;
+    }
+    this.texts = from.bytes(end);
+  }
+
+  private readRows(from: ByteReader): void {
+    const { distances, positions, sizes, subjects, subjectCount } = this;
     for (let row = 0, distance = 0, end = 0; row < this.count; row++) {
       distance += from.uvarint();
       distances[row] = distance;
@@ -59,9 +69,12 @@ export class IndexRows {
     }
   }
 
-  /** Includes the most that remembered matches can take. */
+  get subjectCount(): number {
+    return this.textStarts.length - 1;
+  }
+
   get memoryBytes(): number {
-    return this.texts.buffer.byteLength + this.distances.buffer.byteLength + 8 * this.count;
+    return this.texts.buffer.byteLength + this.distances.buffer.byteLength + overheadBytes;
   }
 
   sequenceOf(row: number): number {
@@ -77,41 +90,22 @@ export class IndexRows {
   rowFrom(sequence: number): number {
     const distance = Math.max(0, sequence - this.first);
     // Unless sequences are missing, the distance is the row.
-    if (this.distances[distance] === distance) return distance;
+    if (distance < this.count && this.distances[distance] === distance) return distance;
     return firstAtLeast(this.distances, distance);
   }
 
-  tombstones(): number[] {
-    const from = new ByteReader(this.tombstoneBytes, 'index of a block');
-    const sequences: number[] = [];
-    for (let i = 0; i < this.tombstoneCount; i++) {
-      sequences.push((sequences[i - 1] ?? 0) + from.varint());
-    }
-    return sequences;
-  }
-
-  get subjectCount(): number {
-    return this.textStarts.length - 1;
-  }
-
-  /** The rows that match, in ascending order, if `findMatches` has found them lately. */
-  matches(set: FilterSet): Uint32Array | undefined {
-    return this.remembered.get(set.key);
-  }
-
-  /** Compares `share` subjects with the filter in each piece. */
-  *findMatches(set: FilterSet, share: number): Pieces<Uint32Array> {
-    const isMatch = new Uint8Array(this.subjectCount);
-    for (let from = 0; from < isMatch.length; from += share) {
+  /** Copies the rows that match. Each piece compares `share` subjects with the filter. */
+  *select(set: FilterSet, share: number): Pieces<IndexRows> {
+    const matching: number[] = [];
+    for (let from = 0; from < this.subjectCount; from += share) {
       if (from > 0) yield;
-      this.mark(set, isMatch, from, Math.min(isMatch.length, from + share));
+      this.compare(set, from, Math.min(this.subjectCount, from + share), matching);
     }
-    const found = isMatch.includes(1) ? this.rowsWith(isMatch) : noRows;
-    this.remember(set, found);
-    return found;
+    if (matching.length === this.subjectCount) return this;
+    return matching.length === 0 ? noRows : this.copyRowsOf(matching);
   }
 
-  private mark(set: FilterSet, isMatch: Uint8Array, from: number, to: number): void {
+  private compare(set: FilterSet, from: number, to: number, matching: number[]): void {
     const { texts, textStarts } = this;
     for (let number = from; number < to; number++) {
       const start = textStarts[number]!;
@@ -120,48 +114,57 @@ export class IndexRows {
         set.literal === undefined
           ? set.matches(texts, start, end)
           : isSame(set.literalBytes, texts, start, end);
-      if (fits) isMatch[number] = 1;
+      if (fits) matching.push(number);
     }
   }
 
-  private rowsWith(isMatch: Uint8Array): Uint32Array {
+  private copyRowsOf(matching: readonly number[]): IndexRows {
     const { subjects, count } = this;
+    // The number of each subject in the copy, plus 1. It is 0 for those that do not match.
+    const renumbered = new Uint32Array(this.subjectCount);
+    for (let i = 0; i < matching.length; i++) renumbered[matching[i]!] = i + 1;
     let total = 0;
-    for (let row = 0; row < count; row++) total += isMatch[subjects[row]!]!;
-    const found = new Uint32Array(total);
-    for (let row = 0, at = 0; at < total; row++)
-      if (isMatch[subjects[row]!] === 1) found[at++] = row;
-    return found;
+    for (let row = 0; row < count; row++) if (renumbered[subjects[row]!] !== 0) total++;
+    const copy = new IndexRows(this.first, total, matching.length);
+    for (let row = 0, at = 0; at < total; row++) {
+      const number = renumbered[subjects[row]!]!;
+      if (number === 0) continue;
+      copy.distances[at] = this.distances[row]!;
+      copy.positions[at] = this.positions[row]!;
+      copy.sizes[at] = this.sizes[row]!;
+      copy.subjects[at++] = number - 1;
+    }
+    copy.takeTexts(this, matching);
+    return copy;
   }
 
-  private remember(set: FilterSet, found: Uint32Array): void {
-    const { remembered } = this;
-    if (remembered.has(set.key)) return;
-    this.rememberedRows += found.length;
-    for (const [oldest, rows] of remembered) {
-      if (remembered.size < rememberedMax && this.rememberedRows <= 2 * this.count) break;
-      remembered.delete(oldest);
-      this.rememberedRows -= rows.length;
+  private takeTexts({ texts, textStarts }: IndexRows, numbers: readonly number[]): void {
+    const length = numbers.reduce((sum, n) => sum + textStarts[n + 1]! - textStarts[n]!, 0);
+    const own = Buffer.allocUnsafeSlow(length);
+    for (let i = 0, at = 0; i < numbers.length; i++) {
+      const end = textStarts[numbers[i]! + 1]!;
+      for (let from = textStarts[numbers[i]!]!; from < end; from++) own[at++] = texts[from]!;
+      this.textStarts[i + 1] = at;
     }
-    remembered.set(set.key, found);
+    this.texts = own;
   }
 }
 
-export const noRows = new Uint32Array(0);
+const noText = Buffer.alloc(0);
+export const noRows = new IndexRows(0, 0, 0);
+
+function readTombstones(from: ByteReader, count: number): number[] {
+  const sequences: number[] = [];
+  for (let i = 0, sequence = 0; i < count; i++) {
+    sequence += from.varint();
+    sequences.push(sequence);
+  }
+  return sequences;
+}
 
 /** Compares from the end, because the subjects of a stream usually begin alike. */
 function isSame(literal: Buffer, texts: Buffer, start: number, end: number): boolean {
   if (end - start !== literal.length) return false;
   for (let i = literal.length - 1; i >= 0; i--) if (literal[i] !== texts[start + i]) return false;
   return true;
-}
-
-/** Fills `starts` with the sums of the lengths, and returns the last one. */
-function readLengths(from: ByteReader, starts: Uint32Array): number {
-  let end = 0;
-  for (let i = 1; i < starts.length; i++) {
-    end += from.uvarint();
-    starts[i] = end;
-  }
-  return end;
 }

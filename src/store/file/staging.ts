@@ -183,10 +183,17 @@ export class Staging {
   /** As `Removals.remove`. */
   remove(sequence: number, reason: RemovalReason, erase: boolean): SearchResult {
     const { reader, stream } = this;
-    const result = this.parts.applied.take(this.locate(sequence));
+    const needsRecord = erase || reason === 'age' || reason === 'ttl';
+    const located = this.locate(sequence);
+    const result = this.parts.applied.take(
+      located === 'cold' && !needsRecord ? this.askIndex(sequence) : located,
+    );
     if (result !== 'ok') return result;
-    const segment = reader.segment!;
-    const { at } = reader;
+    const { segment, at } = reader;
+    if (segment === undefined) {
+      this.removeFound(stream.found, reason);
+      return 'ok';
+    }
     const marker = this.wantsMarker(reason, segment, at) ? removalFlags.leavesMarker : 0;
     const mustRewrite = erase && !this.eraseInPlace(segment, at, stream.found);
     this.removeFound(stream.found, reason, marker | (erase ? removalFlags.erases : 0));
@@ -203,6 +210,14 @@ export class Staging {
     this.reader.at = this.queue.ats[at]!;
     this.reader.sequence = sequence;
     return 'ok';
+  }
+
+  /** One record of a plain block costs less to read than its index. In a compressed block it costs the whole block. */
+  private askIndex(sequence: number): ReadResult {
+    const { reader } = this;
+    const block = reader.coldBlock!;
+    const isCheaper = block.fileSize >= 0 || reader.indexes.rowsOf(block) !== undefined;
+    return isCheaper ? reader.describe(block, sequence) : 'cold';
   }
 
   /** The last message of a subject leaves a marker when it goes by the clock, but for markers. */

@@ -189,6 +189,15 @@ for (const compression of ['none', 's2'] as const) {
     }));
 }
 
+test('deletes decode no compressed block', () =>
+  World.run({ config: { compression: 's2' } }, async (world) => {
+    for (let sequence = 100; sequence < 19_000; sequence += 250) {
+      assert.ok(world.store.stageRemove(sequence, 'delete'));
+      await world.store.settled();
+    }
+    assert.deepEqual([world.store.state().msgs, world.bytesRead], [total - 76, 0]);
+  }));
+
 test('a start after a kill reads the blocks that may not have been synced', () =>
   World.run({ mode: 'interval' }, async (world) => {
     await world.restart('kill');

@@ -97,6 +97,8 @@ export class BlockLife {
     const { block } = tail;
     tail.roll(staging.lastRecord);
     const index = core.blocks.indexOf(block);
+    // Older blocks need its tombstones. Compaction drops the rest.
+    if (index > 0 && block.tombstones !== 0) return;
     if (index >= 0) this.retire(index);
   }
 

@@ -1,0 +1,24 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { withSizes } from '../test-support/shrink-sizes.ts';
+import { contentOf, StoreWorld, write } from '../test-support/store-world.ts';
+
+test('a last block that loses all its messages keeps its tombstones for an older block', () =>
+  withSizes({ drainedBlockBytes: 100 }, () => {
+    const world = new StoreWorld();
+    return world.now(async () => {
+      await world.start();
+      const store = await world.stream('S');
+      // The fifth message begins the second block.
+      await write(store, 'one', 'two', 'three', 'four', 'five');
+      for (const sequence of [2, 5]) {
+        assert.ok(store.stageRemove(sequence, 'ack'));
+        await store.settled();
+      }
+      await world.sleep(200);
+      await world.restart('killed');
+      const reopened = await world.stream('S');
+      assert.equal(await contentOf(reopened), 'one three four');
+      assert.equal(reopened.state().lastSequence, 5);
+    });
+  }));

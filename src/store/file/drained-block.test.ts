@@ -13,9 +13,9 @@ test('a last block that loses all its messages keeps its tombstones for an older
       await write(store, 'one', 'two', 'three', 'four', 'five');
       for (const sequence of [2, 5]) {
         assert.ok(store.stageRemove(sequence, 'ack'));
-        await store.settled();
+        // Waiting with `settled` would stage something more, and then the block stays anyway.
+        await world.sleep(200);
       }
-      await world.sleep(200);
       await world.restart('killed');
       const reopened = await world.stream('S');
       assert.equal(await contentOf(reopened), 'one three four');

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { plainConfig } from '../test-support/plain-config.ts';
 import { withSizes } from '../test-support/shrink-sizes.ts';
 import { contentOf, StoreWorld, write } from '../test-support/store-world.ts';
 
@@ -9,6 +10,7 @@ test('a last block that loses all its messages keeps its tombstones for an older
     return world.now(async () => {
       await world.start();
       const store = await world.stream('S');
+      await store.updateConfig({ ...plainConfig, retention: 'workqueue' });
       // The fifth message begins the second block.
       await write(store, 'one', 'two', 'three', 'four', 'five');
       for (const sequence of [2, 5]) {

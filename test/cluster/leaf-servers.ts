@@ -4,11 +4,10 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { startTestServer } from '../../src/testing.ts';
 import { Peer } from '../accounts/peer.ts';
 import { startTarget, type TargetKind } from '../conformance/target.ts';
-import { until } from '../patience.ts';
+import { pause, until } from '../patience.ts';
 
 export { until } from '../patience.ts';
 
@@ -76,18 +75,20 @@ async function startReal(text: string): Promise<Node> {
   };
 }
 
+/** Matches a probe of `reach` as a client receives it. */
+export const probeFrames = /MSG \S+ \d+ \d+\r\nprobe \d+\r\n/g;
+
 /**
- * Publishes numbered probes on `subject` until one arrives: interest has come from there to here. `to` must have
- * subscribed.
+ * Publishes numbered probes on `subject` until `to`, which must have subscribed, has received the newest one. Its
+ * interest has then reached `from`, and no probe is still on the way to it.
  */
 export async function reach(from: Peer, to: Peer, subject: string): Promise<void> {
-  await until(
-    async () => {
-      await from.send(`PUB ${subject} 5\r\nprobe\r\n`);
-      return to.send('');
-    },
-    (seen) => seen.includes('probe'),
-  );
-  await sleep(5);
-  await to.send('');
+  let sent = 0;
+  await until(async () => {
+    const probe = `probe ${++sent}`;
+    await from.send(`PUB ${subject} ${probe.length}\r\n${probe}\r\n`);
+    // Each probe gets more time than the one before, so that one is in time on a busy machine too.
+    await pause(2 * sent);
+    return (await to.send('')).includes(`${probe}\r\n`);
+  });
 }

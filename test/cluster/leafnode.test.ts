@@ -3,7 +3,7 @@ import { type TestContext, test } from 'node:test';
 import type { Peer } from '../accounts/peer.ts';
 import { RawClient } from '../fault/raw-client.ts';
 import { freePort } from '../free-port.ts';
-import { type Node, reach, startNode, until } from './leaf-servers.ts';
+import { type Node, probeFrames, reach, startNode, until } from './leaf-servers.ts';
 import { LineClient } from './line-client.ts';
 
 /* Leaf nodes of this server and their hubs, all inside the process. With real ones: test/interop. */
@@ -187,7 +187,7 @@ async function untilText(peer: Peer, text: string): Promise<string> {
     },
     (seen) => seen.includes(text),
   );
-  return all.replaceAll(/MSG \S+ \d+ 5\r\nprobe\r\n/g, '');
+  return all.replaceAll(probeFrames, '');
 }
 
 test('a leaf node gets back what the hub imports into another account', async (t) => {

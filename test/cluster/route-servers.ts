@@ -4,7 +4,7 @@ import type { TestContext } from 'node:test';
 import type { Peer } from '../accounts/peer.ts';
 import { certsDir, type TargetKind } from '../conformance/target.ts';
 import { freePort } from '../free-port.ts';
-import { type Node, reach, startNode, until } from './leaf-servers.ts';
+import { type Node, probeFrames, reach, startNode, until } from './leaf-servers.ts';
 
 /** Lines of the `cluster` block, by what they show. */
 export const variants = {
@@ -61,12 +61,13 @@ export async function startCluster(
   return nodes;
 }
 
-/** What the clients get, until it is as long as expected. */
+/** What the clients get, until it is as long as expected. Probes that went to other members of a group are left out. */
 async function gather(clients: readonly Peer[], length: number): Promise<string[]> {
   const seen = clients.map(() => '');
   await until(
     async () => {
-      for (const [i, client] of clients.entries()) seen[i] += await client.send('');
+      for (const [i, client] of clients.entries())
+        seen[i] += (await client.send('')).replaceAll(probeFrames, '');
       return seen.join('').length;
     },
     (size) => size >= length,
@@ -143,17 +144,9 @@ async function checkGroups(from: Node, to: Node): Promise<void> {
   const far = [await to.connect('a'), await to.connect('a')];
   const members = [near, ...far];
   for (const member of members) await member.send('SUB work q 1\r\n');
-  await until(
-    async () => {
-      await sender.send('PUB work 5\r\nprobe\r\n');
-      return Promise.all(far.map((member) => member.send('')));
-    },
-    (seen) => seen.some((text) => text.includes('probe')),
-  );
-  await gather(members, 0);
+  await reach(sender, far[0]!, 'work');
   const count = 90;
   const line = 'MSG work 1 1\r\nx\r\n';
-  for (const member of members) await member.send('');
   await sender.send('PUB work 1\r\nx\r\n'.repeat(count));
   const seen = await gather(members, count * line.length);
   const got = seen.map((text) => text.split(line).length - 1);

@@ -29,8 +29,11 @@ export const storeSizes = {
   missingPerBlock: 65_536,
   /** The delay between a change and the next write of index.db. */
   indexDelayMs: 120_000,
-  /** The index of this many subjects is encoded at once, in about 25 ms. A larger one is encoded in pieces. */
-  indexedAtOnce: 50_000,
+  /** With more subjects, which take about 25 ms to encode, that delay grows in proportion. */
+  subjectsPerIndexDelay: 50_000,
+  /** A large stream also writes index.db after this many changes, or this many for each of its subjects if that is more. */
+  changesPerIndex: 200_000,
+  changesPerSubject: 4,
 
   /** A smaller block gets no index of its own, because it takes no longer to read than an index. */
   indexedBytesMin: 256 << 10,

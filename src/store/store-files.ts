@@ -82,6 +82,8 @@ export const storeFiles = {
   'index companion': { folder: 'stream', names: ['msgs/tnatsd.db'], holds: 'what `index.db` lacks for a fast start', format: 'binary', hasChecksum: true, effect: rebuilt },
   'block index': { folder: 'stream', names: ['msgs/<n>.index.tnatsd', 'msgs/<n>.sealed.tnatsd'], holds: 'the subjects and positions of the messages in a full block, plain or encrypted', format: 'binary', hasChecksum: true,
     effect: 'It is rebuilt from its block.' },
+  'former block index': { folder: 'stream', names: ['msgs/<n>.former.index.tnatsd', 'msgs/<n>.former.sealed.tnatsd'], holds: 'the index of a block that was rewritten or deleted since `index.db` was written', format: 'binary', hasChecksum: true,
+    effect: 'The next start after a crash takes longer.' },
   'gone messages': { folder: 'stream', names: ['msgs/tnatsd-gone.db'], holds: 'which messages limits and age have removed', format: 'binary', hasChecksum: true,
     effect: 'These messages may return when the index is rebuilt. A replica is then corrected by the other two.' },
   TTLs: { folder: 'stream', names: ['msgs/thw.db'], holds: 'when messages with a TTL expire', format: 'nats-server', hasChecksum: false,

@@ -51,13 +51,13 @@ export class SubjectQuestions {
       return;
     }
     const sum = new SubjectSum(index, set, worthOf, set.single);
-    index.addSum(sum);
+    index.watch(sum);
     try {
       if (this.isLarge) await turns.next();
       while (sum.advance(turns.share)) await turns.next();
       tell(sum.total);
     } finally {
-      index.removeSum(sum);
+      index.unwatch(sum);
     }
   }
 

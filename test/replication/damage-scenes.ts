@@ -130,6 +130,7 @@ export const scenes: Record<StoreFileKind, Scene | string> = {
   block: { isVital: true },
   index: { isVital: true },
   'index companion': {},
+  'former block index': 'It needs a large stream, so src/store/overlap.test.ts plays it.',
   'block index': 'It needs full blocks, so src/store/overlap.test.ts plays it.',
   'gone messages': { prepare: limitForAWhile, leaves: 2 },
   TTLs: {

@@ -118,6 +118,15 @@ export class Block {
     return this.deleted === undefined || !this.deleted.has(sequence);
   }
 
+  /** Takes the messages and sizes of another object for the same file. That one must not be used for them any more. */
+  takeState(other: Block): void {
+    const { firstSequence, lastSequence, firstHi, firstLo, lastHi, lastLo } = other;
+    const { msgs, bytes, deleted, ttls, schedules, size, fileSize, tombstones } = other;
+    Object.assign(this, { firstSequence, lastSequence, firstHi, firstLo, lastHi, lastLo });
+    Object.assign(this, { msgs, bytes, deleted, ttls, schedules, size, fileSize, tombstones });
+    this.appliedSize = size;
+  }
+
   /** A message was applied. */
   addMessage(sequence: number, size: number, hi: number, lo: number): void {
     if (this.msgs === 0) {

@@ -292,7 +292,7 @@ test('an index that knows of more blocks than there ever were is listened to for
   const last = blocks.at(-1)!;
   const sums = { messages: 100 * blockMsgs, bytes: 100 * last.bytes };
   const encoder = new IndexDbEncoder({ ...last, ...sums, firstSequence: 1000 }, 0);
-  encoder.blocks(blocks);
+  encoder.addBlocks(encoder.encodeBlocks(blocks));
   const forged = closeIndexDb(HighwayKey.from('S'), encoder.finish(last.number, Buffer.alloc(8)));
   one.platform.disk.writeFileSync(`${directory}/index.db`, Buffer.concat(forged));
   const store = await runUntil(one.platform, openBench(one, variant.config));

@@ -67,7 +67,6 @@ import type { StoreCore } from './store-core.ts';
 import type { StoreKeys } from './store-keys.ts';
 import { Tail } from './tail.ts';
 import { UnfinishedNote } from './unfinished-note.ts';
-import { writeIndex } from './write-index.ts';
 
 export { BlockCache } from './block-cache.ts';
 export { openFileStore } from './open-store.ts';
@@ -77,7 +76,6 @@ export { encodeStreamMeta, readStreamMeta, writeStreamMeta } from './stream-meta
 export class FileStreamStore implements StreamStore, CommitParticipant {
   readonly storage = 'file';
   private readonly core: StoreCore;
-  private readonly keys: StoreKeys;
   private readonly reader: Reader;
   private readonly loader: Loader;
   private readonly indexer: Indexer;
@@ -108,7 +106,6 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
   /** `core` was recovered; call `begin` before anything else. */
   constructor(core: StoreCore, keys: StoreKeys) {
     this.core = core;
-    this.keys = keys;
     const indexFiles = new IndexFiles(core.parts, keys);
     const indexes = new Indexes(core, indexFiles, (block) => this.indexer.discard(block));
     this.reader = new Reader(core, indexes);
@@ -137,7 +134,7 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
       clock.monotonicMs(),
     );
     this.remover = new Remover(core, {
-      dropIndex: (block) => this.indexer.drop(block),
+      dropIndex: (block) => this.indexer.retire(block),
       beforeGap: () => this.gone.beforeGap(),
       onDrained: () => {
         // The note of a purge of everything is needed until the files are gone.
@@ -210,7 +207,11 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
       keys,
       loader,
       new Compaction(core, loader, this.remover, this.life, this.indexer),
-      { tail: () => this.tail.block, beforeIndex: () => this.gone.catchUp() },
+      {
+        tail: () => this.tail.block,
+        beforeIndex: () => this.gone.catchUp(),
+        formerIndexes: this.indexer.formers,
+      },
     );
     this.kept = new KeptBlocks({
       snapshots: core.snapshots,
@@ -646,7 +647,9 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
       () => (complete ? this.gone.catchUp() : undefined),
       () => this.remover.idle(),
       () => this.indexer.stop(),
-      () => (complete && (core.changes > 0 || core.rebuilt) ? this.writeIndex() : undefined),
+      () =>
+        complete && (core.changes > 0 || core.rebuilt) ? this.maintenance.saveState() : undefined,
+      () => this.indexer.formers.release(),
     ]).finally(() => {
       core.closed = true;
       core.leaveCache();
@@ -663,12 +666,6 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     await this.maintenance.now();
     await this.indexer.catchUp();
     await this.indexer.idle();
-  }
-
-  private async writeIndex(): Promise<void> {
-    for (let tries = 0; tries < 3; tries++) {
-      if (await writeIndex(this.core, this.keys, this.loader)) return;
-    }
   }
 
   async destroy(): Promise<void> {

@@ -141,6 +141,17 @@ export class GoneMessages {
     return part.deleted?.has(sequence) === true;
   }
 
+  /** Nothing is gone from the given sequence up to the result, which is itself not included. */
+  liveUntil(sequence: number): number {
+    const noted = this.noted.next(sequence);
+    const end = noted < 0 ? Number.POSITIVE_INFINITY : noted;
+    if (sequence > this.through) return end;
+    const part = this.live[this.indexFrom(sequence)];
+    if (part === undefined || sequence < part.firstSequence) return sequence;
+    const deleted = part.deleted?.next(sequence) ?? -1;
+    return Math.min(end, deleted < 0 ? part.lastSequence + 1 : deleted);
+  }
+
   /** A message that was lost by damage is put back into this block. Call it in ascending order. */
   restore(number: number, sequence: number): void {
     if (!this.has(sequence)) return;

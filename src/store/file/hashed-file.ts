@@ -38,24 +38,20 @@ export class HashedFile {
     this.turns = turns;
   }
 
-  /** Resolves with the hash. Undefined: `isCurrent` said no, which is asked before each piece is taken. */
-  async write(pieces: Iterable<Buffer>, isCurrent: () => boolean): Promise<Buffer | undefined> {
+  /** Resolves with the hash. */
+  async write(pieces: Iterable<Buffer>): Promise<Buffer> {
     this.isUnfinished = true;
     const handle = await this.disk.open(this.path + unfinishedSuffix, 'w', filePermissions);
     try {
-      const hash = isCurrent() ? await this.writeTo(handle, pieces, isCurrent) : undefined;
-      if (hash !== undefined) await handle.sync();
+      const hash = await this.writeTo(handle, pieces);
+      await handle.sync();
       return hash;
     } finally {
       await handle.close();
     }
   }
 
-  private async writeTo(
-    handle: FileHandle,
-    pieces: Iterable<Buffer>,
-    isCurrent: () => boolean,
-  ): Promise<Buffer | undefined> {
+  private async writeTo(handle: FileHandle, pieces: Iterable<Buffer>): Promise<Buffer> {
     const running = new RunningHash(this.key);
     let position = 0;
     let unwritten: Buffer = Buffer.alloc(0);
@@ -67,7 +63,6 @@ export class HashedFile {
       position += unwritten.length;
       unwritten = Buffer.alloc(0);
       await this.turns.next();
-      if (!isCurrent()) return undefined;
     }
     const hash = running.finish();
     await writeAll(handle, Buffer.concat([unwritten, hash]), position);

@@ -5,7 +5,7 @@
  * Per block, in the order of index.db: uncompressed length, length of the file if it is compressed, tombstones for
  * older blocks. Per subject, in the order of index.db: if all its messages are known, their number, and for each the
  * distance to the one before and the size of its record; otherwise 0, and the same for the first and the last message.
- * A last byte says that the writer keeps the indexes of blocks up to date. Version 0.6.0 neither writes nor reads it.
+ * A last byte has `marks`. Version 0.6.0 neither writes nor reads it.
  */
 import { HighwayKey } from '../../codec/highway-hash.ts';
 import type { Pieces } from '../../platform/work-turns.ts';
@@ -20,7 +20,20 @@ import type { SubjectTable } from './subject-table.ts';
 export const companionName = 'tnatsd.db';
 const magic = 0x32584e54;
 const hashBytes = 8;
-const keepsIndexes = 1;
+const marks = {
+  /** The writer keeps the indexes of blocks up to date. */
+  keepsIndexes: 1,
+  /** The blocks were synced before the file was written. */
+  isSynced: 2,
+} as const;
+
+/** What the file has beside the subjects. */
+export interface Companion {
+  /** In the order of index.db. `fileSize` and `tombstones` are as in Block. */
+  readonly blocks: readonly Pick<Block, 'size' | 'fileSize' | 'tombstones'>[];
+  readonly keepsIndexes: boolean;
+  readonly isSynced: boolean;
+}
 
 export function companionKey(name: string): HighwayKey {
   return HighwayKey.from(`${name}/${companionName}`);
@@ -34,27 +47,23 @@ export function encodeCompanionHead(indexHash: Buffer): Buffer {
   return to.finish();
 }
 
-/** The rest up to the hash, `rows` subjects at a time. `blocks`: those of index.db. */
-export function* encodeCompanion(
-  { subjects }: StoreCore,
+/** What comes between the head and the subjects. `blocks`: those of index.db. */
+export function encodeCompanionBlocks(
+  to: ByteWriter,
   blocks: readonly Block[],
-  rows: number,
-): Generator<Buffer> {
-  const to = new ByteWriter(256 * 1024);
-  const { index } = subjects;
+  subjects: number,
+): void {
   to.uvarint(blocks.length);
   for (const block of blocks) {
-    to.uvarint(block.size);
+    to.uvarint(block.appliedSize);
     to.uvarint(block.fileSize + 1);
     to.uvarint(block.tombstones + 1);
   }
-  to.uvarint(index.size);
-  let at = 0;
-  do {
-    at = index.visitAll(at, rows, (entry) => writeSubject(to, subjects, entry));
-    if (at >= index.rows) to.u8(keepsIndexes);
-    yield to.take();
-  } while (at < index.rows);
+  to.uvarint(subjects);
+}
+
+export function encodeCompanionEnd(to: ByteWriter, isSynced: boolean): void {
+  to.u8(marks.keepsIndexes | (isSynced ? marks.isSynced : 0));
 }
 
 /** Undefined when the file is damaged or belongs to another index.db. */
@@ -71,25 +80,30 @@ export function* openCompanion(
   return from;
 }
 
-/** Reads what stands for the blocks and subjects of the index that was just read; false when it does not fit. */
-export function* applyCompanion(
-  core: StoreCore,
+/** Adds the positions to the subjects of the index that was just read. Undefined: the file does not fit that index. */
+export function* decodeCompanion(
+  { subjects, turns }: StoreCore,
   from: ByteReader,
+  blockCount: number,
   entries: Uint32Array,
-): Pieces<boolean> {
+): Pieces<Companion | undefined> {
   try {
-    if (from.uvarint() !== core.blocks.length) return false;
-    for (const block of core.blocks) readBlock(from, block);
-    if (from.uvarint() !== entries.length) return false;
-    const { share } = core.turns;
-    for (let at = 0; at < entries.length; at += share) {
+    if (from.uvarint() !== blockCount) return undefined;
+    const blocks = Array.from({ length: blockCount }, () => ({
+      size: from.uvarint(),
+      fileSize: from.uvarint() - 1,
+      tombstones: from.uvarint() - 1,
+    }));
+    if (from.uvarint() !== entries.length) return undefined;
+    for (let at = 0; at < entries.length; at += turns.share) {
       if (at > 0) yield;
-      readSubjects(from, core.subjects, entries.subarray(at, at + share));
+      readSubjects(from, subjects, entries.subarray(at, at + turns.share));
     }
-    core.keptIndexes = from.left > 0 && from.u8() === keepsIndexes;
-    return true;
+    const bits = from.left > 0 ? from.u8() : 0;
+    const has = (mark: number): boolean => (bits & mark) !== 0;
+    return { blocks, keepsIndexes: has(marks.keepsIndexes), isSynced: has(marks.isSynced) };
   } catch (error) {
-    if (error instanceof StoreFormatError) return false;
+    if (error instanceof StoreFormatError) return undefined;
     throw error;
   }
 }
@@ -98,7 +112,7 @@ function readSubjects(from: ByteReader, subjects: SubjectTable, entries: Uint32A
   for (let i = 0; i < entries.length; i++) readSubject(from, subjects, entries[i]!);
 }
 
-function writeSubject(to: ByteWriter, subjects: SubjectTable, entry: number): void {
+export function writeSubject(to: ByteWriter, subjects: SubjectTable, entry: number): void {
   if (!subjects.isKnown(entry)) {
     to.uvarint(0);
     to.uvarint(subjects.index.firstSequence(entry));
@@ -138,17 +152,4 @@ function readSubject(from: ByteReader, subjects: SubjectTable, entry: number): v
     sequence += from.uvarint();
     subjects.found(entry, sequence, from.uvarint());
   }
-}
-
-function readBlock(from: ByteReader, block: Block): void {
-  const plain = from.uvarint();
-  const file = from.uvarint() - 1;
-  const tombstones = from.uvarint() - 1;
-  const stored = file >= 0 ? file : plain;
-  // The file is longer or shorter by now: nothing of this is known.
-  if (stored !== block.size) return;
-  block.size = plain;
-  block.appliedSize = plain;
-  block.fileSize = file;
-  block.tombstones = tombstones;
 }

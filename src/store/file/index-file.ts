@@ -21,8 +21,14 @@ import { decodeSchedulesDb, openSchedulesDb } from '../format/schedules.ts';
 import { Block } from './block.ts';
 import type { GoneMessages } from './gone-file.ts';
 import { checkedContent } from './hashed-file.ts';
-import { applyCompanion, companionName, openCompanion } from './index-companion.ts';
+import {
+  type Companion,
+  companionName,
+  decodeCompanion,
+  openCompanion,
+} from './index-companion.ts';
 import type { Loader } from './loader.ts';
+import { gainsFromSavedState, SavedState } from './saved-state.ts';
 import type { StoreCore } from './store-core.ts';
 import { readIfThere, type StoreKeys } from './store-keys.ts';
 
@@ -79,37 +85,52 @@ class IndexReader {
     if (sealed === undefined || this.file.length < indexDbBytesMin) return false;
     const content = keys.meta === undefined ? sealed : keys.meta.open(sealed);
     const db = await this.decode(content);
-    const usable = indexDbError(db) === undefined && (await this.takeBlocks(db));
-    if (!usable || !(await this.lastFits(db))) return this.giveUp(db, false);
-    if (gone.outdates(db.lastSequence, db.messages)) return this.giveUp(db, false);
+    if (indexDbError(db) !== undefined) return this.giveUp(db, false);
+    const fits = (await this.takeBlocks(db)) && (await this.lastFits(db));
+    if (!fits || gone.outdates(db.lastSequence, db.messages))
+      return this.giveUp(db, false, await this.savedState(db));
     if (this.missing.length > 0) return this.giveUp(db, this.keepsLimits(db));
     this.takeState(db);
-    core.lastsKnown = false;
-    await this.readCompanion();
+    this.takeCompanion(await this.readCompanion(db));
     return (await this.hasShortBlock()) ? this.giveUp(db, this.keepsLimits(db)) : true;
   }
 
   /** The state has to be rebuilt, and is compared with the index then. */
-  private giveUp(db: IndexDb, isCurrent: boolean): false {
+  private giveUp(db: IndexDb, isCurrent: boolean, saved?: SavedState): false {
     const { core } = this;
-    const blocks = (indexed: readonly IndexBlock[]): Block[] =>
-      indexed.map((known) => {
-        const block = new Block(core.parts.name, known.number, noFile, known.lastSequence);
-        fill(block, known);
-        return block;
-      });
-    core.reset();
+    if (saved === undefined) core.reset();
+    else core.resetBlocks();
+    core.saved = saved;
     core.leftovers = [];
     core.lastsKnown = true;
     core.prior = {
       lastSequence: db.lastSequence,
       lastHi: db.lastTimeHi,
       lastLo: db.lastTimeLo,
-      missing: blocks(this.missing),
-      present: blocks(this.present),
+      missing: this.missing.map((known) => this.blockOf(known)),
+      present: this.present.map((known) => this.blockOf(known)),
       isCurrent,
     };
     return false;
+  }
+
+  private blockOf(known: IndexBlock): Block {
+    const block = new Block(this.core.parts.name, known.number, noFile, known.lastSequence);
+    fill(block, known);
+    return block;
+  }
+
+  /** Undefined: a start cannot go on from this index, or would gain nothing. */
+  private async savedState(db: IndexDb): Promise<SavedState | undefined> {
+    const { core } = this;
+    if (!core.parts.committer.afterCrash || !gainsFromSavedState(db.messages, core))
+      return undefined;
+    const companion = await this.readCompanion(db);
+    if (companion?.isSynced !== true) return undefined;
+    const blocks = db.blocks.map((known, i) =>
+      Object.assign(this.blockOf(known), companion.blocks[i]),
+    );
+    return new SavedState(db.lastSequence, blocks);
   }
 
   /** A file has less than its messages take: it was cut, or compacted since. */
@@ -205,16 +226,26 @@ class IndexReader {
     core.lastLo = db.lastTimeLo;
   }
 
-  private async readCompanion(): Promise<void> {
+  private async readCompanion(db: IndexDb): Promise<Companion | undefined> {
     const { core, file } = this;
     const bytes = await readIfThere(core.parts, pathBesideBlocks(core, companionName));
     const hash = file.subarray(file.length - checksumBytes);
     const from = await inTurns(core.turns, openCompanion(core.parts.name, bytes, hash));
-    if (from === undefined) return;
-    for (const number of this.unknown) {
-      core.leftovers.push(core.newBlock(number, core.lastSequence));
+    return from && inTurns(core.turns, decodeCompanion(core, from, db.blocks.length, this.entries));
+  }
+
+  private takeCompanion(companion: Companion | undefined): void {
+    const { core } = this;
+    core.lastsKnown = companion !== undefined;
+    if (companion === undefined) return;
+    core.keptIndexes = companion.keepsIndexes;
+    core.leftovers = this.unknown.map((number) => core.newBlock(number, core.lastSequence));
+    for (const [i, block] of core.blocks.entries()) {
+      const known = companion.blocks[i]!;
+      // If the file is longer or shorter by now, nothing of this is known.
+      if ((known.fileSize >= 0 ? known.fileSize : known.size) === block.size)
+        Object.assign(block, known, { appliedSize: known.size });
     }
-    core.lastsKnown = await inTurns(core.turns, applyCompanion(core, from, this.entries));
   }
 }
 

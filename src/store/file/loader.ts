@@ -74,6 +74,17 @@ export class Loader {
     }
   }
 
+  /** Visits all segments of a block, from the first to the last. */
+  async eachSegment(block: Block, visit: (segment: Segment) => void): Promise<void> {
+    await this.completeTable(block);
+    for (let i = 0; i < block.starts.length; i++) {
+      const segment = block.segments[i] ?? (await this.segmentAt(block, i));
+      if (segment !== undefined) visit(segment);
+      // Nothing above waits when all is in memory.
+      if (i % 8 === 7) await this.core.turns.next();
+    }
+  }
+
   private forgetTable(block: Block): void {
     this.core.cache.dropSegments(block);
     block.forgetTable();

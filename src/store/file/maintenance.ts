@@ -1,13 +1,18 @@
 /**
  * What a store does in the background, one thing after the other: compaction, compression, index.db now and then. It
  * begins within two minutes after something gave cause, at once for an erasure, and stops when the store is closed.
+ *
+ * A large stream writes index.db more often, because a start after a crash costs as much as what has changed since
+ * (saved-state.ts).
  */
 
 import type { Timer } from '../../platform/clock.ts';
 import { storeSizes } from '../sizes.ts';
 import type { Block } from './block.ts';
+import type { FormerIndexes } from './block-index/former-indexes.ts';
 import type { Compaction } from './compaction.ts';
 import type { Loader } from './loader.ts';
+import { changesBetweenSaves, gainsFromSavedState } from './saved-state.ts';
 import type { StoreCore } from './store-core.ts';
 import type { StoreKeys } from './store-keys.ts';
 import { writeIndex } from './write-index.ts';
@@ -20,6 +25,7 @@ export interface MaintenanceHost {
   tail(): Block;
   /** A start does not use an index while the journal has notes of removals. This moves them to their file. */
   beforeIndex(): Promise<void>;
+  readonly formerIndexes: Pick<FormerIndexes, 'mark' | 'release'>;
 }
 
 export class Maintenance {
@@ -32,7 +38,11 @@ export class Maintenance {
   private running: Promise<void> | undefined = undefined;
   private stopped = false;
   private indexMs: number;
+  /** The number of changes that index.db shows, and that it would show had the last attempt worked. */
   private indexed = 0;
+  private tried = 0;
+  /** The start could not use index.db as it is, and no other has been written since. */
+  private isOutdated: boolean;
   /** Called after each block, and when a round ends. */
   private onProgress: (() => void)[] = [];
 
@@ -49,11 +59,13 @@ export class Maintenance {
     this.host = host;
     this.compaction = compaction;
     this.indexMs = core.parts.clock.monotonicMs();
+    this.isOutdated = core.rebuilt;
   }
 
   /** Something changed that may be cause for work. Cheap. */
   wake(): void {
-    if (this.timer === undefined) this.wakeAfter(delayMs);
+    if (this.running === undefined && this.isFarBehind()) this.start();
+    else if (this.timer === undefined) this.wakeAfter(delayMs);
   }
 
   private wakeAfter(ms: number): void {
@@ -67,19 +79,34 @@ export class Maintenance {
 
   private start(): void {
     if (this.stopped) return;
-    this.running ??= this.run()
+    // The caller may be applying a batch.
+    this.running ??= Promise.resolve()
+      .then(() => this.run())
       .catch(() => {})
       .finally(() => {
         this.running = undefined;
         this.notify();
-        if (this.wantsIndex() || this.next() !== undefined) this.wakeAfter(storeSizes.indexDelayMs);
+        if (this.core.changes !== this.indexed || this.next() !== undefined)
+          this.wakeAfter(storeSizes.indexDelayMs);
       });
   }
 
-  /** A large one would be given up as soon as the stream changes, so it waits for the close. */
-  private wantsIndex(): boolean {
+  private isFarBehind(): boolean {
     const { core } = this;
-    return core.changes !== this.indexed && core.subjects.size <= storeSizes.indexedAtOnce;
+    const changes = core.changes - this.tried;
+    return (
+      changes >= changesBetweenSaves(core.subjects.size) && gainsFromSavedState(core.msgs, core)
+    );
+  }
+
+  /** With many subjects the delay is longer, so that the share of the processor stays the same. */
+  private isIndexDue(): boolean {
+    const { core } = this;
+    if (this.isOutdated && gainsFromSavedState(core.msgs, core)) return true;
+    const factor = Math.max(1, core.subjects.size / storeSizes.subjectsPerIndexDelay);
+    const isTime =
+      core.parts.clock.monotonicMs() - this.indexMs >= storeSizes.indexDelayMs * factor;
+    return this.isFarBehind() || (isTime && core.changes !== this.indexed);
   }
 
   private next(): Block | undefined {
@@ -108,6 +135,7 @@ export class Maintenance {
     for (let failures = 0; failures < triesMax; this.notify()) {
       const block = this.next();
       if (block === undefined) break;
+      if (!block.mustCompact && this.isFarBehind()) await this.index().catch(() => {});
       try {
         if (!(await this.compaction.run(block))) failures++;
       } catch {
@@ -115,17 +143,32 @@ export class Maintenance {
         block.unfit = true;
       }
     }
-    if (!this.stopped) await this.index();
+    if (!this.stopped && this.isIndexDue()) await this.index();
   }
 
   private async index(): Promise<void> {
-    const { core } = this;
-    const now = core.parts.clock.monotonicMs();
-    if (!this.wantsIndex() || now - this.indexMs < storeSizes.indexDelayMs) return;
-    this.indexMs = now;
-    await this.host.beforeIndex();
-    const { changes } = core;
-    if (await writeIndex(core, this.keys, this.loader)) this.indexed = changes;
+    const { core, host } = this;
+    this.indexMs = core.parts.clock.monotonicMs();
+    this.tried = core.changes;
+    this.isOutdated = false;
+    const mark = host.formerIndexes.mark;
+    try {
+      await host.beforeIndex();
+      await this.saveState();
+    } finally {
+      // After a failure too: they must not fill the disk.
+      await host.formerIndexes.release(mark);
+    }
+  }
+
+  /** Writes index.db. Nothing else of this class may be running. */
+  async saveState(): Promise<void> {
+    for (let tries = 0; tries < triesMax; tries++) {
+      const changes = await writeIndex(this.core, this.keys, this.loader);
+      if (changes === undefined) continue;
+      this.indexed = changes;
+      return;
+    }
   }
 
   /** All that has cause now; for tests and before a close. */

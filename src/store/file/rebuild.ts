@@ -6,7 +6,7 @@
  * tombstones. Only a block that does not fit into the cache is read from disk twice.
  *
  * After a crash, a full block is not read if its index has all that is needed (block-index/). Damage in such a block is found
- * when its messages are read, as after a clean shutdown.
+ * when its messages are read, as after a clean shutdown. A large stream begins with its last index.db (saved-state.ts).
  *
  * Bytes that are no record are kept aside and reported; everything else counts.
  */
@@ -16,8 +16,13 @@ import { StoreFormatError } from '../format/format-error.ts';
 import { blockNumber, storeNames } from '../format/meta-files.ts';
 import { SequenceSet } from '../format/sequence-set.ts';
 import type { Block } from './block.ts';
+import type { BlockFacts } from './block-index/format.ts';
 import { IndexFiles } from './block-index/index-files.ts';
-import { addIndexedMessages, readIndexToRecover } from './block-index/indexed-block.ts';
+import {
+  addIndexedMessages,
+  readIndexToRecover,
+  takeSavedBlock,
+} from './block-index/indexed-block.ts';
 import { addToRanges, type Range } from './damage.ts';
 import { type GoneMessages, onlyFrontGoes } from './gone-file.ts';
 import { Loader } from './loader.ts';
@@ -38,6 +43,7 @@ import {
   timeHiAt,
   timeLoAt,
 } from './record.ts';
+import { Recount } from './recount.ts';
 import type { Segment } from './segment.ts';
 import { purgedThrough } from './staging.ts';
 import type { PriorState, StoreCore } from './store-core.ts';
@@ -66,6 +72,7 @@ export class Rebuild {
   private readonly core: StoreCore;
   private readonly keys: StoreKeys;
   private readonly loader: Loader;
+  private readonly files: IndexFiles;
   private readonly tombstones = new SequenceSet();
   /** By the number of a block that has nothing but records: the last sequence among them. */
   private readonly ends = new Map<number, number>();
@@ -94,6 +101,7 @@ export class Rebuild {
     this.gone = gone;
     this.core = core;
     this.keys = keys;
+    this.files = new IndexFiles(core.parts, keys);
     this.purged = purgedThrough(core.parts.committer.takeNotes(core.noteKey));
     const { allowMsgTtl: ttls, allowMsgSchedules: schedules } = core.config;
     this.wanted = { ttls, schedules };
@@ -124,9 +132,21 @@ export class Rebuild {
       this.findMissing(core.prior);
       await this.findCut(core.prior);
     }
+    await this.completeSubjects();
     for (const block of this.empty) {
       await core.parts.disk.unlink(core.blockPath(block)).catch(() => {});
     }
+  }
+
+  private async completeSubjects(): Promise<void> {
+    const { core } = this;
+    if (core.saved === undefined) return;
+    const suspect = (block: Block): void => {
+      if (!block.mustCompact) core.suspects.add(block);
+    };
+    const loader = new Loader(core, { onBadSegment: suspect, onCutBlock: suspect });
+    await new Recount(core, this.files, loader).run(core.saved);
+    core.saved = undefined;
   }
 
   /** From the last to the first. */
@@ -161,22 +181,52 @@ export class Rebuild {
       await this.putAside(block, (error as Error).message);
       return undefined;
     }
-    if (!isLast && (await this.takeFromIndex(block))) return block;
-    await this.loader.completeTable(block);
-    await this.eachSegment(block, (segment) => this.readTombstones(block, segment));
-    if (this.floors.size > 0) await this.eachSegment(block, (segment) => this.readFloors(segment));
-    await this.eachSegment(block, (segment) => this.readMessages(block, segment));
+    const mayBeSkipped = !isLast && core.parts.committer.afterCrash && this.floors.size === 0;
+    if (mayBeSkipped && ((await this.takeSaved(block)) || (await this.takeFromIndex(block))))
+      return block;
+    await this.loader.eachSegment(block, (segment) => this.readTombstones(block, segment));
+    if (this.floors.size > 0)
+      await this.loader.eachSegment(block, (segment) => this.readFloors(segment));
+    await this.loader.eachSegment(block, (segment) => this.readMessages(block, segment));
     this.endBlock(block);
     if (this.damage.bad.length > 0 || this.damage.cut) await this.report(block);
     else this.ends.set(number, block.lastSequence);
     return block;
   }
 
+  /** False: the saved state does not have the block as its file is now. */
+  private async takeSaved(block: Block): Promise<boolean> {
+    const { core } = this;
+    const before = core.saved?.blockNumbered(block.number);
+    if (before === undefined || before.fileBytes !== block.size) return false;
+    if (
+      before.lastSequence >= this.ceiling ||
+      before.firstSequence <= Math.max(this.purged, this.floor)
+    )
+      return false;
+    const head = await takeSavedBlock(core, this.files, block, before, this.removedFrom(before));
+    if (head === undefined) return false;
+    core.saved?.settle(before);
+    this.noteIndexed(block, head.facts);
+    return true;
+  }
+
+  /** The messages of a saved block that have a tombstone or are gone by now. It skips those that do not. */
+  private removedFrom(before: Block): number[] {
+    const removed: number[] = [];
+    for (let at = before.firstSequence; at > 0; ) {
+      if (this.tombstones.has(at) || this.gone.has(at)) removed.push(at);
+      const tombstone = this.tombstones.next(at + 1);
+      const gone = this.gone.liveUntil(at + 1);
+      at = before.nextLive(tombstone < 0 ? gone : Math.min(tombstone, gone));
+    }
+    return removed;
+  }
+
   /** False: the block has to be read. */
   private async takeFromIndex(block: Block): Promise<boolean> {
     const { core } = this;
-    if (!core.parts.committer.afterCrash || this.floors.size > 0) return false;
-    const index = await readIndexToRecover(core, new IndexFiles(core.parts, this.keys), block);
+    const index = await readIndexToRecover(core, this.files, block);
     if (index === undefined) return false;
     const { facts } = index.head;
     const missing = facts.lastSequence - facts.firstSequence + 1 - index.rows.count;
@@ -193,29 +243,25 @@ export class Rebuild {
       index,
       (one) => one >= this.floor && !this.isRemoved(one),
     );
-    if (facts.firstWithId > 0) this.firstWithId = Math.min(this.firstWithId, facts.firstWithId);
-    this.ceiling = facts.firstSequence;
-    this.ends.set(block.number, block.lastSequence);
+    this.noteIndexed(block, facts);
     return true;
   }
 
+  private noteIndexed(block: Block, facts: BlockFacts): void {
+    if (facts.firstWithId > 0) this.firstWithId = Math.min(this.firstWithId, facts.firstWithId);
+    this.ceiling = facts.firstSequence;
+    this.ends.set(block.number, block.lastSequence);
+  }
+
   private isRemoved(sequence: number): boolean {
-    return sequence <= this.purged || this.tombstones.has(sequence) || this.gone.has(sequence);
+    if (sequence <= this.purged || this.tombstones.has(sequence)) return true;
+    return this.gone.has(sequence) || this.core.saved?.lacks(sequence) === true;
   }
 
   private noteBad(segment: Segment): void {
     for (const { start, end } of segment.bad ?? []) {
       const known = this.damage.bad.some((one) => one.start === segment.start + start);
       if (!known) this.damage.bad.push({ start: segment.start + start, end: segment.start + end });
-    }
-  }
-
-  private async eachSegment(block: Block, visit: (segment: Segment) => void): Promise<void> {
-    for (let i = 0; i < block.starts.length; i++) {
-      const segment = block.segments[i] ?? (await this.loader.segmentAt(block, i));
-      if (segment !== undefined) visit(segment);
-      // Nothing above waits when all is in memory.
-      if (i % 8 === 7) await this.core.turns.next();
     }
   }
 
@@ -312,13 +358,12 @@ export class Rebuild {
     block.addMessage(sequence, size, hi, lo);
     core.msgs++;
     core.bytes += size;
-    const start = at + subjectOffset;
-    const entry = core.subjects.index.ensure(
-      segment.buffer,
-      start,
-      start + subjectSizeAt(view, at),
-    );
-    core.subjects.recover(entry, block.number, sequence, size);
+    if (sequence > (core.saved?.lastSequence ?? 0)) {
+      const start = at + subjectOffset;
+      const end = start + subjectSizeAt(view, at);
+      const entry = core.subjects.index.ensure(segment.buffer, start, end);
+      core.subjects.recover(entry, block.number, sequence, size);
+    }
     const header = headerOf(segment, at);
     if (header === undefined) return;
     if (sequence < this.firstWithId && header.includes(msgIdName)) this.firstWithId = sequence;

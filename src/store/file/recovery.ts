@@ -3,9 +3,12 @@
  * blocks. An interrupted purge of nats-server is finished first.
  */
 
+import { removeIfThere } from '../../platform/files/read-if-there.ts';
+import { storeNames } from '../format/meta-files.ts';
 import type { Block } from './block.ts';
 import { GoneMessages } from './gone-file.ts';
-import { readIndex, readSideFiles } from './index-file.ts';
+import { companionName } from './index-companion.ts';
+import { pathBesideBlocks, readIndex, readSideFiles } from './index-file.ts';
 import { finishPurge } from './interrupted-purge.ts';
 import { Loader } from './loader.ts';
 import { Rebuild } from './rebuild.ts';
@@ -20,6 +23,7 @@ export async function recoverStore(core: StoreCore, keys: StoreKeys): Promise<Go
   const gone = await GoneMessages.read(core.parts);
   core.keptIndexes = false;
   await findState(core, keys, gone);
+  if (core.rebuilt && !core.parts.committer.afterCrash) await forgetSavedState(core);
   // Only tnatsd leaves a journal.
   core.keptIndexes = core.parts.committer.afterCrash || (core.keptIndexes && !core.rebuilt);
   for (const block of core.blocks) {
@@ -27,6 +31,14 @@ export async function recoverStore(core: StoreCore, keys: StoreKeys): Promise<Go
     if (block !== core.blocks.at(-1)) block.closed = true;
   }
   return gone;
+}
+
+/** Another program may have changed the stream in ways that a later start from the old index.db would not see. */
+async function forgetSavedState(core: StoreCore): Promise<void> {
+  const { disk, directory } = core.parts;
+  if (core.prior === undefined) return;
+  await removeIfThere(disk, pathBesideBlocks(core, companionName));
+  await disk.syncDirectory(`${directory}/${storeNames.messages}`);
 }
 
 async function findState(core: StoreCore, keys: StoreKeys, gone: GoneMessages): Promise<void> {
@@ -77,7 +89,7 @@ async function readTimedFrom(core: StoreCore, loader: Loader, from: TimedFrom): 
     const ttls = from.ttls > 0 && block.ttls > 0;
     const schedules = from.schedules > 0 && block.schedules > 0;
     if (block.removed || (!ttls && !schedules)) continue;
-    await eachSegment(core, block, loader, (segment) => {
+    await loader.eachSegment(block, (segment) => {
       readTimedIn(core, block, segment, from);
     });
   }
@@ -110,7 +122,7 @@ async function findLasts(core: StoreCore, loader: Loader): Promise<void> {
   for (let i = core.blocks.length - 1; i >= 0 && unknown > 0; i--) {
     const block = core.blocks[i] as Block;
     if (block.msgs === 0) continue;
-    await eachSegment(core, block, loader, (segment) => {
+    await loader.eachSegment(block, (segment) => {
       for (let n = 0; n < segment.count; n++) {
         const sequence = segment.sequenceOf(n);
         if (!block.holds(sequence)) continue;
@@ -127,18 +139,4 @@ async function findLasts(core: StoreCore, loader: Loader): Promise<void> {
     const last = index.lastSequence(entry);
     if (index.total(entry) === 1 && last > 0) subjects.begin(entry, last, subjects.lastSize(entry));
   });
-}
-
-async function eachSegment(
-  core: StoreCore,
-  block: Block,
-  loader: Loader,
-  visit: (segment: Segment) => void,
-): Promise<void> {
-  await loader.completeTable(block);
-  for (let i = 0; i < block.starts.length; i++) {
-    const segment = block.segments[i] ?? (await loader.segmentAt(block, i));
-    if (segment !== undefined) visit(segment);
-    if (i % 8 === 7) await core.turns.next();
-  }
 }

@@ -197,6 +197,7 @@ export class Staging {
     const marker = this.wantsMarker(reason, segment, at) ? removalFlags.leavesMarker : 0;
     const mustRewrite = erase && !this.eraseInPlace(segment, at, stream.found);
     this.removeFound(stream.found, reason, marker | (erase ? removalFlags.erases : 0));
+    if (erase) this.parts.onErasing(segment.block);
     if (mustRewrite) stream.act(() => this.parts.rewrite(segment.block)).catch(() => {});
     return 'ok';
   }
@@ -239,7 +240,6 @@ export class Staging {
     if (block.fileSize >= 0 || isMoving || committer.refusal !== undefined) return false;
     const bytes = erasedRecord(size, sequence, random.bytes(size), block.key);
     this.tail.overwrite(block, segment.start + at, bytes);
-    this.parts.onErasing(block);
     return true;
   }
 

@@ -11,6 +11,7 @@ import { Snapshots } from '../snapshot.ts';
 import type { StoreConfig, StoreListener } from '../stream-store.ts';
 import { Block } from './block.ts';
 import { BlockCache } from './block-cache.ts';
+import type { SavedState } from './saved-state.ts';
 import type { Segment } from './segment.ts';
 import type { FileStoreParts } from './store-parts.ts';
 import { SubjectTable } from './subject-table.ts';
@@ -62,6 +63,8 @@ export class StoreCore {
   msgIdsFrom = 0;
   /** What an index.db that could not be used remembered. */
   prior: PriorState | undefined = undefined;
+  /** Set while a start goes on from that index.db. The table of subjects has its subjects then. */
+  saved: SavedState | undefined = undefined;
   /** Files of blocks that an index of ours does not know any more: their removal failed. */
   leftovers: Block[] = [];
   /** Blocks in which damage was seen while the index was read. */
@@ -80,10 +83,16 @@ export class StoreCore {
 
   /** Back to nothing, before anything was appended. */
   reset(): void {
+    this.subjects.clear();
+    this.saved = undefined;
+    this.resetBlocks();
+  }
+
+  /** The same, but the table of subjects stays. */
+  resetBlocks(): void {
     this.leaveCache();
     this.blocks.length = 0;
     this.suspects.clear();
-    this.subjects.clear();
     this.timed.clear();
     this.msgs = 0;
     this.bytes = 0;

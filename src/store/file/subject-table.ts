@@ -86,9 +86,9 @@ export class SubjectTable {
   /** The last message was looked for and found. */
   learnLast(entry: number, sequence: number, size: number): void {
     const { index } = this;
-    if (index.isSummed) index.changing(entry);
+    if (index.isWatched) index.changing(entry);
     this.setLast(entry, sequence, size);
-    if (index.isSummed) index.changed(entry);
+    if (index.isWatched) index.changed(entry);
   }
 
   private list(entry: number): number {
@@ -180,7 +180,7 @@ export class SubjectTable {
     const { index } = this;
     const entry = index.ensure(buffer, start, end);
     const total = index.total(entry);
-    if (index.isSummed && total > 0) index.changing(entry);
+    if (index.isWatched && total > 0) index.changing(entry);
     index.setTotal(entry, total + 1);
     if (total === 0) {
       index.setFirstBlock(entry, block);
@@ -191,7 +191,7 @@ export class SubjectTable {
       if (this.isKnown(entry)) this.keepLast(entry, sequence, total);
       this.setLast(entry, sequence, size);
     }
-    if (index.isSummed) index.changed(entry);
+    if (index.isWatched) index.changed(entry);
     return entry;
   }
 
@@ -218,14 +218,15 @@ export class SubjectTable {
     );
   }
 
-  /** Counts a message in while the stream is rebuilt. Blocks come from the last to the first. */
+  /** Counts a message in while the stream is rebuilt. Blocks come from the last to the first, and after those of a saved state. */
   recover(entry: number, block: number, sequence: number, size: number): void {
     const { index } = this;
     const total = index.total(entry);
     index.setTotal(entry, total + 1);
-    index.setFirstBlock(entry, block);
-    if (total === 0) index.setLastBlock(entry, block);
-    this.found(entry, sequence, size);
+    if (total === 0 || block < index.firstBlock(entry)) index.setFirstBlock(entry, block);
+    if (block > index.lastBlock(entry)) index.setLastBlock(entry, block);
+    if (total > 0 && index.lastSequence(entry) === 0) this.setLast(entry, sequence, size);
+    else this.found(entry, sequence, size);
   }
 
   /**
@@ -270,7 +271,7 @@ export class SubjectTable {
   remove(entry: number, sequence: number): number {
     const { index } = this;
     const left = index.total(entry) - 1;
-    if (index.isSummed) index.changing(entry);
+    if (index.isWatched) index.changing(entry);
     if (left <= 0) {
       this.forget(entry);
       if (this.withoutLast.size > 0) this.withoutLast.delete(entry);
@@ -281,7 +282,7 @@ export class SubjectTable {
     if (!this.isKnown(entry)) this.removeUnknown(entry, sequence, left);
     else if (sequence === index.firstSequence(entry)) this.dropFirst(entry, sequence);
     else this.removeLater(entry, sequence);
-    if (index.isSummed) index.changed(entry);
+    if (index.isWatched) index.changed(entry);
     return left;
   }
 

@@ -17,7 +17,7 @@ import type { FileStreamStore } from './file-store.ts';
 import { Rebuild } from './rebuild.ts';
 import { SubjectTable } from './subject-table.ts';
 
-const keys = storeSizes.indexedAtOnce + 10_000;
+const keys = storeSizes.subjectsPerIndexDelay + 10_000;
 const history = { maxMsgsPerSubject: 2 };
 
 /** The first hundred keys have two values. */

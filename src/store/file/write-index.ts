@@ -2,102 +2,70 @@
  * Writes the state of a store beside its blocks: index.db with thw.db and sched.db, as nats-server has them, and our
  * companion. index-file.ts reads them.
  *
- * The files must show one moment. With few subjects they are encoded at once, so that a busy stream gets them too. With many
- * they are encoded and written piece by piece, and given up if the stream changes meanwhile. Nothing replaces the old files
- * before the new index.db and its companion are complete.
+ * The files show one moment (state-encoder.ts). Nothing replaces the old files before the new index.db and its companion
+ * are complete.
  */
 
 import { HighwayKey } from '../../codec/highway-hash.ts';
 import { replaceFile } from '../../platform/files/replace-file.ts';
 import { encodeHashWheel } from '../format/hash-wheel.ts';
-import { type IndexBlock, IndexDbEncoder, type IndexState } from '../format/index-db.ts';
 import { storeNames } from '../format/meta-files.ts';
 import { encodeSchedulesDb, sealSchedulesDb } from '../format/schedules.ts';
-import { storeSizes } from '../sizes.ts';
 import type { Block } from './block.ts';
 import { HashedFile } from './hashed-file.ts';
-import {
-  companionKey,
-  companionName,
-  encodeCompanion,
-  encodeCompanionHead,
-} from './index-companion.ts';
+import { companionKey, companionName, encodeCompanionHead } from './index-companion.ts';
 import { checksumBytes, noChecksum, pathBesideBlocks } from './index-file.ts';
 import type { Loader } from './loader.ts';
+import { StateEncoder, writtenBlocks } from './state-encoder.ts';
 import type { StoreCore } from './store-core.ts';
 import type { StoreKeys } from './store-keys.ts';
 import { filePermissions } from './store-parts.ts';
 
-/** What is to be written. Pieces are encoded when they are asked for, which is allowed while `isCurrent` says so. */
-interface Contents {
-  readonly index: Iterable<Buffer>;
-  readonly companion: Iterable<Buffer>;
-  readonly sides: readonly [string, Buffer][];
-  readonly isCurrent: () => boolean;
-}
-
-/** A block that nothing was written to yet has no file. */
-function writtenBlocks(core: StoreCore): Block[] {
-  return core.blocks.filter((block) => block.size > 0);
-}
-
-/** Writes all of it, as the state is now. False, and nothing written, when the state changed too early. */
+/** Resolves with the number of changes that the files show. Undefined: nothing was written, and it may work later. */
 export async function writeIndex(
   core: StoreCore,
   keys: StoreKeys,
   loader: Loader,
-): Promise<boolean> {
-  const last = writtenBlocks(core).pop();
-  if (last === undefined) return false;
+): Promise<number | undefined> {
   for (const block of [...core.blocks]) {
     if (!block.removed && !core.settleFirstTime(block)) {
       await loader.load(block, block.firstSequence).catch(() => {});
     }
   }
+  const last = writtenBlocks(core).pop();
+  if (last === undefined || !core.blocks.every((block) => core.settleFirstTime(block)))
+    return undefined;
   const { changes } = core;
-  const checksum = await lastChecksum(last, loader);
-  if (core.changes !== changes || last.appliedSize !== last.size) return false;
-  if (writtenBlocks(core).pop() !== last) return false;
-  if (!core.blocks.every((block) => core.settleFirstTime(block))) return false;
-  return writeFiles(core, contentsOf(core, keys, checksum));
-}
-
-function contentsOf(core: StoreCore, keys: StoreKeys, checksum: Buffer): Contents {
-  const rows = core.turns.share;
-  const plain = encodeIndex(core, checksum, rows);
-  const index = keys.meta?.sealEach(plain, core.parts.random) ?? plain;
-  const companion = encodeCompanion(core, writtenBlocks(core), rows);
   const sides = sideFiles(core, keys);
-  if (core.subjects.size <= storeSizes.indexedAtOnce) {
-    return { index: joined(index), companion: joined(companion), sides, isCurrent: () => true };
+  const encoder = new StateEncoder(core);
+  try {
+    const plain = encoder.indexPieces(await lastChecksum(last, loader));
+    const index = keys.meta?.sealEach(plain, core.parts.random) ?? plain;
+    return (await writeFiles(core, encoder, index, sides)) ? changes : undefined;
+  } finally {
+    encoder.close();
   }
-  const version = versionOf(core);
-  return { index, companion, sides, isCurrent: () => versionOf(core) === version };
 }
 
-const joined = (pieces: Iterable<Buffer>): Buffer[] => [Buffer.concat([...pieces])];
-
-/** Changes with everything that the files show, and with what is staged. */
-function versionOf({ changes, subjects, blocks }: StoreCore): string {
-  const last = blocks.at(-1);
-  return [changes, subjects.index.tree.version, blocks.length, last?.number, last?.size].join();
-}
-
-async function writeFiles(core: StoreCore, contents: Contents): Promise<boolean> {
+async function writeFiles(
+  core: StoreCore,
+  encoder: StateEncoder,
+  pieces: Iterable<Buffer>,
+  sides: readonly [string, Buffer][],
+): Promise<boolean> {
   const { name, disk, committer } = core.parts;
   const fileOf = (fileName: string, key: HighwayKey): HashedFile =>
     new HashedFile(disk, pathBesideBlocks(core, fileName), key, core.turns);
   const index = fileOf(storeNames.index, HighwayKey.from(name));
   const companion = fileOf(companionName, companionKey(name));
   try {
-    const hash = await index.write(contents.index, contents.isCurrent);
-    if (hash === undefined) return false;
-    const pieces = behind(encodeCompanionHead(hash), contents.companion);
-    if ((await companion.write(pieces, contents.isCurrent)) === undefined) return false;
+    const hash = await index.write(pieces);
+    if (!encoder.isValid) return false;
+    await companion.write([encodeCompanionHead(hash), ...encoder.companionPieces()]);
     // It must not know more than the blocks.
     await committer.whenDurable?.();
     await companion.install();
-    for (const [side, bytes] of contents.sides) {
+    for (const [side, bytes] of sides) {
       await replaceFile(disk, pathBesideBlocks(core, side), bytes, filePermissions);
     }
     await index.install();
@@ -108,65 +76,10 @@ async function writeFiles(core: StoreCore, contents: Contents): Promise<boolean>
   }
 }
 
-function* behind(head: Buffer, rest: Iterable<Buffer>): Generator<Buffer> {
-  yield head;
-  yield* rest;
-}
-
+/** The last bytes that are committed to a block at the moment of the call. */
 async function lastChecksum(block: Block, loader: Loader): Promise<Buffer> {
-  if (block.size < checksumBytes) return noChecksum;
-  const segment = block.segments[block.segments.length - 1];
-  if (segment !== undefined && segment.used >= checksumBytes && segment.end === block.size) {
-    return Buffer.from(segment.buffer.subarray(segment.used - checksumBytes, segment.used));
-  }
-  return loader.read(block, block.fileBytes - checksumBytes, checksumBytes);
-}
-
-/** The content, `rows` subjects at a time. */
-function* encodeIndex(core: StoreCore, checksum: Buffer, rows: number): Generator<Buffer> {
-  const { index } = core.subjects;
-  const encoder = new IndexDbEncoder(indexState(core), index.size);
-  for (let at = 0; at < index.rows; at += rows) {
-    if (at > 0) yield encoder.take();
-    encoder.subjectsOf(index, at, rows);
-  }
-  const blocks = writtenBlocks(core);
-  const last = blocks.at(-1) as Block;
-  encoder.blocks(blocks.map((block) => indexBlock(core, block, block === last)));
-  yield* encoder.finish(last.number, checksum);
-}
-
-function indexState(core: StoreCore): IndexState {
-  const head = core.msgs > 0 ? core.head : undefined;
-  return {
-    messages: core.msgs,
-    bytes: core.bytes,
-    firstSequence: core.firstSequence,
-    firstTimeHi: head?.firstHi ?? 0,
-    firstTimeLo: head?.firstLo ?? 0,
-    lastSequence: core.lastSequence,
-    lastTimeHi: core.lastHi,
-    lastTimeLo: core.lastLo,
-  };
-}
-
-function indexBlock(core: StoreCore, block: Block, isLast: boolean): IndexBlock {
-  // An empty block stands at the end of what was before it, as nats-server has it.
-  const end = isLast ? core.lastSequence : block.lastSequence;
-  const last = block.msgs > 0 ? block.lastSequence : end;
-  return {
-    number: block.number,
-    bytes: block.bytes,
-    firstSequence: block.msgs > 0 ? block.firstSequence : last + 1,
-    firstTimeHi: block.firstHi,
-    firstTimeLo: block.firstLo,
-    lastSequence: last,
-    lastTimeHi: block.lastHi,
-    lastTimeLo: block.lastLo,
-    deleted: block.msgs > 0 && (block.deleted?.size ?? 0) > 0 ? block.deleted : undefined,
-    ttls: block.ttls,
-    schedules: block.schedules,
-  };
+  const end = block.fileSize >= 0 ? block.fileSize : block.appliedSize;
+  return end < checksumBytes ? noChecksum : loader.read(block, end - checksumBytes, checksumBytes);
 }
 
 function sideFiles(core: StoreCore, keys: StoreKeys): [string, Buffer][] {

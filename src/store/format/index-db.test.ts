@@ -72,7 +72,7 @@ function encode(db: IndexDb, rows: readonly Row[]): Buffer[] {
   for (const [subject, ...numbers] of rows) {
     encoder.subject(Buffer.from(`..${subject}`, 'latin1'), 2, subject.length + 2, ...numbers);
   }
-  encoder.blocks(db.blocks);
+  encoder.addBlocks(encoder.encodeBlocks(db.blocks));
   return encoder.finish(db.lastBlock, db.lastChecksum);
 }
 
@@ -272,8 +272,8 @@ test('index.db: many subjects go from index to index without an object each', (t
   const state = { messages: 0, bytes: 0, firstSequence: 0, lastSequence: 0, ...zeros };
   const from = process.hrtime.bigint();
   const encoder = new IndexDbEncoder(state, index.size);
-  encoder.subjectsOf(index);
-  encoder.blocks([]);
+  index.visitAll(0, index.rows, (entry) => encoder.entry(index, entry));
+  encoder.addBlocks(encoder.encodeBlocks([]));
   const content = Buffer.concat(encoder.finish(1, Buffer.alloc(8)));
   const encoded = process.hrtime.bigint();
   const copy = new SubjectIndex(6);
@@ -286,5 +286,5 @@ test('index.db: many subjects go from index to index without an object each', (t
   );
   assert.equal(copy.size, count);
   for (let i = 0; i < count; i += 999) assert.equal(copy.total(copy.findText(`k.${i}`)), i + 1);
-  assert.throws(() => new IndexDbEncoder(state, 1).blocks([]), RangeError);
+  assert.throws(() => new IndexDbEncoder(state, 1).addBlocks(Buffer.of(0)), RangeError);
 });

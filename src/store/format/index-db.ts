@@ -123,19 +123,17 @@ export class IndexDbEncoder {
     to.uvarint(lastBlock);
   }
 
-  /** The subjects of an index, whose size was announced: all of them, or those among `rows` rows from `from` on. */
-  subjectsOf(index: SubjectIndex, from = 0, rows = index.rows): void {
-    index.visitAll(from, rows, (entry) => {
-      const start = index.keyStart(entry);
-      this.subject(
-        index.keyBuffer(entry),
-        start,
-        start + index.keyLength(entry),
-        index.total(entry),
-        index.firstBlock(entry),
-        index.lastBlock(entry),
-      );
-    });
+  /** One subject of an index. */
+  entry(index: SubjectIndex, entry: number): void {
+    const start = index.keyStart(entry);
+    this.subject(
+      index.keyBuffer(entry),
+      start,
+      start + index.keyLength(entry),
+      index.total(entry),
+      index.firstBlock(entry),
+      index.lastBlock(entry),
+    );
   }
 
   /** The content since the last call. `finish` leaves it out. */
@@ -143,31 +141,37 @@ export class IndexDbEncoder {
     return this.to.take();
   }
 
-  /** In order of their numbers. */
-  blocks(blocks: readonly IndexBlock[]): void {
-    if (this.subjectsLeft !== 0) throw new RangeError('index.db: not the subjects announced');
-    this.to.uvarint(blocks.length);
-    for (const block of blocks) this.block(block);
+  /** Returns the part for the blocks, which must be in the order of their numbers. It does not add it. */
+  encodeBlocks(blocks: readonly IndexBlock[]): Buffer {
+    const to = new ByteWriter(4096);
+    to.uvarint(blocks.length);
+    for (const block of blocks) this.block(to, block);
+    return to.finish();
   }
 
-  private block(block: IndexBlock): void {
-    const { to } = this;
+  /** Adds the result of `encodeBlocks`, after all subjects. */
+  addBlocks(encoded: Buffer): void {
+    if (this.subjectsLeft !== 0) throw new RangeError('index.db: not the subjects announced');
+    this.to.bytes(encoded);
+  }
+
+  private block(to: ByteWriter, block: IndexBlock): void {
     const deleted = block.deleted?.size ?? 0;
     to.uvarint(block.number);
     to.uvarint(block.bytes);
     to.uvarint(block.firstSequence);
-    this.delta(block.firstTimeHi, block.firstTimeLo);
+    this.delta(to, block.firstTimeHi, block.firstTimeLo);
     to.uvarint(block.lastSequence);
-    this.delta(block.lastTimeHi, block.lastTimeLo);
+    this.delta(to, block.lastTimeHi, block.lastTimeLo);
     to.uvarint(deleted);
     to.uvarint(block.ttls);
     to.uvarint(block.schedules);
     if (deleted > 0) block.deleted?.encode(to);
   }
 
-  private delta(hi: number, lo: number): void {
+  private delta(to: ByteWriter, hi: number, lo: number): void {
     const { first } = this;
-    this.to.varintNanos((hi - first.hi - (lo < first.lo ? 1 : 0)) >>> 0, (lo - first.lo) >>> 0);
+    to.varintNanos((hi - first.hi - (lo < first.lo ? 1 : 0)) >>> 0, (lo - first.lo) >>> 0);
   }
 
   /** The content, to be sealed or closed. `lastChecksum` has 8 bytes. */

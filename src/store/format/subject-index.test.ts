@@ -160,7 +160,7 @@ test('a sum over subjects is right at its end, whatever changes while it is made
         const after = Math.max(0, before + by);
         const entry = after === 0 ? index.findText(subject) : index.ensureText(subject);
         if (entry < 0) return;
-        if (index.isSummed && before > 0) index.changing(entry);
+        if (index.isWatched && before > 0) index.changing(entry);
         model.set(subject, after);
         if (after === 0) {
           model.delete(subject);
@@ -168,23 +168,23 @@ test('a sum over subjects is right at its end, whatever changes while it is made
           return;
         }
         index.setTotal(entry, after);
-        if (index.isSummed) index.changed(entry);
+        if (index.isWatched) index.changed(entry);
       };
       for (const subject of start) change(subject, 2);
       const test = new SubjectFilter(filter);
       const sum = new SubjectSum(index, test, (entry) => index.total(entry));
-      index.addSum(sum);
+      index.watch(sum);
       const left = [...list];
       while (sum.advance(2)) {
         for (const [subject, by] of left.splice(0, 3)) change(subject, by);
       }
-      index.removeSum(sum);
+      index.unwatch(sum);
       const expected = [...model].filter(([subject]) => matches(filter, subject));
       assert.equal(
         sum.total,
         expected.reduce((total, [, own]) => total + own, 0),
       );
-      assert.equal(index.isSummed, false);
+      assert.equal(index.isWatched, false);
     }),
     { numRuns: 500 },
   );

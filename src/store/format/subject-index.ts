@@ -18,7 +18,6 @@ import { PagedWords } from './paged-words.ts';
 import { mixHash, RowTable } from './row-table.ts';
 import { SubjectCursor } from './subject-cursor.ts';
 import type { SubjectFilter, SubjectTest } from './subject-filter.ts';
-import type { SubjectSum } from './subject-sum.ts';
 
 /** Words of an entry. `position` is 0 in a free row: positions count from one there. */
 const words = {
@@ -33,6 +32,16 @@ const words = {
 } as const;
 const wordsPerEntry = 11;
 
+/** Work that goes through the subjects in pieces, and has to know what changes between them. */
+export interface SubjectWatcher {
+  /** What the owner knows of an existing subject is about to change, or it is about to be removed. */
+  onChanging(entry: number): void;
+  /** A subject has changed or was added. */
+  onChanged(entry: number): void;
+  /** All subjects are gone. */
+  onCleared(): void;
+}
+
 export class SubjectIndex implements KeySource {
   /** For cursors. */
   readonly tree: CritBitTree;
@@ -41,9 +50,9 @@ export class SubjectIndex implements KeySource {
   private readonly bytes = new ByteSlots();
   private readonly table = new RowTable((entry) => this.entries.get(entry, words.hash));
   private count = 0;
-  /** Sums that are being made; while there are some the owner calls `changing` and `changed`. */
-  private readonly sums = new Set<SubjectSum>();
-  isSummed = false;
+  /** While there are some, the owner calls `changing` and `changed`. */
+  private readonly watchers = new Set<SubjectWatcher>();
+  isWatched = false;
   private scratch = Buffer.alloc(256);
 
   /** `seed`: random, below 2^32. `ownWords`: what the owner keeps with each subject, 32 bits each. */
@@ -137,7 +146,7 @@ export class SubjectIndex implements KeySource {
     this.bytes.clear();
     this.table.clear();
     this.count = 0;
-    for (const sum of this.sums) sum.clear();
+    for (const watcher of this.watchers) watcher.onCleared();
   }
 
   // ---- fields ----
@@ -219,26 +228,26 @@ export class SubjectIndex implements KeySource {
     return this.entries.get(entry, words.position) - 1;
   }
 
-  // ---- sums ----
+  // ---- watchers ----
 
-  addSum(sum: SubjectSum): void {
-    this.sums.add(sum);
-    this.isSummed = true;
+  watch(watcher: SubjectWatcher): void {
+    this.watchers.add(watcher);
+    this.isWatched = true;
   }
 
-  removeSum(sum: SubjectSum): void {
-    this.sums.delete(sum);
-    this.isSummed = this.sums.size > 0;
+  unwatch(watcher: SubjectWatcher): void {
+    this.watchers.delete(watcher);
+    this.isWatched = this.watchers.size > 0;
   }
 
   /** What the owner knows of the subject is about to change. */
   changing(entry: number): void {
-    for (const sum of this.sums) sum.correct(entry, -1);
+    for (const watcher of this.watchers) watcher.onChanging(entry);
   }
 
   /** It has changed; not to be called for a subject that was removed. */
   changed(entry: number): void {
-    for (const sum of this.sums) sum.correct(entry, 1);
+    for (const watcher of this.watchers) watcher.onChanged(entry);
   }
 
   // ---- iterating ----

@@ -4,10 +4,10 @@
  * already. So at the end it is what a sum in one go would be at that moment.
  */
 import type { SubjectFilter, SubjectTest } from './subject-filter.ts';
-import type { SubjectIndex } from './subject-index.ts';
+import type { SubjectIndex, SubjectWatcher } from './subject-index.ts';
 import { SubjectWalk } from './subject-walk.ts';
 
-export class SubjectSum {
+export class SubjectSum implements SubjectWatcher {
   total = 0;
   private readonly walk: SubjectWalk;
   private readonly worthOf: (entry: number) => number;
@@ -30,13 +30,15 @@ export class SubjectSum {
     });
   }
 
-  /** 1: the subject counts as it is now; -1: it does so no longer. */
-  correct(entry: number, by: 1 | -1): void {
-    if (this.walk.hasPassed(entry)) this.total += by * this.worthOf(entry);
+  onChanging(entry: number): void {
+    if (this.walk.hasPassed(entry)) this.total -= this.worthOf(entry);
   }
 
-  /** All subjects are gone. */
-  clear(): void {
+  onChanged(entry: number): void {
+    if (this.walk.hasPassed(entry)) this.total += this.worthOf(entry);
+  }
+
+  onCleared(): void {
     this.total = 0;
   }
 }

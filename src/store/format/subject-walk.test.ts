@@ -56,7 +56,7 @@ test('a sum that begins in order is right, whatever comes and goes meanwhile', (
         }
       };
       const sum = new SubjectSum(index, filter, (entry) => index.keyLength(entry), filter);
-      index.addSum(sum);
+      index.watch(sum);
       const left = [...changes];
       while (sum.advance(8)) left.splice(0, 8).forEach(toggle);
       const matches = [...there].filter((one) => matchesSubject(text, one));

@@ -43,12 +43,12 @@ export class MemoryState {
     log.load(scratch);
     const entry = index.ensure(scratch.buffer, scratch.subjectStart, scratch.subjectEnd);
     const total = index.total(entry);
-    if (index.isSummed && total > 0) index.changing(entry);
+    if (index.isWatched && total > 0) index.changing(entry);
     if (total === 0) index.setFirstSequence(entry, sequence);
     else this.link(index.lastSequence(entry), sequence);
     index.setTotal(entry, total + 1);
     index.setLastSequence(entry, sequence);
-    if (index.isSummed) index.changed(entry);
+    if (index.isWatched) index.changed(entry);
     if (this.msgs === 0) this.first = sequence;
     this.msgs++;
     this.bytes += size;
@@ -74,7 +74,7 @@ export class MemoryState {
     const entry = index.find(scratch.buffer, scratch.subjectStart, scratch.subjectEnd);
     const total = index.total(entry) - 1;
     this.removedOnly = total === 0;
-    if (index.isSummed) {
+    if (index.isWatched) {
       index.changing(entry);
       log.find(sequence);
     }
@@ -87,7 +87,7 @@ export class MemoryState {
     log.remove(erase);
     if (total > 0) {
       this.link(before, after);
-      if (index.isSummed) index.changed(entry);
+      if (index.isWatched) index.changed(entry);
     }
     this.msgs--;
     this.bytes -= size;

@@ -4,7 +4,7 @@
  * checksum.
  *
  * These files are derived from the blocks, so they are not synced. One counts only while its block has the size and the
- * last bytes that it names.
+ * last bytes that it names. A former index (former-indexes.ts) is the same file with `former` after the number.
  */
 import { HighwayKey, hashedContent, withHash } from '../../../codec/highway-hash.ts';
 import type { FileHandle } from '../../../platform/disk.ts';
@@ -23,7 +23,7 @@ const magic = 0x31494e54;
 const prefixBytes = 8;
 /** Nothing but damage makes a head longer. */
 const headBytesMax = 64 << 20;
-const namePattern = /^([1-9]\d*)\.(index|sealed)\.tnatsd$/;
+const namePattern = /^([1-9]\d*)\.(former\.)?(index|sealed)\.tnatsd$/;
 
 export interface WholeIndex {
   readonly head: IndexHead;
@@ -51,6 +51,10 @@ export class IndexFiles {
 
   private pathOf({ number }: Block): string {
     return `${this.folder}/${this.nameOf(number)}`;
+  }
+
+  private formerPathOf({ number }: Block): string {
+    return `${this.folder}/${this.nameOf(number).replace('.', '.former.')}`;
   }
 
   private keyOf({ number }: Block): HighwayKey {
@@ -85,9 +89,18 @@ export class IndexFiles {
     return removeIfThere(this.parts.disk, this.pathOf(block));
   }
 
-  /** The same, so that it does not return after a power failure. */
+  makeFormer(block: Block): Promise<void> {
+    return this.parts.disk.rename(this.pathOf(block), this.formerPathOf(block));
+  }
+
+  removeFormer(block: Block): Promise<unknown> {
+    return removeIfThere(this.parts.disk, this.formerPathOf(block));
+  }
+
+  /** Removes the index and the former one, so that they do not return after a power failure. */
   async erase(block: Block): Promise<void> {
     await this.remove(block);
+    await this.removeFormer(block);
     await this.parts.disk.syncDirectory(this.folder);
   }
 
@@ -106,7 +119,14 @@ export class IndexFiles {
 
   /** Rejects like `readHead`. */
   async read(block: Block): Promise<WholeIndex> {
-    const file = await this.parts.disk.readFile(this.pathOf(block));
+    return this.decode(block, await this.parts.disk.readFile(this.pathOf(block)));
+  }
+
+  async readFormer(block: Block): Promise<WholeIndex> {
+    return this.decode(block, await this.parts.disk.readFile(this.formerPathOf(block)));
+  }
+
+  private decode(block: Block, file: Buffer): WholeIndex {
     const head = this.headOf(block, file);
     const body = this.open(block, file.subarray(headEndOf(file)));
     return { head, ...IndexRows.decode(body, head.facts.firstSequence) };

@@ -3,19 +3,23 @@
  * is full, while its records are usually still in the cache. Nobody waits for that: a block without an index is searched by
  * reading it.
  */
+
 import type { Timer } from '../../../platform/clock.ts';
 import { storeSizes } from '../../sizes.ts';
 import type { Block } from '../block.ts';
 import type { Loader } from '../loader.ts';
+import { gainsFromSavedState } from '../saved-state.ts';
 import type { StoreCore } from '../store-core.ts';
 import { BlockIndex } from './block-index.ts';
 import { IndexBuilder } from './builder.ts';
+import { FormerIndexes } from './former-indexes.ts';
 import type { IndexFiles } from './index-files.ts';
 
 /** After a start, and after an index turned out to be wrong. */
 const soonMs = 1000;
 
 export class Indexer {
+  readonly formers: FormerIndexes;
   private readonly core: StoreCore;
   private readonly files: IndexFiles;
   private readonly loader: Loader;
@@ -27,12 +31,15 @@ export class Indexer {
   private nextNumber = 0;
   /** Blocks that may not be indexed before a time. */
   private readonly resting = new WeakMap<Block, number>();
+  /** Blocks in which a message was erased. They keep no former index, which could have its subject. */
+  private readonly erased = new WeakSet<Block>();
   private isStopped = false;
 
   constructor(core: StoreCore, files: IndexFiles, loader: Loader) {
     this.core = core;
     this.files = files;
     this.loader = loader;
+    this.formers = new FormerIndexes(files, (work) => this.inLine(work));
   }
 
   /**
@@ -62,7 +69,7 @@ export class Indexer {
 
   /** The block has a new file with these segments. It never rejects. */
   onRewritten(block: Block, segments: readonly Buffer[]): Promise<void> {
-    const removed = this.drop(block);
+    const removed = this.retire(block);
     this.resting.delete(block);
     return this.wants(block) ? this.inLine(() => this.index(block, segments)) : removed;
   }
@@ -75,16 +82,26 @@ export class Indexer {
 
   /** A message is erased, and its subject must not stay in the index. More erasures often follow, so a new index waits. */
   onErasing(block: Block): Promise<void> | undefined {
+    this.erased.add(block);
     this.rest(block, storeSizes.indexDelayMs);
-    if (block.index === undefined) return undefined;
+    if (block.index === undefined && !this.formers.has(block)) return undefined;
     this.core.cache.dropIndex(block);
     const erased = this.line.then(() => this.files.erase(block));
     this.line = erased.catch(() => {});
     return erased;
   }
 
+  /** The file of the block was replaced or deleted. It never rejects. */
+  retire(block: Block): Promise<void> {
+    const { core } = this;
+    if (!block.hasIndex || this.erased.has(block) || !gainsFromSavedState(core.msgs, core))
+      return this.drop(block);
+    core.cache.dropIndex(block);
+    return this.formers.keep(block);
+  }
+
   /** Removes the index of a block, if it has one. It never rejects. */
-  drop(block: Block): Promise<void> {
+  private drop(block: Block): Promise<void> {
     if (block.index === undefined) return Promise.resolve();
     this.core.cache.dropIndex(block);
     return this.inLine(() => this.files.remove(block));
@@ -94,10 +111,10 @@ export class Indexer {
     if (!block.closed || block.removed || block.index !== undefined || block.msgs === 0)
       return false;
     if (block.mustCompact || block.pendingOverwrites > 0 || this.isStopped) return false;
-    return (
-      block.appliedSize === block.size &&
-      Math.max(block.size, block.bytes) >= storeSizes.indexedBytesMin
-    );
+    if (block.appliedSize !== block.size) return false;
+    // In a large stream, a start after a crash needs the index of a small block when that block is gone.
+    const isLarge = Math.max(block.size, block.bytes) >= storeSizes.indexedBytesMin;
+    return isLarge || gainsFromSavedState(this.core.msgs, this.core);
   }
 
   private inLine(work: () => Promise<unknown>): Promise<void> {

@@ -236,6 +236,10 @@ class OverlapRun {
       [model.msgs.length, model.bytes, model.first, model.last, subjectCount],
     );
     assert.deepEqual(this.storedSequences(), sequencesOf(model.msgs));
+    assert.deepEqual(
+      subjects.map((subject) => store.countOf(subject)),
+      subjects.map((subject) => model.msgs.filter((msg) => msg.subject === subject).length),
+    );
     if (!this.random.chance(0.3)) return;
     for (const { sequence } of model.msgs) await this.until(this.reads.get(sequence));
   }

@@ -129,7 +129,7 @@ export class Rig {
     if (!disk.existsSync(directory)) return;
     for (const name of disk
       .filesBelow(directory)
-      .filter((one) => /\/\d+\.\w+\.tnatsd$/.test(one))) {
+      .filter((one) => /\/\d+\.[\w.]+\.tnatsd$/.test(one))) {
       const bytes = Buffer.from(disk.readFileSync(name));
       const older = this.olderIndexes.get(name) ?? bytes;
       this.olderIndexes.set(name, older);

@@ -58,6 +58,14 @@ export const storeSizes = {
 
   // ---- subjects and searches ----
 
+  /** A reader with a filter gets up to this many of its next messages with one wait for the disk. */
+  placesPerRead: 16,
+  /** If more than this many of them lie in half a segment, the segment is loaded. */
+  nearPlaces: 3,
+  /** A search that reads this many single messages of one block, without knowing their places, loads the block's index. */
+  blindReads: 2,
+  /** A filter with this many matches for each segment of a block is dense there, and reads segments instead of the index. */
+  densePerSegment: 4,
   /** The position of every message is known for a subject with at most this many. */
   listedPerSubject: 16,
   /** The same in a bucket that keeps a history, which is at most 64. */

@@ -36,7 +36,7 @@ export class BlockLife {
 
   /** No live message is left in the block. */
   onEmptied(block: Block): void {
-    const { core, tail, staging } = this.parts;
+    const { tail, staging } = this.parts;
     if (block === tail.block) {
       if (block.size > storeSizes.drainedBlockBytes && staging.queue.length <= 1)
         this.leaveDrained();
@@ -44,10 +44,15 @@ export class BlockLife {
     }
     // Messages of it may be staged still.
     if (block.appliedSize < block.size) return;
-    const index = core.blocks.indexOf(block);
-    if (index > 0 && block.tombstones !== 0) return;
+    if (this.retireUnlessNeeded(block)) this.retireFirst();
+  }
+
+  /** False: older blocks need its tombstones, so it stays. Compaction drops the rest of it. */
+  private retireUnlessNeeded(block: Block): boolean {
+    const index = this.parts.core.blocks.indexOf(block);
+    if (index > 0 && block.tombstones !== 0) return false;
     if (index >= 0) this.retire(index);
-    this.retireFirst();
+    return true;
   }
 
   /** Blocks in front whose tombstones nobody needs any more. */
@@ -93,13 +98,10 @@ export class BlockLife {
 
   /** The tail has dead bytes only, and many: another block takes the position. */
   private leaveDrained(): void {
-    const { core, tail, staging } = this.parts;
+    const { tail, staging } = this.parts;
     const { block } = tail;
     tail.roll(staging.lastRecord);
-    const index = core.blocks.indexOf(block);
-    // Older blocks need its tombstones. Compaction drops the rest.
-    if (index > 0 && block.tombstones !== 0) return;
-    if (index >= 0) this.retire(index);
+    this.retireUnlessNeeded(block);
   }
 
   /** A commit failed: blocks that nothing was applied to never were, the last other one ends where it was applied. */

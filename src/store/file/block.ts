@@ -17,9 +17,18 @@ import type { BlockCipher } from './block-cipher.ts';
 import type { BlockIndex } from './block-index/block-index.ts';
 import type { Segment } from './segment.ts';
 
+/**
+ * - `open`: records may be appended.
+ * - `closed`: nothing is appended any more. Only then a block is indexed or rewritten.
+ * - `unsettled`: it is closed and its file was replaced, but the directory is not synced, so a crash may leave either file.
+ * - `removed`: it has left the stream, and its file is being deleted.
+ */
+type BlockState = 'open' | 'closed' | 'unsettled' | 'removed';
+
 export class Block {
   readonly number: number;
   readonly file: CommitFile;
+  private state: BlockState = 'open';
   firstSequence: number;
   lastSequence: number;
   firstHi = 0;
@@ -44,30 +53,14 @@ export class Block {
   cipher: BlockCipher | undefined = undefined;
   /** Bytes that must go are still in it: erased ones, or what is no record. */
   mustCompact = false;
-  /** Compression was tried. */
-  compressed = false;
-  /** It was found at the start, so nobody knows whether that was tried. */
-  isOfEarlierRun = false;
-  /** Nothing died since it was written anew. */
-  compact = false;
-  /** Writing it anew failed. */
-  unfit = false;
   /** Its file is being replaced; resolves when it was. */
   swapping: Promise<void> | undefined = undefined;
-  /** Its file was replaced, and its directory could not be synced: which of the two a crash leaves is not known. */
-  unsettled = false;
   /** Bytes in its middle were replaced so often. */
   overwrites = 0;
   /** Such replacements that are staged or under way. */
   pendingOverwrites = 0;
-  /** Nothing is written to it any more. */
-  closed = false;
-  /** It left the stream: its file is being removed. */
-  removed = false;
   /** The number of snapshots that still have to read removed messages in it. Its file stays until then. */
   readers = 0;
-  /** The older blocks for which its last compaction had to keep tombstones. */
-  buries: readonly Block[] = [];
   /** The file was rewritten or found damaged: what is loading must start again. */
   generation = 0;
   readonly starts: number[] = [];
@@ -96,6 +89,27 @@ export class Block {
   get key(): HighwayKey {
     this.hashKey ??= HighwayKey.from(`${this.streamName}-${this.number}`);
     return this.hashKey;
+  }
+
+  get closed(): boolean {
+    return this.state !== 'open';
+  }
+
+  get unsettled(): boolean {
+    return this.state === 'unsettled';
+  }
+
+  get removed(): boolean {
+    return this.state === 'removed';
+  }
+
+  close(): void {
+    if (this.state === 'open') this.state = 'closed';
+  }
+
+  /** A block that was removed stays removed. */
+  become(state: Exclude<BlockState, 'open'>): void {
+    if (this.state !== 'removed') this.state = state;
   }
 
   /** The length of the file, compressed or not. */
@@ -161,7 +175,6 @@ export class Block {
   removeMessage(sequence: number, size: number): void {
     this.msgs--;
     this.bytes -= size;
-    this.compact = false;
     if (this.msgs === 0) {
       this.firstSequence = this.lastSequence + 1;
       this.firstHi = 0;

@@ -46,6 +46,19 @@ interface Rewritten {
   readonly dead: Set<number>;
 }
 
+/** What earlier attempts have found out about a block. */
+interface Attempts {
+  /** How many messages it had when it was rewritten. Nothing more is to be won while it has as many. */
+  compactWith?: number;
+  /** The older blocks for which it had to keep tombstones then. */
+  buries?: readonly Block[];
+  isCompressionTried?: boolean;
+  /** Its file cannot be read, or the disk is full. It is not tried again before the next start. */
+  hasFailed?: boolean;
+}
+
+const noAttempts: Readonly<Attempts> = {};
+
 type Life = Pick<BlockLife, 'keepPosition' | 'onEmptied'>;
 
 export class Compaction {
@@ -54,6 +67,7 @@ export class Compaction {
   private readonly remover: Remover;
   private readonly life: Life;
   private readonly indexer: Indexer;
+  private readonly attempts = new WeakMap<Block, Attempts>();
 
   constructor(core: StoreCore, loader: Loader, remover: Remover, life: Life, indexer: Indexer) {
     this.indexer = indexer;
@@ -73,21 +87,48 @@ export class Compaction {
   private wants(block: Block): boolean {
     if (!block.closed || block.removed) return false;
     if (block.pendingOverwrites > 0) return false;
-    if (block.appliedSize !== block.size || block.unfit) return false;
+    const { hasFailed, isCompressionTried, buries = [] } = this.attemptsOf(block);
+    if (block.appliedSize !== block.size || hasFailed === true) return false;
     if (block.mustCompact) return true;
     if (block.readers > 0) return false;
     if (block.msgs === 0) {
-      return this.remover.pendingThrough === 0 && (!block.compact || block.buries.some(isBare));
+      if (this.remover.pendingThrough > 0) return false;
+      return !this.isCompact(block) || buries.some((older) => this.isBare(older));
     }
-    if (this.core.config.compression === 's2' && block.fileSize < 0 && !block.compressed)
+    if (this.core.config.compression === 's2' && block.fileSize < 0 && isCompressionTried !== true)
       return true;
     if (block.size < storeSizes.compactBytesMin) return false;
-    return block.size >= 0 && block.bytes * 2 < block.size && !block.compact;
+    return block.size >= 0 && block.bytes * 2 < block.size && !this.isCompact(block);
   }
 
-  /** False: the block changed meanwhile, or nothing was won. */
-  async run(block: Block): Promise<boolean> {
-    if (block.isOfEarlierRun) await this.sample(block);
+  private attemptsOf(block: Block): Readonly<Attempts> {
+    return this.attempts.get(block) ?? noAttempts;
+  }
+
+  private note(block: Block, news: Attempts): void {
+    this.attempts.set(block, { ...this.attemptsOf(block), ...news });
+  }
+
+  private isCompact(block: Block): boolean {
+    return this.attemptsOf(block).compactWith === block.msgs;
+  }
+
+  /** The block has no record of a message any more. */
+  private isBare(block: Block): boolean {
+    return block.removed || (block.msgs === 0 && this.isCompact(block) && !block.unsettled);
+  }
+
+  /** False: the block changed meanwhile, and is still a candidate. It never rejects. */
+  run(block: Block): Promise<boolean> {
+    return this.attempt(block).catch(() => {
+      this.note(block, { hasFailed: true });
+      return true;
+    });
+  }
+
+  private async attempt(block: Block): Promise<boolean> {
+    if (block.number <= this.core.highestAtStart && !this.attempts.has(block))
+      await this.sample(block);
     if (!this.wants(block)) return true;
     await this.loader.completeTable(block);
     // It may be compressed already.
@@ -109,10 +150,12 @@ export class Compaction {
 
   /** No file says that compression was tried in vain, and a start must not try all such blocks again. */
   private async sample(block: Block): Promise<void> {
-    block.isOfEarlierRun = false;
+    this.note(block, {});
     if (this.core.config.compression !== 's2' || block.fileSize >= 0 || block.mustCompact) return;
     const head = await this.loader.read(block, 0, Math.min(block.size, sampleBytes));
-    block.compressed = isCompressedBlock(head) || encodeS2Block(head).length > head.length * 0.95;
+    const isCompressionTried =
+      isCompressedBlock(head) || encodeS2Block(head).length > head.length * 0.95;
+    this.note(block, { isCompressionTried });
   }
 
   private async rewrite(block: Block): Promise<boolean> {
@@ -129,7 +172,11 @@ export class Compaction {
       this.install(block, made, bytes);
       // Only what died since is left to win.
       const isProvisional = made.dead.size > 0 || (msgs === 0 && made.isForLeaving);
-      block.compact = block.msgs === msgs && !isProvisional;
+      this.note(block, {
+        compactWith: isProvisional ? -1 : msgs,
+        buries: [...made.buries],
+        isCompressionTried: this.core.config.compression === 's2',
+      });
       indexed = this.indexer.onRewritten(block, made.chunks);
     });
     await indexed;
@@ -210,7 +257,7 @@ export class Compaction {
   private keepsTombstone(block: Block, sequence: number, made: Rewritten): boolean {
     const { core } = this;
     const older = core.blocks[core.blockFrom(sequence)];
-    const isInOlder = older !== undefined && older.number < block.number && !isBare(older);
+    const isInOlder = older !== undefined && older.number < block.number && !this.isBare(older);
     // The file of a block that has left the stream may come back with a crash.
     const isInLeaving = sequence <= this.remover.pendingThrough;
     if (!isInOlder && !isInLeaving) return made.dead.has(sequence) || sequence >= core.lastSequence;
@@ -292,9 +339,9 @@ export class Compaction {
     const { disk, directory } = this.core.parts;
     try {
       await disk.rename(fresh, this.core.blockPath(block));
-      block.unsettled = true;
+      block.become('unsettled');
       await disk.syncDirectory(`${directory}/msgs`).finally(install);
-      block.unsettled = false;
+      block.become('closed');
     } finally {
       block.swapping = undefined;
     }
@@ -315,16 +362,9 @@ export class Compaction {
     block.tableEnd = made.size;
     block.tableLast = made.lastSequence;
     block.fileSize = compressed ? file.length : -1;
-    block.compressed = this.core.config.compression === 's2';
     block.tombstones = made.tombstones;
-    block.buries = [...made.buries];
     this.core.changes++;
     if (block.msgs === 0 || made.lastSequence >= block.lastSequence) return;
     block.endAt(made.lastSequence, made.lastHi, made.lastLo);
   }
-}
-
-/** The block has no record of a message any more. */
-function isBare({ removed, msgs, compact, unsettled }: Block): boolean {
-  return removed || (msgs === 0 && compact && !unsettled);
 }

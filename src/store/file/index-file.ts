@@ -238,7 +238,7 @@ class IndexReader {
     const { core } = this;
     core.lastsKnown = companion !== undefined;
     if (companion === undefined) return;
-    core.keptIndexes = companion.keepsIndexes;
+    core.hasMarkedIndex = companion.keepsIndexes;
     core.leftovers = this.unknown.map((number) => core.newBlock(number, core.lastSequence));
     for (const [i, block] of core.blocks.entries()) {
       const known = companion.blocks[i]!;

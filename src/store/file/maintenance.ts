@@ -136,12 +136,7 @@ export class Maintenance {
       const block = this.next();
       if (block === undefined) break;
       if (!block.mustCompact && this.isFarBehind()) await this.index().catch(() => {});
-      try {
-        if (!(await this.compaction.run(block))) failures++;
-      } catch {
-        // Not again before the store is opened anew: its file cannot be read, or the disk is full.
-        block.unfit = true;
-      }
+      if (!(await this.compaction.run(block))) failures++;
     }
     if (!this.stopped && this.isIndexDue()) await this.index();
   }

@@ -3,8 +3,8 @@
  * begin with that word say what to load. Budget: no allocation for `read` and `readNext` of all subjects.
  *
  * A search goes from block to block, forwards or backwards. In a block it looks through the segments that are in the cache.
- * At the first one that is not, it asks the block's index, and only a block without an index has its segments loaded. So a
- * search may find a message whose record is not in memory.
+ * At the first one that is not, it asks the block's index. So a search may find a message whose record is not in memory.
+ * Segments are loaded instead if the block has no index, or if the filter is known to match in most of them.
  */
 
 import { isLiteral } from '../../subject/tokens.ts';

@@ -376,7 +376,7 @@ export class Rebuild {
   private endBlock(block: Block): void {
     const first = block.msgs > 0 ? block.firstSequence : block.lastSequence + 1;
     if (block.lastSequence > 0) this.ceiling = Math.min(this.ceiling, this.lowest(block, first));
-    block.closed = this.damage.bad.length > 0 || this.damage.cut || block.fileSize >= 0;
+    if (this.damage.bad.length > 0 || this.damage.cut || block.fileSize >= 0) block.close();
   }
 
   /** The lowest sequence with a record in the block; `first` is its first live one. */

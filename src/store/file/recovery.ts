@@ -21,15 +21,12 @@ import type { StoreKeys } from './store-keys.ts';
 export async function recoverStore(core: StoreCore, keys: StoreKeys): Promise<GoneMessages> {
   await finishPurge(core.parts.disk, core.parts.directory);
   const gone = await GoneMessages.read(core.parts);
-  core.keptIndexes = false;
   await findState(core, keys, gone);
   if (core.rebuilt && !core.parts.committer.afterCrash) await forgetSavedState(core);
   // Only tnatsd leaves a journal.
-  core.keptIndexes = core.parts.committer.afterCrash || (core.keptIndexes && !core.rebuilt);
-  for (const block of core.blocks) {
-    block.isOfEarlierRun = true;
-    if (block !== core.blocks.at(-1)) block.closed = true;
-  }
+  core.keptIndexes = core.parts.committer.afterCrash || (core.hasMarkedIndex && !core.rebuilt);
+  core.highestAtStart = core.highestBlock;
+  for (const block of core.blocks.slice(0, -1)) block.close();
   return gone;
 }
 
@@ -62,7 +59,7 @@ async function readTail(core: StoreCore, loader: Loader): Promise<boolean> {
   await loader.completeTable(last);
   // Nothing is added in plain text to an encrypted stream.
   const lacksKey = core.parts.encryption !== undefined && last.cipher === undefined;
-  last.closed = last.fileSize >= 0 || lacksKey;
+  if (last.fileSize >= 0 || lacksKey) last.close();
   return last.segments.every((segment) => segment?.bad === undefined);
 }
 

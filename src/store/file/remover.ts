@@ -34,7 +34,7 @@ export class Remover {
 
   add(block: Block): void {
     this.pendingThrough = Math.max(this.pendingThrough, block.lastSequence);
-    block.removed = true;
+    block.become('removed');
     if (this.mustWait(block)) this.held.push(block);
     else this.enqueue(block);
   }

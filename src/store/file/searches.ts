@@ -16,18 +16,15 @@ import type { RecordPlace } from './single-records.ts';
 import type { StoreCore } from './store-core.ts';
 
 const always = (): boolean => true;
-/** A reader with a filter gets up to this many of its next messages with one wait for the disk. */
-const placesMax = 16;
-/** If more than this many lie in half a segment, the segment is loaded. */
-const nearMax = 3;
-
-/** A search that reads this many single messages of one block, without knowing their places, loads the block's index. */
-const blindReadsMax = 2;
 
 /** Where the live messages among some rows are, from one of them on. */
 function placesFrom(block: Block, rows: IndexRows, from: number): RecordPlace[] {
   const places: RecordPlace[] = [];
-  for (let row = rows.rowFrom(from); row < rows.count && places.length < placesMax; row++) {
+  for (
+    let row = rows.rowFrom(from);
+    row < rows.count && places.length < storeSizes.placesPerRead;
+    row++
+  ) {
     const sequence = rows.sequenceOf(row);
     if (block.holds(sequence))
       places.push({ sequence, position: rows.positions[row]!, size: rows.sizes[row]! });
@@ -66,7 +63,7 @@ export class Searches {
       return this.loadPlaces(block, sequence, placesFrom(block, rows, sequence));
     const known = this.blindReads.get(set);
     const count = known?.number === block.number ? known.count : 0;
-    const isDue = count === blindReadsMax && indexes.isWorthLoading(block, set);
+    const isDue = count === storeSizes.blindReads && indexes.isWorthLoading(block, set);
     this.blindReads.set(set, { number: block.number, count: isDue ? 0 : count + 1 });
     return isDue ? indexes.load(block, set) : this.loader.loadSingle(block, sequence);
   }
@@ -77,7 +74,7 @@ export class Searches {
     sequence: number,
     places: readonly RecordPlace[],
   ): Promise<void> {
-    const near = places[nearMax];
+    const near = places[storeSizes.nearPlaces];
     const isDense =
       near !== undefined && near.position - places[0]!.position < storeSizes.segmentBytes / 2;
     if (!isDense && (await this.core.cache.singles.readPlaces(block, places))) return;

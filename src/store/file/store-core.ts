@@ -46,6 +46,8 @@ export class StoreCore {
   lastLo = 0;
   /** Highest block number there ever was. */
   highestBlock = 0;
+  /** Blocks up to this number are from an earlier run. */
+  highestAtStart = 0;
   /** Grows with every change that index.db would show. */
   changes = 0;
   /** Searches for readers end when the store begins to close; changes go on until it is closed. */
@@ -57,6 +59,8 @@ export class StoreCore {
   rebuilt = false;
   /** The state is from an index.db that nats-server has written. */
   hasForeignIndex = false;
+  /** The state is from an index.db whose writer keeps the indexes of blocks up to date. */
+  hasMarkedIndex = false;
   /** The last program that changed the store keeps the indexes of blocks up to date. */
   keptIndexes = true;
   /** No message below has an id, as a rebuild has seen. */

@@ -91,13 +91,14 @@ export class Tail {
   noteTombstone(sequence: number): void {
     const { block } = this;
     // A table of segments that was read from the file begins at 1, whatever the block's first sequence is.
-    const first = block.isOfEarlierRun ? block.firstSequence : (block.floors[0] as number);
+    const floor = block.floors[0] as number;
+    const first = floor > 1 ? floor : block.firstSequence;
     if (block.tombstones >= 0 && sequence < first) block.tombstones++;
   }
 
   /** Ends the block; the next record begins another. */
   roll(last: number): void {
-    this.block.closed = true;
+    this.block.close();
     this.block = this.host.nextBlock(last);
     const busy = this.uncollected >= storeSizes.busyBytes;
     if (busy) this.block.file.expectAppends?.(this.uncollected);
@@ -192,7 +193,7 @@ export class Tail {
 
   /** Takes back what is staged beyond the applied bytes of a block. */
   private cut(block: Block): void {
-    block.closed = true;
+    block.close();
     const end = block.appliedSize;
     for (let i = block.starts.length - 1; i >= 0 && (block.starts[i] as number) >= end; i--) {
       const segment = block.segments[i];

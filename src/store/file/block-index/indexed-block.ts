@@ -56,7 +56,7 @@ export async function takeSavedBlock(
     if (entry >= 0) subjects.remove(entry, sequence);
     block.removeMessage(sequence, rows.sizes[row]!);
   }
-  block.closed = true;
+  block.close();
   core.msgs += block.msgs;
   core.bytes += block.bytes;
   return head;
@@ -108,7 +108,7 @@ export async function addIndexedMessages(
     block.firstHi = facts.firstHi;
     block.firstLo = facts.firstLo;
   }
-  block.closed = true;
+  block.close();
   block.ttls = facts.ttls;
   block.size = facts.plainBytes;
   block.appliedSize = facts.plainBytes;

@@ -17,8 +17,7 @@ import { type IndexRows, noRows } from './rows.ts';
 
 /** A search that has to read the head of an index reads those of this many blocks together. */
 const headsAhead = 8;
-/** A filter is dense in a block if it has this many matches for each segment. A block remembers this many such filters. */
-const densePerSegment = 4;
+/** A block remembers this many filters as dense. */
 const denseMax = 1024;
 const allRows = '';
 
@@ -87,7 +86,7 @@ export class Indexes {
     const found = await inTurns(core.turns, rows.select(set, core.turns.share));
     if (block.index !== index || core.closed) return;
     this.keepRows(block, index, set.key, found);
-    if (found.count < (densePerSegment * block.size) / storeSizes.segmentBytes) return;
+    if (found.count < (storeSizes.densePerSegment * block.size) / storeSizes.segmentBytes) return;
     if (index.dense === undefined || index.dense.size >= denseMax) index.dense = new Set();
     index.dense.add(set.key);
   }

@@ -5,6 +5,7 @@ import { SetupError } from '../toolchain.mjs';
 import { backup } from './rows/backup.mjs';
 import { bucket } from './rows/bucket.mjs';
 import { compressed, filters } from './rows/consumers.mjs';
+import { jobs } from './rows/jobs.mjs';
 import { leaf } from './rows/leaf.mjs';
 import { gateway, route } from './rows/links.mjs';
 import { reload } from './rows/reload.mjs';
@@ -34,6 +35,7 @@ const rows = [
   ...orders,
   ...devices,
   files,
+  jobs,
   backup,
 ];
 /** How long one request, start or awaited result may take. */

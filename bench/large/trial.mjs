@@ -1,9 +1,9 @@
 // One row on one server: it owns the processes and the store, and measures the row's steps.
 import { writeFileSync } from 'node:fs';
-import { freshStore, startServer } from '../servers.mjs';
+import { freshStore, lastingPort, startServer } from '../servers.mjs';
 import { Bystander } from './bystander.mjs';
 import { Client } from './client.mjs';
-import { cpuMsOf, peakMibOf, resetPeak, rest } from './usage.mjs';
+import { cpuMsOf, evictFiles, peakMibOf, resetPeak, rest } from './usage.mjs';
 
 export class Trial {
   /** { name, cpuMs, clockMs, peakMib, waitMs } for each step that was right. */
@@ -14,6 +14,8 @@ export class Trial {
   #bystander = new Bystander();
   #running = new Map();
   #clients = [];
+  /** The other servers of a cluster, whose processor time counts too. */
+  #peers = [];
   #arm;
   #settings;
   #store;
@@ -39,6 +41,19 @@ export class Trial {
   async start(more = '', jetstream = '') {
     this.#config = this.#withStore(more, jetstream);
     this.server = await this.startOther(this.#config);
+    this.client = await this.connect(this.server);
+  }
+
+  /** Starts three servers with JetStream, and connects `client` to the first. Their processor times are added up. */
+  async startCluster() {
+    const ports = [await lastingPort(), await lastingPort(), await lastingPort()];
+    const routes = JSON.stringify(ports.map((port) => `nats://127.0.0.1:${port}`));
+    const configOf = (port, n) => `server_name: s${n}
+      jetstream { store_dir: ${JSON.stringify(`${this.#store.path}/s${n}`)} }
+      cluster { name: C, listen: "127.0.0.1:${port}", routes: ${routes} }\n`;
+    [this.server, ...this.#peers] = await Promise.all(
+      ports.map((port, n) => this.startOther(configOf(port, n))),
+    );
     this.client = await this.connect(this.server);
   }
 
@@ -68,7 +83,7 @@ export class Trial {
     this.#enter(name);
     await this.#bystander.watch(this.server.port);
     resetPeak(this.server.pid);
-    await this.#measure(name, cpuMsOf(this.server.pid), performance.now(), work);
+    await this.#measure(name, this.#cpuMs(), performance.now(), work);
   }
 
   /** Kills the server, and measures a new one from its spawning until `verify` is done. */
@@ -78,6 +93,15 @@ export class Trial {
 
   startAfterStop(verify) {
     return this.#restart('start after a clean stop', false, verify);
+  }
+
+  /** Restarts the server without measuring that. Afterwards neither it nor the system has the store in memory. */
+  async coolDown() {
+    await this.client.nats.close();
+    await this.#end(this.server, false);
+    this.server = await this.startOther(this.#config);
+    this.client = await this.connect(this.server);
+    evictFiles(this.#store.path);
   }
 
   async close() {
@@ -106,9 +130,13 @@ export class Trial {
     await this.#rest();
     const waitMs = await this.#bystander.finish();
     const { pid } = this.server;
-    const cpuMs = cpuMsOf(pid) - cpuBeforeMs;
+    const cpuMs = this.#cpuMs() - cpuBeforeMs;
     this.steps.push({ name, cpuMs, clockMs, peakMib: peakMibOf(pid), waitMs });
     this.#enter(`what follows "${name}"`);
+  }
+
+  #cpuMs() {
+    return [this.server, ...this.#peers].reduce((sum, { pid }) => sum + cpuMsOf(pid), 0);
   }
 
   async #end(server, isKilled) {

@@ -1,5 +1,7 @@
 // What a server process costs, as Linux reports it.
-import { readFileSync, writeFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 const clockTickMs = 10;
@@ -19,6 +21,22 @@ export function peakMibOf(pid) {
 
 export function resetPeak(pid) {
   writeFileSync(`/proc/${pid}/clear_refs`, '5');
+}
+
+/** Makes the system forget the content of all files in a directory. GNU dd does that with `nocache`. */
+export function evictFiles(directory) {
+  for (const entry of readdirSync(directory, { withFileTypes: true })) {
+    const path = join(directory, entry.name);
+    if (entry.isDirectory()) evictFiles(path);
+    else if (entry.isFile())
+      execFileSync('dd', [
+        `of=${path}`,
+        'oflag=nocache',
+        'conv=notrunc,fdatasync',
+        'count=0',
+        'status=none',
+      ]);
+  }
 }
 
 /** Waits until the process is idle, so that work which it does after a response counts too. */

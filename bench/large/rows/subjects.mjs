@@ -46,11 +46,15 @@ async function runOrders(trial, kind) {
   const orders = trial.scaled(5000, 50);
   const idOf = (n) => Math.floor(n / 2000) * 50 + (n % 50);
   await startFilled(trial, kind, orders * 40, (n) => [`e.${idOf(n)}.changed`, bodyOf(n, 500)]);
-  await trial.step('load 10 orders of 40 events', async () => {
+  const loadOrders = async (stride) => {
     for (let k = 1; k <= 10; k++) {
-      await replay(trial.client, { filter_subject: `e.${(k * 1931) % orders}.*` }, 40);
+      await replay(trial.client, { filter_subject: `e.${(k * stride) % orders}.*` }, 40);
     }
-  });
+  };
+  await trial.step('load 10 orders of 40 events', () => loadOrders(1931));
+  await trial.startAfterKill(() => trial.client.checkHolds('E', orders * 40));
+  await trial.coolDown();
+  await trial.step('load 10 orders with a cold cache', () => loadOrders(1933));
 }
 
 /** The 50 messages of a device are spread over the whole stream. A site has a hundredth of the devices. */
@@ -83,6 +87,10 @@ async function runDevices(trial, kind) {
   });
   await trial.startAfterKill(() => trial.client.checkHolds('E', total - deletes - 5 * perSubject));
   await trial.step('read one device after that start', () => readDevice(11));
+  await trial.coolDown();
+  await trial.step('read 5 devices with a cold cache', async () => {
+    for (let k = 1; k <= 5; k++) await readDevice(k * 12 + 1);
+  });
 }
 
 const kinds = { '': {}, '-s2': { compression: 's2' }, '-encrypted': { key: 'bench' } };

@@ -1,5 +1,6 @@
 /** Runs sessions: to record what a server answers, or to compare with what was recorded. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { patienceMs as usualPatienceMs } from '../patience.ts';
 import type { Cut } from './chunking.ts';
 import {
   type Action,
@@ -121,6 +122,9 @@ interface Outcome {
 const secondNow = (): number => Math.floor(Date.now() / 1_000);
 const endsThisSecond = (step: Step): boolean => String(step.do[1]).includes('+0)@');
 
+/** In a session that depends on time, an answer that comes much too late is wrong. */
+const timedPatienceMs = 4_000;
+
 async function replayOnce(
   target: Target,
   session: Session,
@@ -128,7 +132,7 @@ async function replayOnce(
 ): Promise<Outcome> {
   if (session.steps.some(endsThisSecond)) await sleep(1_005 - (Date.now() % 1_000));
   const run = new SessionRun(target, options.cut);
-  const patienceMs = options.patienceMs ?? 4_000;
+  const patienceMs = options.patienceMs ?? (session.whole ? timedPatienceMs : usualPatienceMs);
   let dueMs = Date.now();
   const delayMs = () => run.lastActivity - dueMs;
   try {

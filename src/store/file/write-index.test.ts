@@ -1,4 +1,4 @@
-/** The index of a stream with many subjects is written in pieces, and only if it shows one moment. */
+/** The index of a stream with many subjects is written in pieces, and shows one moment. */
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';

@@ -36,7 +36,7 @@ const rollupBytes = 4 + `NATS/1.0\r\n${rollupHeader}\r\n\r\n`.length;
 class Model {
   readonly msgs = new Map<number, { subject: string; size: number }>();
   readonly bySubject = new Map<string, number[]>();
-  limits = { max_bytes: streamBytes * 1.15, max_msgs_per_subject: 400 };
+  limits = { max_bytes: streamBytes * 1.15, max_msgs_per_subject: 900 };
   bytes = 0;
   last = 0;
   private front = 1;
@@ -87,8 +87,9 @@ let client = await StoreClient.connect(server.port);
 const subjectOf = (device: number): string => `d.${device % 200}.${device}`;
 /** A few devices send much more than the others, and reach the limit of their subject. */
 const anySubject = (): string => subjectOf(random.below(random.chance(0.1) ? 10 : devices));
+/** They are small enough for the stream to have the number of messages at which a start goes on from index.db. */
 const payloadOf = (sequence: number): string =>
-  `${sequence} `.padEnd(1000 + ((sequence * 37) % 3000), 'x');
+  `${sequence} `.padEnd(200 + ((sequence * 37) % 1800), 'x');
 
 function configOf(): object {
   const max_bytes = Math.round(model.limits.max_bytes);
@@ -146,14 +147,15 @@ async function remove(): Promise<void> {
     : sequences[random.below(sequences.length || 1)];
   if (seq === undefined) return;
   model.remove(seq);
-  erased.add(seq);
-  await api('STREAM.MSG.DELETE.S', { seq });
+  const isErased = random.chance(0.3);
+  if (isErased) erased.add(seq);
+  await api('STREAM.MSG.DELETE.S', { seq, no_erase: !isErased });
 }
 
 async function changeLimits(): Promise<void> {
   model.limits = {
     max_bytes: streamBytes * (1.05 + random.fraction() / 10),
-    max_msgs_per_subject: random.between(300, 500),
+    max_msgs_per_subject: random.between(800, 1000),
   };
   const config = configOf();
   model.limitBytes();

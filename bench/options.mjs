@@ -13,6 +13,7 @@ export const help = `npm run bench -- [rows or groups…] [options]
   --io-workers N   also measure the first server with so many I/O workers, and show each thread
   --node PATH      the Node that runs it (this one)
   --node-flag F    a flag for that Node; may be repeated
+  --sync-delay MS  each sync of the tested servers takes so much longer, as on a cloud volume
   --reference PATH the nats-server to compare with (installed through Go)
   --no-noise       leave out the second copy of nats-server
   --store DIR      where stores of JetStream are made, on a disk (.cache)
@@ -37,6 +38,7 @@ const options = {
   'io-workers': { type: 'string' },
   node: { type: 'string', default: process.execPath },
   'node-flag': { type: 'string', multiple: true, default: [] },
+  'sync-delay': { type: 'string' },
   reference: { type: 'string' },
   'no-noise': { type: 'boolean', default: false },
   store: { type: 'string' },
@@ -73,6 +75,7 @@ export function parseCommandLine(args) {
     pairs: Math.ceil(positive(values.pairs, values.quick ? 1 : 7, 'pairs')),
     seconds: positive(values.seconds, 1, 'seconds'),
     warmup: positive(values.warmup, undefined, 'warmup'),
+    syncDelayMs: positive(values['sync-delay'], undefined, 'sync-delay'),
     scale: positive(values.scale, values.quick ? 0.0004 : 1, 'scale'),
   };
 }

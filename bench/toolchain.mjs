@@ -71,3 +71,19 @@ export function ensureGenerator(root) {
   writeFileSync(stamp, key);
   return binary;
 }
+
+/** What to put before a command so that its syncs take `ms` longer. It compiles slow-sync.c. */
+export function slowSyncPrefix(root, ms) {
+  if (process.platform !== 'linux') throw new SetupError('--sync-delay needs Linux');
+  const library = join(root, '.cache', 'slow-sync.so');
+  mkdirSync(join(root, '.cache'), { recursive: true });
+  const source = join(root, 'bench', 'slow-sync.c');
+  const result = spawnSync('cc', ['-O2', '-shared', '-fPIC', '-o', library, source, '-ldl'], {
+    encoding: 'utf8',
+  });
+  if (result.status !== 0) {
+    const why = result.error?.message ?? result.stderr;
+    throw new SetupError(`--sync-delay needs a C compiler that is called cc, such as gcc: ${why}`);
+  }
+  return ['env', `LD_PRELOAD=${library}`, `BENCH_SYNC_DELAY_US=${Math.round(ms * 1000)}`];
+}

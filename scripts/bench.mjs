@@ -17,6 +17,7 @@ import {
   ensureReference,
   referenceVersion,
   SetupError,
+  slowSyncPrefix,
 } from '../bench/toolchain.mjs';
 import { ensureBuilt, ensureInstalled, root } from './setup.mjs';
 
@@ -28,11 +29,13 @@ function command(path, options, extraFlags = []) {
 
 function testedArms(options, extraFlags) {
   const given = options.server.length > 0 ? options.server : [join(root, 'bin', 'nats-server.cjs')];
+  const { syncDelayMs } = options;
+  const prefix = syncDelayMs === undefined ? [] : slowSyncPrefix(root, syncDelayMs);
   const arms = given.map((text, i) => {
     const named = /^(\w[\w.-]*)=(.+)$/.exec(text);
     const label = named?.[1] ?? (i === 0 ? 'tnatsd' : `server ${i + 1}`);
     const id = i === 0 ? 'tested' : `tested${i + 1}`;
-    return { id, label, command: command(named?.[2] ?? text, options, extraFlags) };
+    return { id, label, command: [...prefix, ...command(named?.[2] ?? text, options, extraFlags)] };
   });
   const workers = options['io-workers'];
   if (workers === undefined) return arms;
@@ -102,6 +105,9 @@ function describeRun(options) {
       .loadavg()
       .map((n) => n.toFixed(1))
       .join(' '),
+    ...(options.syncDelayMs && {
+      syncs: `${options.syncDelayMs} ms slower for the tested servers`,
+    }),
     pairs: options.pairs,
     seconds: options.seconds,
     servers: options.keep ? 'one per row' : 'a new one per measurement',

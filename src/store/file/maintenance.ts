@@ -138,7 +138,10 @@ export class Maintenance {
       if (!block.mustCompact && this.isFarBehind()) await this.index().catch(() => {});
       if (!(await this.compaction.run(block))) failures++;
     }
-    if (!this.stopped && this.isIndexDue()) await this.index();
+    if (this.stopped) return;
+    if (this.isIndexDue()) await this.index();
+    // A block is deleted a moment after the change that emptied it, which index.db may show already.
+    else if (this.core.changes === this.indexed) await this.host.formerIndexes.release();
   }
 
   private async index(): Promise<void> {

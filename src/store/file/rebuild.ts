@@ -182,6 +182,7 @@ export class Rebuild {
       return undefined;
     }
     const mayBeSkipped = !isLast && core.parts.committer.afterCrash && this.floors.size === 0;
+    if (mayBeSkipped && this.takeEmptied(block)) return block;
     if (mayBeSkipped && ((await this.takeSaved(block)) || (await this.takeFromIndex(block))))
       return block;
     await this.loader.eachSegment(block, (segment) => this.readTombstones(block, segment));
@@ -192,6 +193,15 @@ export class Rebuild {
     if (this.damage.bad.length > 0 || this.damage.cut) await this.report(block);
     else this.ends.set(number, block.lastSequence);
     return block;
+  }
+
+  /** False: the saved state does not have this file as one without messages. */
+  private takeEmptied(block: Block): boolean {
+    const before = this.core.saved?.emptiedNumbered(block.number);
+    if (before?.fileBytes !== block.size || before.lastSequence >= this.ceiling) return false;
+    block.takeState(before);
+    block.close();
+    return true;
   }
 
   /** False: the saved state does not have the block as its file is now. */
@@ -400,6 +410,11 @@ export class Rebuild {
       core.lastSequence = sequence;
       core.lastHi = hi;
       core.lastLo = lo;
+    }
+    // A block without messages that was not read may know the last sequence without its time.
+    if (core.saved !== undefined && core.lastSequence === core.prior?.lastSequence) {
+      core.lastHi = core.prior.lastHi;
+      core.lastLo = core.prior.lastLo;
     }
     let last = 0;
     for (const block of core.blocks) {

@@ -6,6 +6,8 @@
 import { removeIfThere } from '../../platform/files/read-if-there.ts';
 import { storeNames } from '../format/meta-files.ts';
 import type { Block } from './block.ts';
+import { IndexFiles } from './block-index/index-files.ts';
+import { findFirstWithId } from './block-index/indexed-block.ts';
 import { GoneMessages } from './gone-file.ts';
 import { companionName } from './index-companion.ts';
 import { pathBesideBlocks, readIndex, readSideFiles } from './index-file.ts';
@@ -46,6 +48,8 @@ async function findState(core: StoreCore, keys: StoreKeys, gone: GoneMessages): 
       await readTimed(core, keys, loader);
       core.hasForeignIndex = !core.lastsKnown;
       if (!core.lastsKnown) await findLasts(core, loader);
+      if (core.parts.committer.afterCrash)
+        core.msgIdsFrom = await findFirstWithId(core, new IndexFiles(core.parts, keys));
       return;
     }
     core.reset();

@@ -91,12 +91,51 @@ test('a start subtracts the blocks that a limit has deleted, whose indexes go wi
     assert.deepEqual(formersOf(world), []);
     await publish(world, 2000);
     assert.equal(await countedAfterKill(t, world), 2000);
-    assert.deepEqual(formersOf(world), []);
+    assert.equal(await countedAfterKill(t, world), 2000, 'a second crash costs no more');
     await world.sleep(5000);
+    assert.deepEqual(formersOf(world), []);
     await publish(world, 1000);
     assert.equal(await countedAfterKill(t, world), 1000, 'the start has written index.db again');
     await publish(world, 1000);
     await world.restart('stop', () => assert.deepEqual(formersOf(world), []));
+  }));
+
+test('a former index goes also if index.db was written before its block was deleted', () =>
+  run({}, async (world) => {
+    await saveNow(world);
+    const snapshot = world.store.snapshot([], total);
+    await world.store.purge({ filter: '', below: 2000, keep: 0 });
+    await saveNow(world);
+    snapshot.close();
+    await world.sleep(250_000);
+    assert.deepEqual(formersOf(world), []);
+  }));
+
+test('blocks that have only tombstones are not read', () =>
+  run({ blockBytes: 64 << 10 }, async (world) => {
+    for (let sequence = 1; sequence < total; sequence++) {
+      if (sequence % 5 < 2) world.store.stageRemove(sequence, 'delete');
+    }
+    await saveNow(world);
+    await publish(world, 1);
+    const state = world.store.state();
+    await world.restart('kill');
+    assert.deepEqual(world.store.state(), state);
+    // The tombstones have 240 kB. The last block and the time of the first message have to be read.
+    assert.ok(world.bytesRead < 140_000, `${world.bytesRead} bytes were read`);
+  }));
+
+test('a start from an index.db that is current knows which blocks have no message ids', () =>
+  run({}, async (world) => {
+    await saveNow(world);
+    await world.restart('kill');
+    assert.ok(world.store.msgIdsFrom > total - 600, `from ${world.store.msgIdsFrom}`);
+    const header = Buffer.from('NATS/1.0\r\nNats-Msg-Id: 1\r\n\r\n');
+    const sequence = world.store.stage(msg('d.0.state', 'x', { header }));
+    await publish(world, 2000);
+    await saveNow(world);
+    await world.restart('kill');
+    assert.equal(world.store.msgIdsFrom, sequence);
   }));
 
 test('all messages are counted again if a former index is missing', (t) =>

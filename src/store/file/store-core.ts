@@ -63,7 +63,7 @@ export class StoreCore {
   hasMarkedIndex = false;
   /** The last program that changed the store keeps the indexes of blocks up to date. */
   keptIndexes = true;
-  /** No message below has an id, as a rebuild has seen. */
+  /** No message below has an id, as a start after a crash or a rebuild has seen. */
   msgIdsFrom = 0;
   /** What an index.db that could not be used remembered. */
   prior: PriorState | undefined = undefined;

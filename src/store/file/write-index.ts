@@ -28,9 +28,10 @@ export async function writeIndex(
   loader: Loader,
 ): Promise<number | undefined> {
   for (const block of [...core.blocks]) {
-    if (!block.removed && !core.settleFirstTime(block)) {
-      await loader.load(block, block.firstSequence).catch(() => {});
-    }
+    if (block.removed || core.settleFirstTime(block)) continue;
+    await loader.load(block, block.firstSequence).catch(() => {});
+    // The next loads may push the segment out of the cache.
+    core.settleFirstTime(block);
   }
   const last = writtenBlocks(core).pop();
   if (last === undefined || !core.blocks.every((block) => core.settleFirstTime(block)))

@@ -20,6 +20,7 @@ export const sequencesOf = (device: number): number[] =>
 interface Kind {
   readonly config?: Partial<StoreConfig>;
   readonly key?: string | undefined;
+  readonly blockBytes?: number;
   readonly mode?: 'always' | 'interval';
 }
 
@@ -76,7 +77,7 @@ export class World {
       directory: '/js/A/streams/S',
       path: 'A/streams/S',
       quarantine: '/quarantine',
-      blockBytesMax,
+      blockBytesMax: this.kind.blockBytes ?? blockBytesMax,
       encryption: key === undefined ? undefined : ({ key, cipher: 'aes', account: 'A' } as const),
     };
     this.store = await openFileStore(parts, { ...plainConfig, ...config }, this.listener);

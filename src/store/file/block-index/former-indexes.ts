@@ -13,22 +13,27 @@ export class FormerIndexes {
   mark = 0;
   private readonly files: IndexFiles;
   private readonly inLine: InLine;
-  /** With the mark of each block's last change. */
-  private readonly kept = new Map<Block, number>();
+  /** By the number of a block: the mark of its last change. */
+  private readonly kept = new Map<number, number>();
 
   constructor(files: IndexFiles, inLine: InLine) {
     this.files = files;
     this.inLine = inLine;
   }
 
+  /** A start has found these files. */
+  adopt(numbers: readonly number[]): void {
+    for (const number of numbers) this.kept.set(number, this.mark);
+  }
+
   has(block: Block): boolean {
-    return this.kept.has(block);
+    return this.kept.has(block.number);
   }
 
   /** Takes the index file of a block. The oldest one is kept, because it has the rows of all later ones. */
   keep(block: Block): Promise<void> {
-    const isKept = this.kept.has(block);
-    this.kept.set(block, ++this.mark);
+    const isKept = this.kept.has(block.number);
+    this.kept.set(block.number, ++this.mark);
     const { files } = this;
     return this.inLine(() =>
       isKept ? files.remove(block) : files.makeFormer(block).catch(() => files.remove(block)),
@@ -37,10 +42,10 @@ export class FormerIndexes {
 
   /** Removes those whose blocks have not changed since the mark was read. */
   async release(mark = this.mark): Promise<void> {
-    for (const [block, changed] of this.kept) {
+    for (const [number, changed] of this.kept) {
       if (changed > mark) continue;
-      this.kept.delete(block);
-      await this.inLine(() => this.files.removeFormer(block));
+      this.kept.delete(number);
+      await this.inLine(() => this.files.removeFormer(number));
     }
   }
 }

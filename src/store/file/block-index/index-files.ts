@@ -53,23 +53,34 @@ export class IndexFiles {
     return `${this.folder}/${this.nameOf(number)}`;
   }
 
-  private formerPathOf({ number }: Block): string {
-    return `${this.folder}/${this.nameOf(number).replace('.', '.former.')}`;
+  private formerNameOf(number: number): string {
+    return this.nameOf(number).replace('.', '.former.');
+  }
+
+  private formerPathOf(number: number): string {
+    return `${this.folder}/${this.formerNameOf(number)}`;
   }
 
   private keyOf({ number }: Block): HighwayKey {
     return HighwayKey.from(`${this.parts.name}/${this.nameOf(number)}`);
   }
 
-  /** Returns those of the blocks that have an index, and removes all other indexes. */
-  async keepOnly(blocks: readonly Block[]): Promise<Block[]> {
+  /** Returns those of the blocks that have an index, and the numbers of the former indexes if they are wanted. It removes all others. */
+  async keepOnly(
+    blocks: readonly Block[],
+    wantsFormers: boolean,
+  ): Promise<{ indexed: Block[]; formers: number[] }> {
     const { disk } = this.parts;
     const byName = new Map(blocks.map((block) => [this.nameOf(block.number), block]));
     const names = (await disk.readdir(this.folder)).filter((name) => namePattern.test(name));
-    const others = names.filter((name) => !byName.has(name));
+    const numberOf = (name: string): number => Number.parseInt(name, 10);
+    const isFormer = (name: string): boolean =>
+      wantsFormers && name === this.formerNameOf(numberOf(name));
+    const others = names.filter((name) => !byName.has(name) && !isFormer(name));
     for (const name of others) await disk.unlink(`${this.folder}/${name}`).catch(() => {});
     if (others.length > 0) await disk.syncDirectory(this.folder).catch(() => {});
-    return names.flatMap((name) => byName.get(name) ?? []);
+    const indexed = names.flatMap((name) => byName.get(name) ?? []);
+    return { indexed, formers: names.filter(isFormer).map(numberOf) };
   }
 
   async write(block: Block, index: EncodedIndex): Promise<void> {
@@ -90,17 +101,17 @@ export class IndexFiles {
   }
 
   makeFormer(block: Block): Promise<void> {
-    return this.parts.disk.rename(this.pathOf(block), this.formerPathOf(block));
+    return this.parts.disk.rename(this.pathOf(block), this.formerPathOf(block.number));
   }
 
-  removeFormer(block: Block): Promise<unknown> {
-    return removeIfThere(this.parts.disk, this.formerPathOf(block));
+  removeFormer(number: number): Promise<unknown> {
+    return removeIfThere(this.parts.disk, this.formerPathOf(number));
   }
 
   /** Removes the index and the former one, so that they do not return after a power failure. */
   async erase(block: Block): Promise<void> {
     await this.remove(block);
-    await this.removeFormer(block);
+    await this.removeFormer(block.number);
     await this.parts.disk.syncDirectory(this.folder);
   }
 
@@ -123,7 +134,7 @@ export class IndexFiles {
   }
 
   async readFormer(block: Block): Promise<WholeIndex> {
-    return this.decode(block, await this.parts.disk.readFile(this.formerPathOf(block)));
+    return this.decode(block, await this.parts.disk.readFile(this.formerPathOf(block.number)));
   }
 
   private decode(block: Block, file: Buffer): WholeIndex {

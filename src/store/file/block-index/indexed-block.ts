@@ -116,3 +116,14 @@ export async function addIndexedMessages(
   core.msgs += block.msgs;
   core.bytes += block.bytes;
 }
+
+/** No message below the result has an id. A block without an index may have some. */
+export async function findFirstWithId(core: StoreCore, files: IndexFiles): Promise<number> {
+  for (const block of core.blocks) {
+    if (block.msgs === 0) continue;
+    const head = await files.readHead(block).catch(() => undefined);
+    if (head === undefined || !(await describesFile(head, block))) return block.firstSequence;
+    if (head.facts.firstWithId > 0) return head.facts.firstWithId;
+  }
+  return core.lastSequence + 1;
+}

@@ -50,9 +50,11 @@ export class Indexer {
     const { core } = this;
     this.nextNumber = core.blocks.at(-1)?.number ?? 0;
     const intact = core.blocks.filter((block) => block.closed && !block.mustCompact);
-    for (const block of await this.files.keepOnly(core.keptIndexes ? intact : [])) {
-      block.index = new BlockIndex('found');
-    }
+    // The next crash may come before the next index.db.
+    const wantsFormers = core.parts.committer.afterCrash && gainsFromSavedState(core.msgs, core);
+    const found = await this.files.keepOnly(core.keptIndexes ? intact : [], wantsFormers);
+    for (const block of found.indexed) block.index = new BlockIndex('found');
+    this.formers.adopt(found.formers);
     if (core.blocks.some((block) => this.wants(block))) this.wakeAfter(soonMs);
   }
 

@@ -285,6 +285,24 @@ test('bytes of a client that look like a group are none', async () => {
   });
 });
 
+for (const length of [1, 2, 3]) {
+  test(`a segment whose first write ended after ${length} bytes is neither damaged nor of another version`, async () => {
+    await new CommitWorld(9).run(async (world) => {
+      const writer = world.writer(await world.open('always'));
+      writer.write('a/1.blk', 0, 'kept');
+      await writer.committed();
+      world.crash();
+      const torn = Buffer.alloc(2 * batchAlignment);
+      torn.write('TNJ1'.slice(0, length));
+      const directory = `${storeDirectory}/${journalDirectoryName}`;
+      world.platform.disk.writeFileSync(`${directory}/99.journal`, torn);
+      await world.open('always');
+      assert.equal(world.content('a/1.blk'), 'kept');
+      assert.equal(world.platform.disk.existsSync(`${directory}/99.journal.damaged`), false);
+    });
+  });
+}
+
 test('a journal that another version left in use is neither read nor removed', async () => {
   await new CommitWorld(9).run(async (world) => {
     const writer = world.writer(await world.open('always'));

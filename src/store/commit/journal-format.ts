@@ -135,15 +135,16 @@ export function encodeBatch(
   return parts;
 }
 
+/** Whether a segment begins with a batch, or with a part of one: a write can end after any byte, and the rest are zeros. */
 export function isBatchStart(segment: Buffer): boolean {
-  return segment.readUInt32LE(0) === magic;
+  const found = segment.readUInt32LE(0);
+  return [0, 0xff, 0xffff, familyMask].some((mask) => found === (magic & mask)) || found === magic;
 }
 
 /** Whether a segment was written by another version, whose batches mean nothing here. */
 export function isOtherVersion(segment: Buffer): boolean {
   if (segment.length < 4) return false;
-  const found = segment.readUInt32LE(0);
-  return found !== magic && (found & familyMask) === (magic & familyMask);
+  return !isBatchStart(segment) && (segment.readUInt32LE(0) & familyMask) === (magic & familyMask);
 }
 
 /** The batch at `at`, whose bytes are views into `bytes`; undefined when there is none, or not a whole one. */

@@ -98,9 +98,8 @@ function isCut({ length }: Buffer, batches: readonly JournalBatch[]): boolean {
   return last !== undefined && length % batchAlignment !== 0 && length !== last.at + last.length;
 }
 
-/** A torn batch begins with what batches begin with, or with zeros. */
 function isNoBatch(bytes: Buffer): boolean {
-  return bytes.length >= 4 && bytes.readUInt32LE(0) !== 0 && !isBatchStart(bytes);
+  return bytes.length >= 4 && !isBatchStart(bytes);
 }
 
 /**

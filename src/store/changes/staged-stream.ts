@@ -5,6 +5,7 @@
  * It is made of the applied messages and the queue of staged changes. A message is _going_ if its removal is staged.
  * Every removal is staged, also one by a limit, so applying a change decides nothing.
  */
+import { Renewal } from '../../base/renewal.ts';
 import type { FilterSet } from '../filter-set.ts';
 import type { RemovalReason } from '../stream-store.ts';
 import { reasonCode, StagedQueue, stagedKinds } from './staged-queue.ts';
@@ -19,7 +20,8 @@ export class StagedStream<Place = unknown> {
   goneThrough = 0;
   /** The number of staged purges of everything. While there is one, the applied messages do not count. */
   private wholePurges = 0;
-  private readonly removing = new Set<number>();
+  private removing = new Set<number>();
+  private readonly renewal = new Renewal();
   private readonly subjects = new StagedSubjects(this.queue);
   /** What the queue adds to the applied numbers. */
   private addedMsgs = 0;
@@ -135,7 +137,9 @@ export class StagedStream<Place = unknown> {
     this.addedMsgs -= added;
     this.addedBytes -= added * queue.sizes[at]!;
     this.subjects.onLeaving(added);
-    if (added < 0 && this.removing.size > 0) this.removing.delete(queue.sequences[at]!);
+    if (added > 0 || this.removing.size === 0) return;
+    this.removing.delete(queue.sequences[at]!);
+    if (this.renewal.isDue(this.removing.size)) this.removing = new Set(this.removing);
   }
 
   /** Nothing that is staged will be applied. */

@@ -2,6 +2,7 @@
  * Hot: the staged changes by subject. Changes are indexed when somebody asks, so a stream without limits or expectations
  * per subject pays nothing. Budget: one small object for each subject in a batch.
  */
+import { Renewal } from '../../base/renewal.ts';
 import { type StagedQueue, stagedKinds } from './staged-queue.ts';
 
 export class StagedSubject {
@@ -30,7 +31,8 @@ export class StagedSubject {
 
 export class StagedSubjects {
   private readonly queue: StagedQueue;
-  private readonly bySubject = new Map<string, StagedSubject>();
+  private bySubject = new Map<string, StagedSubject>();
+  private readonly renewal = new Renewal();
   /** The subject that was used last. A removal by a limit follows the message of the same subject. */
   private recent: StagedSubject | undefined = undefined;
   /** The changes with numbers from `from` on and below `to` are indexed. */
@@ -84,6 +86,7 @@ export class StagedSubjects {
     if (one.numbers[one.start] === head) one.dropFirst();
     if (--one.changes > 0) return;
     this.bySubject.delete(one.subject);
+    if (this.renewal.isDue(this.bySubject.size)) this.bySubject = new Map(this.bySubject);
     this.recent = undefined;
   }
 

@@ -22,6 +22,8 @@ export class Applier {
   readonly markersDue = new Set<string>();
   /** The bytes that limits have removed from the front of the stream. The owner resets it. */
   limitedBytes = 0;
+  /** The subject of the last message, which a removal by a limit usually has too. The entry holds while the tree has this version. */
+  private readonly recent = { subject: '', entry: -1, version: -1 };
 
   constructor(core: StoreCore, host: ApplyHost) {
     this.core = core;
@@ -48,7 +50,10 @@ export class Applier {
     const start = queue.ats[at]! + subjectOffset;
     const { subjects } = core;
     const end = start + subject.length;
-    subjects.add(segment.buffer, start, end, block.number, sequence, size);
+    const { recent } = this;
+    recent.entry = subjects.add(segment.buffer, start, end, block.number, sequence, size);
+    recent.subject = subject;
+    recent.version = subjects.index.tree.version;
     if (queue.expires[at] !== 0 || core.config.allowMsgSchedules) this.watch(queue, at);
     core.listener.onStored(sequence, subject, size);
   }
@@ -108,7 +113,9 @@ export class Applier {
     const reason = reasonOf(queue.reasons[at]!);
     if (!core.snapshots.isEmpty && (flags & removalFlags.erases) === 0)
       this.host.keep(block, sequence);
-    const entry = subjects.find(subject);
+    const { recent } = this;
+    const isRecent = recent.version === subjects.index.tree.version && recent.subject === subject;
+    const entry = isRecent ? recent.entry : subjects.find(subject);
     if (reason === 'limit') {
       // A limit always removes the oldest message of a subject.
       if (entry >= 0) subjects.index.setFirstBlock(entry, block.number);

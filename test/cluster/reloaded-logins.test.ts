@@ -44,9 +44,9 @@ const slowHash = hashSync('p', 11);
 
 const blocks = {
   'leaf node': (port: number, password: string) =>
-    `leafnodes { listen: "127.0.0.1:${port}" }, authorization { user: u, password: "${password}" }`,
+    `leafnodes { listen: "127.0.0.1:${port}" }, authorization { user: u, password: "${password}", timeout: 20 }`,
   route: (port: number, password: string) =>
-    `cluster { name: u, listen: "127.0.0.1:${port}", authorization { user: u, password: "${password}" } }`,
+    `cluster { name: u, listen: "127.0.0.1:${port}", authorization { user: u, password: "${password}", timeout: 20 } }`,
 };
 
 for (const [kind, block] of Object.entries(blocks)) {

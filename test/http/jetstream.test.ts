@@ -2,13 +2,13 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { Kvm } from '@nats-io/kv';
-import { eventually } from '../patience.ts';
+import { eventually, patienceMs } from '../patience.ts';
 import { collect, echo, type JsonMessage, jetStream, nats, startApi, textOf } from './api.ts';
 
 async function startShop(t: TestContext, more = '') {
   const server = await startApi(t, jetStream + more);
   const nc = await nats(t, server.node.port);
-  const jsm = await jetstreamManager(nc);
+  const jsm = await jetstreamManager(nc, { timeout: patienceMs });
   await jsm.streams.add({ name: 'S', subjects: ['s.>'] });
   return { ...server, nc, jsm, js: jsm.jetstream() };
 }
@@ -143,8 +143,8 @@ test('keys are shared with nats.js', async (t) => {
 });
 
 test('a long list of keys is complete, and one above 8 MiB is refused', async (t) => {
-  const { api, nc } = await startShop(t);
-  const kv = await new Kvm(nc).create('b', { storage: 'memory' });
+  const { api, js } = await startShop(t);
+  const kv = await new Kvm(js).create('b', { storage: 'memory' });
   const keys = Array.from({ length: 2900 }, (_, i) => `${i % 29}.${'k'.repeat(3000)}${i}`);
   await Promise.all(keys.map((key) => kv.put(key, 'v')));
   const some = keys.filter((key) => key.startsWith('0.'));

@@ -17,3 +17,6 @@ test('a block that was opened again keeps its tombstones for older blocks', () =
 
 test('a block that is deleted during its compaction does not come back', () =>
   playOverlaps('file', 702_757));
+
+test('a block that was deleted under an earlier configuration is not reported as missing', () =>
+  playOverlaps('file', 923_463));

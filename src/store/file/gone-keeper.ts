@@ -88,6 +88,10 @@ export class GoneKeeper {
     if (!closed && onlyFrontGoes(config) && this.lacksGaps) await this.save();
   }
 
+  saveWithNextBatch(): void {
+    this.isDue = true;
+  }
+
   private async save(): Promise<void> {
     this.isDue = true;
     if (this.core.parts.committer.refusal === undefined) await this.stream.act().catch(() => {});

@@ -80,7 +80,11 @@ async function writeFiles(
 /** The last bytes that are committed to a block at the moment of the call. */
 async function lastChecksum(block: Block, loader: Loader): Promise<Buffer> {
   const end = block.fileSize >= 0 ? block.fileSize : block.appliedSize;
-  return end < checksumBytes ? noChecksum : loader.read(block, end - checksumBytes, checksumBytes);
+  if (end < checksumBytes) return noChecksum;
+  const segment = block.segments.at(-1);
+  if (segment?.end !== block.appliedSize || segment.used < checksumBytes || block.fileSize >= 0)
+    return loader.read(block, end - checksumBytes, checksumBytes);
+  return Buffer.from(segment.buffer.subarray(segment.used - checksumBytes, segment.used));
 }
 
 function sideFiles(core: StoreCore, keys: StoreKeys): [string, Buffer][] {

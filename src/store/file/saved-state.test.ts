@@ -86,6 +86,8 @@ test('a start subtracts the blocks that a limit has deleted, whose indexes go wi
   run({ config: { maxMsgs: total } }, async (world) => {
     await saveNow(world);
     await publish(world, 2000);
+    // Index files are renamed in the background.
+    await world.sleep(100);
     assert.equal(formersOf(world).length, 3);
     await saveNow(world);
     assert.deepEqual(formersOf(world), []);

@@ -100,6 +100,8 @@ for (const hasOwnerFiles of [true, false]) {
     await cluster.metaLeader();
     await away.start();
     await cluster.until('the new stream', () => messagesOf(away, 'AGAIN') === 2);
+    // After a restart of all its members, a group may need a whole election timeout.
+    await cluster.leaderOf('KEPT');
     await cluster.sleep(3000);
     assert.equal(await healthOf(cluster, away), 'ok');
     await away.stop();

@@ -47,7 +47,7 @@ import { blockBytesFor } from './block-size.ts';
 import { Compaction } from './compaction.ts';
 import { Damage } from './damage.ts';
 import { Expiry } from './expiry.ts';
-import { type GoneMessages, onlyFrontGoes } from './gone-file.ts';
+import type { GoneMessages } from './gone-file.ts';
 import { GoneKeeper } from './gone-keeper.ts';
 import { HeadReader } from './head-reader.ts';
 import { KeptBlocks } from './kept-block.ts';
@@ -603,10 +603,8 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
 
   async updateConfig(config: StoreConfig, change?: ConfigChange): Promise<void> {
     const before = this.changes.config;
-    // From then on, a start takes a block that is missing in the middle for damage, unless it finds why that block went.
-    const mustExplainGaps = onlyFrontGoes(config) && !onlyFrontGoes(before);
     await this.changes.updateConfig(config, () => {
-      if (mustExplainGaps) this.gone.saveWithNextBatch();
+      this.gone.beforeConfig(before, config);
       const done = this.stream.act(() => {
         this.core.config = config;
         this.expiry.reset();
@@ -615,7 +613,7 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
       if (change !== undefined) this.staging.collectWith((batch) => change.collect(batch));
       return done;
     });
-    if (mustExplainGaps) await this.gone.beforeGap();
+    await this.gone.afterConfig(before, config);
     if (config.allowMsgTtl && !before.allowMsgTtl) await this.followTtls();
   }
 

@@ -11,6 +11,7 @@ import type { CommitBatch } from '../committer.ts';
 import { ByteWriter } from '../format/byte-writer.ts';
 import { storeNames } from '../format/meta-files.ts';
 import { storeSizes } from '../sizes.ts';
+import type { StoreConfig } from '../stream-store.ts';
 import {
   encodeGone,
   type GoneMessages,
@@ -80,7 +81,7 @@ export class GoneKeeper {
   }
 
   /**
-   * Where blocks usually go from the front, a start takes one that is missing in the middle for damage (rebuild.ts), unless
+   * Where blocks usually go from the front, a start takes one that is missing in the middle for damage (lost-messages.ts), unless
    * it finds that its messages were removed. Their tombstones do not stay for ever.
    */
   async beforeGap(): Promise<void> {
@@ -88,8 +89,14 @@ export class GoneKeeper {
     if (!closed && onlyFrontGoes(config) && this.lacksGaps) await this.save();
   }
 
-  saveWithNextBatch(): void {
-    this.isDue = true;
+  /** Call it in the turn that stages a new configuration. If that makes gaps look like damage, its batch explains them. */
+  beforeConfig(before: StoreConfig, next: StoreConfig): void {
+    this.isDue ||= makesGapsSuspect(before, next);
+  }
+
+  /** Explains the gaps that were made while the configuration was changed. */
+  async afterConfig(before: StoreConfig, next: StoreConfig): Promise<void> {
+    if (makesGapsSuspect(before, next)) await this.beforeGap();
   }
 
   private async save(): Promise<void> {
@@ -147,6 +154,10 @@ export class GoneKeeper {
     Object.assign(this.recorded, this.before);
     this.isDue ||= this.isSaving;
   }
+}
+
+function makesGapsSuspect(before: StoreConfig, next: StoreConfig): boolean {
+  return onlyFrontGoes(next) && !onlyFrontGoes(before);
 }
 
 function writeRun(first: number, count: number): void {

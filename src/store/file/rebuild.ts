@@ -11,7 +11,7 @@
  * Bytes that are no record are kept aside and reported; everything else counts.
  */
 
-import { nanosToBigInt } from '../../base/nanos.ts';
+import { mapConcurrently } from '../../base/concurrently.ts';
 import { StoreFormatError } from '../format/format-error.ts';
 import { blockNumber, storeNames } from '../format/meta-files.ts';
 import { SequenceSet } from '../format/sequence-set.ts';
@@ -20,12 +20,13 @@ import type { BlockFacts } from './block-index/format.ts';
 import { IndexFiles } from './block-index/index-files.ts';
 import {
   addIndexedMessages,
+  isAsSaved,
   readIndexToRecover,
   takeSavedBlock,
 } from './block-index/indexed-block.ts';
-import { addToRanges, type Range } from './damage.ts';
-import { type GoneMessages, onlyFrontGoes } from './gone-file.ts';
+import type { GoneMessages } from './gone-file.ts';
 import { Loader } from './loader.ts';
+import { LostMessages } from './lost-messages.ts';
 import { keepDamaged } from './quarantine.ts';
 import {
   floorOf,
@@ -46,7 +47,7 @@ import {
 import { Recount } from './recount.ts';
 import type { Segment } from './segment.ts';
 import { purgedThrough } from './staging.ts';
-import type { PriorState, StoreCore } from './store-core.ts';
+import type { StoreCore } from './store-core.ts';
 import type { StoreKeys } from './store-keys.ts';
 import { expiryOf } from './timed-messages.ts';
 
@@ -56,6 +57,15 @@ interface Damage {
   cut: boolean;
 }
 
+/** A block whose file was looked at, but not read. */
+interface OpenedBlock {
+  readonly block: Block;
+  /** Why its key cannot be used. */
+  readonly keyError?: string;
+  /** Of its index, if the saved state has the block as its file is now. */
+  readonly savedFacts?: BlockFacts | undefined;
+}
+
 /**
  * So many sequences may be missing inside the blocks of a stream, and so many more for each block. Whoever writes them
  * begins a new one long before; only a forged record is so far from its neighbour, and would cost memory without end.
@@ -63,8 +73,8 @@ interface Damage {
 const missingMax = 2 ** 26;
 const missingPerBlock = 2 ** 20;
 
-/** Beyond so many lost messages only blocks are told: an index says so much in a few bytes. */
-const lostMax = 2 ** 22;
+/** So many blocks are opened side by side, because most of that time is spent waiting for the disk. */
+const blocksTogether = 16;
 
 const msgIdName = Buffer.from('Nats-Msg-Id');
 
@@ -121,16 +131,21 @@ export class Rebuild {
     const numbers = await this.blockNumbers();
     core.highestBlock = numbers[0] ?? 0;
     const blocks: Block[] = [];
-    for (const number of numbers) {
-      const block = await this.readBlock(number, number === numbers[0]);
-      if (block !== undefined) blocks.push(block);
+    for (let from = 0; from < numbers.length; from += blocksTogether) {
+      const some = numbers.slice(from, from + blocksTogether);
+      for (const opened of await mapConcurrently(some, blocksTogether, (one) =>
+        this.openBlock(one),
+      )) {
+        if (await this.readBlock(opened)) blocks.push(opened.block);
+      }
     }
     core.blocks.push(...blocks.reverse());
     this.settle();
     core.msgIdsFrom = Math.min(this.firstWithId, core.lastSequence + 1);
     if (core.prior !== undefined) {
-      this.findMissing(core.prior);
-      await this.findCut(core.prior);
+      const { ends, empty } = this;
+      const isRemoved = (sequence: number): boolean => this.isRemoved(sequence);
+      await new LostMessages(core, core.prior, { ends, empty, isRemoved }).report();
     }
     await this.completeSubjects();
     for (const block of this.empty) {
@@ -160,39 +175,57 @@ export class Rebuild {
     return numbers.sort((a, b) => b - a);
   }
 
-  /** Undefined: nothing of it can be used. */
-  private async readBlock(number: number, isLast: boolean): Promise<Block | undefined> {
+  /** It changes nothing, so that it may run for several blocks at once. */
+  private async openBlock(number: number): Promise<OpenedBlock> {
     const { core } = this;
     const block = core.newBlock(number, 0);
     block.firstSequence = 0;
-    this.damage = { bad: [], cut: false };
-    this.missingLeft += missingPerBlock;
     block.size = await block.file.size();
     block.appliedSize = block.size;
-    if (block.size === 0) {
-      this.empty.push(block);
-      return undefined;
-    }
+    if (block.size === 0) return { block };
     try {
       block.cipher = (await this.keys.openBlock(number))?.blockCipher();
     } catch (error) {
       // A disk that does not answer is no damage: the store is not opened then.
       if (!(error instanceof StoreFormatError)) throw error;
-      await this.putAside(block, (error as Error).message);
-      return undefined;
+      return { block, keyError: error.message };
     }
-    const mayBeSkipped = !isLast && core.parts.committer.afterCrash && this.floors.size === 0;
-    if (mayBeSkipped && this.takeEmptied(block)) return block;
-    if (mayBeSkipped && ((await this.takeSaved(block)) || (await this.takeFromIndex(block))))
-      return block;
+    const before = core.saved?.blockNumbered(number);
+    if (before?.fileBytes !== block.size || !this.mayBeSkipped(block)) return { block };
+    const facts = await this.files.factsIfCurrent(block);
+    return { block, savedFacts: facts && isAsSaved(core, before, facts) ? facts : undefined };
+  }
+
+  private mayBeSkipped({ number }: Block): boolean {
+    const { highestBlock, parts } = this.core;
+    return number !== highestBlock && parts.committer.afterCrash && this.floors.size === 0;
+  }
+
+  /** False: nothing of it can be used. */
+  private async readBlock({ block, keyError, savedFacts }: OpenedBlock): Promise<boolean> {
+    this.damage = { bad: [], cut: false };
+    this.missingLeft += missingPerBlock;
+    if (block.size === 0) {
+      this.empty.push(block);
+      return false;
+    }
+    if (keyError !== undefined) {
+      await this.putAside(block, keyError);
+      return false;
+    }
+    if (this.mayBeSkipped(block)) {
+      if (this.takeEmptied(block)) return true;
+      if (savedFacts !== undefined && (await this.takeSaved(block, savedFacts))) return true;
+      if (await this.takeFromIndex(block)) return true;
+    }
     await this.loader.eachSegment(block, (segment) => this.readTombstones(block, segment));
     if (this.floors.size > 0)
       await this.loader.eachSegment(block, (segment) => this.readFloors(segment));
     await this.loader.eachSegment(block, (segment) => this.readMessages(block, segment));
     this.endBlock(block);
     if (this.damage.bad.length > 0 || this.damage.cut) await this.report(block);
-    else this.ends.set(number, block.lastSequence);
-    return block;
+    else this.ends.set(block.number, block.lastSequence);
+    return true;
   }
 
   /** False: the saved state does not have this file as one without messages. */
@@ -205,19 +238,19 @@ export class Rebuild {
   }
 
   /** False: the saved state does not have the block as its file is now. */
-  private async takeSaved(block: Block): Promise<boolean> {
+  private async takeSaved(block: Block, facts: BlockFacts): Promise<boolean> {
     const { core } = this;
     const before = core.saved?.blockNumbered(block.number);
-    if (before === undefined || before.fileBytes !== block.size) return false;
+    if (before === undefined) return false;
     if (
       before.lastSequence >= this.ceiling ||
       before.firstSequence <= Math.max(this.purged, this.floor)
     )
       return false;
-    const head = await takeSavedBlock(core, this.files, block, before, this.removedFrom(before));
-    if (head === undefined) return false;
+    if (!(await takeSavedBlock(core, this.files, block, before, this.removedFrom(before))))
+      return false;
     core.saved?.settle(before);
-    this.noteIndexed(block, head.facts);
+    this.noteIndexed(block, facts);
     return true;
   }
 
@@ -429,77 +462,6 @@ export class Rebuild {
       tail.lastSequence = core.lastSequence;
       tail.firstSequence = core.lastSequence + 1;
     }
-  }
-
-  /** What the index knew and is not there, where nothing but deletes can have emptied it. */
-  private findMissing(prior: PriorState): void {
-    const { core } = this;
-    const { config } = core;
-    const first = core.blocks[0]?.number ?? Number.POSITIVE_INFINITY;
-    for (const block of prior.missing) {
-      const isFront = block.number < first && block.lastSequence <= core.lastSequence;
-      // A block is removed only when a later one exists.
-      const isNewest = block.number > core.highestBlock && block === prior.missing.at(-1);
-      const mustBeThere =
-        isNewest || this.isAsIndexed(block, prior) || (onlyFrontGoes(config) && !isFront);
-      const lost = mustBeThere ? this.lostOf(block, 1) : undefined;
-      if (lost !== undefined) this.reportLost(block, lost, 'the block is missing');
-    }
-  }
-
-  /**
-   * Files that end before a message which the index knew. Compaction since then does that too, but it leaves no empty
-   * file, and keeps the last sequence.
-   */
-  private async findCut(prior: PriorState): Promise<void> {
-    const { core } = this;
-    const empty = new Set(this.empty.map(({ number }) => number));
-    for (const block of prior.present) {
-      const isEmpty = empty.has(block.number);
-      const end = isEmpty ? 0 : this.ends.get(block.number);
-      if (end === undefined) continue;
-      const isSure = isEmpty || this.isAsIndexed(block, prior);
-      const lost = this.lostOf(block, (isSure ? end : core.lastSequence) + 1);
-      if (lost === undefined) continue;
-      await core.parts.beforeMending?.();
-      this.reportLost(block, lost, isEmpty ? 'the block is empty' : 'the block is cut off');
-    }
-  }
-
-  /** Its last messages cannot have gone since the index was written. */
-  private isAsIndexed({ lastHi, lastLo }: Block, { isCurrent }: PriorState): boolean {
-    const { config, parts } = this.core;
-    const ageNs = parts.clock.nowNs() - nanosToBigInt(lastHi, lastLo);
-    return isCurrent && (config.maxAgeNs <= 0n || ageNs < config.maxAgeNs);
-  }
-
-  /** Of a block of the index, from a sequence on. Undefined: nothing. Empty: there is too much to name it. */
-  private lostOf(block: Block, from: number): Range[] | undefined {
-    if (block.nextLive(from) === 0) return undefined;
-    if (this.core.lostSequences.length >= lostMax) return [];
-    const lost = this.liveIn(block, from);
-    return lost.length === 0 ? undefined : lost;
-  }
-
-  private reportLost(block: Block, lost: Range[], what: string): void {
-    const { core } = this;
-    const before = core.lostSequences.length;
-    for (const range of lost) {
-      for (let at = range.first; at <= range.last; at++) core.lostSequences.push(at);
-    }
-    const count = core.lostSequences.length - before || block.msgs;
-    core.lostBytes += Math.round((block.bytes * count) / block.msgs);
-    const file = `${core.parts.path}/${storeNames.messages}/${block.number}.blk`;
-    core.listener.onDamage({ file, what, lost, quarantine: undefined });
-  }
-
-  /** Messages that the index had, and of whose removal there is no record. */
-  private liveIn(block: Block, from: number): Range[] {
-    const lost: Range[] = [];
-    for (let at = block.nextLive(from); at > 0; at = block.nextLive(at + 1)) {
-      if (!this.isRemoved(at)) addToRanges(lost, at);
-    }
-    return lost;
   }
 
   // ---- damage ----

@@ -4,7 +4,7 @@
  * messages are counted again.
  */
 import type { Block } from './block.ts';
-import { describesFile, type IndexFiles } from './block-index/index-files.ts';
+import type { IndexFiles } from './block-index/index-files.ts';
 import type { IndexRows } from './block-index/rows.ts';
 import type { Loader } from './loader.ts';
 import { subjectOffset, subjectSizeAt } from './record.ts';
@@ -78,9 +78,8 @@ export class Recount {
 
   /** Uses the index of the block if it has all these messages, and otherwise the records. */
   private async visitBlock(block: Block, selection: Selection, visit: Visit): Promise<void> {
-    const index = await this.files.read(block).catch(() => undefined);
-    const fits = index !== undefined && (await describesFile(index.head, block));
-    if (fits && (await this.visitRows(index.rows, selection, visit))) return;
+    const index = await this.files.readIfCurrent(block);
+    if (index !== undefined && (await this.visitRows(index.rows, selection, visit))) return;
     await this.loader.eachSegment(block, (segment) => {
       for (let n = 0; n < segment.count; n++) {
         const sequence = segment.sequenceOf(n);

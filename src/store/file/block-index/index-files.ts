@@ -16,7 +16,7 @@ import type { Block } from '../block.ts';
 import type { StoreKeys } from '../store-keys.ts';
 import { type FileStoreParts, filePermissions } from '../store-parts.ts';
 import type { EncodedIndex } from './builder.ts';
-import { decodeHead, endingBytes, type IndexHead } from './format.ts';
+import { type BlockFacts, decodeHead, endingBytes, type IndexHead } from './format.ts';
 import { IndexRows } from './rows.ts';
 
 const magic = 0x31494e54;
@@ -131,6 +131,18 @@ export class IndexFiles {
   /** Rejects like `readHead`. */
   async read(block: Block): Promise<WholeIndex> {
     return this.decode(block, await this.parts.disk.readFile(this.pathOf(block)));
+  }
+
+  /** Undefined: the block has no index that was made from the bytes that it has now. Rejects if the block cannot be read. */
+  async readIfCurrent(block: Block): Promise<WholeIndex | undefined> {
+    const index = await this.read(block).catch(() => undefined);
+    return index !== undefined && (await describesFile(index.head, block)) ? index : undefined;
+  }
+
+  /** Like `readIfCurrent`, but it reads only the head. */
+  async factsIfCurrent(block: Block): Promise<BlockFacts | undefined> {
+    const head = await this.readHead(block).catch(() => undefined);
+    return head !== undefined && (await describesFile(head, block)) ? head.facts : undefined;
   }
 
   async readFormer(block: Block): Promise<WholeIndex> {

@@ -2,8 +2,8 @@
 
 import type { Block } from '../block.ts';
 import type { StoreCore } from '../store-core.ts';
-import { blockFlags, type IndexHead } from './format.ts';
-import { describesFile, type IndexFiles, type WholeIndex } from './index-files.ts';
+import { type BlockFacts, blockFlags } from './format.ts';
+import type { IndexFiles, WholeIndex } from './index-files.ts';
 import { noRows } from './rows.ts';
 
 /** Undefined: the block has to be read. An index that does not fit its block is removed, so that it is written again. */
@@ -12,24 +12,31 @@ export async function readIndexToRecover(
   files: IndexFiles,
   block: Block,
 ): Promise<WholeIndex | undefined> {
-  const index = await files.read(block).catch(() => undefined);
-  if (index === undefined || !(await describesFile(index.head, block))) {
+  const index = await files.readIfCurrent(block);
+  if (index === undefined) {
     await files.remove(block).catch(() => {});
     return undefined;
   }
-  return replacesReading(core, index.head) ? index : undefined;
+  return replacesReading(core, index.head.facts) ? index : undefined;
 }
 
-function replacesReading({ config }: StoreCore, { facts }: IndexHead): boolean {
+function replacesReading({ config }: StoreCore, facts: BlockFacts): boolean {
   // TTLs and schedules are in the headers.
   const isTimed = config.allowMsgTtl || config.allowMsgSchedules;
   const refusing = blockFlags.mustBeRead | (isTimed ? blockFlags.hasHeaders : 0);
   return (facts.flags & refusing) === 0;
 }
 
+/** Whether the saved state has a block as its file is now, so that the block need not be read. */
+export function isAsSaved(core: StoreCore, before: Block, facts: BlockFacts): boolean {
+  // Records are only appended, and a compaction only drops some.
+  const isSame = facts.plainBytes === before.size && facts.fileBytes === before.fileBytes;
+  return isSame && facts.lastSequence <= before.lastSequence && replacesReading(core, facts);
+}
+
 /**
- * Takes a block from the saved state if its file is the same, and subtracts `removed`, which are ascending. Only they make it
- * read more than the head of the index. Undefined: nothing was done.
+ * Takes a block that `isAsSaved`, and subtracts `removed`, which are ascending. Only they make it read the index.
+ * False: nothing was done.
  */
 export async function takeSavedBlock(
   core: StoreCore,
@@ -37,17 +44,13 @@ export async function takeSavedBlock(
   block: Block,
   before: Block,
   removed: readonly number[],
-): Promise<IndexHead | undefined> {
+): Promise<boolean> {
   const { subjects, turns } = core;
   const whole = removed.length > 0 ? await files.read(block).catch(() => undefined) : undefined;
-  const head =
-    removed.length > 0 ? whole?.head : await files.readHead(block).catch(() => undefined);
-  if (head === undefined || !hadFile(before, head) || !replacesReading(core, head))
-    return undefined;
   const rows = whole?.rows ?? noRows;
   const hasRow = (sequence: number): boolean =>
     rows.sequenceOf(rows.rowFrom(sequence)) === sequence;
-  if (!removed.every(hasRow) || !(await describesFile(head, block))) return undefined;
+  if (removed.length > rows.count || !removed.every(hasRow)) return false;
   block.takeState(before);
   for (const [i, sequence] of removed.entries()) {
     if (i % turns.share === turns.share - 1) await turns.next();
@@ -59,13 +62,7 @@ export async function takeSavedBlock(
   block.close();
   core.msgs += block.msgs;
   core.bytes += block.bytes;
-  return head;
-}
-
-/** Whether an index describes the file that a block had then. Records are only appended, and a compaction only drops some. */
-function hadFile(before: Block, { facts }: IndexHead): boolean {
-  const isSame = facts.plainBytes === before.size && facts.fileBytes === before.fileBytes;
-  return isSame && facts.lastSequence <= before.lastSequence;
+  return true;
 }
 
 /** Hot. Adds the live messages to the block and to the stream. */
@@ -121,9 +118,9 @@ export async function addIndexedMessages(
 export async function findFirstWithId(core: StoreCore, files: IndexFiles): Promise<number> {
   for (const block of core.blocks) {
     if (block.msgs === 0) continue;
-    const head = await files.readHead(block).catch(() => undefined);
-    if (head === undefined || !(await describesFile(head, block))) return block.firstSequence;
-    if (head.facts.firstWithId > 0) return head.facts.firstWithId;
+    const facts = await files.factsIfCurrent(block);
+    if (facts === undefined) return block.firstSequence;
+    if (facts.firstWithId > 0) return facts.firstWithId;
   }
   return core.lastSequence + 1;
 }

@@ -12,6 +12,11 @@ const storeConfig =
 const variants = {
   reference: { of: 'reference', label: (own) => own, config: storeConfig() },
   tested: { of: 'tested', label: (own) => `${own} durable`, config: storeConfig() },
+  replicated: {
+    of: 'tested',
+    label: (own) => `${own} durability replicated`,
+    config: storeConfig(', durability: replicated'),
+  },
   interval: {
     of: 'tested',
     label: (own) => `${own} sync_interval 2m`,
@@ -32,11 +37,12 @@ export function jetStreamArms(row, arms) {
   const known = Object.fromEntries(arms.map((arm) => [arm.id, arm]));
   if (row.against) return ownArms(row, known.tested);
   known.floor = { label: 'one fdatasync per round trip', floor: true };
-  // In a cluster tnatsd always syncs.
+  // In a cluster `sync_interval` has no effect on tnatsd.
   const third = row.flags.replicas ? 'always' : 'interval';
   const more = row.storesNothing || row.isPair ? [] : [third, ...(row.more ?? [])];
   const made = ['reference', 'tested', ...more].map((id) => {
-    const { of, label, config, share = 1 } = variants[id];
+    const isReplicated = id === 'tested' && known.tested.isReplicated && row.flags.replicas;
+    const { of, label, config, share = 1 } = variants[isReplicated ? 'replicated' : id];
     return {
       ...known[of],
       id,

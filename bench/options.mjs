@@ -14,6 +14,7 @@ export const help = `npm run bench -- [rows or groups…] [options]
   --node PATH      the Node that runs it (this one)
   --node-flag F    a flag for that Node; may be repeated
   --sync-delay MS  each sync of the tested servers takes so much longer, as on a cloud volume
+  --replicated     the first tested server has \`durability: replicated\` in the rows with three replicas
   --reference PATH the nats-server to compare with (installed through Go)
   --no-noise       leave out the second copy of nats-server
   --store DIR      where stores of JetStream are made, on a disk (.cache)
@@ -39,6 +40,7 @@ const options = {
   node: { type: 'string', default: process.execPath },
   'node-flag': { type: 'string', multiple: true, default: [] },
   'sync-delay': { type: 'string' },
+  replicated: { type: 'boolean', default: false },
   reference: { type: 'string' },
   'no-noise': { type: 'boolean', default: false },
   store: { type: 'string' },

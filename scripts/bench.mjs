@@ -35,7 +35,13 @@ function testedArms(options, extraFlags) {
     const named = /^(\w[\w.-]*)=(.+)$/.exec(text);
     const label = named?.[1] ?? (i === 0 ? 'tnatsd' : `server ${i + 1}`);
     const id = i === 0 ? 'tested' : `tested${i + 1}`;
-    return { id, label, command: [...prefix, ...command(named?.[2] ?? text, options, extraFlags)] };
+    const program = command(named?.[2] ?? text, options, extraFlags);
+    return {
+      id,
+      label,
+      command: [...prefix, ...program],
+      isReplicated: options.replicated && i === 0,
+    };
   });
   const workers = options['io-workers'];
   if (workers === undefined) return arms;

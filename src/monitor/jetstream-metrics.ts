@@ -63,6 +63,13 @@ export function* addJetStream(text: MetricsText, context: MonitorContext): Gener
       differences,
       labels,
     );
+    text.add(
+      'jetstream_sync_fallbacks_total',
+      'counter',
+      'Times that a group which this server leads went back to syncing, with durability: replicated',
+      cluster.groups.early?.fallbacks ?? 0,
+      labels,
+    );
   }
   const room = { streams: streamsMax, consumers: consumersMax };
   for (const [i, account] of [...js.accounts.values()].entries()) {

@@ -135,7 +135,13 @@ export interface Durability {
   acknowledged: 'after sync' | 'before sync';
   /** How often what was acknowledged before is synced, in nanoseconds. */
   sync_interval: bigint | undefined;
+  /** Only with `durability: replicated`, where it is in force: what is enough for three or more replicas. */
+  replicated?: 'written by all' | undefined;
 }
+
+/** Whether this server confirms entries of Raft groups before it has synced them. */
+export const confirmsEarly = (js: JetStream | undefined): boolean =>
+  clusterOf(js)?.groups.early?.setting.isOn() === true;
 
 /** Empty without JetStream. */
 export function buildJetStreamVarz(js: JetStream | undefined): JetStreamVarz {
@@ -150,6 +156,7 @@ export function buildJetStreamVarz(js: JetStream | undefined): JetStreamVarz {
     durability: {
       acknowledged: syncsAlways ? 'after sync' : 'before sync',
       sync_interval: syncsAlways ? undefined : syncIntervalNs,
+      ...(confirmsEarly(js) && { replicated: 'written by all' }),
     },
   };
 }

@@ -211,6 +211,7 @@ export function emptyJetStream(): JetStreamOptions {
     syncIntervalNs: 0n,
     syncAlways: false,
     syncSet: false,
+    durability: 'synced',
   };
 }
 

@@ -330,6 +330,8 @@ export interface JetStreamOptions {
   syncIntervalNs: bigint;
   syncAlways: boolean;
   syncSet: boolean;
+  /** Ours. Whether a replicated stream waits for a majority to sync, or also takes it that all members have written. */
+  durability?: 'synced' | 'replicated';
 }
 
 /** One destination of a subject mapping. `cluster` empty applies everywhere. */

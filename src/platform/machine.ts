@@ -1,5 +1,5 @@
 /** What the machine has: for limits that follow from it. */
-import { statfsSync } from 'node:fs';
+import { readFileSync, statfsSync } from 'node:fs';
 import { hostname, totalmem } from 'node:os';
 import { goTempDir } from './go-environment.ts';
 
@@ -10,6 +10,8 @@ export interface Machine {
   availableBytes(path: string): number | undefined;
   /** What the machine, or the container, is called. */
   hostName(): string;
+  /** A text that changes with every boot of the machine. Undefined: the system has none. */
+  bootId?(): string | undefined;
   /** The folder for temporary files. */
   tempDir(): string;
   /** Gives back memory that nobody uses any more, at once and blocking: for moments of rest. */
@@ -44,6 +46,13 @@ export const nodeMachine: Machine = {
     }
   },
   hostName: () => hostname(),
+  bootId: () => {
+    try {
+      return /^[\w-]+/.exec(readFileSync('/proc/sys/kernel/random/boot_id', 'latin1'))?.[0];
+    } catch {
+      return undefined;
+    }
+  },
   tempDir: () => goTempDir(process.env, process.platform),
   releaseMemory: collectGarbage,
 };

@@ -27,6 +27,9 @@ export const targets = {
   oneself: '.',
 } as const;
 
+/** A leader asks its members to confirm an entry as soon as they have written it (early-commit.ts). */
+export type EarlyRequest = 'instead of a sync' | 'beside a sync';
+
 export interface Outgoing {
   readonly to: string;
   readonly message: RaftMessage;
@@ -34,6 +37,8 @@ export interface Outgoing {
   readonly inbox: number;
   /** Of a heartbeat whose responses are to be told from all others (read-rounds.ts). */
   readonly round?: number;
+  /** Of a live append entry. The driver sets it. */
+  readonly early?: EarlyRequest;
 }
 
 export interface HardState {

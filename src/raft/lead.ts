@@ -6,6 +6,7 @@
 import { invariant } from '../base/invariant.ts';
 import { withEncoded } from './append-entry.ts';
 import { noteLiveResponse, startCatchUp } from './catch-up.ts';
+import { writtenByAll } from './early-commit.ts';
 import { targets } from './effects.ts';
 import { EntryList, entryTypes } from './entry-list.ts';
 import { Leadership, type Progress } from './leadership.ts';
@@ -84,7 +85,13 @@ function recordContact(state: RaftState, { peer }: AppendEntryResponse): Progres
   const { progress } = state.leadership!;
   let known = progress.get(peer);
   if (known === undefined) {
-    known = { lastContactMs: 0, matchIndex: 0, target: state.log.lastIndex, round: 0 };
+    known = {
+      lastContactMs: 0,
+      matchIndex: 0,
+      writtenIndex: 0,
+      target: state.log.lastIndex,
+      round: 0,
+    };
     progress.set(peer, known);
   }
   known.lastContactMs = state.nowMs;
@@ -136,13 +143,17 @@ function admit(state: RaftState, peer: PeerId): void {
 
 function confirm(
   state: RaftState,
-  { term, index, peer }: AppendEntryResponse,
+  { term, index, peer, isEarly }: AppendEntryResponse,
   progress: Progress,
 ): void {
   progress.matchIndex = Math.max(progress.matchIndex, index);
   const { acks, ackedMax } = state.leadership!;
   // Of another term: the same index may be another entry.
-  if (term !== state.term || index <= state.commitIndex || !state.members.has(peer)) return;
+  if (term !== state.term || !state.members.has(peer)) return;
+  if (index <= state.log.lastIndex) progress.writtenIndex = Math.max(progress.writtenIndex, index);
+  if (isEarly) state.leadership!.takesEarly = true;
+  commitWritten(state);
+  if (isEarly || index <= state.commitIndex) return;
   const peers = acks.get(index);
   if (peers === undefined) acks.set(index, [peer]);
   else if (!peers.includes(peer)) peers.push(peer);
@@ -159,7 +170,15 @@ function hasQuorum(state: RaftState, index: number): boolean {
 }
 
 function tryCommit(state: RaftState, index: number): void {
-  if (index <= state.commitIndex || !hasQuorum(state, index)) return;
+  if (index > state.commitIndex && hasQuorum(state, index)) commit(state, index);
+}
+
+function commitWritten(state: RaftState): void {
+  const index = writtenByAll(state);
+  if (index > state.commitIndex) commit(state, index);
+}
+
+function commit(state: RaftState, index: number): void {
   const { acks } = state.leadership!;
   for (let at = state.commitIndex + 1; at <= index; at++) acks.delete(at);
   state.commitTo(index);
@@ -182,6 +201,15 @@ export function countOwnLog(state: RaftState, index: number): void {
   let top = isAlone ? index : Math.min(index, leadership.ackedMax);
   while (top > state.commitIndex && !hasQuorum(state, top)) top--;
   tryCommit(state, top);
+  commitWritten(state);
+}
+
+/** The own log is written up to `index`, but not synced. */
+export function countOwnWrite(state: RaftState, index: number): void {
+  const leadership = state.leadership!;
+  leadership.writtenIndex = Math.max(leadership.writtenIndex, index);
+  leadership.takesEarly = true;
+  commitWritten(state);
 }
 
 /** Members that were heard a moment ago, those with the longest logs first. */

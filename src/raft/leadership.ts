@@ -7,6 +7,8 @@ export interface Progress {
   lastContactMs: number;
   /** What it confirmed last. */
   matchIndex: number;
+  /** The highest index of this term that it has confirmed, early or after a sync. */
+  writtenIndex: number;
   /** What it must confirm to have caught up. */
   target: number;
   /** The last round that it has answered (read-rounds.ts). */
@@ -44,6 +46,9 @@ export class Leadership {
   isCaretaker = false;
   /** The own log is durable up to here. */
   storedIndex = 0;
+  /** The own log is written up to here, and whether anybody has confirmed early in this term (early-commit.ts). */
+  writtenIndex = 0;
+  takesEarly = false;
   /** Who confirmed exactly this index. nats-server's leaders count so, and what they count must be sent to them. */
   readonly acks = new Map<number, PeerId[]>();
   ackedMax = 0;

@@ -97,28 +97,33 @@ export interface AppendEntryResponse {
   readonly index: number;
   readonly peer: PeerId;
   readonly success: boolean;
+  /** The log is written, but not synced (early-commit.ts). Only a leader that has asked for that is sent this flag. */
+  readonly isEarly?: true;
 }
 
 const appendEntryResponseBytes = 25;
+const outcomes = { failure: 0, success: 1, early: 2 } as const;
 
 export function encodeAppendEntryResponse(response: AppendEntryResponse): Buffer {
   const to = Buffer.allocUnsafe(appendEntryResponseBytes);
   writeCount(to, 0, response.term);
   writeCount(to, 8, response.index);
   writePeer(to, 16, response.peer);
-  to[24] = response.success ? 1 : 0;
+  const success = response.isEarly ? outcomes.early : outcomes.success;
+  to[24] = response.success ? success : outcomes.failure;
   return to;
 }
 
 export function decodeAppendEntryResponse(from: Buffer): AppendEntryResponse {
   checkLength(from, appendEntryResponseBytes, 'the answer to an append entry');
-  return {
+  const response = {
     kind: 'appendEntryResponse',
     term: readCount(from, 0, 'the term'),
     index: readCount(from, 8, 'the index'),
     peer: readPeer(from, 16),
-    success: from[24] === 1,
-  };
+    success: from[24] === outcomes.success,
+  } as const;
+  return from[24] === outcomes.early ? { ...response, success: true, isEarly: true } : response;
 }
 
 /** For entries about a peer, and to ask the leader to remove one. */

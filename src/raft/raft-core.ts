@@ -10,6 +10,7 @@
 
 import { invariant } from '../base/invariant.ts';
 import { checkCatchUps, noteSent, noteSnapshotSent, processProgress, workOf } from './catch-up.ts';
+import { mayConfirmEarly, writtenBy } from './early-commit.ts';
 import type { CatchUpWork, Effects, Incoming } from './effects.ts';
 import {
   expectMembers,
@@ -27,6 +28,7 @@ import {
   canChangeMembers,
   changeMember,
   countOwnLog,
+  countOwnWrite,
   processAppendEntryResponse,
   tickLeader,
   transferLeadership,
@@ -380,6 +382,25 @@ export class RaftCore {
    */
   onStored(index: number, nowMs: number): void {
     if (this.advance(nowMs) && this.state.leadership !== undefined) countOwnLog(this.state, index);
+  }
+
+  /** Like `onStored`, but the log is only written. This and the next two: see early-commit.ts. */
+  onWritten(index: number, nowMs: number): void {
+    if (this.advance(nowMs) && this.state.leadership !== undefined)
+      countOwnWrite(this.state, index);
+  }
+
+  get mayConfirmEarly(): boolean {
+    return mayConfirmEarly(this.state);
+  }
+
+  writtenBy(count: number): number {
+    return writtenBy(this.state, count);
+  }
+
+  /** It leads, and none of the members that elected it could vouch for its log. */
+  get isElectedInDoubt(): boolean {
+    return this.state.role === 'leader' && [...this.state.votes.values()].every(Boolean);
   }
 
   onApplied(index: number, nowMs: number): void {

@@ -610,7 +610,9 @@ export class Server implements ClusterHost, ClientListenerHost {
   }
 
   onRoutesLost(serverName: string, isGone: () => Promise<boolean>): void {
-    void clusterOf(this.jetstream?.current)?.crashes.onRoutesLost(serverName, isGone);
+    const cluster = clusterOf(this.jetstream?.current);
+    cluster?.groups.syncNow();
+    void cluster?.crashes.onRoutesLost(serverName, isGone);
   }
 
   jetStreamSharing(isDialled: boolean): 'shared' | 'apart' | 'undecided' {

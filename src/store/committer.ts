@@ -77,6 +77,8 @@ export interface Committer {
    */
   readonly isResumed?: boolean;
   enlist(participant: CommitParticipant): void;
+  /** Starts no batch. The participant is collected with the next one that writes something, or that somebody waits for. */
+  enlistLater?(participant: CommitParticipant): void;
   file(path: string): CommitFile;
   /**
    * Ends a file's life in the journal: syncs it, then makes "earlier records of this path are void"

@@ -45,6 +45,8 @@ export const storeFiles = {
 
   ledger: { folder: 'system', names: ['promises.tnatsd'], holds: 'the term, vote and committed index of each group', format: 'JSON', hasChecksum: true,
     effect: 'The next start cannot notice a shortened Raft log or a lost vote.' },
+  'early log': { folder: 'system', names: ['early.<n>.tnatsd'], holds: 'with `durability: replicated`, the entries that are not synced yet', format: 'binary', hasChecksum: true,
+    effect: 'After a crash, the members that have confirmed entries early are in doubt. An older copy from the same run is not noticed.' },
   'remembered peers': { folder: 'system', names: ['members.tnatsd'], holds: 'the names and features of the other servers', format: 'JSON', hasChecksum: false,
     effect: 'A server that is down has no name and no features until it returns.' },
 
@@ -54,7 +56,7 @@ export const storeFiles = {
   snapshot: { folder: 'group', names: ['snapshots/snap.<term>.<index>'], holds: 'the state before the log', format: 'nats-server', hasChecksum: true, effect: inDoubt },
   members: { folder: 'group', names: ['peers.idx'], holds: 'the members of the group', format: 'nats-server', hasChecksum: false,
     effect: 'It is rebuilt from the snapshot, the assignment and the leader.' },
-  marks: { folder: 'group', names: ['tnatsd.idx'], holds: 'whether the member is joining or in doubt', format: 'JSON', hasChecksum: false,
+  marks: { folder: 'group', names: ['tnatsd.idx'], holds: 'whether the member is joining, is in doubt, or confirms entries before a sync', format: 'JSON', hasChecksum: false,
     effect: 'If it cannot be decoded, the member is in doubt. If it is missing, the member is not.' },
   'copy sources': { folder: 'group', names: ['copied.tnatsd'], holds: 'whom a replica has copied since all were last equal', format: 'JSON', hasChecksum: false,
     effect: 'If it cannot be decoded, the replica is not [independent](REPLICATION.md#equal-replicas). If it is missing, the replica counts as independent.' },

@@ -111,6 +111,7 @@ export const scenes: Record<StoreFileKind, Scene | string> = {
   witness: { end: 'kill' },
   lock: 'src/store/lock/store-lock.test.ts plays it.',
   ledger: {},
+  'early log': 'test/replication/durability.test.ts plays it.',
   'remembered peers': {},
   'Raft log': { isVital: true, end: 'kill' },
   'term and vote': { isVital: true },

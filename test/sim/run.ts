@@ -49,6 +49,7 @@ function play(seed: number, { kind, topology }: Scene, given: Arguments): Promis
     raft: () => playRaft(seed, given.verbose, onLine),
     cluster: () => simulateCluster(seed, clusterRounds, topology!, onLine),
     replication: () => simulateReplication(seed, onLine),
+    durability: () => simulateReplication(seed, onLine, 'replicated'),
   };
   return players[kind]().finally(() => log?.end());
 }
@@ -65,6 +66,7 @@ function again(
     disk: '',
     raft: '',
     replication: '',
+    durability: '',
     admin: `${steps === undefined ? '' : ` --steps ${steps}`}${luck === 0 ? '' : ` --luck ${luck}`}`,
   };
   return `--seed ${seed} --runs 1 --only ${kind}${more[kind]}`;

@@ -9,9 +9,11 @@ import {
   deadLetterPrefix,
   deadLetterRoot,
   deadLettersOf,
+  durabilityKey,
   type FeatureKey,
   featurePrefix,
   hasStrongReads,
+  insistsOnSync,
   lookAheadKey,
   type Metadata,
   orderKey,
@@ -115,11 +117,15 @@ export function checkDeadLetterTarget(
 // ---- streams ----
 
 export function checkStreamKeys({ metadata, mirror }: StreamConfig): void {
-  checkValues(metadata, [readConsistencyKey], ofStream);
+  checkValues(metadata, [readConsistencyKey, durabilityKey], ofStream);
   if (mirror === undefined || valueIn(readConsistencyKey, metadata) === undefined) return;
   throw ofStream(
     `metadata ${readConsistencyKey.name} can not be "strong" on a mirror, which lags behind its origin: set it on the origin stream`,
   );
+}
+
+export function checkStreamKeysUpdate(old: StreamConfig, next: StreamConfig): void {
+  if (insistsOnSync(old)) checkKept(durabilityKey, old.metadata, next.metadata, ofStream);
 }
 
 /** `old`: undefined for a new stream. `streams` are those of its account. */

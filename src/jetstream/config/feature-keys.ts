@@ -93,6 +93,13 @@ export const readConsistencyKey: FeatureKey<'strong'> = {
   parse: (text) => (text === 'strong' ? text : undefined),
 };
 
+export const durabilityKey: FeatureKey<'synced'> = {
+  name: 'tnatsd.durability',
+  takes: '"synced" or "default"',
+  off: 'default',
+  parse: (text) => (text === 'synced' ? text : undefined),
+};
+
 export function valueIn<Value>(key: FeatureKey<Value>, metadata: Metadata): Value | undefined {
   const text = metadata?.get(key.name);
   return text === undefined ? undefined : key.parse(text);
@@ -116,6 +123,11 @@ export function hasStrongReads({
   mirror,
 }: Pick<StreamConfig, 'metadata' | 'mirror'>): boolean {
   return valueIn(readConsistencyKey, metadata) !== undefined && mirror === undefined;
+}
+
+/** Whether a stream and its consumers wait for syncs although their servers have `durability: replicated`. */
+export function insistsOnSync({ metadata }: Pick<StreamConfig, 'metadata'>): boolean {
+  return valueIn(durabilityKey, metadata) !== undefined;
 }
 
 /** Those that are switched on. */

@@ -9,7 +9,7 @@ import { SubjectTransform, TransformError } from '../../subject/transform.ts';
 import { isValidSubject } from '../../subject/validate.ts';
 import { copyLevel } from '../config/asset-metadata.ts';
 import type { Neighbour } from '../config/check-consumer-capacity.ts';
-import { checkStrongReads } from '../config/check-feature-keys.ts';
+import { checkStreamKeysUpdate, checkStrongReads } from '../config/check-feature-keys.ts';
 import {
   checkDiscardPerSubject,
   checkFirstSequence,
@@ -117,6 +117,7 @@ export function checkStreamUpdate(
   checkConsumerLimits(stream, config);
   checkOverlap(account, config, old);
   checkFirstSequence(config);
+  checkStreamKeysUpdate(old, config);
   checkStrongReads(old, config, account.configs());
   return streamConfigOf(config);
 }

@@ -8,6 +8,8 @@ export interface JetStreamClusterHost {
   /** The same clock as that of JetStreamHost. */
   readonly clock: ClusterClock;
   readonly clusterName: string;
+  /** See `Machine.bootId`. */
+  readonly bootId?: string | undefined;
   /** The servers that routes lead to, each once. */
   routedServers(): { readonly name: string; readonly hasJetStream: boolean }[];
   /** `host:port` of those in `routes` that are not known to lead to a connected server, or to this one. */

@@ -98,6 +98,13 @@ export class JetStreamCluster implements ClusterContext {
       system: this.system,
       self: this.self,
       accountName: systemAccount.name,
+      earlySetting:
+        host.bootId === undefined
+          ? undefined
+          : {
+              boot: host.bootId,
+              isOn: () => js.host.options.jetstream.durability === 'replicated',
+            },
     });
     this.transports = new AccountTransports(js.host, transport);
     this.delays = this.add(new Waits(timers));
@@ -129,6 +136,7 @@ export class JetStreamCluster implements ClusterContext {
   static async open(js: JetStream, host: JetStreamClusterHost): Promise<JetStreamCluster> {
     const cluster = new JetStreamCluster(js, host);
     try {
+      await cluster.groups.recover();
       await cluster.assets.groupFolders.find();
       await cluster.remembered.open();
       await cluster.meta.open(expectedServers(listedServers(js.host.options, host.clusterName)));

@@ -14,6 +14,7 @@ export const findingKinds = {
   server_unhealthy: { severity: 'critical', title: 'unhealthy' },
   oidc_no_keys: { severity: 'critical', title: 'no OIDC keys' },
   replicas_missing: { severity: 'warning', title: 'replicas missing' },
+  power_failure: { severity: 'warning', title: 'power failure' },
   stream_quarantined: { severity: 'warning', title: 'in quarantine' },
   stream_refuses: { severity: 'warning', title: 'refuses messages' },
   consumer_loses_messages: { severity: 'warning', title: 'loses messages' },

@@ -37,6 +37,18 @@ export function routeMissing(server: string, addresses: string[]): Finding {
   );
 }
 
+const powerFailureShownMs = 24 * 3_600_000;
+
+function* powerFailure(server: string, { possibleLosses, nowMs }: ServerFacts): Generator<Finding> {
+  if (possibleLosses === undefined || nowMs - possibleLosses.atMs >= powerFailureShownMs) return;
+  yield finding(
+    'power_failure',
+    { server },
+    `All replicas of ${digits(possibleLosses.groups)} of the streams and consumers that ${server} came to lead had lost power, so what they acknowledged just before may be lost.`,
+    'Check the newest messages with their publishers. The log of that server names the Raft groups.',
+  );
+}
+
 export function* serverFindings(
   server: string,
   facts: ServerFacts,
@@ -54,6 +66,7 @@ export function* serverFindings(
     const remedy = 'Correct the clock that is wrong, for example with NTP; no restart is needed.';
     yield finding('clock_wrong', { server }, cause, remedy);
   }
+  yield* powerFailure(server, facts);
   for (const { account, stream } of facts.quarantined)
     yield streamQuarantined(server, account, stream);
   for (const name of facts.lostGateways) {

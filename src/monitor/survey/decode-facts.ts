@@ -127,6 +127,8 @@ export const decodeServer = record<ServerFacts>({
   isLameDuck: flag,
   isStarting: flag,
   clockError: text,
+  confirmsEarly: flag,
+  possibleLosses: optional(record({ groups: amount, atMs: amount })),
   quarantined: list(record({ account: text, stream: text })),
   errors: list(record({ text, isOfAsset: flag })),
   errorCount: amount,

@@ -150,6 +150,10 @@ export interface ServerFacts {
   isStarting: boolean;
   /** Why its clock is not trusted, in the words of /healthz. Empty: it is. */
   clockError: string;
+  /** It has `durability: replicated` in force. */
+  confirmsEarly: boolean;
+  /** The groups that it was elected to lead after all their members had lost power, and the last time that happened. */
+  possibleLosses: { groups: number; atMs: number } | undefined;
   quarantined: { account: string; stream: string }[];
   /** The first reasons for which /healthz fails. `isOfAsset`: of a stream or consumer. */
   errors: { text: string; isOfAsset: boolean }[];

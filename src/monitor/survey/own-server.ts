@@ -5,6 +5,7 @@ import { closeReasons } from '../../connection/close-reason.ts';
 import { clusterOf } from '../../jetstream/meta/cluster-of.ts';
 import type { MonitorContext } from '../context.ts';
 import { buildHealthz, healthzOptions } from '../healthz.ts';
+import { confirmsEarly } from '../jetstream-numbers.ts';
 import { Query } from '../query.ts';
 import { listedMax, type ServerFacts, type SlowClient } from './facts.ts';
 import { endsOf } from './own-ends.ts';
@@ -42,6 +43,8 @@ export async function serverFacts(context: MonitorContext): Promise<ServerFacts>
     isLameDuck: context.isLameDuck?.() ?? false,
     isStarting: isStarting(context),
     clockError: clockWatch?.isChecked === true ? (clockWatch.error ?? '') : '',
+    confirmsEarly: confirmsEarly(js),
+    possibleLosses: clusterOf(js)?.groups.early?.possibleLosses,
     quarantined,
     errors: errors
       .slice(0, listedMax)

@@ -12,6 +12,8 @@ export interface ServerRow {
   /** Of `offline` and `missing`. */
   reason: string;
   version: string;
+  /** It has `durability: replicated` in force. */
+  confirmsEarly: boolean;
   startMs: number;
   connections: number;
   /** Those that it leads. */

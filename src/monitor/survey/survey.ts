@@ -64,9 +64,15 @@ export class Survey {
   }
 
   async addReport(server: string, { server: facts, streams, consumers }: Report): Promise<void> {
-    const { version, startMs, connections } = facts;
+    const { version, confirmsEarly, startMs, connections } = facts;
     const source = { server, reportedMs: facts.nowMs };
-    Object.assign(this.servers.get(server)!, { state: 'examined', version, startMs, connections });
+    Object.assign(this.servers.get(server)!, {
+      state: 'examined',
+      version,
+      confirmsEarly,
+      startMs,
+      connections,
+    });
     this.serverFacts.set(server, facts);
     await inTurns(this.context.scheduler, streams, (one) => this.addStream(one, source));
     await inTurns(this.context.scheduler, consumers, (one) => this.addConsumer(one, source));
@@ -159,6 +165,7 @@ function serverRow(name: string, loss: string | undefined): ServerRow {
     state: loss === undefined ? 'unasked' : 'offline',
     reason: loss ?? '',
     version: '',
+    confirmsEarly: false,
     startMs: 0,
     connections: 0,
     streams: 0,

@@ -239,6 +239,7 @@ const reloadableJetStream: string[] = [
   'metaCompactSize',
   'metaCompactSync',
   'syncSet',
+  'durability',
 ];
 
 /** Fields that nats-server's options name otherwise. */

@@ -251,6 +251,16 @@ function readSync(context: ParseContext, node: ConfNode, options: Options, key: 
   jetstream.syncSet = true;
 }
 
+function readDurability(_context: ParseContext, node: ConfNode, { jetstream }: Options): void {
+  const value = asString(node).toLowerCase();
+  if (value !== 'synced' && value !== 'replicated')
+    throw new ConfigError(
+      node,
+      `durability takes "synced" or "replicated", not ${JSON.stringify(node.value)}`,
+    );
+  jetstream.durability = value;
+}
+
 /** The folder may stand in the block or at the top level, but once. */
 export function readStoreDir(_context: ParseContext, node: ConfNode, options: Options): void {
   if (options.storeDir !== '') throw new ConfigError(node, "Duplicate 'store_dir' configuration");
@@ -332,6 +342,16 @@ export const jetstreamRows: Row[] = [
       byDefault: 'always',
     }),
     read: readSync,
+  },
+  {
+    keys: ['durability'],
+    shape: { values: ['synced', 'replicated'] },
+    ...factsOf({
+      shownBy: 'test/replication/durability.test.ts: a publisher does not wait for a sync',
+      doc: 'When a stream or consumer with three or more replicas acknowledges. With `synced`, a majority of its servers has synced the change. With `replicated`, it is also enough that all of them have written it ([what that promises](SAFETY.md#choosing-the-durability-of-a-cluster)). Only tnatsd has this option.',
+      byDefault: 'synced',
+    }),
+    read: readDurability,
   },
   size(
     ['max_memory_store', 'max_mem_store', 'max_mem'],

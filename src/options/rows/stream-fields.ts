@@ -75,7 +75,7 @@ export const sharedFields = {
   ),
   metadata: textMap(
     'metadata',
-    'Arbitrary names and values, and the key `tnatsd.read_consistency`.',
+    'Arbitrary names and values, and the keys `tnatsd.read_consistency` and `tnatsd.durability`.',
   ),
 } satisfies Record<string, Field>;
 

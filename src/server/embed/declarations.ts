@@ -6,6 +6,8 @@
 export interface StreamMetadata {
   /** `strong`: a get sees every write that was acknowledged before it was sent. */
   'tnatsd.read_consistency'?: 'strong' | 'default';
+  /** `synced`: the stream waits for syncs although its servers have `durability: replicated`. */
+  'tnatsd.durability'?: 'synced' | 'default';
   [name: string]: string | undefined;
 }
 

@@ -162,6 +162,25 @@ function durabilityText(options: Options): string {
   return `acknowledged before sync, synced every ${seconds} s`;
 }
 
+/** Says what `durability: replicated` does on this server. Call it at the start, and when a reload has changed the option. */
+export function logReplicatedDurability(
+  logger: Logger,
+  { jetstream }: Options,
+  { isClustered, hasBootId }: { isClustered: boolean; hasBootId: boolean },
+): void {
+  const ignored = 'Option "durability: replicated" has no effect';
+  if (jetstream.durability !== 'replicated')
+    logger.notice(
+      'JetStream durability is "synced": replicated data is acknowledged when a majority has synced it',
+    );
+  else if (!isClustered) logger.warn(`${ignored}, because this server is in no JetStream cluster`);
+  else if (!hasBootId) logger.warn(`${ignored}, because only Linux tells a reboot from a restart`);
+  else
+    logger.notice(
+      'JetStream durability is "replicated": data with three or more replicas is also acknowledged before a sync, when all replicas have written it',
+    );
+}
+
 const banner = [
   '    _ ___ _____ ___ _____ ___ ___   _   __  __',
   ' _ | | __|_   _/ __|_   _| _ \\ __| /_\\ |  \\/  |',

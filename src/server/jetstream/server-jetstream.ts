@@ -44,6 +44,7 @@ import {
   lockStoreOf,
   logJetStreamBanner,
   logMemoryLimit,
+  logReplicatedDurability,
   prepareStore,
   storeDirectory,
   syncsAlways,
@@ -69,6 +70,7 @@ export class ServerJetStream {
   private lock: StoreLock | undefined;
   private stopping: Promise<void> | undefined;
   private watch: JetStreamStorageWatch | undefined;
+  private loggedDurability = 'synced';
   /** One change after the other. */
   private changing: Promise<void> = Promise.resolve();
 
@@ -177,6 +179,7 @@ export class ServerJetStream {
     this.watch = new JetStreamStorageWatch(jetstream);
     jetstream.dynamicStore = dynamicStore;
     this.jetstream = jetstream;
+    this.logDurability();
     server.setJetStreamEnabled(true);
     server.accounts.mapAgain();
     const failure = await this.change(() => this.accounts.applyAll());
@@ -193,6 +196,17 @@ export class ServerJetStream {
     jetstream.maxStore += ofUsed();
     jetstream.measureMaxStore = () =>
       jetStreamLimits(options, platform, storeDir).maxStore + ofUsed();
+  }
+
+  private logDurability(): void {
+    const { options, logger } = this.server;
+    const { durability = 'synced' } = options.jetstream;
+    if (this.jetstream === undefined || durability === this.loggedDurability) return;
+    this.loggedDurability = durability;
+    logReplicatedDurability(logger, options, {
+      isClustered: clusterOf(this.jetstream) !== undefined,
+      hasBootId: this.platform.machine.bootId?.() !== undefined,
+    });
   }
 
   private async isClustered(disk: Disk, storeDir: string): Promise<boolean> {
@@ -254,6 +268,7 @@ export class ServerJetStream {
         server.logger.warn(`Can't start JetStream: ${error.message}`);
       });
     } else if (enabled) await this.applyAccounts();
+    this.logDurability();
     await inTurns(workTurns(server.scheduler), server.accounts.mapAgainInPieces());
     if (server.shuttingDown) return;
     if (this.jetstream !== undefined) await this.declarations.follow(this.jetstream, false);
@@ -338,6 +353,7 @@ export class ServerJetStream {
     const hubs = () => links.leafNodes?.systemHubs() ?? [];
     return {
       clock,
+      bootId: this.platform.machine.bootId?.(),
       get clusterName() {
         return server.clusterName;
       },

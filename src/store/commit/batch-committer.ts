@@ -96,6 +96,7 @@ export class BatchCommitter implements Committer, CheckpointHost {
   private readonly checkpoints: Checkpoints;
   private enlisted: CommitParticipant[] = [];
   private readonly enlistedSet = new Set<CommitParticipant>();
+  private readonly enlistedLater = new Set<CommitParticipant>();
   private readonly retirements = new Retirements();
   private readonly directories: NewDirectories;
   private waiters: Waiter[] = [];
@@ -160,6 +161,10 @@ export class BatchCommitter implements Committer, CheckpointHost {
     this.enlistedSet.add(participant);
     this.enlisted.push(participant);
     this.schedule();
+  }
+
+  enlistLater(participant: CommitParticipant): void {
+    this.enlistedLater.add(participant);
   }
 
   file(path: string): CommitFile {
@@ -280,6 +285,8 @@ export class BatchCommitter implements Committer, CheckpointHost {
     const retires = this.retirements.collect(batch, (file) => this.isSettled(file));
     const base = this.addOwn(batch);
     for (const participant of participants) participant.collect(batch);
+    if (this.enlistedLater.size > 0 && batch.entries.length + waiters.length > 0)
+      this.collectLater(batch, participants);
     const nothing = batch.entries.length === 0 && base === this.journal.base && !this.mustGoOn;
     const mayWait = waiters.length > 0 || retires;
     if ((nothing && !retires) || (!mayWait && this.commitNow(batch, base, alone))) {
@@ -292,6 +299,14 @@ export class BatchCommitter implements Committer, CheckpointHost {
     }
     this.batchBytes = batch.bytes;
     void this.run(batch, base, participants, waiters);
+  }
+
+  /** A batch is durable as a whole, so nothing that was staged after their bytes is durable before them. */
+  private collectLater(batch: GatheredBatch, participants: CommitParticipant[]): void {
+    const later = [...this.enlistedLater].filter((one) => !participants.includes(one));
+    this.enlistedLater.clear();
+    for (const participant of later) participant.collect(batch);
+    participants.push(...later);
   }
 
   /**

@@ -59,6 +59,8 @@ const start: Position = { term: 0, index: 0 };
 export interface MemberMarks {
   readonly isJoining: boolean;
   readonly isInDoubt: boolean;
+  /** The era in which it confirms entries before it has synced them (early-format.ts). With one, the file says that it is in doubt. */
+  readonly early?: string | undefined;
 }
 
 const noMarks: MemberMarks = { isJoining: false, isInDoubt: false };
@@ -93,6 +95,7 @@ export class GroupFiles {
   readonly log: RaftLog | MemoryLog;
   private readonly parts: RaftGroupParts;
   private readonly key: HighwayKey;
+  private readonly keys: StoreKeys;
   private marks = noMarks;
   private snapshotName = '';
   /** While it is on its way to its file, or has none. */
@@ -103,6 +106,7 @@ export class GroupFiles {
     this.parts = parts;
     this.log = parts.inMemory ? new MemoryLog() : new RaftLog(parts, keys);
     this.key = HighwayKey.from(parts.name);
+    this.keys = keys;
   }
 
   /** Opens what is there, or makes the group's directory. Rejects with the error of the disk. */
@@ -135,6 +139,16 @@ export class GroupFiles {
       batch.replace(`${path}/${storeNames.meta}`, meta);
       batch.replace(`${path}/${storeNames.sum}`, sum);
     });
+  }
+
+  /** Encrypts an entry for the early log, if the store is encrypted. */
+  seal(entry: Buffer): Buffer {
+    return this.keys.meta?.seal(entry, this.parts.random) ?? entry;
+  }
+
+  /** Throws StoreFormatError if it was sealed with another key. */
+  unseal(sealed: Buffer): Buffer {
+    return this.keys.meta?.open(sealed) ?? sealed;
   }
 
   // ---- reading ----
@@ -239,10 +253,12 @@ export class GroupFiles {
   }
 
   saveMarks(marks: MemberMarks): void {
-    const { isJoining, isInDoubt } = marks;
+    const { isJoining, early } = marks;
+    const isInDoubt = marks.isInDoubt || early !== undefined;
     const known = this.marks;
-    if (isJoining === known.isJoining && isInDoubt === known.isInDoubt) return;
-    this.marks = { isJoining, isInDoubt };
+    if (isJoining === known.isJoining && isInDoubt === known.isInDoubt && early === known.early)
+      return;
+    this.marks = { isJoining, isInDoubt, early };
     this.replace(names.marks, Buffer.from(JSON.stringify(this.marks)));
   }
 
@@ -345,14 +361,20 @@ function decodeVote(file: Buffer | undefined): { readonly term: number; readonly
 /** A file that cannot be read may have said that the member is in doubt. */
 function decodeMarks(file: Buffer | undefined): MemberMarks {
   if (file === undefined) return noMarks;
-  const { isJoining, isInDoubt } = parseObject(file.toString()) ?? {};
-  return { isJoining: isJoining === true, isInDoubt: isInDoubt !== false };
+  const { isJoining, isInDoubt, early } = parseObject(file.toString()) ?? {};
+  const marks = { isJoining: isJoining === true, isInDoubt: isInDoubt !== false };
+  return typeof early === 'string' ? { ...marks, early } : marks;
+}
+
+/** Of a group that is not open. */
+export async function readMarks(disk: Disk, directory: string): Promise<MemberMarks> {
+  return decodeMarks(await readIfThere(disk, `${directory}/${names.marks}`));
 }
 
 /** Of a group that is not open, and of whose files the journal has nothing. Resolves when the mark is durable. */
 export async function markInDoubt(disk: Disk, directory: string): Promise<void> {
   const path = `${directory}/${names.marks}`;
-  const marks = { ...decodeMarks(await readIfThere(disk, path)), isInDoubt: true };
+  const marks = { isJoining: (await readMarks(disk, directory)).isJoining, isInDoubt: true };
   await replaceFile(disk, path, Buffer.from(JSON.stringify(marks)), filePermissions);
 }
 

@@ -134,8 +134,8 @@ export class RaftLog {
 
   // ---- changes ----
 
-  /** The entry behind the last one. Its memory is used again when a snapshot covers it. */
-  append(index: number, entry: Buffer): void {
+  /** The entry behind the last one. Its memory is used again when a snapshot covers it. For `mayWait` see `StagedWrites.add`. */
+  append(index: number, entry: Buffer, mayWait = false): void {
     const { writes, blockBytesMax } = this.parts;
     const last = this.blocks.at(-1);
     const hasCapacity = last !== undefined && last.end + entry.length <= blockBytesMax;
@@ -147,7 +147,7 @@ export class RaftLog {
     for (const bytes of this.encode(block, index, entry)) {
       const position = block.end;
       block.end += bytes.length;
-      writes.add((batch) => batch.write(file, position, bytes), bytes.length);
+      writes.add((batch) => batch.write(file, position, bytes), bytes.length, mayWait);
     }
   }
 

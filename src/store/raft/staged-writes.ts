@@ -18,12 +18,16 @@ const overrunBytes = 64 << 20;
 export class StagedWrites implements CommitParticipant {
   /** Why the last group failed; undefined when all is well. */
   error: Error | undefined;
+  /** How many writes were added, and how many of them are durable. */
+  addedCount = 0;
+  storedCount = 0;
   readonly committer: Committer;
   private readonly timers: Timers;
   private readonly retryDelayMs: number;
   /** Of all that is not durable, and of the group under way. */
   private bytes = 0;
   private bytesNow = 0;
+  private countNow = 0;
   private writes: StagedWrite[] = [];
   private waiting: (() => void)[] = [];
   /** Of the group under way. */
@@ -40,10 +44,18 @@ export class StagedWrites implements CommitParticipant {
     this.timers = timers;
   }
 
-  add(write: StagedWrite, bytes = 0): void {
+  /** `mayWait`: it starts no batch, and the caller sees to it that `hurry` is called. */
+  add(write: StagedWrite, bytes = 0, mayWait = false): void {
     this.bytes += bytes;
+    this.addedCount++;
     this.writes.push(write);
-    this.enlist();
+    if (!mayWait || this.committer.enlistLater === undefined) this.enlist();
+    else if (this.retry === undefined) this.committer.enlistLater(this);
+  }
+
+  /** Starts a batch for the writes that were allowed to wait. */
+  hurry(): void {
+    if (this.writes.length > 0) this.enlist();
   }
 
   /** Calls back when everything that was added so far is durable, in the order of these calls. */
@@ -74,6 +86,7 @@ export class StagedWrites implements CommitParticipant {
 
   collect(batch: CommitBatch): void {
     this.bytesNow = this.bytes;
+    this.countNow = this.addedCount;
     this.writesNow = this.writes;
     this.waitingNow = this.waiting;
     this.writes = [];
@@ -84,6 +97,7 @@ export class StagedWrites implements CommitParticipant {
   onCommitted(): void {
     this.error = undefined;
     this.bytes -= this.bytesNow;
+    if (!this.isClosed) this.storedCount = this.countNow;
     this.writesNow = [];
     for (const done of this.waitingNow) this.stored.push(done);
     this.waitingNow = [];

@@ -53,6 +53,7 @@ export class SimJsNode implements JsNode {
   private readonly time: ClusterTime;
   private life: Life | undefined;
   private forks = 0;
+  private boots = 0;
 
   constructor(world: SimServerParts, time: ClusterTime, index: number, config: string) {
     this.world = world;
@@ -83,7 +84,8 @@ export class SimJsNode implements JsNode {
     const { disk, kill } = diskOfProcess(this.disk);
     const life = { isOver: false, leaveDisk: kill };
     const network = simServerNetwork(platform, area, (stream) => stream, this.address);
-    const own = { ...platform, ...this.timeOf(life), disk, random: this.newRandom() };
+    const machine = { ...platform.machine, bootId: () => `boot-${this.boots}` };
+    const own = { ...platform, ...this.timeOf(life), disk, machine, random: this.newRandom() };
     this.life = life;
     this.program = new ProgramServer({
       options: optionsOf(this),
@@ -132,6 +134,7 @@ export class SimJsNode implements JsNode {
   powerCut(): void {
     this.end();
     this.disk.crash();
+    this.boots++;
   }
 
   async wipe(): Promise<void> {

@@ -12,6 +12,8 @@ export interface Scene {
   readonly victim: SimJsNode;
   /** Those whose processes may end. */
   readonly mortals: readonly SimJsNode[];
+  /** With `durability: replicated`, only these lose power. The others are killed instead. */
+  readonly unpowered?: readonly SimJsNode[];
   /** What streams may be scaled to. */
   readonly sizes: readonly number[];
 }
@@ -50,8 +52,13 @@ const ending =
   (how: 'kill' | 'powerCut' | 'stop'): Fault =>
   async (scene) => {
     const nodes = someMortals(scene);
-    scene.trial.tell(`${how} ${namesOf(nodes)}`);
-    await Promise.all(nodes.map(async (node) => node[how]()));
+    const spared = nodes.filter(
+      (node) => how === 'powerCut' && scene.unpowered?.includes(node) === false,
+    );
+    scene.trial.tell(
+      `${how} ${namesOf(nodes)}${spared.length > 0 ? `, but only kill ${namesOf(spared)}` : ''}`,
+    );
+    await Promise.all(nodes.map(async (node) => node[spared.includes(node) ? 'kill' : how]()));
     await perhapsStart(scene, nodes);
   };
 
@@ -191,6 +198,21 @@ function removePeer(scene: Scene): void {
   const peer = one(scene).name;
   administrate(scene, `STREAM.PEER.REMOVE.${anyStream(scene)}`, { peer }, peer);
 }
+
+async function switchDurability(scene: Scene): Promise<void> {
+  const node = one(scene);
+  const next = node.config.includes('durability: replicated') ? 'synced' : 'replicated';
+  scene.trial.tell(`${node.name} gets durability ${next}`);
+  node.config = node.config.replace(/durability: \w+/, `durability: ${next}`);
+  if (node.isUp && !node.isPaused) await node.reload();
+}
+
+/** Beside the other families in a cluster with `durability: replicated`. */
+export const durabilityFaults: readonly Fault[] = [
+  powerCutAtPromise,
+  powerCutAtPromise,
+  switchDurability,
+];
 
 export const faults = {
   processes: [

@@ -7,10 +7,13 @@ import {
   type RaftGroupHost,
 } from '../../../src/jetstream/replication/driver/raft-group.ts';
 import { RaftGroups } from '../../../src/jetstream/replication/driver/raft-groups.ts';
-import type { GroupLink } from '../../../src/jetstream/replication/driver/raft-transport.ts';
+import {
+  earlyRequestIn,
+  type GroupLink,
+} from '../../../src/jetstream/replication/driver/raft-transport.ts';
 import type { StateMachine } from '../../../src/jetstream/replication/driver/state-machine.ts';
 import type { AppendEntry } from '../../../src/raft/append-entry.ts';
-import type { RaftMessage } from '../../../src/raft/effects.ts';
+import type { Outgoing } from '../../../src/raft/effects.ts';
 import { digestOf } from '../raft/promises.ts';
 import type { Findings } from './findings.ts';
 import type { Patches } from './patches.ts';
@@ -38,9 +41,12 @@ const durableOf = ({ core: { term, votedFor, lastIndex } }: RaftGroup): Durable 
 
 export class RaftWatch {
   elections = 0;
+  earlyWrites = 0;
   private readonly findings: Findings;
   private readonly groups = new Map<string, GroupFacts>();
   private readonly durable = new WeakMap<RaftGroup, Durable>();
+  /** What will be durable when so many staged writes are. Asking for a callback would start a sync. */
+  private readonly unsynced = new WeakMap<RaftGroup, { count: number; durable: Durable }[]>();
 
   constructor(patches: Patches, findings: Findings) {
     this.findings = findings;
@@ -57,12 +63,21 @@ export class RaftWatch {
       this.onStep(group);
       carryOut();
     });
-    patches.around(RaftGroup, 'write', (group, write) => {
+    patches.around(RaftGroup, 'write', (group, write, isConfirmedEarly: boolean) => {
       if (!write()) return false;
-      const durable = durableOf(group);
-      hostOf(group).writes.whenStored(() => this.durable.set(group, durable));
+      if (isConfirmedEarly) this.earlyWrites++;
+      const staged = { count: hostOf(group).writes.addedCount, durable: durableOf(group) };
+      this.unsynced.set(group, [...this.takeSynced(group), staged]);
       return true;
     });
+  }
+
+  /** Notes what has become durable, and returns the rest. */
+  private takeSynced(group: RaftGroup) {
+    const list = this.unsynced.get(group) ?? [];
+    while (list.length > 0 && list[0]!.count <= hostOf(group).writes.storedCount)
+      this.durable.set(group, list.shift()!.durable);
+    return list;
   }
 
   private factsOf(name: string): GroupFacts {
@@ -108,7 +123,8 @@ export class RaftWatch {
     const send = link.send.bind(link);
     link.send = (outgoing) => {
       const { message } = outgoing;
-      if (isEarly(message, this.durable.get(group)!)) {
+      this.takeSynced(group);
+      if (isTooEarly(outgoing, this.durable.get(group)!)) {
         this.findings.add(
           'synced',
           `${group.name} sends before its sync: ${JSON.stringify(message)}`,
@@ -119,7 +135,9 @@ export class RaftWatch {
   }
 }
 
-function isEarly(message: RaftMessage, { term, vote, lastIndex }: Durable): boolean {
+function isTooEarly({ to, message }: Outgoing, { term, vote, lastIndex }: Durable): boolean {
+  if (message.kind === 'appendEntryResponse' && message.isEarly)
+    return earlyRequestIn(to) === undefined || message.term > term;
   if (message.kind === 'appendEntryResponse') return message.success && message.index > lastIndex;
   // A pre-vote promises nothing, so nothing is stored for it.
   const isVote = message.kind === 'voteResponse' && message.granted && !message.isPreVote;

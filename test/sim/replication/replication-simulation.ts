@@ -1,13 +1,13 @@
 /**
  * `node scripts/sim.mjs --only replication`: a trial drawn from the seed. Each has a few of the workloads and of the
  * families of faults, so that those meet often, and a failure has a short story. Faults strike within milliseconds of a
- * burst, while its messages are on their way.
+ * burst, while its messages are on their way. `--only durability` plays the same with `durability: replicated`.
  */
 
 import { SimRandom } from '../../../src/platform/sim/sim-random.ts';
 import { type Absence, playAbsence } from './absence.ts';
 import { playDoubleFault } from './double-fault.ts';
-import { type FaultFamily, faults, type Scene } from './faults.ts';
+import { durabilityFaults, type FaultFamily, faults, type Scene } from './faults.ts';
 import { featureWorkloads } from './feature-workloads.ts';
 import { promiseWorkloads } from './promise-workloads.ts';
 import { Trial, type TrialResult, type TrialSetup } from './trial.ts';
@@ -17,6 +17,8 @@ interface Plan extends TrialSetup {
   readonly servers: number;
   readonly stream: { readonly num_replicas: number; readonly storage: 'file' | 'memory' };
   readonly families: readonly FaultFamily[];
+  /** The servers begin with `durability: replicated`. */
+  readonly isReplicated?: boolean;
 }
 
 const faultsPerRound = 5;
@@ -82,21 +84,27 @@ function absenceOf({ cluster }: Trial, random: SimRandom): Absence {
   };
 }
 
-function sceneOf(trial: Trial, random: SimRandom, { stream, families, servers }: Plan): Scene {
+function sceneOf(trial: Trial, random: SimRandom, plan: Plan): Scene {
+  const { stream, families, servers } = plan;
   const { nodes } = trial.cluster;
   const victim = random.pick(nodes);
   const isInMemory = stream.storage === 'memory';
   const mayLoseCopy = isInMemory || families.includes('damage');
   const sizes = mayLoseCopy ? [3, servers] : [1, 1, 2, 3, 3, servers];
-  return { trial, random, victim, sizes, mortals: isInMemory ? [victim] : nodes };
+  const scene = { trial, random, victim, sizes, mortals: isInMemory ? [victim] : nodes };
+  if (!plan.isReplicated) return scene;
+  // Every group that confirms early has a third member.
+  return { ...scene, unpowered: [victim, random.pick(trial.cluster.others(victim))] };
 }
 
-async function playRound(scene: Scene, { families }: Plan): Promise<void> {
+async function playRound(scene: Scene, { families, isReplicated }: Plan): Promise<void> {
   const { trial, random } = scene;
   const { cluster } = trial;
   const possible = families.flatMap((family) => [...faults[family]]);
+  if (isReplicated) possible.push(...durabilityFaults);
   for (let i = 0; i < faultsPerRound && !trial.hasFailed; i++) {
-    await trial.work(random.below(3));
+    // The first entries after a pause are synced.
+    await trial.work(random.below(3) + (isReplicated ? 3 : 0));
     trial.burst();
     await cluster.sleep(random.fraction() * 8);
     await random.pick(possible)(scene);
@@ -114,6 +122,7 @@ async function playRound(scene: Scene, { families }: Plan): Promise<void> {
 export function simulateReplication(
   seed: number,
   onLine?: TrialSetup['onLine'],
+  durability: 'synced' | 'replicated' = 'synced',
 ): Promise<TrialResult> {
   const random = new SimRandom(seed).fork('plan');
   const late = new SimRandom(seed).fork('time');
@@ -122,6 +131,10 @@ export function simulateReplication(
   const plan = {
     ...withPromises(drawn, new SimRandom(seed).fork('promises')),
     costs: costsOf(late),
+    ...(durability === 'replicated' && {
+      isReplicated: true,
+      jetstream: `${drawn.jetstream}\ndurability: replicated`,
+    }),
   };
   return Trial.play({ ...plan, onLine }, async (trial) => {
     trial.tell(JSON.stringify(plan));

@@ -43,6 +43,8 @@ export interface TrialResult {
   readonly tail: readonly string[];
   readonly acknowledged: number;
   readonly elections: number;
+  /** Steps of members that went to the early log. */
+  readonly earlyWrites: number;
   readonly simulatedMs: number;
   readonly hash: string;
 }
@@ -105,6 +107,7 @@ export class Trial {
       tail: describeGroups(cluster),
       acknowledged: users.acknowledged,
       elections: watch.elections,
+      earlyWrites: watch.earlyWrites,
       simulatedMs: Math.round(cluster.time.nowMs()),
       hash: cluster.platform.trace.hash,
     };

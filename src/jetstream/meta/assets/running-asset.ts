@@ -1,6 +1,7 @@
 /** A stream or consumer that follows its assignment: alone, or as a member of the group that it names. */
 
 import { raftTimes } from '../../../raft/rules.ts';
+import { insistsOnSync } from '../../config/feature-keys.ts';
 import type { Consumer } from '../../consumer/consumer.ts';
 import type { Stream } from '../../local/stream.ts';
 import { begin, updateStream } from '../../local/stream-life.ts';
@@ -177,6 +178,7 @@ export class RunningAsset implements LocalAsset {
       origin: peers.length > 1 && desired === undefined ? this.origin() : undefined,
       inMemory: store === 'memory',
       notesSources: this.assignment.kind === 'stream',
+      allowsEarly: () => !insistsOnSync(this.stream.config),
       areAll: (members) => this.areAll(members),
       transport: isOnly ? this.quietUntilSnapshot(transport) : transport,
     };

@@ -19,6 +19,8 @@ export interface RaftGroupRules {
   readonly notesSources?: boolean;
   /** Whether these are all who are to hear the leader: a learner knows of it only by real heartbeats. */
   readonly areAll?: (members: readonly PeerId[]) => boolean;
+  /** Whether it may acknowledge before a sync, if the server has `durability: replicated`. Missing: never. */
+  readonly allowsEarly?: () => boolean;
   /** Whom a leader hands over to if it can. Leaf nodes do not lead the meta group. */
   readonly mayLead?: (peer: PeerId) => boolean;
   /** Instead of that of the system account. */

@@ -26,6 +26,8 @@ import { ApplyQueue } from './apply-queue.ts';
 import { CatchUps } from './catch-ups.ts';
 import { CommitPace } from './commit-pace.ts';
 import type { CopySources } from './copy-sources.ts';
+import type { EarlyDurability } from './early-durability.ts';
+import { EarlyMember } from './early-member.ts';
 import { FormerLog } from './former-log.ts';
 import type { GroupBudgets } from './group-budgets.ts';
 import type { RaftGroupRules } from './group-rules.ts';
@@ -54,6 +56,7 @@ export interface RaftGroupHost {
   readonly stalls: StallLog;
   readonly snapshotTurns: SnapshotTurns;
   readonly heartbeats: SharedHeartbeats | undefined;
+  readonly early?: EarlyDurability | undefined;
   onClosed(group: RaftGroup): void;
 }
 
@@ -114,6 +117,9 @@ export class RaftGroup implements Sleeper {
   /** The leader that was found to contradict this member. */
   private contradicted: PeerId | undefined;
   private readonly pace: CommitPace;
+  private readonly early: EarlyMember | undefined;
+  /** The start found that it had confirmed entries before a sync, and could not get them back. */
+  private lacksEarlyEntries: boolean;
   /** The reasons not to lead, and whether each allows it to be a caretaker. */
   private readonly abstains = new Map<string, boolean>();
   /** The last entry with ops that an earlier run of this server may have applied. */
@@ -140,6 +146,8 @@ export class RaftGroup implements Sleeper {
       notify: () => this.act((core, nowMs) => core.tick(nowMs)),
       flush: () => this.flush(),
     });
+    this.early = this.makeEarlyMember();
+    this.lacksEarlyEntries = found.early !== undefined;
     this.recoverThrough = this.core.commitIndex;
     this.formerIndex = lastOpIndex(found);
     // Out of step with the other groups.
@@ -175,6 +183,24 @@ export class RaftGroup implements Sleeper {
     this.snapshots.index = found.snapshot?.index ?? 0;
     if (found.snapshot !== undefined) this.queue.install(found.snapshot);
     for (const entry of found.log) this.queue.hold(entry);
+  }
+
+  private makeEarlyMember(): EarlyMember | undefined {
+    const { early: shared, writes, clock, timers, scheduler } = this.host;
+    const { allowsEarly: isAllowed, inMemory } = this.rules;
+    if (shared === undefined || isAllowed === undefined || inMemory === true) return undefined;
+    return new EarlyMember({
+      shared,
+      writes,
+      clock,
+      timers,
+      scheduler,
+      isAllowed,
+      core: this.core,
+      act: (run) => this.act(run),
+      send: (outgoing) => this.send(outgoing),
+      whenStored: (outgoing) => this.whenStored(outgoing),
+    });
   }
 
   /** From now on it hears its peers, and its machine is called. */
@@ -396,28 +422,48 @@ export class RaftGroup implements Sleeper {
     const { effects } = core;
     const { leads, applyThrough } = effects;
     const isChanged = this.knownMembers !== core.members || this.knownLeader !== core.leader;
-    const isWritten = this.write();
+    const request = this.early?.beginStep(this.knownMembers !== core.members);
+    const isWritten = this.write(request !== undefined);
     const atOnce = effects.atOnce.splice(0);
     const onceStored = effects.onceStored.splice(0);
     const catchUp = effects.catchUp.splice(0);
     effects.clear();
     this.knownLeader = core.leader;
     this.hadLeader ||= core.leader !== '';
-    for (const outgoing of atOnce) link.send(outgoing);
-    if (isWritten || (onceStored.length > 0 && this.unstored > 0)) this.whenStored(onceStored);
+    for (const outgoing of atOnce) link.send(this.askingEarly(outgoing));
+    if (request !== undefined) this.early!.confirm(onceStored, request);
+    else if (isWritten || (onceStored.length > 0 && this.hasUnstored)) this.whenStored(onceStored);
     else for (const outgoing of onceStored) this.send(outgoing);
     this.catchUps.serve(catchUp);
     if (core.role === 'leader' && core.dueMs <= nowMs) this.askFlush();
     else this.host.alarms.set(this);
     if (leads !== undefined) this.setLeads(leads);
     if (applyThrough > 0) this.queue.applyThrough(applyThrough);
+    if (this.lacksEarlyEntries && !core.isInDoubt) this.onDoubtEnded();
     if (isChanged) this.machine.onChange?.();
+    this.early?.onStep();
     this.machine.onStep?.();
     this.changes.notify();
   }
 
+  private askingEarly(outgoing: Outgoing): Outgoing {
+    const isEntry = outgoing.to === targets.everyone && outgoing.message.kind === 'appendEntry';
+    const early = isEntry ? this.early?.request : undefined;
+    return early === undefined ? outgoing : { ...outgoing, early };
+  }
+
+  private get hasUnstored(): boolean {
+    return this.unstored > 0 || this.early?.hasUnsynced === true;
+  }
+
+  private onDoubtEnded(): void {
+    this.lacksEarlyEntries = false;
+    if (this.core.isElectedInDoubt)
+      this.host.early?.reportPossibleLoss(this.name, this.host.clock.nowMs());
+  }
+
   /** Stages what the core wants stored. False: nothing that anybody has to wait for. */
-  private write(): boolean {
+  private write(isEarly: boolean): boolean {
     const { core, files, queue } = this;
     const { truncateTo, hardState, install, append, applyThrough } = core.effects;
     invariant(applyThrough <= core.lastIndex, 'only what the log has is committed');
@@ -440,17 +486,25 @@ export class RaftGroup implements Sleeper {
       this.snapshots.index = install.index;
     }
     for (const entry of append) {
-      files.log.append(entry.previousIndex + 1, entry.encoded ?? encodeAppendEntry(entry));
+      const bytes = entry.encoded ?? encodeAppendEntry(entry);
+      files.log.append(entry.previousIndex + 1, bytes, isEarly);
+      if (isEarly) this.early!.add(files.seal(bytes));
       queue.hold(entry);
     }
     if (this.knownMembers !== core.members) files.savePeers(core.members);
     this.knownMembers = core.members;
-    files.saveMarks({ isJoining: core.isJoining, isInDoubt: core.isInDoubt });
+    this.saveMarks();
+    this.early?.endStep();
     // Before anything that follows from it: a start knows of every stream that it finds.
     if (applyThrough > 0 && !this.rules.isManaged) files.saveCommit(applyThrough);
     if ((applyThrough > 0 || hardState !== undefined) && this.rules.inMemory !== true)
       this.host.ledger.note(this.name, core);
     return truncateTo >= 0 || (hardState ?? install) !== undefined || append.length > 0;
+  }
+
+  private saveMarks(): void {
+    const { isJoining, isInDoubt } = this.core;
+    this.files.saveMarks({ isJoining, isInDoubt, early: this.early?.mark });
   }
 
   private whenStored(outgoing: readonly Outgoing[]): void {
@@ -547,6 +601,9 @@ export class RaftGroup implements Sleeper {
   }
 
   private cease(): void {
+    const hadEra = this.early?.mark !== undefined;
+    this.early?.close();
+    if (hadEra) this.saveMarks();
     this.setLeads(false);
     this.snapshots.close();
     this.catchUps.close();

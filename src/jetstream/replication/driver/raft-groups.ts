@@ -7,6 +7,7 @@ import { storeNames } from '../../../store/format/meta-files.ts';
 import { PromiseLedger } from '../../../store/raft/promise-ledger.ts';
 import { StagedWrites } from '../../../store/raft/staged-writes.ts';
 import { CopySources } from './copy-sources.ts';
+import { EarlyDurability, type EarlySetting } from './early-durability.ts';
 import type { FormerLog } from './former-log.ts';
 import { GroupBudgets } from './group-budgets.ts';
 import type { RaftGroupRules } from './group-rules.ts';
@@ -19,6 +20,7 @@ import {
 import { RaftAlarms } from './raft-alarms.ts';
 import { RaftGroup, type RaftGroupHost } from './raft-group.ts';
 import type { RaftTransport } from './raft-transport.ts';
+import { hasEarlyLog, recoverEarlyEntries } from './recover-early-entries.ts';
 import { withFirstSnapshot } from './restored-group.ts';
 import { SharedHeartbeats } from './shared-heartbeats.ts';
 import { SnapshotTurns } from './snapshot-turns.ts';
@@ -31,6 +33,8 @@ export interface RaftGroupsParts extends GroupStore {
   readonly transport: RaftTransport;
   /** In the system account. Without it every group sends its own heartbeats. */
   readonly system?: InternalClient;
+  /** Undefined: this machine cannot have `durability: replicated`. */
+  readonly earlySetting?: EarlySetting | undefined;
 }
 
 export const metaGroupName = storeNames.metaGroup;
@@ -45,6 +49,7 @@ export class RaftGroups {
   /** By name. */
   readonly all = new Map<string, RaftGroup>();
   readonly stalls: StallLog;
+  readonly early: EarlyDurability | undefined;
   private isLeaving = false;
 
   constructor(parts: RaftGroupsParts) {
@@ -52,8 +57,13 @@ export class RaftGroups {
     const { self, clock, timers, scheduler, committer, system } = parts;
     this.stalls = new StallLog(clock, parts.logger);
     const writes = new StagedWrites(committer, timers);
+    const directory = `${parts.storeDir}/${parts.accountName}`;
+    this.early =
+      parts.earlySetting &&
+      new EarlyDurability(parts.earlySetting, { ...parts, writes, directory });
     this.host = {
       ...parts,
+      early: this.early,
       stalls: this.stalls,
       budgets: new GroupBudgets(),
       alarms: new RaftAlarms(clock, timers),
@@ -75,6 +85,17 @@ export class RaftGroups {
     return this.parts.self;
   }
 
+  /** Call it before any group is opened. It never rejects. */
+  async recover(): Promise<void> {
+    const { parts } = this;
+    if (hasEarlyLog(parts)) await recoverEarlyEntries(parts, parts.earlySetting?.boot);
+  }
+
+  /** Syncs the entries that were confirmed early, without waiting for the next background sync. */
+  syncNow(): void {
+    if (this.early?.setting.isOn() === true) this.host.writes.hurry();
+  }
+
   /** Opens a group, or makes its files. It does nothing before `start`. Rejects with the error of the disk. */
   async open(rules: RaftGroupRules, machine: StateMachine): Promise<RaftGroup> {
     const { name } = rules;
@@ -91,6 +112,12 @@ export class RaftGroups {
       this.parts.logger.error(
         `Raft group ${name} has lost entries or a vote that this server confirmed. Keep the other servers running ` +
           'until this server has caught up. Until then, the group elects a leader only with a majority of the other servers, or with the votes of all servers',
+      );
+    }
+    if (found.early !== undefined) {
+      this.parts.logger.warn(
+        `Raft group ${name} may lack entries that this server confirmed and had not synced yet. Keep the other servers running ` +
+          'until this server has caught up',
       );
     }
     const sources = await this.openSources(rules, host.writes);
@@ -134,6 +161,7 @@ export class RaftGroups {
     this.host.alarms.close();
     this.host.snapshotTurns.close();
     await this.parts.committer.settled().catch(() => {});
+    await this.early?.log.close();
     this.host.writes.close();
     this.metaHost.writes.close();
   }

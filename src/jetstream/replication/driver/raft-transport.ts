@@ -7,6 +7,7 @@
  * | `$NRG.P.<group>` | the leader: what a follower wants proposed |
  * | `$NRG.R.<us>.<group's number>` | answers to votes and append entries |
  * | `$NRG.R.<us>.<number>-<round>` | answers to the heartbeat of a round (raft/read-rounds.ts) |
+ * | either of these two with `+` or `=` at its end | the same, but members are to confirm early, instead of a sync or beside one (raft/early-commit.ts) |
  * | `$NRG.CR.<us>.<number>.<catch-up>` | what a member lacks, from the leader |
  * | `$NRG.CP.<us>.<number>.<catch-up>` | how far that member is, to the leader |
  *
@@ -17,7 +18,13 @@ import { countOf } from '../../../base/foreign-json.ts';
 import type { InternalClient } from '../../../deliver/internal-client.ts';
 import type { Random } from '../../../platform/clock.ts';
 import { decodeAppendEntry, encodeAppendEntry } from '../../../raft/append-entry.ts';
-import { type Incoming, type Outgoing, type RaftMessage, targets } from '../../../raft/effects.ts';
+import {
+  type EarlyRequest,
+  type Incoming,
+  type Outgoing,
+  type RaftMessage,
+  targets,
+} from '../../../raft/effects.ts';
 import {
   decodeAppendEntryResponse,
   decodeVoteRequest,
@@ -53,6 +60,15 @@ type Receive = (incoming: Incoming) => void;
 /** An answer to a request for votes is shorter than all others. */
 const voteResponseBytes = 17;
 
+const earlySuffixes = { 'instead of a sync': '+', 'beside a sync': '=' } as const;
+
+/** What the leader that has given this reply subject asks for. */
+export function earlyRequestIn(reply: string): EarlyRequest | undefined {
+  const last = reply[reply.length - 1];
+  if (last === earlySuffixes['instead of a sync']) return 'instead of a sync';
+  return last === earlySuffixes['beside a sync'] ? 'beside a sync' : undefined;
+}
+
 export class SubjectTransport implements RaftTransport {
   private readonly client: InternalClient;
   private readonly inbox: string;
@@ -73,7 +89,9 @@ export class SubjectTransport implements RaftTransport {
 
   private on(subject: string, decode: (bytes: Buffer) => RaftMessage): void {
     this.subscribe(subject, decode, (heard) => {
-      const [, , , number = '', catchUp = '0'] = heard.split('.');
+      const [, , , number = '', catchUp = '0'] = (
+        earlyRequestIn(heard) ? heard.slice(0, -1) : heard
+      ).split('.');
       const dash = number.indexOf('-');
       if (dash < 0) return { receive: this.groups.get(number), inbox: Number(catchUp) };
       const round = countOf(Number(number.slice(dash + 1)));
@@ -126,11 +144,13 @@ export class SubjectTransport implements RaftTransport {
     };
   }
 
-  private send(group: string, number: string, { to, message, inbox, round }: Outgoing): void {
+  private send(group: string, number: string, outgoing: Outgoing): void {
+    const { to, message, inbox, round } = outgoing;
     const kind = message.kind === 'voteRequest' ? 'V' : 'AE';
     const subject = to === targets.everyone ? `$NRG.${kind}.${group}` : to;
     const reply = this.replyTo(message, round === undefined ? number : `${number}-${round}`, inbox);
-    if (subject !== '') this.client.publishForRaft(subject, encode(message), reply);
+    const suffix = outgoing.early === undefined ? '' : earlySuffixes[outgoing.early];
+    if (subject !== '') this.client.publishForRaft(subject, encode(message), reply + suffix);
   }
 
   /** Votes and what does not want to be answered have none. */

@@ -1,0 +1,100 @@
+/**
+ * After a crash of the process, the early log (store/raft/early-log.ts) has entries that were confirmed and are not in the
+ * journal. A start adds them to their logs and syncs them, before any group runs. Then their members are not in doubt any
+ * more. After a reboot nothing is done here, so the members stay in doubt.
+ */
+import { errorText } from '../../../base/error-text.ts';
+import { readIfThere } from '../../../platform/files/read-if-there.ts';
+import { decodeAppendEntry } from '../../../raft/append-entry.ts';
+import { StoreFormatError } from '../../../store/format/format-error.ts';
+import { storeNames } from '../../../store/format/meta-files.ts';
+import {
+  decodeEarlyFiles,
+  decodeEra,
+  type EarlyEntries,
+  earlyFileNames,
+} from '../../../store/raft/early-format.ts';
+import { removeEarlyFiles } from '../../../store/raft/early-log.ts';
+import { type FoundGroup, type GroupFiles, readMarks } from '../../../store/raft/group-files.ts';
+import { StagedWrites } from '../../../store/raft/staged-writes.ts';
+import { type GroupStore, groupQuarantine, openGroupFiles } from './open-group-files.ts';
+
+/** Whether the last server that used the store has left an early log. */
+export function hasEarlyLog({ disk, storeDir, accountName }: GroupStore): boolean {
+  return earlyFileNames.some((name) => disk.existsSync(`${storeDir}/${accountName}/${name}`));
+}
+
+/** It never rejects: a member that cannot be recovered stays in doubt. */
+export async function recoverEarlyEntries(
+  store: GroupStore,
+  boot: string | undefined,
+): Promise<void> {
+  const directory = `${store.storeDir}/${store.accountName}`;
+  const writes = new StagedWrites(store.committer, store.timers);
+  try {
+    await recoverGroups(store, directory, boot, writes);
+    await writes.settled();
+    await removeEarlyFiles(store.disk, directory);
+  } catch (error) {
+    store.logger.error(
+      `JetStream cannot recover the entries that were not synced before the crash: ${errorText(error)}. The other servers have to supply them`,
+    );
+  } finally {
+    writes.close();
+  }
+}
+
+async function recoverGroups(
+  store: GroupStore,
+  directory: string,
+  boot: string | undefined,
+  writes: StagedWrites,
+): Promise<void> {
+  const { disk } = store;
+  const files: (Buffer | undefined)[] = [];
+  for (const name of earlyFileNames) files.push(await readIfThere(disk, `${directory}/${name}`));
+  const byRun = new Map<string, EarlyEntries>();
+  const folder = `${directory}/${storeNames.groups}`;
+  for (const name of await disk.readdir(folder)) {
+    if ((await disk.stat(`${folder}/${name}`))?.isDirectory !== true) continue;
+    const { early } = await readMarks(disk, `${folder}/${name}`);
+    const era = early === undefined ? undefined : decodeEra(early);
+    if (era === undefined || era.boot !== boot) continue;
+    const { entries, isComplete } = byRun.get(era.run) ?? decodeEarlyFiles(era.run, files);
+    byRun.set(era.run, { entries, isComplete });
+    const group = await openGroupFiles(store, { name, inMemory: false, writes });
+    if (group.found.isDamaged) {
+      store.logger.error(
+        `Raft group ${name} has a damaged log or snapshot, which is kept in ${groupQuarantine(store, name)}: the group will be repaired from its peers`,
+      );
+      continue;
+    }
+    const isAppended = appendMissing(group.files, group.found, entries.get(era.number) ?? []);
+    if (isAppended && isComplete) group.files.saveMarks({ isJoining: false, isInDoubt: false });
+  }
+}
+
+/** Entries behind a gap were never confirmed. False: the entries cannot be decrypted. */
+function appendMissing(files: GroupFiles, found: FoundGroup, sealed: readonly Buffer[]): boolean {
+  let plain: Buffer[];
+  try {
+    plain = sealed.map((bytes) => files.unseal(bytes));
+  } catch (error) {
+    if (error instanceof StoreFormatError) return false;
+    throw error;
+  }
+  const entries = plain.map((bytes) => ({ bytes, entry: decodeAppendEntry(bytes) }));
+  const byPrevious = new Map(entries.map((one) => [one.entry.previousIndex, one]));
+  let index = (found.snapshot?.index ?? 0) + found.log.length;
+  let term = found.log.at(-1)?.term ?? found.snapshot?.term ?? 0;
+  for (
+    let next = byPrevious.get(index);
+    next?.entry.previousTerm === term;
+    next = byPrevious.get(index)
+  ) {
+    // The log takes over the memory of an entry, so it gets a copy.
+    files.log.append(++index, Buffer.from(next.bytes));
+    term = next.entry.term;
+  }
+  return true;
+}

@@ -1,0 +1,217 @@
+/**
+ * With `durability: replicated`, a member confirms an entry as soon as the operating system has it. The early log is where
+ * the system has it until the journal does: two files that are never synced, and are read only after a crash of the process.
+ * The entries are also staged for the journal as always, but nobody waits for that, and it happens ten times a second.
+ *
+ * So the journal and all other files stay as they are by default, and a sync never holds up an early write. One file is
+ * written until the journal has everything that is in the other, which is then written over.
+ */
+import { errorText } from '../../base/error-text.ts';
+import type { Random, Scheduler, Timer, Timers } from '../../platform/clock.ts';
+import type { Disk, FileHandle } from '../../platform/disk.ts';
+import { removeIfThere } from '../../platform/files/read-if-there.ts';
+import type { Logger } from '../../platform/logger.ts';
+import { writeAll } from '../commit/write-all.ts';
+import { filePermissions } from '../file/store-parts.ts';
+import { type Era, earlyFileNames, endBytes, FrameBuilder } from './early-format.ts';
+import type { StagedWrites } from './staged-writes.ts';
+
+/** Tests lower the sizes. */
+export const earlyLimits = {
+  syncMs: 100,
+  /** A smaller file is not left for the other one. */
+  bytesMin: 256 << 10,
+  /** With so much, the journal is asked to take it without waiting for the timer. */
+  bytesBeforeSync: 4 << 20,
+  /** With so much, nothing more is written to a file, and members wait for the journal. */
+  bytesMax: 32 << 20,
+};
+const reopenMs = 5000;
+
+export interface EarlyLogParts {
+  readonly disk: Disk;
+  readonly timers: Timers;
+  readonly scheduler: Scheduler;
+  readonly random: Random;
+  readonly logger: Logger;
+  readonly writes: StagedWrites;
+  /** Absolute. */
+  readonly directory: string;
+  readonly boot: string;
+}
+
+interface EarlyFile {
+  readonly handle: FileHandle;
+  /** Where its empty frame is. */
+  end: number;
+  /** The journal has all its entries when so many staged writes are stored. */
+  needs: number;
+}
+
+interface OpenLog {
+  readonly run: string;
+  readonly frames: FrameBuilder;
+  current: EarlyFile;
+  other: EarlyFile;
+}
+
+export class EarlyLog {
+  private readonly parts: EarlyLogParts;
+  private log: OpenLog | undefined;
+  private state: 'unopened' | 'opening' | 'open' | 'closed' = 'unopened';
+  /** What the disk is doing for it. It never rejects. */
+  private underWay: Promise<void> | undefined;
+  private eras = 0;
+  private waiting: (() => void)[] = [];
+  private isFlushAsked = false;
+  private timer: Timer | undefined;
+  /** Nothing is confirmed early before so many staged writes are stored. */
+  private blockedUntil = 0;
+  /** The staged writes that the last background sync was to store. */
+  private lastDue = 0;
+
+  constructor(parts: EarlyLogParts) {
+    this.parts = parts;
+  }
+
+  /** Whether it takes entries. The first call begins to make its files. */
+  open(): boolean {
+    if (this.state !== 'unopened') return this.state === 'open';
+    this.state = 'opening';
+    this.track(this.makeFiles());
+    return false;
+  }
+
+  private async makeFiles(): Promise<void> {
+    const { disk, directory, random, logger, timers } = this.parts;
+    const run = random.bytes(8).toString('hex');
+    const frames = new FrameBuilder(run);
+    const files: EarlyFile[] = [];
+    try {
+      for (const name of earlyFileNames) {
+        const handle = await disk.open(`${directory}/${name}`, 'w', filePermissions);
+        files.push({ handle, end: 0, needs: 0 });
+        await writeAll(handle, frames.end, 0);
+      }
+    } catch (error) {
+      for (const { handle } of files) await handle.close().catch(() => {});
+      logger.warn(
+        `JetStream syncs before it acknowledges, because it cannot write to ${directory}: ${errorText(error)}`,
+      );
+      if (this.state !== 'closed') this.timer = timers.after(reopenMs, () => this.allowOpening());
+      return;
+    }
+    this.log = { run, frames, current: files[0]!, other: files[1]! };
+    if (this.state === 'opening') this.state = 'open';
+  }
+
+  private allowOpening(): void {
+    this.timer = undefined;
+    this.state = 'unopened';
+  }
+
+  /** This and `add` need an open log. */
+  newEra(): Era {
+    return { boot: this.parts.boot, run: this.log!.run, number: ++this.eras };
+  }
+
+  /** Call it after the entry is staged for the journal. The bytes are copied. */
+  add(era: Era, entry: Buffer): void {
+    this.log!.frames.add(era.number, entry);
+    this.timer ??= this.parts.timers.after(earlyLimits.syncMs, this.onSyncDue);
+  }
+
+  /** Calls back when all that was added is written, or could not be. `hasEverything` says which. */
+  whenWritten(done: () => void): void {
+    this.waiting.push(done);
+    this.askFlush();
+  }
+
+  /** Whatever was written is in these files or in the journal, and the journal is not far behind. */
+  get hasEverything(): boolean {
+    const { writes } = this.parts;
+    return writes.storedCount >= this.blockedUntil && writes.error === undefined;
+  }
+
+  /** A sync that has not ended when the next one is due stops early confirmations, which limits what a power failure can take. */
+  private readonly onSyncDue = (): void => {
+    const { writes } = this.parts;
+    this.timer = undefined;
+    this.blockedUntil = Math.max(this.blockedUntil, this.lastDue);
+    this.lastDue = writes.addedCount;
+    writes.hurry();
+  };
+
+  private askFlush(): void {
+    if (this.isFlushAsked || this.underWay !== undefined || this.waiting.length === 0) return;
+    this.isFlushAsked = true;
+    this.parts.scheduler.endOfTurn(this.flush);
+  }
+
+  private readonly flush = (): void => {
+    const { log, waiting } = this;
+    this.isFlushAsked = false;
+    this.waiting = [];
+    if (log === undefined || this.state === 'closed') return;
+    const written = log.frames.isEmpty ? undefined : this.write(log, log.frames.take());
+    const callBack = (): void => {
+      for (const done of waiting) done();
+    };
+    if (written === undefined) callBack();
+    else this.track(written.then(callBack));
+  };
+
+  /** Undefined: it is over already. It never rejects. */
+  private write(log: OpenLog, bytes: Buffer): Promise<void> | undefined {
+    const { writes } = this.parts;
+    if (log.current.end >= earlyLimits.bytesMin && log.other.needs <= writes.storedCount) {
+      [log.current, log.other] = [log.other, log.current];
+      log.current.end = 0;
+    }
+    const file = log.current;
+    const position = file.end;
+    if (position >= earlyLimits.bytesBeforeSync) writes.hurry();
+    if (position + bytes.length > earlyLimits.bytesMax) return void this.block();
+    file.needs = writes.addedCount;
+    const advance = (): void => {
+      file.end = position + bytes.length - endBytes;
+    };
+    try {
+      if (file.handle.writeNow?.(bytes, position) === bytes.length) return void advance();
+    } catch {
+      return void this.block();
+    }
+    return writeAll(file.handle, Buffer.from(bytes), position).then(advance, () => this.block());
+  }
+
+  /** Some entries are not in the files. */
+  private block(): void {
+    this.blockedUntil = this.parts.writes.addedCount;
+  }
+
+  private track(work: Promise<void>): void {
+    this.underWay = work.finally(() => {
+      this.underWay = undefined;
+      this.askFlush();
+    });
+  }
+
+  /** The files stay for the next start unless everything that was staged is stored. */
+  async close(): Promise<void> {
+    const { disk, directory, writes } = this.parts;
+    const hasFiles = this.state !== 'unopened';
+    this.state = 'closed';
+    this.timer?.clear();
+    if (!hasFiles) return;
+    await this.underWay;
+    for (const file of [this.log?.current, this.log?.other])
+      await file?.handle.close().catch(() => {});
+    if (writes.storedCount === writes.addedCount) await removeEarlyFiles(disk, directory);
+  }
+}
+
+/** It never rejects. Files that stay do no harm, because no member names their run any more. */
+export async function removeEarlyFiles(disk: Disk, directory: string): Promise<void> {
+  for (const name of earlyFileNames)
+    await removeIfThere(disk, `${directory}/${name}`).catch(() => {});
+}

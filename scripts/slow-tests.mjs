@@ -36,6 +36,8 @@ export const slowTests = [
   'crash/crash.test.ts',
   'crash/sim-crash.test.ts',
   'sim/replication/interest.test.ts',
+  'sim/replication/durability.test.ts',
+  'test/replication/durability.test.ts',
   'sim/replication/safeguards.test.ts',
   'replication/damage-whole.test.ts',
   'replication/damage-one-away.test.ts',

@@ -170,6 +170,8 @@ export interface JetStreamConfig {
   maxFile?: number | string;
   /** A duration: acknowledge before syncing, and sync so often. By default nothing is acknowledged before it is synced. */
   syncInterval?: string;
+  /** In a cluster, `replicated` also acknowledges what all replicas have written and not yet synced. By default `synced`. */
+  durability?: 'synced' | 'replicated';
   domain?: string;
   /** Refuse API requests with unknown fields: the default. */
   strict?: boolean;

@@ -234,9 +234,9 @@ async function keepEvidence({ nodes }: ProcessJsCluster): Promise<void> {
   say(`logs and stores are kept in ${folder}`);
 }
 
-async function soak(t: Cleanup, references: number): Promise<number> {
+async function soak(t: Cleanup, references: number, jetstream: string): Promise<number> {
   const kinds = [0, 1, 2].map((index) => (index < references ? 'nats-server' : kind));
-  const cluster = await ProcessJsCluster.prepare(t, kinds);
+  const cluster = await ProcessJsCluster.prepare(t, kinds, { jetstream });
   const partitions = await (isInOwnNamespace() ? namespacePartitions : proxyPartitions)(
     t,
     cluster.nodes,
@@ -275,13 +275,14 @@ async function soak(t: Cleanup, references: number): Promise<number> {
   return 1;
 }
 
-/** `references`: so many of the servers are nats-server. Ends the process. */
-export async function soakReplication(references: number): Promise<never> {
+/** `references`: so many of the servers are nats-server. `jetstream`: more configuration. Ends the process. */
+export async function soakReplication(references: number, jetstream = ''): Promise<never> {
   const cleanups: (() => unknown)[] = [];
   const inner = isInOwnNamespace() || process.env.SOAK_PROXIES ? undefined : runInOwnNamespace();
   try {
     process.exitCode =
-      inner ?? (await soak({ after: (cleanup) => void cleanups.push(cleanup) }, references));
+      inner ??
+      (await soak({ after: (cleanup) => void cleanups.push(cleanup) }, references, jetstream));
   } finally {
     for (const cleanup of cleanups) await cleanup();
   }

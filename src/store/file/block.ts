@@ -10,8 +10,10 @@
  * The table of segments covers the plain bytes up to `tableEnd`: for each its offset and a sequence that no
  * message before it has reached. It is complete for what this process wrote, and grows with reading otherwise.
  */
+
 import { HighwayKey } from '../../codec/highway-hash.ts';
 import type { CommitFile } from '../committer.ts';
+import type { Pieces } from '../format/compressed-pieces.ts';
 import { SequenceSet } from '../format/sequence-set.ts';
 import type { BlockCipher } from './block-cipher.ts';
 import type { BlockIndex } from './block-index/block-index.ts';
@@ -48,6 +50,8 @@ export class Block {
   appliedSize = 0;
   /** Bytes of the file, when they differ from `size`: it is compressed. */
   fileSize = -1;
+  /** Of a compressed block, where that is known. It is forgotten with the table of segments. */
+  pieces: Pieces | undefined = undefined;
   /** Tombstones in it that name messages of older blocks, staged ones included; -1: unknown. */
   tombstones = 0;
   cipher: BlockCipher | undefined = undefined;
@@ -274,6 +278,7 @@ export class Block {
     this.floors.length = 0;
     this.segments.length = 0;
     this.singles = undefined;
+    this.pieces = undefined;
     this.tableEnd = 0;
     this.tableLast = 0;
     this.isTableFromIndex = false;

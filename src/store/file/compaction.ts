@@ -14,6 +14,7 @@
 import { invariant } from '../../base/invariant.ts';
 import { encodeS2Block } from '../../codec/s2-block.ts';
 import { compressBlockInSteps, isCompressedBlock } from '../format/block-compression.ts';
+import { findPieces, type Pieces } from '../format/compressed-pieces.ts';
 import { storeSizes } from '../sizes.ts';
 import type { Block } from './block.ts';
 import type { Indexer } from './block-index/indexer.ts';
@@ -60,6 +61,12 @@ interface Attempts {
 const noAttempts: Readonly<Attempts> = {};
 
 type Life = Pick<BlockLife, 'keepPosition' | 'onEmptied'>;
+
+interface EncodedBlock {
+  readonly file: Buffer;
+  readonly compressed: boolean;
+  readonly pieces: Pieces | undefined;
+}
 
 export class Compaction {
   private readonly core: StoreCore;
@@ -275,10 +282,7 @@ export class Compaction {
 
   // ---- the file ----
 
-  private async encode(
-    block: Block,
-    made: Rewritten,
-  ): Promise<{ file: Buffer; compressed: boolean }> {
+  private async encode(block: Block, made: Rewritten): Promise<EncodedBlock> {
     const plain = Buffer.concat(made.chunks);
     let file: Buffer = plain;
     if (this.core.config.compression === 's2') {
@@ -286,13 +290,14 @@ export class Compaction {
       if (packed.length < plain.length) file = packed;
     }
     const compressed = file !== plain;
+    const pieces = compressed ? findPieces(file) : undefined;
     if (block.cipher !== undefined) {
       for (let at = 0; at < file.length; at += encryptStep) {
         block.cipher.apply(file.subarray(at, Math.min(file.length, at + encryptStep)), at);
         await this.core.turns.next();
       }
     }
-    return { file, compressed };
+    return { file, compressed, pieces };
   }
 
   private async compress(plain: Buffer): Promise<Buffer> {
@@ -347,11 +352,7 @@ export class Compaction {
     }
   }
 
-  private install(
-    block: Block,
-    made: Rewritten,
-    { file, compressed }: { readonly file: Buffer; readonly compressed: boolean },
-  ): void {
+  private install(block: Block, made: Rewritten, { file, compressed, pieces }: EncodedBlock): void {
     this.core.cache.dropSegments(block);
     block.forgetTable();
     for (let i = 0; i < made.starts.length; i++) {
@@ -362,6 +363,7 @@ export class Compaction {
     block.tableEnd = made.size;
     block.tableLast = made.lastSequence;
     block.fileSize = compressed ? file.length : -1;
+    block.pieces = pieces;
     block.tombstones = made.tombstones;
     this.core.changes++;
     if (block.msgs === 0 || made.lastSequence >= block.lastSequence) return;

@@ -2,12 +2,14 @@
  * Loads segments of blocks from disk into the cache. For blocks that this process has written it is known where
  * segments begin. For other blocks their index says so, or it is found by reading from the front.
  *
- * Compressed blocks are read as a whole and then divided into segments. Everything is checked: segments know the
+ * Of a compressed block only the pieces around a segment are decoded, if its index or an earlier read says where they are.
+ * Otherwise it is read as a whole and then divided into segments. Everything is checked: segments know the
  * ranges of unreadable records, and the store is notified.
  */
 
 import { checkRecord, type HighwayKey } from '../../codec/highway-hash.ts';
 import { isCompressedBlock } from '../format/block-compression.ts';
+import { decodePieces, findPieces, piecesFor } from '../format/compressed-pieces.ts';
 import { storeSizes } from '../sizes.ts';
 import type { Block } from './block.ts';
 import { decodeBlockFile } from './block-file.ts';
@@ -16,6 +18,8 @@ import { Segment } from './segment.ts';
 import type { StoreCore } from './store-core.ts';
 
 const triesMax = 1000;
+/** Somebody who reads a compressed block in order gets so many segments at once, because neighbours share a piece. */
+const decodedAhead = 8;
 
 export interface LoaderHost {
   /** Some bytes of the segment are no records. */
@@ -119,7 +123,10 @@ export class Loader {
     if (block.segments[index] !== undefined || index >= block.starts.length) return;
     const start = block.starts[index] as number;
     const floor = (block.floors[index] as number) - 1;
-    if (block.fileSize >= 0) return this.loadCompressed(block);
+    if (block.fileSize >= 0) {
+      if (!(await this.loadFromPieces(block, index))) await this.loadCompressed(block);
+      return;
+    }
     const length = block.segmentEnd(index) - start;
     const bytes = await this.readRecords(block, start, length);
     if (block.segments[index] !== undefined) return;
@@ -207,6 +214,31 @@ export class Loader {
     return block.size - start;
   }
 
+  /** False: the whole file has to be decoded, which also reports any damage. */
+  private async loadFromPieces(block: Block, index: number): Promise<boolean> {
+    const { pieces, starts, floors, segments } = block;
+    if (pieces === undefined) return false;
+    const room = Math.max(1, Math.floor(this.core.cache.bytesMax / storeSizes.segmentBytes / 16));
+    const ahead = segments[index - 1] === undefined ? 1 : Math.min(decodedAhead, room);
+    const last = Math.min(index + ahead, starts.length) - 1;
+    const range = piecesFor(pieces, starts[index]!, block.segmentEnd(last));
+    const position = pieces.positions[range.first]!;
+    const bytes = await this.readRecords(block, position, pieces.positions[range.end]! - position);
+    const plain = decodePieces(pieces, range, bytes);
+    if (plain === undefined) return false;
+    const offset = pieces.starts[range.first]!;
+    // The wanted one comes last, so that the others cannot push it out of the cache.
+    for (let i = last; i >= index; i--) {
+      if (segments[i] !== undefined) continue;
+      const own = this.core.cache.allocate(block.segmentEnd(i) - starts[i]!);
+      plain.copy(own, 0, starts[i]! - offset, block.segmentEnd(i) - offset);
+      const segment = this.segmentOf(block, starts[i]!, own, floors[i]! - 1);
+      if (segment.used < own.length || segment.bad !== undefined) return false;
+      this.put(block, i, segment);
+    }
+    return true;
+  }
+
   /** Decodes the whole file; all its segments become resident. */
   private async loadCompressed(block: Block): Promise<void> {
     const { generation } = block;
@@ -218,7 +250,8 @@ export class Loader {
     block.size = plain.length;
     block.appliedSize = plain.length;
     this.cutIntoSegments(block, plain);
-    if (!complete) this.host.onCutBlock(block);
+    if (complete) block.pieces = findPieces(file);
+    else this.host.onCutBlock(block);
   }
 
   private cutIntoSegments(block: Block, plain: Buffer): void {

@@ -213,7 +213,7 @@ export class Staging {
     return 'ok';
   }
 
-  /** One record of a plain block costs less to read than its index. In a compressed block it costs the whole block. */
+  /** One record of a plain block costs less to read than its index. In a compressed block it costs more. */
   private askIndex(sequence: number): ReadResult {
     const { reader } = this;
     const block = reader.coldBlock!;

@@ -1,6 +1,8 @@
 /** What the indexes of blocks save, and the life of their files. That results stay right is shown by store/overlap.test.ts. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { S2StreamDecoder } from '../../../codec/s2-stream.ts';
 import {
   blockBytesMax,
   folder,
@@ -49,6 +51,44 @@ for (const compression of ['none', 's2'] as const) {
       assert.deepEqual(await world.read('d.0.state', 'd.9.state'), sequencesOf(9));
     }));
 }
+
+for (const key of [undefined, 'secret']) {
+  test(`a read decodes only the pieces of a compressed block that it needs, key ${key}`, (t) =>
+    World.run({ config: { compression: 's2' }, key, blockBytes: 4 << 20 }, async (world) => {
+      const next = t.mock.method(S2StreamDecoder.prototype, 'next');
+      const decodedBy = async (read: () => Promise<void>): Promise<number> => {
+        world.coolDown();
+        next.mock.resetCalls();
+        await read();
+        return next.mock.calls.reduce((sum, { result }) => sum + (result?.length ?? 0), 0);
+      };
+      for (const how of [undefined, 'stop', 'kill'] as const) {
+        if (how !== undefined) await world.restart(how);
+        const one = await decodedBy(() => world.store.warm(6000));
+        assert.ok(one > 0 && one <= 3 << 17, `${one} bytes for one message`);
+        const device = await decodedBy(async () =>
+          assert.deepEqual(await world.read('d.7.state'), sequencesOf(7)),
+        );
+        assert.ok(device < 6e6, `${device} bytes for 20 messages`);
+      }
+      assert.equal((await world.read('>')).length, total);
+      assert.deepEqual(world.listener.damage, []);
+    }));
+}
+
+test('a damaged piece of a compressed block is reported when it is read', () =>
+  World.run({ config: { compression: 's2' } }, async (world) => {
+    const { disk } = world.platform;
+    await world.restart('stop', () => {
+      const file = Buffer.from(disk.readFileSync(`${folder}/1.blk`));
+      file[file.length - 100]! ^= 1;
+      disk.writeFileSync(`${folder}/1.blk`, file);
+    });
+    const found = await world.read('>');
+    await world.store.maintain();
+    assert.ok(found.length < total && found.length > total - 150, `${found.length}`);
+    assert.match(world.listener.damage[0]?.file ?? '', /\/1\.blk$/);
+  }));
 
 test('deletes decode no compressed block', () =>
   World.run({ config: { compression: 's2' } }, async (world) => {

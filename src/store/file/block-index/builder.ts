@@ -2,7 +2,9 @@
  * Hot: makes the index of a block (format.ts) from its records. Budget: one hash of each subject, and no allocation for a
  * message.
  */
+
 import { ByteWriter } from '../../format/byte-writer.ts';
+import type { Pieces } from '../../format/compressed-pieces.ts';
 import {
   floorScopeOf,
   floorScopes,
@@ -127,14 +129,26 @@ export class IndexBuilder {
   }
 
   /** Undefined: the block has no message, or its sequences are too far apart for an index. */
-  finish(block: { fileBytes: number; ttls: number; isSynced: boolean }): EncodedIndex | undefined {
+  finish(block: {
+    fileBytes: number;
+    ttls: number;
+    isSynced: boolean;
+    pieces: Pieces | undefined;
+  }): EncodedIndex | undefined {
     const { facts, subjects, ending, starts, floors } = this;
     if (this.rowCount === 0 || facts.lastMessage - facts.firstSequence > spanMax) return undefined;
     facts.fileBytes = block.fileBytes;
     facts.ttls = block.ttls;
     if (!block.isSynced) facts.flags |= blockFlags.mustBeRead;
     const head = new ByteWriter();
-    encodeHead(head, { facts, ending, starts, floors, filter: subjects.filter() });
+    encodeHead(head, {
+      facts,
+      ending,
+      starts,
+      floors,
+      pieces: block.pieces,
+      filter: subjects.filter(),
+    });
     const counts = new ByteWriter(subjects.count + 64);
     counts.uvarint(this.rowCount);
     counts.uvarint(this.tombstoneCount);

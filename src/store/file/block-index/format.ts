@@ -1,8 +1,8 @@
 /**
  * The content of a block's index. It has two parts, so that a search for a few subjects reads only the small one.
  *
- * The head says which file the index describes and where the segments of that file begin. It ends with a Bloom filter of
- * the subjects. The body has the distinct subjects, then one row for each message (sequence, position, size and subject),
+ * The head says which file the index describes and where the segments of that file begin, and the pieces of a
+ * compressed one. It ends with a Bloom filter of the subjects. The body has the distinct subjects, then one row for each message (sequence, position, size and subject),
  * and then the sequences of the tombstones.
  *
  * An index depends only on the bytes of its block. So it also has the messages that were removed, until the block is
@@ -10,6 +10,7 @@
  */
 import { ByteReader } from '../../format/byte-reader.ts';
 import type { ByteWriter } from '../../format/byte-writer.ts';
+import type { Pieces } from '../../format/compressed-pieces.ts';
 import { mixHash } from '../../format/row-table.ts';
 
 /** The numbers at the beginning of the head, in the order of the file. Each is a varint. */
@@ -54,6 +55,7 @@ export interface IndexHead {
   /** The table of segments, as in Block. */
   readonly starts: readonly number[];
   readonly floors: readonly number[];
+  readonly pieces: Pieces | undefined;
   readonly filter: Buffer;
 }
 
@@ -69,6 +71,12 @@ export function encodeHead(to: ByteWriter, head: IndexHead): void {
     to.uvarint(start);
     to.uvarint(head.floors[i]!);
   }
+  const { positions = [], starts = [] } = head.pieces ?? {};
+  to.uvarint(positions.length);
+  for (const [i, position] of positions.entries()) {
+    to.uvarint(position);
+    to.uvarint(starts[i]!);
+  }
   to.bytes(head.filter);
 }
 
@@ -78,14 +86,18 @@ export function decodeHead(content: Buffer): IndexHead {
   const facts = emptyFacts();
   for (const name of factNames) facts[name] = from.uvarint();
   const ending = from.bytes(endingBytes);
-  const starts: number[] = [];
-  const floors: number[] = [];
-  for (let left = from.uvarint(); left > 0; left--) {
-    starts.push(from.uvarint());
-    floors.push(from.uvarint());
-  }
+  const [starts, floors] = readPairs(from);
+  const [positions, pieceStarts] = readPairs(from);
+  const pieces = positions.length > 0 ? { positions, starts: pieceStarts } : undefined;
   if (from.left === 0 || from.left % 4 !== 0) from.fail('the filter is cut off');
-  return { facts, ending, starts, floors, filter: from.bytes(from.left) };
+  return { facts, ending, starts, floors, pieces, filter: from.bytes(from.left) };
+}
+
+function readPairs(from: ByteReader): [number[], number[]] {
+  const pairs: [number[], number[]] = [[], []];
+  for (let left = from.uvarint(); left > 0; left--)
+    for (const list of pairs) list.push(from.uvarint());
+  return pairs;
 }
 
 // ---- the Bloom filter ----

@@ -193,10 +193,11 @@ export class Indexer {
       pauseAt = builder.records + turns.share;
       await turns.next();
     }
-    const { fileBytes, ttls } = block;
+    const { fileBytes, ttls, pieces } = block;
     const encoded = builder.finish({
       fileBytes,
       ttls,
+      pieces,
       isSynced: parts.committer.mode === 'always',
     });
     if (encoded === undefined || !isCurrent()) return false;

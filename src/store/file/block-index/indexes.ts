@@ -135,7 +135,7 @@ export class Indexes {
     index.state = 'ready';
     takeTable(block, head);
     if (index.head === undefined) {
-      const bytes = head.filter.buffer.byteLength + 32 * head.starts.length + 600;
+      const bytes = head.filter.buffer.byteLength + 64 * head.starts.length + 600;
       index.head = new CachedPart(block, head, bytes, () => (index.head = undefined));
       this.keep(index.head);
     }
@@ -170,8 +170,15 @@ function hasAllMessages(rows: IndexRows, block: Block): boolean {
 }
 
 /** Without this, a block of an earlier run is read from its front up to the message that is wanted. */
-function takeTable(block: Block, { facts, starts, floors }: IndexHead): void {
-  if (block.tableEnd > 0 || facts.fileBytes !== facts.plainBytes || block.fileSize >= 0) return;
+function takeTable(block: Block, { facts, starts, floors, pieces }: IndexHead): void {
+  const isCompressed = facts.fileBytes !== facts.plainBytes || block.fileSize >= 0;
+  if (block.tableEnd > 0 || isCompressed !== (pieces !== undefined)) return;
+  if (isCompressed) {
+    block.pieces = pieces;
+    block.fileSize = facts.fileBytes;
+    block.size = facts.plainBytes;
+    block.appliedSize = facts.plainBytes;
+  }
   for (const [i, start] of starts.entries()) block.addSegment(start, floors[i]!, undefined);
   block.tableEnd = facts.plainBytes;
   block.tableLast = facts.lastMessage;

@@ -1,0 +1,87 @@
+/**
+ * Reads a part of a compressed block (block-compression.ts). Its S2 stream consists of pieces that can be decoded alone and
+ * have their own checksums. So it is enough to know where each begins, in the file and in the plain bytes.
+ */
+import { S2Error } from '../../codec/s2-block.ts';
+import { decodeS2Stream, s2StreamIdentifier } from '../../codec/s2-stream.ts';
+import { ByteReader } from './byte-reader.ts';
+import { StoreFormatError } from './format-error.ts';
+
+/** The last piece is the checksum at the end of the file, which is not compressed. Both lists end with a total size. */
+export interface Pieces {
+  readonly positions: readonly number[];
+  readonly starts: readonly number[];
+}
+
+const magicBytes = 4;
+const checksumBytes = 8;
+const chunkHeadBytes = 4;
+const crcBytes = 4;
+const chunkTypes = { compressed: 0, stored: 1 } as const;
+
+/** Of a whole file that is not encrypted. Undefined: it is damaged. */
+export function findPieces(file: Buffer): Pieces | undefined {
+  try {
+    return readPieces(file);
+  } catch (error) {
+    if (error instanceof StoreFormatError) return undefined;
+    throw error;
+  }
+}
+
+function readPieces(file: Buffer): Pieces | undefined {
+  const from = new ByteReader(file.subarray(0, -checksumBytes), 'compressed block');
+  from.skip(magicBytes);
+  const size = from.uvarint();
+  const positions: number[] = [];
+  const starts: number[] = [];
+  let start = 0;
+  while (from.left > 0) {
+    const position = from.at;
+    const head = from.bytes(chunkHeadBytes);
+    const body = new ByteReader(from.bytes(head.readUIntLE(1, 3)), 'compressed block');
+    if (head[0]! > chunkTypes.stored) continue;
+    positions.push(position);
+    starts.push(start);
+    body.skip(crcBytes);
+    start += head[0] === chunkTypes.compressed ? body.uvarint() : body.left;
+  }
+  if (start + checksumBytes !== size) return undefined;
+  return { positions: [...positions, from.at, file.length], starts: [...starts, start, size] };
+}
+
+/** The pieces from `first` up to, but not including, `end`. */
+export interface PieceRange {
+  readonly first: number;
+  readonly end: number;
+}
+
+/** Those that have the plain bytes from `from` up to `to`. */
+export function piecesFor({ starts }: Pieces, from: number, to: number): PieceRange {
+  return {
+    first: starts.findLastIndex((start) => start <= from),
+    end: starts.findIndex((start) => start >= to),
+  };
+}
+
+/** `bytes` are those of the range in the file. Undefined: they are damaged. */
+export function decodePieces(
+  { starts }: Pieces,
+  { first, end }: PieceRange,
+  bytes: Buffer,
+): Buffer | undefined {
+  const size = starts[end]! - starts[first]!;
+  const streamEnd = bytes.length - (end === starts.length - 1 ? checksumBytes : 0);
+  try {
+    const decoded = decodeS2Stream(
+      Buffer.concat([s2StreamIdentifier, bytes.subarray(0, streamEnd)]),
+      size,
+    );
+    const plain =
+      streamEnd < bytes.length ? Buffer.concat([decoded, bytes.subarray(streamEnd)]) : decoded;
+    return plain.length === size ? plain : undefined;
+  } catch (error) {
+    if (error instanceof S2Error) return undefined;
+    throw error;
+  }
+}

@@ -3,7 +3,7 @@
  * have their own checksums. So it is enough to know where each begins, in the file and in the plain bytes.
  */
 import { S2Error } from '../../codec/s2-block.ts';
-import { decodeS2Stream, s2StreamIdentifier } from '../../codec/s2-stream.ts';
+import { S2StreamDecoder, s2StreamIdentifier } from '../../codec/s2-stream.ts';
 import { ByteReader } from './byte-reader.ts';
 import { StoreFormatError } from './format-error.ts';
 
@@ -18,6 +18,10 @@ const checksumBytes = 8;
 const chunkHeadBytes = 4;
 const crcBytes = 4;
 const chunkTypes = { compressed: 0, stored: 1 } as const;
+
+/** This memory is used again, because a new buffer for each read costs a third of the time in garbage collection. */
+let kept: Buffer | undefined;
+const keptBytes = 5 << 18;
 
 /** Of a whole file that is not encrypted. Undefined: it is damaged. */
 export function findPieces(file: Buffer): Pieces | undefined {
@@ -64,7 +68,7 @@ export function piecesFor({ starts }: Pieces, from: number, to: number): PieceRa
   };
 }
 
-/** `bytes` are those of the range in the file. Undefined: they are damaged. */
+/** `bytes` are those of the range in the file. The result is valid until the next call. Undefined: they are damaged. */
 export function decodePieces(
   { starts }: Pieces,
   { first, end }: PieceRange,
@@ -72,14 +76,16 @@ export function decodePieces(
 ): Buffer | undefined {
   const size = starts[end]! - starts[first]!;
   const streamEnd = bytes.length - (end === starts.length - 1 ? checksumBytes : 0);
+  const plain =
+    size > keptBytes ? Buffer.allocUnsafeSlow(size) : (kept ??= Buffer.allocUnsafeSlow(keptBytes));
+  let at = 0;
+  const decoder = new S2StreamDecoder((part) => void (at += part.copy(plain, at)), size);
   try {
-    const decoded = decodeS2Stream(
-      Buffer.concat([s2StreamIdentifier, bytes.subarray(0, streamEnd)]),
-      size,
-    );
-    const plain =
-      streamEnd < bytes.length ? Buffer.concat([decoded, bytes.subarray(streamEnd)]) : decoded;
-    return plain.length === size ? plain : undefined;
+    decoder.push(s2StreamIdentifier);
+    decoder.push(bytes.subarray(0, streamEnd));
+    decoder.finish();
+    at += bytes.copy(plain, at, streamEnd);
+    return at === size ? plain.subarray(0, size) : undefined;
   } catch (error) {
     if (error instanceof S2Error) return undefined;
     throw error;

@@ -17,6 +17,10 @@ import type { Disk } from '../platform/disk.ts';
 export interface CommitParticipant {
   /** Bytes that `collect` would hand over, about; missing: nobody waits for them in large numbers. */
   readonly waitingBytes?: number;
+  /** Why its last batch failed, while it waits to try again. */
+  readonly error?: Error | undefined;
+  /** Its bytes do not follow from those of anybody else, so they need not wait for one that has failed (`enlistLater`). */
+  readonly isIndependent?: boolean;
   /**
    * Hands over what is staged. The buffers must not change any more: they are written to the files after the batch
    * has ended. Reads through CommitFile see them at once, so the participant may let go of them then.

@@ -91,6 +91,17 @@ test('nothing is lost when all processes are killed, and two servers lose what t
     .slice(0, 2)
     .map(({ log }) => log.some((line) => line.includes('had not synced yet')));
   assert.deepEqual(doubted, [true, true]);
+
+  const hasFinding = async () =>
+    /power_failure/.test(await page(await cluster.leaderOf('S'), '/findings'));
+  assert.equal(await hasFinding(), false);
+  const publisher = keepPublishing(cluster, await cluster.leaderOf('S'), acknowledged);
+  await publisher.after(200);
+  await Promise.all(cluster.nodes.map((node) => node.kill()));
+  await publisher.stop();
+  for (const path of cluster.nodes.flatMap(earlyFilesOf)) rmSync(path);
+  await cluster.startAll();
+  await cluster.until('the finding after all have lost power', hasFinding);
 });
 
 test('the option is switched under load beside nats-server and 0.6.0, which is in doubt after a crash with it', {

@@ -144,6 +144,22 @@ test('a stream can insist on syncs, and an update cannot drop that by mistake', 
   assert.ok((await world.publish(40)) < syncMs / 2);
 });
 
+test('a stream with two replicas also waits while it moves, and has more members', async () => {
+  const own = (index: number): string => `server_tags: [g${index >> 1}]`;
+  const cluster = new SimJsCluster({ servers: 4, jetstream: 'durability: replicated', own });
+  for (const node of cluster.nodes) node.costs = { readMs: 0, syncMs, turnMs: 0 };
+  await cluster.form();
+  await cluster.ready();
+  const client = cluster.client();
+  await addStream(client, 'S', { num_replicas: 2, placement: { tags: ['g0'] } });
+  await client.api('STREAM.UPDATE.S', { name: 'S', num_replicas: 2, placement: { tags: ['g1'] } });
+  for (let n = 0; n < 200; n++) {
+    const beginMs = cluster.time.nowMs();
+    const response = await client.ask('S', 'x').catch(() => undefined);
+    assert.ok(response?.seq === undefined || cluster.time.nowMs() - beginMs >= syncMs);
+  }
+});
+
 test('a reload switches the option server by server', async () => {
   const world = await World.start();
   for (const node of world.cluster.nodes) {
@@ -183,7 +199,26 @@ test('a disk that stops syncing stops early confirmations', async () => {
   assert.ok(lastMs - beginMs <= 2 * earlyLimits.syncMs + 5, `${lastMs - beginMs} ms`);
 });
 
+test('a sync that is overdue stops them also if nothing was published meanwhile', async () => {
+  const world = await World.start();
+  await world.cluster.sleep(300);
+  for (const { disk } of world.cluster.nodes) disk.costMs = { read: 0, sync: 1000 };
+  assert.ok((await world.publish(1)) < syncMs / 2);
+  await world.cluster.sleep(700);
+  assert.ok((await world.publish(1)) > 100);
+});
+
 // ---- crashes of processes ----
+
+test('the start after a crash may be the first with a key', async () => {
+  const world = await World.start();
+  const { nodes } = world.cluster;
+  await Promise.all(nodes.map((node) => node.kill()));
+  for (const node of nodes)
+    node.config = node.config.replace('durability:', 'key: new\ndurability:');
+  assert.deepEqual(await world.start(nodes), [false, false, false]);
+  assert.deepEqual(await world.lost(), []);
+});
 
 for (const jetstream of ['', 'key: hidden']) {
   test(`all processes are killed: nothing is lost, and two of them go on ${jetstream}`, async (t) => {
@@ -356,6 +391,37 @@ test('all lose power at once: only the last moment is lost, no consumer is ahead
     assert.ok(earlyOf(world.leader).possibleLosses);
   }
   assert.ok(lostCount > 0);
+});
+
+test('that is reported also if the servers were restarted while they waited for each other', async () => {
+  const world = await World.start();
+  const { nodes } = world.cluster;
+  for (const node of nodes) node.powerCut();
+  for (const some of [nodes.slice(0, 2), nodes.slice(1)]) {
+    await world.start(some);
+    await world.cluster.sleep(2000);
+    for (const node of some) await node.stop();
+  }
+  await world.start(nodes);
+  await world.lost();
+  assert.ok(nodes.some((node) => earlyOf(node).possibleLosses !== undefined));
+});
+
+test('a store does not get ahead of a log whose write has failed', async () => {
+  for (const seed of [60, 80]) {
+    const world = await World.start({ seed });
+    const { cluster, leader, followers } = world;
+    await cluster.sleep(300);
+    await world.publish(3);
+    for (const { disk } of [leader, followers[0]!]) disk.costMs = { read: 0, sync: 900 };
+    followers[1]!.disk.fail('write', 'EIO', { path: 'journal', times: 1 });
+    await cluster.sleep(100 + 4 * seed);
+    for (const node of cluster.nodes) node.powerCut();
+    await world.start(cluster.nodes);
+    await cluster.leaderOf('S');
+    await cluster.sleep(3000);
+    assert.equal(new Set(cluster.nodes.map((node) => messagesOf(node, 'S'))).size, 1);
+  }
 });
 
 for (const [what, prepare] of Object.entries({

@@ -303,10 +303,15 @@ export class BatchCommitter implements Committer, CheckpointHost {
 
   /** A batch is durable as a whole, so nothing that was staged after their bytes is durable before them. */
   private collectLater(batch: GatheredBatch, participants: CommitParticipant[]): void {
-    const later = [...this.enlistedLater].filter((one) => !participants.includes(one));
-    this.enlistedLater.clear();
-    for (const participant of later) participant.collect(batch);
-    participants.push(...later);
+    // Streams can be deleted while a full disk refuses their logs.
+    const takesFailed = participants.some(({ isIndependent }) => isIndependent !== true);
+    for (const participant of participants) this.enlistedLater.delete(participant);
+    for (const participant of [...this.enlistedLater]) {
+      if (participant.error !== undefined && !takesFailed) continue;
+      this.enlistedLater.delete(participant);
+      participant.collect(batch);
+      participants.push(participant);
+    }
   }
 
   /**

@@ -24,13 +24,19 @@ export interface Era {
   readonly boot: string;
   readonly run: string;
   readonly number: number;
+  /** Its entries are encrypted. The next start may be the first one with a key. */
+  readonly isSealed: boolean;
 }
 
-export const encodeEra = ({ boot, run, number }: Era): string => `${boot}/${run}/${number}`;
+/** What the marks have instead of an era whose entries are gone, until the member has caught up. */
+export const lostEra = 'lost';
+
+export const encodeEra = ({ boot, run, number, isSealed }: Era): string =>
+  `${boot}/${run}/${number}/${isSealed ? 'sealed' : 'plain'}`;
 
 export function decodeEra(text: string): Era {
-  const [boot = '', run = '', number = ''] = text.split('/');
-  return { boot, run, number: Number(number) };
+  const [boot = '', run = '', number = '', form] = text.split('/');
+  return { boot, run, number: Number(number), isSealed: form === 'sealed' };
 }
 
 const keyOf = (run: string): HighwayKey => HighwayKey.from(`tnatsd early log 1 ${run}`);

@@ -38,6 +38,8 @@ export interface EarlyLogParts {
   /** Absolute. */
   readonly directory: string;
   readonly boot: string;
+  /** The members encrypt what they add. */
+  readonly isSealed: boolean;
 }
 
 interface EarlyFile {
@@ -112,12 +114,17 @@ export class EarlyLog {
 
   /** This and `add` need an open log. */
   newEra(): Era {
-    return { boot: this.parts.boot, run: this.log!.run, number: ++this.eras };
+    const { boot, isSealed } = this.parts;
+    return { boot, isSealed, run: this.log!.run, number: ++this.eras };
   }
 
   /** Call it after the entry is staged for the journal. The bytes are copied. */
   add(era: Era, entry: Buffer): void {
     this.log!.frames.add(era.number, entry);
+    this.syncSoon();
+  }
+
+  private syncSoon(): void {
     this.timer ??= this.parts.timers.after(earlyLimits.syncMs, this.onSyncDue);
   }
 
@@ -140,6 +147,7 @@ export class EarlyLog {
     this.blockedUntil = Math.max(this.blockedUntil, this.lastDue);
     this.lastDue = writes.addedCount;
     writes.hurry();
+    if (this.lastDue > Math.max(this.blockedUntil, writes.storedCount)) this.syncSoon();
   };
 
   private askFlush(): void {

@@ -36,6 +36,7 @@ import { StoreKeys } from '../file/store-keys.ts';
 import { filePermissions } from '../file/store-parts.ts';
 import { raftGroupCipher } from '../format/cipher.ts';
 import { encodeMeta, storeNames } from '../format/meta-files.ts';
+import { lostEra } from './early-format.ts';
 import { MemoryLog } from './memory-log.ts';
 import type { RaftGroupParts } from './raft-group-parts.ts';
 import { type FoundEntry, type Judgement, RaftLog } from './raft-log.ts';
@@ -374,7 +375,8 @@ export async function readMarks(disk: Disk, directory: string): Promise<MemberMa
 /** Of a group that is not open, and of whose files the journal has nothing. Resolves when the mark is durable. */
 export async function markInDoubt(disk: Disk, directory: string): Promise<void> {
   const path = `${directory}/${names.marks}`;
-  const marks = { isJoining: (await readMarks(disk, directory)).isJoining, isInDoubt: true };
+  const { isJoining, early } = await readMarks(disk, directory);
+  const marks = { isJoining, isInDoubt: true, early: early && lostEra };
   await replaceFile(disk, path, Buffer.from(JSON.stringify(marks)), filePermissions);
 }
 

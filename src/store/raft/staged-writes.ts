@@ -21,6 +21,7 @@ export class StagedWrites implements CommitParticipant {
   /** How many writes were added, and how many of them are durable. */
   addedCount = 0;
   storedCount = 0;
+  isIndependent = false;
   readonly committer: Committer;
   private readonly timers: Timers;
   private readonly retryDelayMs: number;
@@ -28,6 +29,8 @@ export class StagedWrites implements CommitParticipant {
   private bytes = 0;
   private bytesNow = 0;
   private countNow = 0;
+  /** The count at the last write that may wait. Its entry may be applied already, so no store must overtake it. */
+  private leadingCount = 0;
   private writes: StagedWrite[] = [];
   private waiting: (() => void)[] = [];
   /** Of the group under way. */
@@ -49,8 +52,9 @@ export class StagedWrites implements CommitParticipant {
     this.bytes += bytes;
     this.addedCount++;
     this.writes.push(write);
-    if (!mayWait || this.committer.enlistLater === undefined) this.enlist();
-    else if (this.retry === undefined) this.committer.enlistLater(this);
+    if (mayWait) this.leadingCount = this.addedCount;
+    if (mayWait && this.committer.enlistLater !== undefined) this.committer.enlistLater(this);
+    else this.enlist();
   }
 
   /** Starts a batch for the writes that were allowed to wait. */
@@ -101,6 +105,11 @@ export class StagedWrites implements CommitParticipant {
     this.writesNow = [];
     for (const done of this.waitingNow) this.stored.push(done);
     this.waitingNow = [];
+    if (this.retry === undefined) return;
+    // The batch of somebody else has taken it along.
+    this.retry.clear();
+    this.retry = undefined;
+    this.enlist();
   }
 
   /** The next group may be under way already. */
@@ -115,6 +124,7 @@ export class StagedWrites implements CommitParticipant {
     this.waiting = [...this.waitingNow, ...this.waiting];
     this.writesNow = [];
     this.waitingNow = [];
+    if (this.storedCount < this.leadingCount) this.committer.enlistLater?.(this);
     this.retry ??= this.timers.after(this.retryDelayMs, () => {
       this.retry = undefined;
       this.enlist();

@@ -178,10 +178,17 @@ export class RunningAsset implements LocalAsset {
       origin: peers.length > 1 && desired === undefined ? this.origin() : undefined,
       inMemory: store === 'memory',
       notesSources: this.assignment.kind === 'stream',
-      allowsEarly: () => !insistsOnSync(this.stream.config),
+      allowsEarly: () => this.allowsEarly(),
       areAll: (members) => this.areAll(members),
       transport: isOnly ? this.quietUntilSnapshot(transport) : transport,
     };
+  }
+
+  /** A group that is moved or scaled has more members than will stay. */
+  private allowsEarly(): boolean {
+    const { config } = this.stream;
+    const replicas = this.consumer?.config.num_replicas || config.num_replicas;
+    return replicas >= 3 && this.assignment.group.desired === undefined && !insistsOnSync(config);
   }
 
   private origin(): RaftGroupRules['origin'] {

@@ -18,6 +18,7 @@ import type { PeerState } from '../../../raft/peer-state.ts';
 import { RaftCore } from '../../../raft/raft-core.ts';
 import type { Rest } from '../../../raft/rest.ts';
 import type { PeerId } from '../../../raft/words.ts';
+import { lostEra } from '../../../store/raft/early-format.ts';
 import type { FoundGroup, GroupFiles } from '../../../store/raft/group-files.ts';
 import type { PromiseLedger } from '../../../store/raft/promise-ledger.ts';
 import type { StagedWrites } from '../../../store/raft/staged-writes.ts';
@@ -504,7 +505,8 @@ export class RaftGroup implements Sleeper {
 
   private saveMarks(): void {
     const { isJoining, isInDoubt } = this.core;
-    this.files.saveMarks({ isJoining, isInDoubt, early: this.early?.mark });
+    const early = this.lacksEarlyEntries && isInDoubt ? lostEra : this.early?.mark;
+    this.files.saveMarks({ isJoining, isInDoubt, early });
   }
 
   private whenStored(outgoing: readonly Outgoing[]): void {

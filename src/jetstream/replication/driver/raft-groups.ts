@@ -60,7 +60,12 @@ export class RaftGroups {
     const directory = `${parts.storeDir}/${parts.accountName}`;
     this.early =
       parts.earlySetting &&
-      new EarlyDurability(parts.earlySetting, { ...parts, writes, directory });
+      new EarlyDurability(parts.earlySetting, {
+        ...parts,
+        writes,
+        directory,
+        isSealed: parts.encryption !== undefined,
+      });
     this.host = {
       ...parts,
       early: this.early,
@@ -79,6 +84,7 @@ export class RaftGroups {
       budgets: new GroupBudgets(),
       writes: new StagedWrites(committer, timers, metaRetryMs),
     };
+    this.metaHost.writes.isIndependent = true;
   }
 
   get self(): PeerId {

@@ -69,20 +69,26 @@ async function recoverGroups(
       );
       continue;
     }
-    const isAppended = appendMissing(group.files, group.found, entries.get(era.number) ?? []);
-    if (isAppended && isComplete) group.files.saveMarks({ isJoining: false, isInDoubt: false });
+    const own = entries.get(era.number) ?? [];
+    const plain = era.isSealed ? unsealAll(group.files, own) : own;
+    if (plain === undefined) continue;
+    appendMissing(group.files, group.found, plain);
+    if (isComplete) group.files.saveMarks({ isJoining: false, isInDoubt: false });
   }
 }
 
-/** Entries behind a gap were never confirmed. False: the entries cannot be decrypted. */
-function appendMissing(files: GroupFiles, found: FoundGroup, sealed: readonly Buffer[]): boolean {
-  let plain: Buffer[];
+/** Undefined: the group has lost its key. */
+function unsealAll(files: GroupFiles, sealed: readonly Buffer[]): Buffer[] | undefined {
   try {
-    plain = sealed.map((bytes) => files.unseal(bytes));
+    return sealed.map((bytes) => files.unseal(bytes));
   } catch (error) {
-    if (error instanceof StoreFormatError) return false;
+    if (error instanceof StoreFormatError) return undefined;
     throw error;
   }
+}
+
+/** Entries behind a gap were never confirmed. */
+function appendMissing(files: GroupFiles, found: FoundGroup, plain: readonly Buffer[]): void {
   const entries = plain.map((bytes) => ({ bytes, entry: decodeAppendEntry(bytes) }));
   const byPrevious = new Map(entries.map((one) => [one.entry.previousIndex, one]));
   let index = (found.snapshot?.index ?? 0) + found.log.length;
@@ -96,5 +102,4 @@ function appendMissing(files: GroupFiles, found: FoundGroup, sealed: readonly Bu
     files.log.append(++index, Buffer.from(next.bytes));
     term = next.entry.term;
   }
-  return true;
 }

@@ -179,22 +179,21 @@ export class EarlyLog {
     const file = log.current;
     const position = file.end;
     if (position >= earlyLimits.bytesBeforeSync) writes.hurry();
-    if (position + bytes.length > earlyLimits.bytesMax) return void this.block();
-    file.needs = writes.addedCount;
-    const advance = (): void => {
-      file.end = position + bytes.length - endBytes;
+    const isFull = position + bytes.length > earlyLimits.bytesMax;
+    const finish = (isWritten: boolean): void => {
+      if (isWritten) file.end = position + bytes.length - endBytes;
+      else this.blockedUntil = writes.addedCount;
     };
-    try {
-      if (file.handle.writeNow?.(bytes, position) === bytes.length) return void advance();
-    } catch {
-      return void this.block();
+    if (!isFull) file.needs = writes.addedCount;
+    const outcome = isFull ? 'failed' : writeAtOnce(file.handle, bytes, position);
+    if (outcome === 'later') {
+      return writeAll(file.handle, Buffer.from(bytes), position).then(
+        () => finish(true),
+        () => finish(false),
+      );
     }
-    return writeAll(file.handle, Buffer.from(bytes), position).then(advance, () => this.block());
-  }
-
-  /** Some entries are not in the files. */
-  private block(): void {
-    this.blockedUntil = this.parts.writes.addedCount;
+    finish(outcome === 'written');
+    return undefined;
   }
 
   private track(work: Promise<void>): void {
@@ -215,6 +214,18 @@ export class EarlyLog {
     for (const file of [this.log?.current, this.log?.other])
       await file?.handle.close().catch(() => {});
     if (writes.storedCount === writes.addedCount) await removeEarlyFiles(disk, directory);
+  }
+}
+
+function writeAtOnce(
+  handle: FileHandle,
+  bytes: Buffer,
+  position: number,
+): 'written' | 'later' | 'failed' {
+  try {
+    return handle.writeNow?.(bytes, position) === bytes.length ? 'written' : 'later';
+  } catch {
+    return 'failed';
   }
 }
 

@@ -44,7 +44,9 @@ function columnsOf({ nowMs }: Status): Column<ServerRow>[] {
     textColumn('Server', (row) => row.name, 'name'),
     textColumn('State', stateOf),
     textColumn('Unavailable as a result', downOf),
-    minorColumn('Version', (row) => row.confirmsEarly ? `${row.version}, durability replicated` : row.version),
+    minorColumn('Version', (row) =>
+      row.confirmsEarly ? `${row.version}, durability replicated` : row.version,
+    ),
     examined('Uptime', (row) => duration(nowMs - row.startMs)),
     examined('Clients', (row) => count(row.connections)),
     examined('Stream leaders', (row) => count(row.streams)),

@@ -20,3 +20,6 @@ test('a block that is deleted during its compaction does not come back', () =>
 
 test('a block that was deleted under an earlier configuration is not reported as missing', () =>
   playOverlaps('file', 923_463));
+
+test('a block is not reported as missing because a crash has left emptied ones before it', () =>
+  playOverlaps('file', 954_468));

@@ -38,7 +38,8 @@ export class LostMessages {
   private findMissing(): void {
     const { core, prior } = this;
     const { config } = core;
-    const first = core.blocks[0]?.number ?? Number.POSITIVE_INFINITY;
+    // Files that are deleted together may disappear in any order, so one without messages can outlast a later one.
+    const first = core.blocks.find(({ msgs }) => msgs > 0)?.number ?? Number.POSITIVE_INFINITY;
     for (const block of prior.missing) {
       const isFront = block.number < first && block.lastSequence <= core.lastSequence;
       // A block is removed only when a later one exists.

@@ -59,6 +59,13 @@ groups:
         annotations:
           summary: "{{ $labels.account }} > {{ $labels.stream_name }} has fewer replicas than it should"
           description: Add servers that its placement allows, or lower its number of replicas.
+      - alert: NatsPowerFailure
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="power_failure"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "Streams or consumers that {{ $labels.server_name }} leads may have lost their last changes in a power failure"
+          description: Check the newest messages with their publishers. The log of that server names the Raft groups.
       - alert: NatsStreamQuarantined
         expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="stream_quarantined"})
         for: 1m

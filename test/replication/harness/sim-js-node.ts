@@ -84,7 +84,10 @@ export class SimJsNode implements JsNode {
     const { disk, kill } = diskOfProcess(this.disk);
     const life = { isOver: false, leaveDisk: kill };
     const network = simServerNetwork(platform, area, (stream) => stream, this.address);
-    const machine = { ...platform.machine, bootId: () => `boot-${this.boots}` };
+    // Tests change the shared machine while servers run.
+    const machine = Object.assign(Object.create(platform.machine), {
+      bootId: () => `boot-${this.boots}`,
+    });
     const own = { ...platform, ...this.timeOf(life), disk, machine, random: this.newRandom() };
     this.life = life;
     this.program = new ProgramServer({

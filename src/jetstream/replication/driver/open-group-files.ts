@@ -33,6 +33,13 @@ export const groupPathOf = ({ accountName }: GroupStore, name: string): string =
 export const groupQuarantine = (store: GroupStore, name: string): string =>
   `${store.storeDir}.quarantine/${groupPathOf(store, name)}`;
 
+/** Of a group whose peers can repair it. */
+export function logDamagedGroup(store: GroupStore, name: string): void {
+  store.logger.error(
+    `Raft group ${name} has a damaged log or snapshot, which is kept in ${groupQuarantine(store, name)}: the group will be repaired from its peers`,
+  );
+}
+
 /** Makes them if they are not there. Rejects with the error of the disk. */
 export function openGroupFiles(
   store: GroupStore,

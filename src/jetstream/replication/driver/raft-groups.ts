@@ -13,7 +13,7 @@ import { GroupBudgets } from './group-budgets.ts';
 import type { RaftGroupRules } from './group-rules.ts';
 import {
   type GroupStore,
-  groupQuarantine,
+  logDamagedGroup,
   openFormerLog,
   openGroupFiles,
 } from './open-group-files.ts';
@@ -128,11 +128,7 @@ export class RaftGroups {
     }
     const sources = await this.openSources(rules, host.writes);
     const group = new RaftGroup(host, rules, { files: opened.files, found, machine, sources });
-    if (found.isDamaged) {
-      this.parts.logger.error(
-        `Raft group ${name} has a damaged log or snapshot, which is kept in ${groupQuarantine(this.parts, name)}: the group will be repaired from its peers`,
-      );
-    }
+    if (found.isDamaged) logDamagedGroup(this.parts, name);
     this.all.set(name, group);
     if (this.isLeaving) void group.abstain('leaving');
     return group;

@@ -17,7 +17,7 @@ import {
 import { removeEarlyFiles } from '../../../store/raft/early-log.ts';
 import { type FoundGroup, type GroupFiles, readMarks } from '../../../store/raft/group-files.ts';
 import { StagedWrites } from '../../../store/raft/staged-writes.ts';
-import { type GroupStore, groupQuarantine, openGroupFiles } from './open-group-files.ts';
+import { type GroupStore, logDamagedGroup, openGroupFiles } from './open-group-files.ts';
 
 /** Whether the last server that used the store has left an early log. */
 export function hasEarlyLog({ disk, storeDir, accountName }: GroupStore): boolean {
@@ -64,9 +64,7 @@ async function recoverGroups(
     byRun.set(era.run, { entries, isComplete });
     const group = await openGroupFiles(store, { name, inMemory: false, writes });
     if (group.found.isDamaged) {
-      store.logger.error(
-        `Raft group ${name} has a damaged log or snapshot, which is kept in ${groupQuarantine(store, name)}: the group will be repaired from its peers`,
-      );
+      logDamagedGroup(store, name);
       continue;
     }
     const own = entries.get(era.number) ?? [];

@@ -23,3 +23,6 @@ test('a block that was deleted under an earlier configuration is not reported as
 
 test('a block is not reported as missing because a crash has left emptied ones before it', () =>
   playOverlaps('file', 954_468));
+
+test('a crash does not keep a block and lose the later one that has its tombstones', () =>
+  playOverlaps('file', 962_421));

@@ -73,19 +73,18 @@ export class BlockLife {
     invariant(block.msgs === 0, 'a block is retired only when it has no messages');
     invariant(block !== tail.block, 'the block that is being written to is not retired');
     if (block.lastSequence < core.lastSequence) remover.add(block);
-    else later(() => this.retireLast(block));
+    else later(() => remover.addAfter(block, this.insistOnPosition()));
   }
 
-  /** Something must remember the last sequence before the block goes. */
-  private async retireLast(block: Block): Promise<void> {
-    const { core, remover } = this.parts;
+  /** Something must remember the last sequence before the block with its record goes. */
+  private async insistOnPosition(): Promise<void> {
+    const { core } = this.parts;
     for (let isKept = false; !isKept && !core.closed; ) {
       isKept = await this.keepPosition().then(
         () => true,
         () => false,
       );
     }
-    remover.add(block);
   }
 
   /** Writes the stream's last sequence into the last block, unless a message has it. The record is a tombstone. */

@@ -1,6 +1,7 @@
 /**
  * Deletes the files of blocks that left the stream, in the background and several at a time. After an error it tries
- * again with the next deletion. A block waits while a snapshot reads it, and so does every later block with tombstones.
+ * again with the next deletion. A block waits while a snapshot reads it or the stream needs it, and so does every later
+ * block with tombstones.
  */
 import { removeIfThere } from '../../platform/files/read-if-there.ts';
 import type { Block } from './block.ts';
@@ -15,6 +16,13 @@ export interface RemoverHost {
   onDrained(): void;
 }
 
+const byNumber = (a: Block, b: Block): number => a.number - b.number;
+
+/** Whether the block has tombstones that one of the files that stay may need after a crash. */
+function isNeededFor(staying: readonly Block[], { tombstones, number }: Block): boolean {
+  return tombstones !== 0 && staying.some((older) => older.number < number);
+}
+
 export class Remover {
   private readonly core: StoreCore;
   private readonly queue: Block[] = [];
@@ -23,8 +31,10 @@ export class Remover {
   /** The highest sequence of a block whose file may still be there after a crash; 0: none. */
   pendingThrough = 0;
   private running: Promise<void> | undefined = undefined;
-  /** These wait for a snapshot. */
+  /** These wait for a snapshot, or for an older block. */
   private held: Block[] = [];
+  /** These have left the stream, and will be added. */
+  private readonly announced: Block[] = [];
   private readonly host: RemoverHost;
 
   constructor(core: StoreCore, host: RemoverHost) {
@@ -35,18 +45,23 @@ export class Remover {
   add(block: Block): void {
     this.pendingThrough = Math.max(this.pendingThrough, block.lastSequence);
     block.become('removed');
-    if (this.mustWait(block)) this.held.push(block);
+    const isNeeded = isNeededFor(this.held, block) || isNeededFor(this.announced, block);
+    if (block.readers > 0 || isNeeded) this.held.push(block);
     else this.enqueue(block);
   }
 
-  /** After a crash, the tombstones of a block still have to bury the messages of older files. */
-  private mustWait({ readers, tombstones, number }: Block): boolean {
-    return readers > 0 || (tombstones !== 0 && this.held.some((older) => older.number < number));
+  /** Adds the block when `ready` has resolved. */
+  async addAfter(block: Block, ready: Promise<void>): Promise<void> {
+    this.announced.push(block);
+    await ready;
+    this.announced.splice(this.announced.indexOf(block), 1);
+    this.held.push(block);
+    this.onReleased();
   }
 
   /** A snapshot has let go of a block. */
   onReleased(): void {
-    const blocks = this.held.sort((a, b) => a.number - b.number);
+    const blocks = this.held.sort(byNumber);
     this.held = [];
     for (const block of blocks) this.add(block);
   }
@@ -88,16 +103,29 @@ export class Remover {
     this.host.onDrained();
   }
 
+  /**
+   * A crash can undo any of the deletions since the directory was last synced. So a block with tombstones is deleted
+   * only when the older ones are gone for good, or their deleted messages could come back.
+   */
   private async unlink(batch: readonly Block[]): Promise<void> {
     const { disk, directory } = this.core.parts;
-    for (const block of batch) {
-      try {
-        await removeIfThere(disk, this.core.blockPath(block));
-      } catch {
-        this.left.push(block);
+    const unsynced: Block[] = [];
+    const sync = async (): Promise<void> => {
+      const blocks = unsynced.splice(0);
+      if (blocks.length === 0) return;
+      await disk.syncDirectory(`${directory}/msgs`).catch(() => this.left.push(...blocks));
+    };
+    for (const block of batch.toSorted(byNumber)) {
+      if (block.tombstones !== 0) await sync();
+      if (isNeededFor(this.left, block)) this.left.push(block);
+      else {
+        await removeIfThere(disk, this.core.blockPath(block)).then(
+          () => unsynced.push(block),
+          () => this.left.push(block),
+        );
       }
     }
-    await disk.syncDirectory(`${directory}/msgs`).catch(() => this.left.push(...batch));
+    await sync();
   }
 
   private async removeKey(block: Block): Promise<void> {

@@ -34,7 +34,7 @@ const tags = { literal: 0, copy1: 1, copy2: 2, copy4: 3 };
 // ---- decoding ----
 
 /** Length and where the elements begin. */
-function decodedLength(block: Uint8Array): { length: number; at: number } {
+export function decodedLength(block: Uint8Array): { length: number; at: number } {
   let length = 0;
   for (let at = 0; at < 5 && at < block.length; at++) {
     const byte = block[at] as number;

@@ -6,6 +6,7 @@
 import { ByteQueue } from './byte-queue.ts';
 import { crc32c } from './crc32c.ts';
 import {
+  decodedLength,
   decodeS2Block,
   encodeS2Block,
   encodeSnappyBlock,
@@ -117,6 +118,20 @@ export function decodeS2Stream(stream: Uint8Array, bytesMax: number): Buffer {
   decoder.push(Buffer.from(stream.buffer, stream.byteOffset, stream.byteLength));
   decoder.finish();
   return Buffer.concat(parts);
+}
+
+/** Lists the chunks with data of a whole stream, without decoding them: where each begins, and how much it holds. Throws S2Error. */
+export function* listS2Chunks(stream: Buffer): Generator<{ position: number; size: number }> {
+  for (let position = 0, end = 0; position < stream.length; position = end) {
+    end = position + headBytes;
+    if (end <= stream.length) end += stream.readUIntLE(position + 1, 3);
+    if (end > stream.length) throw new S2Error('s2: the stream is cut off');
+    const type = stream[position]!;
+    if (type > chunks.stored) continue;
+    if (end < position + storedHeadBytes) throw new S2Error('s2: corrupt input');
+    const data = stream.subarray(position + storedHeadBytes, end);
+    yield { position, size: type === chunks.stored ? data.length : decodedLength(data).length };
+  }
 }
 
 /** Decodes a stream that arrives in pieces. Keeps one chunk at most, 16 MiB or what `chunkBytesMax` allows. */

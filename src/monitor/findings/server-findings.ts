@@ -44,7 +44,7 @@ function* powerFailure(server: string, { possibleLosses, nowMs }: ServerFacts): 
   yield finding(
     'power_failure',
     { server },
-    `All replicas of ${digits(possibleLosses.groups)} of the streams and consumers that ${server} came to lead had lost power, so what they acknowledged just before may be lost.`,
+    `A power failure hit all replicas of some streams or consumers, so the changes that they acknowledged just before it may be lost. The server ${server} became the leader of ${digits(possibleLosses.groups)} of them.`,
     'Check the newest messages with their publishers. The log of that server names the Raft groups.',
   );
 }

@@ -48,3 +48,12 @@ async function removeAny(disk: Disk, path: string): Promise<void> {
     await removeTree(disk, path);
   }
 }
+
+/** The names of the directories in a directory, in order; none when it is not there. */
+export async function foldersIn(disk: Disk, path: string): Promise<string[]> {
+  const folders: string[] = [];
+  for (const name of await namesIn(disk, path)) {
+    if ((await disk.stat(`${path}/${name}`))?.isDirectory === true) folders.push(name);
+  }
+  return folders;
+}

@@ -12,7 +12,8 @@ import { ByteWriter } from './byte-writer.ts';
 import { StoreFormatError } from './format-error.ts';
 
 const magic = Buffer.from('cmp\x01', 'latin1');
-const checksumBytes = 8;
+/** They end a block, and stay as they are. */
+export const checksumBytes = 8;
 /** nats-server puts 1 MiB into a chunk and accepts any; less keeps the steps short. */
 const stepBytes = 128 * 1024;
 
@@ -46,17 +47,25 @@ export function* compressBlockInSteps(plain: Buffer): Generator<undefined, Buffe
   return Buffer.concat(parts);
 }
 
+/** The size of the plain block, and where the S2 stream is in the file. Throws StoreFormatError. */
+export function readCompressedHead(file: Buffer): { size: number; start: number; end: number } {
+  const from = new ByteReader(file, 'compressed block');
+  if (!isCompressedBlock(file)) from.fail('unknown algorithm');
+  from.skip(magic.length);
+  const size = from.uvarint();
+  if (size < checksumBytes) from.fail('bad length');
+  const end = file.length - checksumBytes;
+  if (end < from.at) from.fail('cut off');
+  return { size, start: from.at, end };
+}
+
 /** The plain block. Throws StoreFormatError when it is damaged or would be longer than `bytesMax`. */
 export function decompressBlock(bytes: Buffer, bytesMax: number): Buffer {
   const from = new ByteReader(bytes, 'compressed block');
-  if (!isCompressedBlock(bytes)) from.fail('unknown algorithm');
-  from.skip(magic.length);
-  const length = from.uvarint();
-  if (length > bytesMax || length < checksumBytes) from.fail('bad length');
-  const end = bytes.length - checksumBytes;
-  if (end < from.at) from.fail('cut off');
-  const body = decompress(bytes.subarray(from.at, end), length - checksumBytes);
-  if (body.length !== length - checksumBytes) from.fail('wrong length');
+  const { size, start, end } = readCompressedHead(bytes);
+  if (size > bytesMax) from.fail('bad length');
+  const body = decompress(bytes.subarray(start, end), size - checksumBytes);
+  if (body.length !== size - checksumBytes) from.fail('wrong length');
   return Buffer.concat([body, bytes.subarray(end)]);
 }
 

@@ -3,8 +3,8 @@
  * have their own checksums. So it is enough to know where each begins, in the file and in the plain bytes.
  */
 import { S2Error } from '../../codec/s2-block.ts';
-import { S2StreamDecoder, s2StreamIdentifier } from '../../codec/s2-stream.ts';
-import { ByteReader } from './byte-reader.ts';
+import { listS2Chunks, S2StreamDecoder, s2StreamIdentifier } from '../../codec/s2-stream.ts';
+import { checksumBytes, readCompressedHead } from './block-compression.ts';
 import { StoreFormatError } from './format-error.ts';
 
 /** The last piece is the checksum at the end of the file, which is not compressed. Both lists end with a total size. */
@@ -12,12 +12,6 @@ export interface Pieces {
   readonly positions: readonly number[];
   readonly starts: readonly number[];
 }
-
-const magicBytes = 4;
-const checksumBytes = 8;
-const chunkHeadBytes = 4;
-const crcBytes = 4;
-const chunkTypes = { compressed: 0, stored: 1 } as const;
 
 /** This memory is used again, because a new buffer for each read costs a third of the time in garbage collection. */
 let kept: Buffer | undefined;
@@ -28,30 +22,26 @@ export function findPieces(file: Buffer): Pieces | undefined {
   try {
     return readPieces(file);
   } catch (error) {
-    if (error instanceof StoreFormatError) return undefined;
+    if (error instanceof StoreFormatError || error instanceof S2Error) return undefined;
     throw error;
   }
 }
 
 function readPieces(file: Buffer): Pieces | undefined {
-  const from = new ByteReader(file.subarray(0, -checksumBytes), 'compressed block');
-  from.skip(magicBytes);
-  const size = from.uvarint();
+  const head = readCompressedHead(file);
   const positions: number[] = [];
   const starts: number[] = [];
   let start = 0;
-  while (from.left > 0) {
-    const position = from.at;
-    const head = from.bytes(chunkHeadBytes);
-    const body = new ByteReader(from.bytes(head.readUIntLE(1, 3)), 'compressed block');
-    if (head[0]! > chunkTypes.stored) continue;
-    positions.push(position);
+  for (const { position, size } of listS2Chunks(file.subarray(head.start, head.end))) {
+    positions.push(head.start + position);
     starts.push(start);
-    body.skip(crcBytes);
-    start += head[0] === chunkTypes.compressed ? body.uvarint() : body.left;
+    start += size;
   }
-  if (start + checksumBytes !== size) return undefined;
-  return { positions: [...positions, from.at, file.length], starts: [...starts, start, size] };
+  if (start + checksumBytes !== head.size) return undefined;
+  return {
+    positions: [...positions, head.end, file.length],
+    starts: [...starts, start, head.size],
+  };
 }
 
 /** The pieces from `first` up to, but not including, `end`. */

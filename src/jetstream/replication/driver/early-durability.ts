@@ -28,7 +28,7 @@ export class EarlyDurability {
     this.possibleLosses = { groups: (this.possibleLosses?.groups ?? 0) + 1, atMs: nowMs };
     this.logger.warn(
       `Raft group ${group} may have lost what was acknowledged just before a power failure, because no member is known to have synced it. ` +
-        'The replicas are equal again. Check the newest messages with their publishers',
+        'The other replicas will copy this one. Check the newest messages with their publishers',
     );
   }
 }

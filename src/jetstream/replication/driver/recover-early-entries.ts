@@ -4,7 +4,7 @@
  * more. After a reboot nothing is done here, so the members stay in doubt.
  */
 import { errorText } from '../../../base/error-text.ts';
-import { namesIn, readIfThere } from '../../../platform/files/read-if-there.ts';
+import { foldersIn, readIfThere } from '../../../platform/files/read-if-there.ts';
 import { decodeAppendEntry } from '../../../raft/append-entry.ts';
 import { StoreFormatError } from '../../../store/format/format-error.ts';
 import { storeNames } from '../../../store/format/meta-files.ts';
@@ -55,8 +55,7 @@ async function recoverGroups(
   for (const name of earlyFileNames) files.push(await readIfThere(disk, `${directory}/${name}`));
   const byRun = new Map<string, EarlyEntries>();
   const folder = `${directory}/${storeNames.groups}`;
-  for (const name of await namesIn(disk, folder)) {
-    if ((await disk.stat(`${folder}/${name}`))?.isDirectory !== true) continue;
+  for (const name of await foldersIn(disk, folder)) {
     const { early } = await readMarks(disk, `${folder}/${name}`);
     const era = early === undefined ? undefined : decodeEra(early);
     if (era === undefined || era.boot !== boot) continue;

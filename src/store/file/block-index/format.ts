@@ -2,8 +2,8 @@
  * The content of a block's index. It has two parts, so that a search for a few subjects reads only the small one.
  *
  * The head says which file the index describes and where the segments of that file begin, and the pieces of a
- * compressed one. It ends with a Bloom filter of the subjects. The body has the distinct subjects, then one row for each message (sequence, position, size and subject),
- * and then the sequences of the tombstones.
+ * compressed one. It ends with a Bloom filter of the subjects. The body has the distinct subjects, then one row for each
+ * message (sequence, position, size and subject), and then the sequences of the tombstones.
  *
  * An index depends only on the bytes of its block. So it also has the messages that were removed, until the block is
  * compacted, and a removal does not change it.

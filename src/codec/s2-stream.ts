@@ -120,18 +120,32 @@ export function decodeS2Stream(stream: Uint8Array, bytesMax: number): Buffer {
   return Buffer.concat(parts);
 }
 
-/** Lists the chunks with data of a whole stream, without decoding them: where each begins, and how much it holds. Throws S2Error. */
-export function* listS2Chunks(stream: Buffer): Generator<{ position: number; size: number }> {
+/** The chunks of a whole stream, with their heads. Throws S2Error where the stream is cut off. */
+export function* splitS2Stream(stream: Buffer): Generator<{ position: number; chunk: Buffer }> {
   for (let position = 0, end = 0; position < stream.length; position = end) {
     end = position + headBytes;
     if (end <= stream.length) end += stream.readUIntLE(position + 1, 3);
     if (end > stream.length) throw new S2Error('s2: the stream is cut off');
-    const type = stream[position]!;
-    if (type > chunks.stored) continue;
-    if (end < position + storedHeadBytes) throw new S2Error('s2: corrupt input');
-    const data = stream.subarray(position + storedHeadBytes, end);
-    yield { position, size: type === chunks.stored ? data.length : decodedLength(data).length };
+    yield { position, chunk: stream.subarray(position, end) };
   }
+}
+
+/** Lists the chunks with data, without decoding them: where each begins, and how much it holds. Throws S2Error. */
+export function* listS2Chunks(stream: Buffer): Generator<{ position: number; size: number }> {
+  for (const { position, chunk } of splitS2Stream(stream)) {
+    if (chunk[0]! > chunks.stored) continue;
+    if (chunk.length < storedHeadBytes) throw new S2Error('s2: corrupt input');
+    const data = chunk.subarray(storedHeadBytes);
+    yield { position, size: chunk[0] === chunks.stored ? data.length : decodedLength(data).length };
+  }
+}
+
+/** What one chunk of `splitS2Stream` holds. Undefined: it has no data. Throws S2Error. */
+export function decodeS2Chunk(chunk: Buffer): Buffer | undefined {
+  const type = chunk[0]!;
+  if (type === chunks.identifier) checkIdentifier(chunk);
+  if (type >= chunks.firstSkippable) return undefined;
+  return decodeChunk(type, chunk.subarray(headBytes), chunkBytesMax);
 }
 
 /** Decodes a stream that arrives in pieces. Keeps one chunk at most, 16 MiB or what `chunkBytesMax` allows. */

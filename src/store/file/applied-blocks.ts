@@ -79,7 +79,7 @@ export class AppliedBlocks implements AppliedMessages {
     }
     if (sequence >= from && !this.has(sequence)) {
       // It was lost by damage, when nobody could tell its subject.
-      subjects.remove(entry, sequence);
+      subjects.removeLost(entry, sequence);
       return this.corrected(sequence);
     }
     const size = sequence >= from ? subjects.sizeOf(entry, sequence) : 0;

@@ -132,7 +132,7 @@ export class Applier {
     core.listener.onRemoved(sequence, subject, size, reason);
   }
 
-  /** A message that is counted but not there: damage. Nobody knows its subject. */
+  /** A message that is counted but not there: damage. Nobody knows its subject; see lost-subjects.ts. */
   dropLost(block: Block, sequence: number): void {
     const { core } = this;
     const size = Math.floor(block.bytes / block.msgs);

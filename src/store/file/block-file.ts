@@ -1,17 +1,17 @@
 /**
- * Decodes a compressed block in steps (format/block-compression.ts does it at once), and keeps the readable part of a
+ * Decodes a compressed block in steps (format/block-compression.ts does it at once), and keeps the readable pieces of a
  * damaged one.
  */
 
-import { S2StreamDecoder } from '../../codec/s2-stream.ts';
+import { S2Error } from '../../codec/s2-block.ts';
+import { decodeS2Chunk, splitS2Stream } from '../../codec/s2-stream.ts';
 import type { Turns } from '../../platform/work-turns.ts';
 
 /** Plain bytes of a block are never more. */
 const plainBytesMax = 256 << 20;
 const trailerBytes = 8;
-const stepBytes = 64 << 10;
 
-/** The plain bytes; `complete`: all of them. */
+/** The plain bytes; `complete`: all of them. Zeros take the place of a damaged piece, and no record is found there. */
 export async function decodeBlockFile(
   file: Buffer,
   turns: Turns,
@@ -19,20 +19,37 @@ export async function decodeBlockFile(
   const { length, at } = lengthOf(file);
   const end = file.length - trailerBytes;
   const parts: Buffer[] = [];
-  const decoder = new S2StreamDecoder((part) => void parts.push(Buffer.from(part)), plainBytesMax);
-  let complete = end >= at;
+  let size = 0;
+  let firstGap = -1;
+  let isCut = end < at;
   try {
-    for (let from = at; from < end; from += stepBytes) {
-      decoder.push(file.subarray(from, Math.min(end, from + stepBytes)));
+    for (const { chunk } of splitS2Stream(file.subarray(at, Math.max(at, end)))) {
+      const part = decodeIfIntact(chunk);
+      if (part !== undefined) parts.push(part);
+      else if (firstGap < 0) firstGap = parts.length;
+      size += part?.length ?? 0;
+      if (size > plainBytesMax) throw new S2Error('s2: decoded stream is too large');
       await turns.next();
     }
-    decoder.finish();
-  } catch {
-    complete = false;
+  } catch (error) {
+    if (!(error instanceof S2Error)) throw error;
+    isCut = true;
   }
-  if (complete) parts.push(file.subarray(end));
-  const plain = Buffer.concat(parts);
-  return { plain, complete: complete && plain.length === length };
+  if (isCut) return { plain: Buffer.concat(parts), complete: false };
+  const missing = length - size - trailerBytes;
+  if (firstGap >= 0 && missing > 0 && length <= plainBytesMax)
+    parts.splice(firstGap, 0, Buffer.alloc(missing));
+  parts.push(file.subarray(end));
+  return { plain: Buffer.concat(parts), complete: firstGap < 0 && missing === 0 };
+}
+
+function decodeIfIntact(chunk: Buffer): Buffer | undefined {
+  try {
+    return decodeS2Chunk(chunk) ?? Buffer.alloc(0);
+  } catch (error) {
+    if (error instanceof S2Error) return undefined;
+    throw error;
+  }
 }
 
 /** What stands behind `cmp` and the algorithm. */

@@ -68,6 +68,8 @@ async function reopen(one: Bench, { config }: Variant): Promise<Found> {
   await wait(store.settled());
   assert.ok(store.stagedLastSequence >= count, 'the last sequence went back');
   assert.equal(store.state().msgs, sequences.length);
+  for (let rest = 0; rest < 4; rest++)
+    assert.equal(store.countOf(`s.${rest}`), sequences.filter((at) => at % 4 === rest).length);
   // It goes on, and nothing is reported a second time.
   store.stage(msg('s.new', 'new'));
   await wait(store.settled());
@@ -300,4 +302,91 @@ test('an index that knows of more blocks than there ever were is listened to for
   assert.equal(one.listener.damage.length, 100);
   assert.equal(one.listener.damage.filter(({ lost }) => lost.length > 0).length, 1);
   await runUntil(one.platform, store.close());
+});
+
+/** 2,000 messages on four subjects in blocks of 400 KB, closed, with zeros in the second block. */
+async function withHole(config: Partial<StoreConfig>, from: number, to: number) {
+  const one = bench(11, { blockBytesMax: 400_000 });
+  const wait = <T>(promise: Promise<T>) => runUntil(one.platform, promise);
+  const first = await wait(openBench(one, config));
+  for (let i = 1; i <= 2000; i++)
+    first.stage(msg(`s.${i % 4}`, `${i} `.repeat(250).slice(0, 1000)));
+  await wait(first.settled());
+  await wait(first.maintain());
+  await wait(first.close());
+  const { disk } = one.platform;
+  const path = `${directory}/2.blk`;
+  disk.writeFileSync(path, Buffer.from(disk.readFileSync(path)).fill(0, from, to));
+  const open = () =>
+    wait(openBench(benchOn(one.platform, { ...one.parts, committer: one.committer }), config));
+  /** Reads every message, and returns how many each subject has. */
+  const countReadable = async (store: typeof first): Promise<number[]> => {
+    const counts = [0, 0, 0, 0];
+    for (let at = 1; at <= store.state().lastSequence; at++) {
+      if (store.read(at, into) === 'cold') await wait(store.warm(at).catch(() => {}));
+      if (store.read(at, into) === 'ok') counts[at % 4]!++;
+    }
+    await wait(store.settled());
+    return counts;
+  };
+  const countsOf = (store: typeof first) => [0, 1, 2, 3].map((rest) => store.countOf(`s.${rest}`));
+  return { wait, open, countReadable, countsOf };
+}
+
+test('after damage, a limit and a purge go by the messages that are left', async () => {
+  const { wait, open, countReadable, countsOf } = await withHole(
+    { maxMsgsPerSubject: 500 },
+    1e5,
+    2e5,
+  );
+  const store = await open();
+  const left = await countReadable(store);
+  assert.ok(
+    left.every((count) => count > 460 && count < 490),
+    `${left}`,
+  );
+  assert.deepEqual(countsOf(store), left);
+  for (let i = 2001; i <= 2020; i++) store.stage(msg(`s.${i % 4}`, 'new'));
+  await wait(store.settled());
+  assert.equal(store.state().firstSequence, 1);
+  assert.equal(await wait(store.purge({ filter: 's.0', below: 0, keep: left[0]! })), 5);
+  await wait(store.close());
+});
+
+test('the subjects are counted again while messages come and go', async () => {
+  const { wait, open, countReadable, countsOf } = await withHole({ maxMsgs: 2000 }, 1e5, 2e5);
+  const store = await open();
+  const warmed = Promise.allSettled([450, 520, 600].map((at) => store.warm(at)));
+  for (let i = 2001; i <= 2300; i++) {
+    store.stage(msg(`s.${i % 4}`, 'new'));
+    await wait(store.warm(2 * i - 3000).catch(() => {}));
+  }
+  await wait(warmed);
+  await wait(store.settled());
+  assert.ok(store.state().firstSequence > 1);
+  const counts = countsOf(store);
+  assert.deepEqual(counts, await countReadable(store));
+  await wait(store.close());
+});
+
+test('a start corrects the counts of subjects if the last run had no time for that', async () => {
+  const { wait, open, countReadable, countsOf } = await withHole({}, 1e5, 2e5);
+  const first = await open();
+  await wait(first.warm(520).catch(() => {}));
+  await wait(first.close());
+  assert.ok(countsOf(first).reduce((a, b) => a + b) > first.state().msgs);
+  const store = await open();
+  const counts = countsOf(store);
+  assert.deepEqual(counts, await countReadable(store));
+  await wait(store.close());
+});
+
+test('damage in a compressed block costs only the messages of its piece', async () => {
+  const { wait, open, countReadable } = await withHole({ compression: 's2' }, 200, 204);
+  const store = await open();
+  const lost = 2000 - (await countReadable(store)).reduce((a, b) => a + b);
+  // A piece has 128 KiB.
+  assert.ok(lost > 100 && lost <= 128, `${lost} lost`);
+  assert.equal(store.state().msgs, 2000 - lost);
+  await wait(store.close());
 });

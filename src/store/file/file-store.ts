@@ -42,6 +42,7 @@ import { IndexFiles } from './block-index/index-files.ts';
 import { Indexer } from './block-index/indexer.ts';
 import { Indexes } from './block-index/indexes.ts';
 import { BlockLife, nextBlock } from './block-life.ts';
+import { BlockMessages } from './block-messages.ts';
 import { BlockRemovals } from './block-removals.ts';
 import { blockBytesFor } from './block-size.ts';
 import { Compaction } from './compaction.ts';
@@ -52,6 +53,7 @@ import { GoneKeeper } from './gone-keeper.ts';
 import { HeadReader } from './head-reader.ts';
 import { KeptBlocks } from './kept-block.ts';
 import { Loader } from './loader.ts';
+import { LostSubjects } from './lost-subjects.ts';
 import { Maintenance } from './maintenance.ts';
 import { Queries } from './queries.ts';
 import { Reader } from './reader.ts';
@@ -98,6 +100,7 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
   private readonly head: HeadReader;
   private readonly unfinished: UnfinishedNote;
   private readonly gone: GoneKeeper;
+  private readonly lostSubjects: LostSubjects;
   private readonly maintenance: Maintenance;
   private enlisted = false;
   /** Work that `settled` and `close` wait for. */
@@ -117,12 +120,13 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     });
     const { reader, loader } = this;
     this.indexer = new Indexer(core, indexFiles, loader);
+    this.lostSubjects = new LostSubjects(core, new BlockMessages(core, indexFiles, loader));
     this.applier = new Applier(core, {
       onEmptied: (block) => this.life.onEmptied(block),
       keep: (block, sequence) => this.kept.keep(block, sequence, sequence),
     });
     this.damage = new Damage(core, {
-      dropLost: (block, sequence) => this.applier.dropLost(block, sequence),
+      dropLost: (block, sequence) => this.dropLost(block, sequence),
       seal: (block) => {
         if (block === this.tail.block) this.tail.roll(this.staging.lastRecord);
       },
@@ -153,7 +157,7 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
       reader,
       searches: this.searches,
       queries: this.queries,
-      dropLost: (block, sequence) => this.applier.dropLost(block, sequence),
+      dropLost: (block, sequence) => this.dropLost(block, sequence),
     });
     const stream = new StagedStream<Segment>(applied, () => this.enlist());
     this.applied = applied;
@@ -246,6 +250,7 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     }
     for (const block of core.suspects) this.onDamaged(block);
     core.suspects.clear();
+    if (this.lostSubjects.areTooHigh) await this.lostSubjects.correct();
     await this.finishChanges();
     const ages = core.config.maxAgeNs > 0n && core.config.subjectDeleteMarkerTtlNs <= 0n;
     if (core.rebuilt && ages && core.parts.keepsExpired !== true) await this.expireNow();
@@ -471,7 +476,14 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     if (!this.damage.isNew(block)) return;
     this.indexer.discard(block);
     this.core.listener.onSuspect?.(block.file.path);
-    this.later(() => this.damage.examine(block, this.loader));
+    this.later(() => this.damage.examine(block, this.loader).then(() => this.lostSubjects.running));
+  }
+
+  private dropLost(block: Block, sequence: number): void {
+    this.applier.dropLost(block, sequence);
+    const isRunning = this.lostSubjects.running !== undefined;
+    const corrected = this.lostSubjects.correct();
+    if (!isRunning) this.later(() => corrected);
   }
 
   /** Runs something that must load first; `settled` waits for it and rejects as it does. */

@@ -250,8 +250,8 @@ export class Loader {
     block.size = plain.length;
     block.appliedSize = plain.length;
     this.cutIntoSegments(block, plain);
-    if (complete) block.pieces = findPieces(file);
-    else this.host.onCutBlock(block);
+    block.pieces = complete ? findPieces(file) : undefined;
+    if (!complete) this.host.onCutBlock(block);
   }
 
   private cutIntoSegments(block: Block, plain: Buffer): void {

@@ -14,11 +14,15 @@ import { SubjectIndex } from '../format/subject-index.ts';
 import { storeSizes } from '../sizes.ts';
 import type { StoreConfig } from '../stream-store.ts';
 import { gapMax, SequenceLists } from './sequence-lists.ts';
+import type { SubjectTally } from './subject-tally.ts';
 
 /** The index keeps these with a subject: sizes of the first and last record (0: not known), and the list of those between. */
 const own = { firstSize: 0, lastSize: 1, between: 2 } as const;
 /** Of `between`; a list is 1 more than itself. */
 const notKnown = 0;
+
+/** Stands for the sequence of a lost message between the first and the last one. */
+const unnamed = -1;
 
 /** The largest history of a key-value bucket. */
 const historyMax = 64;
@@ -29,6 +33,8 @@ export class SubjectTable {
   private readonly stream: { readonly config: StoreConfig };
   /** The subjects whose last message has to be searched for, and the sequence from which the search continues downwards. */
   readonly withoutLast = new Map<number, number>();
+  /** It exists while the subjects are counted again. */
+  tally: SubjectTally | undefined = undefined;
 
   constructor(seed: number, stream: { readonly config: StoreConfig }) {
     this.index = new SubjectIndex(seed, 3);
@@ -54,6 +60,7 @@ export class SubjectTable {
     this.index.clear();
     this.lists.clear();
     this.withoutLast.clear();
+    this.tally?.onCleared();
   }
 
   // ---- what is known of a subject ----
@@ -182,6 +189,7 @@ export class SubjectTable {
     const total = index.total(entry);
     if (index.isWatched && total > 0) index.changing(entry);
     index.setTotal(entry, total + 1);
+    this.tally?.onAdded(entry);
     if (total === 0) {
       index.setFirstBlock(entry, block);
       index.setLastBlock(entry, block);
@@ -269,6 +277,23 @@ export class SubjectTable {
 
   /** One message less; returns how many are left. With the last one the entry is gone. */
   remove(entry: number, sequence: number): number {
+    this.tally?.onRemoved(entry, sequence);
+    return this.removeLost(entry, sequence);
+  }
+
+  /** Removes lost messages until `total` are left. */
+  lower(entry: number, total: number, isLive: (sequence: number) => boolean): void {
+    const { index } = this;
+    const named = this.isKnown(entry)
+      ? this.messages(entry).sequences
+      : [index.firstSequence(entry), index.lastSequence(entry)];
+    const lost = [...new Set(named)].filter((sequence) => sequence > 0 && !isLive(sequence));
+    for (let left = index.total(entry); left > total; )
+      left = this.removeLost(entry, lost.pop() ?? unnamed);
+  }
+
+  /** The same as `remove`, for a message that the stream has not counted since damage was found. */
+  removeLost(entry: number, sequence: number): number {
     const { index } = this;
     const left = index.total(entry) - 1;
     if (index.isWatched) index.changing(entry);

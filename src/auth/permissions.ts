@@ -113,7 +113,11 @@ export class PermissionSet {
   /** Without regard to response permits. `subject` is a latin1 string of the subject's bytes. */
   canPublish(subject: string): boolean {
     if (this.publishAllow && !this.publishAllow.match(subject).plain) return false;
-    return !this.publishDeny?.match(subject).plain;
+    return !this.deniesPublish(subject);
+  }
+
+  deniesPublish(subject: string): boolean {
+    return this.publishDeny?.match(subject).plain === true;
   }
 
   /** `canPublish` of the subject in `buf[start, end)`; allocates nothing for a subject seen lately. */

@@ -337,7 +337,7 @@ export class Client implements AnyClient, ClientOperations, StreamHandler {
       !isReservedPublish(buffer, subjectStart, subjectEnd, system) &&
       (permissions === undefined ||
         permissions.canPublishBytes(buffer, subjectStart, subjectEnd) ||
-        (connection.responses?.use(msg.subject()) ?? false));
+        this.usePermit(msg.subject()));
     if (!allowed) {
       this.refusePublish(msg.subject());
       return false;
@@ -354,6 +354,11 @@ export class Client implements AnyClient, ClientOperations, StreamHandler {
       return false;
     }
     return true;
+  }
+
+  /** Whether this one message may go to a subject that the permissions do not allow. */
+  protected usePermit(subject: string): boolean {
+    return this.connection.responses?.use(subject) ?? false;
   }
 
   private refusePublish(subject: string): void {

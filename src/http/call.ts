@@ -1,7 +1,7 @@
 /** One request whose caller has logged in, with what routes need to serve it. */
 import type { HeaderList } from '../transport/http/api/exchange.ts';
 import type { HttpClient } from './http-client.ts';
-import { callerGone, HttpError, tooMany } from './http-error.ts';
+import { callerGone, HttpError, noResponders, tooMany } from './http-error.ts';
 import type { HttpExchange } from './http-host.ts';
 import { Inbox, inboxSubject } from './inbox.ts';
 import { encodeHeader, type Fields, type Message } from './message.ts';
@@ -17,6 +17,7 @@ export interface CallParts {
   readonly eventStreams: Set<HttpExchange>;
 }
 
+export const usualApi = '$JS.API';
 export const jsonType = ['Content-Type', 'application/json'] as const;
 export const bytesType = ['Content-Type', 'application/octet-stream'] as const;
 
@@ -27,6 +28,7 @@ export class Call {
   readonly body: Buffer;
   readonly headers: HeaderList;
   readonly eventStreams: Set<HttpExchange>;
+  private isDetached = false;
 
   constructor(parts: CallParts) {
     this.exchange = parts.exchange;
@@ -41,18 +43,66 @@ export class Call {
     return Number(this.args.timeout ?? timeoutMs.byDefault);
   }
 
-  /** Counts one message for the rate limits, or throws. */
-  charge(bytes: number): void {
-    const { throttle } = this.client.connection;
-    if (throttle === null || throttle.admit(bytes)) return;
-    throw tooMany('the rate limit is reached', throttle.retryAfterMs());
+  get isHead(): boolean {
+    return this.exchange.method === 'HEAD';
+  }
+
+  get idempotencyKey(): string | undefined {
+    const key = this.exchange.headers['idempotency-key'];
+    return typeof key === 'string' ? key : undefined;
+  }
+
+  /** What the subjects of JetStream's API begin with. */
+  get api(): string {
+    const { domain, apiPrefix = usualApi } = this.args;
+    return domain === undefined ? apiPrefix : `$JS.${domain}.API`;
+  }
+
+  /** The same call, but its NATS requests go on when the caller has left. It is for work that must not stop halfway. */
+  detached(): Call {
+    const call = new Call(this);
+    call.isDetached = true;
+    return call;
+  }
+
+  /**
+   * Counts one message for the rate limits, or throws. While other connections wait for the same limit, a later attempt would never get
+   * past them, so then the request waits for its turn too.
+   */
+  async charge(bytes: number): Promise<void> {
+    const { turns, connection } = this.client;
+    if (turns.admit(bytes)) return;
+    const mayWait = turns.isContended && connection.throttle!.retryAfterMs() < this.timeoutMs;
+    if (mayWait && (await this.awaitTurn(bytes, this.timeoutMs))) return;
+    throw tooMany('the rate limit is reached', connection.throttle!.retryAfterMs());
+  }
+
+  /** Counts a further message of a long request. It waits for the rate limits, as a NATS client does. */
+  async awaitRate(bytes: number): Promise<void> {
+    if (!this.client.turns.admit(bytes)) await this.awaitTurn(bytes);
+  }
+
+  private async awaitTurn(bytes: number, limitMs?: number): Promise<boolean> {
+    const { client, exchange } = this;
+    client.checkOpen();
+    if (exchange.isOver) throw callerGone();
+    const { paid, cancel } = client.turns.wait(bytes);
+    const timer = limitMs === undefined ? undefined : client.connection.after(limitMs, cancel);
+    const stopWatching = exchange.onGone(cancel);
+    const isPaid = await paid;
+    timer?.clear();
+    stopWatching();
+    client.checkOpen();
+    if (exchange.isOver) throw callerGone();
+    return isPaid;
   }
 
   /** The caller must close it. */
   openInbox(): Inbox {
-    if (this.exchange.isOver) throw callerGone();
+    const exchange = this.isDetached ? undefined : this.exchange;
+    if (exchange?.isOver === true) throw callerGone();
     const subject = inboxSubject(this.client.connection, this.args.inbox);
-    return new Inbox(this.client, this.exchange, subject);
+    return new Inbox(this.client, exchange, subject);
   }
 
   /** Sends a NATS request as the user, and returns the first response. */
@@ -60,14 +110,17 @@ export class Call {
     const inbox = this.openInbox();
     try {
       this.client.publishMessage(subject, inbox.subject, payload, encodeHeader(fields));
-      const response = await inbox.next(this.timeoutMs);
-      if (response === undefined) throw new HttpError(504, 'no response arrived in time');
-      if (response.status === 503 && response.payload.length === 0)
-        throw new HttpError(503, 'no responders');
-      return response;
+      return await this.nextResponse(inbox);
     } finally {
       inbox.close();
     }
+  }
+
+  async nextResponse(inbox: Inbox): Promise<Message> {
+    const response = await inbox.next(this.timeoutMs);
+    if (response === undefined) throw new HttpError(504, 'no response arrived in time');
+    if (response.status === 503 && response.payload.length === 0) throw noResponders();
+    return response;
   }
 
   respond(status: number, headers: HeaderList = [], body?: Buffer | string): void {

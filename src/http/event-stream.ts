@@ -4,7 +4,12 @@ import type { Call } from './call.ts';
 import type { HttpError } from './http-error.ts';
 
 export const keepAliveMs = 15_000;
-export const eventHeaders = ['Content-Type', 'text/event-stream', 'X-Accel-Buffering', 'no'];
+export const eventHeaders = [
+  'Content-Type',
+  'text/event-stream; charset=utf-8',
+  'X-Accel-Buffering',
+  'no',
+];
 /** Tells `EventSource` how many milliseconds to wait before it reconnects. */
 export const retryField = 'retry: 1000\n';
 
@@ -15,12 +20,12 @@ export class EventStream {
   private timer: Timer;
   private isBehind = false;
 
-  /** `id` is where a reader resumes if it reconnects before the first message. */
-  constructor(call: Call, id?: number) {
+  /** `position` is where a reader resumes if it reconnects before the first message. */
+  constructor(call: Call, position?: string) {
     this.call = call;
     call.eventStreams.add(call.exchange);
     call.exchange.begin(200, [...call.headers, ...eventHeaders]);
-    call.exchange.write(`${retryField}${idField(id)}\n`);
+    call.exchange.write(`${retryField}${idField(position)}\n`);
     this.timer = this.keepAlive();
   }
 
@@ -32,14 +37,20 @@ export class EventStream {
     });
   }
 
-  /** It may be called in the middle of a delivery. */
-  send(json: string, id?: number): void {
+  /**
+   * It may be called in the middle of a delivery. The id of the event is the sequence. The position follows as an id without an event,
+   * which a page does not see, but which `EventSource` sends when it reconnects.
+   */
+  send(json: string, sequence?: number, position?: string): void {
     const { exchange, client } = this.call;
     if (exchange.isOver) return;
     if (exchange.pendingBytes > client.connection.outbound.maxPending) {
       this.isBehind = true;
       exchange.abort();
-    } else exchange.write(`event: msg\n${idField(id)}data: ${json}\n\n`);
+      return;
+    }
+    const resume = position === undefined ? '' : `${idField(position)}\n`;
+    exchange.write(`event: msg\n${idField(sequence)}data: ${json}\n\n${resume}`);
   }
 
   /** Call it whatever has ended the stream. The `closed` event follows from the error that the route throws. */
@@ -57,4 +68,5 @@ export class EventStream {
   }
 }
 
-const idField = (id: number | undefined): string => (id === undefined ? '' : `id: ${id}\n`);
+const idField = (id: number | string | undefined): string =>
+  id === undefined ? '' : `id: ${id}\n`;

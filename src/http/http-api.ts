@@ -5,7 +5,8 @@
 import type { ClientContext } from '../client/client.ts';
 import type { HeaderList } from '../transport/http/api/exchange.ts';
 import { Call, jsonType } from './call.ts';
-import { closedEvent, eventHeaders, retryField } from './event-stream.ts';
+import { callerOf } from './caller-address.ts';
+import { sendError } from './error-response.ts';
 import type { HttpClient } from './http-client.ts';
 import { badRequest, callerGone, HttpError } from './http-error.ts';
 import type { HttpExchange, HttpHost } from './http-host.ts';
@@ -20,7 +21,7 @@ import {
 } from './origins.ts';
 import type { Arguments } from './parameters.ts';
 import type { Route } from './route.ts';
-import { descriptionPath, findRoute, methodsOf } from './router.ts';
+import { descriptionPath, findRoute, isHealthPath, methodsOf } from './router.ts';
 
 /** Payloads are written by users, so a browser must not guess that one is a page. */
 const commonHeaders = ['Cache-Control', 'no-store', 'X-Content-Type-Options', 'nosniff'];
@@ -29,16 +30,21 @@ const noBody = Buffer.alloc(0);
 export class HttpApi {
   readonly logins: Logins;
   readonly eventStreams = new Set<HttpExchange>();
+  /** The server is about to stop. It still serves requests, but tells load balancers to send no more. */
+  isLeaving = false;
   private readonly host: HttpHost;
   private description: string | undefined;
+  /** Requests that are being served, without those for events. */
+  private running = 0;
 
   constructor(host: HttpHost, context: ClientContext) {
     this.host = host;
     this.logins = new Logins(host, context);
   }
 
-  serve(exchange: HttpExchange): void {
-    this.respondTo(exchange).catch((error: unknown) => {
+  /** With a `refusal`, that is the response, in the form that the caller needs. */
+  serve(exchange: HttpExchange, refusal?: HttpError): void {
+    this.respondTo(exchange, refusal).catch((error: unknown) => {
       if (exchange.hasBegun) exchange.abort();
       else sendError(exchange, commonHeaders, new HttpError(500, 'internal error'));
       this.host.faults.contain(error, `${exchange.peer.remoteAddress} - http_api`);
@@ -52,25 +58,40 @@ export class HttpApi {
     }
   }
 
-  private async respondTo(exchange: HttpExchange): Promise<void> {
-    const { method, target } = exchange;
+  private async respondTo(exchange: HttpExchange, refusal?: HttpError): Promise<void> {
+    const { target } = exchange;
+    // node:http leaves out the body of a response to HEAD.
+    const method = exchange.method === 'HEAD' ? 'GET' : exchange.method;
     const [path = ''] = target.split('?', 1);
     let headers: HeaderList = commonHeaders;
+    let isEventRoute = false;
     try {
       headers = [...headers, ...corsHeaders(exchange, this.host.options.httpApi)];
-      if (method === 'OPTIONS') {
+      // HAProxy checks with OPTIONS by default.
+      if (isHealthPath(path) && (method === 'GET' || method === 'OPTIONS')) {
+        if (refusal !== undefined) throw refusal;
+        if (this.isLeaving) throw new HttpError(503, 'the server is in lame duck mode');
+        exchange.respond(200, [...headers, ...jsonType], '{"status":"ok"}');
+      } else if (method === 'OPTIONS') {
         exchange.respond(204, [...headers, ...preflightHeaders(exchange, methodsOf(path))]);
       } else if (method === 'GET' && path === descriptionPath) {
         this.description ??= JSON.stringify(buildOpenApi());
         exchange.respond(200, [...headers, ...jsonType], this.description);
       } else {
         const [route, args] = findRoute(method, path, target.slice(path.length + 1));
+        isEventRoute = route.result === 'events';
+        if (refusal !== undefined) throw refusal;
         await this.callRoute(exchange, route, args, headers);
       }
     } catch (error) {
       if (!(error instanceof HttpError)) throw error;
-      sendError(exchange, headers, error);
+      sendError(exchange, headers, error, isEventRoute);
     }
+  }
+
+  /** Whether a request is under way that will end by itself. */
+  get isBusy(): boolean {
+    return this.running > 0;
   }
 
   private async callRoute(
@@ -82,7 +103,10 @@ export class HttpApi {
     if (route.result === 'events') checkNotEmbedded(exchange);
     const authorization = authorizationOf(exchange, args);
     if (authorization === '') checkAnonymousHost(exchange, this.host.options.httpApi);
-    const login = this.logins.acquire(exchange.peer, authorization);
+    const caller = callerOf(exchange, this.host.options.httpApi.trustedProxies);
+    const login = this.logins.acquire(caller, authorization);
+    const weight = route.result === 'events' ? 0 : 1;
+    this.running += weight;
     const { client, stream } = login;
     try {
       // Even without a wait, this lets the parser finish with the bytes that have arrived.
@@ -90,14 +114,18 @@ export class HttpApi {
       client.checkOpen();
       if (this.logins.isAnonymous(login)) checkAnonymousHost(exchange, this.host.options.httpApi);
       exchange.trust();
-      const body = route.hasBody ? await readBody(exchange, client) : noBody;
+      const body =
+        route.body !== undefined && route.body !== 'stream'
+          ? await readBody(exchange, client)
+          : noBody;
       while (stream.resumed !== undefined) await stream.resumed;
       if (exchange.isOver) return;
       const { eventStreams } = this;
       const call = new Call({ exchange, client, args, body, headers, eventStreams });
-      call.charge(body.length + headerBytes(exchange));
-      await route.handle(call);
+      await call.charge(body.length + headerBytes(exchange));
+      if (!exchange.isOver) await route.handle(call);
     } finally {
+      this.running -= weight;
       this.logins.release(login);
     }
   }
@@ -141,15 +169,3 @@ async function readBody(exchange: HttpExchange, client: HttpClient): Promise<Buf
   if (body === 'tooLarge') throw client.tooLarge();
   return body;
 }
-
-function sendError(exchange: HttpExchange, headers: HeaderList, error: HttpError): void {
-  const mayPass = error.status === 429 || error.status === 503 || error.status === 504;
-  if (exchange.hasBegun) exchange.end(closedEvent(error));
-  else if (mayPass && exchange.headers['last-event-id'] !== undefined && isForEvents(exchange)) {
-    // EventSource never reconnects after a status other than 200.
-    exchange.respond(200, [...headers, ...eventHeaders], retryField + closedEvent(error));
-  } else exchange.respond(error.status, [...headers, ...jsonType, ...error.headers], error.body);
-}
-
-const isForEvents = ({ method, headers }: HttpExchange): boolean =>
-  method === 'GET' && headers.accept === 'text/event-stream';

@@ -17,6 +17,7 @@ import type { InboundMsg } from '../wire/inbound-msg.ts';
 import type { Credentials } from './credentials.ts';
 import { badRequest, errorOfClose, errorOfRefusal, HttpError } from './http-error.ts';
 import { decodeMessage, type Message } from './message.ts';
+import { RateTurns } from './rate-turns.ts';
 
 /** Both functions may be called in the middle of a delivery, so they must not publish or unsubscribe. */
 export interface Receiver {
@@ -31,16 +32,19 @@ export class HttpClient extends Client implements Dialect {
   readonly retains = false;
   /** Resolves when the login is decided. If it was refused, `endError` says why. */
   readonly loggedIn: Promise<void>;
+  readonly turns: RateTurns;
   endError: HttpError | undefined = undefined;
   private readonly onClosed: () => void;
   private readonly receivers = new Map<string, Receiver>();
   private resolveLogin: () => void = () => {};
   private lastSid = 0;
   private refusal = '';
+  private exemptSubject = '';
 
   constructor(connection: Connection, context: ClientContext, onClosed: () => void) {
     super(connection, context);
     connection.dialect = this;
+    this.turns = new RateTurns(connection);
     this.onClosed = onClosed;
     this.awaitingAuth = true;
     this.loggedIn = new Promise((resolve) => {
@@ -86,6 +90,27 @@ export class HttpClient extends Client implements Dialect {
     if (connection.maxPayload >= 0 && size > connection.maxPayload) throw this.tooLarge();
     if (this.traceIn) connection.traceIn('PUB', `${subject} ${reply && `${reply} `}${size}`);
     this.perform(() => this.processMessage(buildMsg(subject, reply, payload, header)));
+  }
+
+  /**
+   * Pulls from a temporary consumer of this server's making, or deletes it. No allow list can name that consumer without also naming all
+   * others of the stream, so only a deny list applies. The user gains nothing: whoever may create a consumer can have it push messages.
+   */
+  publishToOwnConsumer(subject: string, reply: string, payload: Buffer): void {
+    this.exemptSubject = this.isDenied(subject) ? '' : subject;
+    try {
+      this.publishMessage(subject, reply, payload);
+    } finally {
+      this.exemptSubject = '';
+    }
+  }
+
+  isDenied(subject: string): boolean {
+    return this.connection.permissions?.deniesPublish(subject) === true;
+  }
+
+  protected override usePermit(subject: string): boolean {
+    return (subject !== '' && subject === this.exemptSubject) || super.usePermit(subject);
   }
 
   tooLarge(): HttpError {
@@ -189,6 +214,7 @@ export class HttpClient extends Client implements Dialect {
     const error = (this.endError ??= errorOfClose(reason, this.refusal));
     this.onClosed();
     this.resolveLogin();
+    this.turns.close();
     const receivers = [...this.receivers.values()];
     this.receivers.clear();
     for (const receiver of receivers) receiver.onEnd(error);

@@ -6,15 +6,15 @@ export const errorStatuses = {
   400: 'The request is not valid.',
   401: 'The credentials are missing, wrong, expired or revoked.',
   403: 'The user lacks a permission, or the origin is not allowed.',
-  404: 'There is no such route, stream, consumer, bucket or key.',
+  404: 'There is no such route, stream, consumer, bucket, key or object.',
   405: 'The route does not have this method.',
   408: 'The request did not arrive in time.',
-  409: 'The expected revision or sequence is wrong, or the consumer cannot serve this pull request.',
+  409: 'The expected revision or sequence is wrong, the event id lies beyond the stream, or the consumer cannot serve this pull request.',
   413: 'The message is too large.',
   429: 'A rate limit, or a limit on connections or subscriptions, is reached.',
   431: 'The URL and the headers are too large.',
   500: 'An internal server error occurred.',
-  502: 'The response did not come from JetStream.',
+  502: 'The response did not come from JetStream, or an object is damaged.',
   503: 'The subject has no subscribers, or the server or JetStream cannot serve the request now.',
   504: 'No response arrived in time. The request may still have taken effect.',
 } as const;
@@ -51,6 +51,11 @@ export const badRequest = (description: string): HttpError => new HttpError(400,
 
 /** Nobody will read it. It only ends the work for the request. */
 export const callerGone = (): HttpError => new HttpError(503, 'the client has disconnected');
+
+const nobodyListens = 'no responders';
+export const noResponders = (): HttpError => new HttpError(503, nobodyListens);
+export const isNoResponders = (error: unknown): boolean =>
+  error instanceof HttpError && error.message === nobodyListens;
 
 export function tooMany(description: string, waitMs = 0): HttpError {
   const seconds = Math.max(1, Math.ceil(waitMs / 1000));

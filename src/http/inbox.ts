@@ -29,16 +29,17 @@ export class Inbox implements Receiver {
   private readonly connection: Connection;
   private readonly queue: Message[] = [];
   private readonly unsubscribe: () => void;
-  private readonly stopWatching: () => void;
+  private readonly stopWatching: (() => void) | undefined;
   private queuedBytes = 0;
   private error: HttpError | undefined = undefined;
   private wake: () => void = () => {};
 
-  constructor(client: HttpClient, exchange: HttpExchange, subject: string) {
+  /** With an `exchange`, it ends when the caller leaves. */
+  constructor(client: HttpClient, exchange: HttpExchange | undefined, subject: string) {
     this.subject = subject;
     this.connection = client.connection;
     this.unsubscribe = client.subscribe(subject, '', this);
-    this.stopWatching = exchange.onGone(() => this.onEnd(callerGone()));
+    this.stopWatching = exchange?.onGone(() => this.onEnd(callerGone()));
   }
 
   onMessage(message: Message): void {
@@ -74,7 +75,7 @@ export class Inbox implements Receiver {
   }
 
   close(): void {
-    this.stopWatching();
+    this.stopWatching?.();
     this.unsubscribe();
   }
 }

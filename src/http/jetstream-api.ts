@@ -35,15 +35,24 @@ export function decodeResponse({ payload }: Message): JsonObject {
   throw errorOfJetStream(asCount(code), asCount(errCode), asText(description));
 }
 
-/** `subject` is the part behind `$JS.API.`. */
-export async function requestApi(call: Call, subject: string, body?: object): Promise<JsonObject> {
-  const payload = body === undefined ? Buffer.alloc(0) : jsonBytes(body);
-  return decodeResponse(await call.request(`$JS.API.${subject}`, payload));
+/** Here and in `requestApi`, `subject` is the part behind `$JS.API.`. */
+export function mayRequestApi(call: Call, subject: string): boolean {
+  return call.client.hasPublishPermission(`${call.api}.${subject}`);
 }
 
-/** Publishes the body of the request to a stream, and returns the acknowledgement. */
-export async function store(call: Call, subject: string, fields: Fields): Promise<JsonObject> {
-  const ack = decodeResponse(await call.request(subject, call.body, fields));
+export async function requestApi(call: Call, subject: string, body?: object): Promise<JsonObject> {
+  const payload = body === undefined ? Buffer.alloc(0) : jsonBytes(body);
+  return decodeResponse(await call.request(`${call.api}.${subject}`, payload));
+}
+
+/** Publishes to a stream, and returns the acknowledgement. */
+export async function store(
+  call: Call,
+  subject: string,
+  fields: Fields,
+  payload = call.body,
+): Promise<JsonObject> {
+  const ack = decodeResponse(await call.request(subject, payload, fields));
   asCount(ack['seq']);
   return ack;
 }
@@ -51,6 +60,7 @@ export async function store(call: Call, subject: string, fields: Fields): Promis
 export interface Position {
   readonly streamSequence: number;
   readonly consumerSequence: number;
+  readonly timeNs: bigint;
   readonly pending: number;
 }
 
@@ -59,10 +69,12 @@ export function positionOf({ reply }: Message): Position | undefined {
   const tokens = reply.split('.');
   if (!reply.startsWith('$JS.ACK.') || (tokens.length !== 9 && tokens.length < 11))
     return undefined;
-  const [stream, consumer, , pending] = tokens.slice(tokens.length === 9 ? 5 : 7).map(Number);
+  const [stream, consumer, time = '', pending] = tokens.slice(tokens.length === 9 ? 5 : 7);
+  if (!/^\d{1,19}$/.test(time)) throw notJetStream();
   return {
-    streamSequence: asCount(stream),
-    consumerSequence: asCount(consumer),
-    pending: asCount(pending),
+    streamSequence: asCount(Number(stream)),
+    consumerSequence: asCount(Number(consumer)),
+    timeNs: BigInt(time),
+    pending: asCount(Number(pending)),
   };
 }

@@ -1,5 +1,6 @@
 /** NATS messages, and how they are written in HTTP. Subjects and headers are latin1 strings of their bytes. */
 import type { HeaderList } from '../transport/http/api/exchange.ts';
+import { usualSpelling } from './header-names.ts';
 import { badRequest } from './http-error.ts';
 
 export type Fields = readonly (readonly [name: string, value: string])[];
@@ -59,9 +60,14 @@ export function fieldsOfRequest(headers: HeaderList): Fields {
     const name = headers[i]!;
     if (!/^natsh-/i.test(name)) continue;
     if (name.length === prefix.length) throw badRequest(`the header ${prefix} needs a name`);
-    fields.push([name.slice(prefix.length), headers[i + 1]!]);
+    fields.push([usualSpelling(name.slice(prefix.length)), headers[i + 1]!]);
   }
   return fields;
+}
+
+/** The same for a message that a stream may store: `id` becomes its `Nats-Msg-Id`. */
+export function fieldsWithId(headers: HeaderList, id: string | undefined): Fields {
+  return withFields(fieldsOfRequest(headers), id === undefined ? [] : [['Nats-Msg-Id', id]]);
 }
 
 /** `own` replaces the fields of the same names. */
@@ -86,8 +92,8 @@ export function encodeHttpHeaders({
   return status === 0 ? headers : [...headers, 'X-Nats-Status', String(status)];
 }
 
-/** `sequence` is given for a message of a stream. The text has no line break. */
-export function encodeJson(message: Message, sequence?: number): string {
+/** `sequence` is given for a message of a stream, and `position` for an event of one. The text has no line break. */
+export function encodeJson(message: Message, sequence?: number, position?: string): string {
   const header: Record<string, string[]> = Object.create(null);
   for (const [name, value] of message.fields) (header[utf8Of(name)] ??= []).push(utf8Of(value));
   return JSON.stringify({
@@ -96,6 +102,7 @@ export function encodeJson(message: Message, sequence?: number): string {
     header: message.fields.length === 0 ? undefined : header,
     status: message.status || undefined,
     sequence,
+    position,
     data: message.payload.toString('base64'),
   });
 }

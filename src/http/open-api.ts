@@ -2,7 +2,7 @@
 import { errorStatuses } from './http-error.ts';
 import { type ParameterName, parameters } from './parameters.ts';
 import type { Result, Route } from './route.ts';
-import { descriptionPath, pathParameters, routes } from './router.ts';
+import { descriptionPath, healthPath, pathParameters, routes } from './router.ts';
 
 const string = { type: 'string' };
 const integer = { type: 'integer' };
@@ -20,6 +20,7 @@ const schemas = {
       header: { type: 'object', additionalProperties: { type: 'array', items: string } },
       status: { type: 'integer', description: 'The status in the NATS header, if it has one.' },
       sequence: { type: 'integer', description: 'The sequence number in its stream.' },
+      position: { type: 'string', description: 'In the events of a stream: the value for after.' },
       data: { type: 'string', format: 'byte' },
     },
   },
@@ -27,6 +28,17 @@ const schemas = {
     type: 'object',
     required: ['stream', 'seq'],
     properties: { stream: string, seq: integer, duplicate: { type: 'boolean' }, domain: string },
+  },
+  ObjectInfo: {
+    type: 'object',
+    required: ['name', 'size', 'digest', 'revision'],
+    properties: {
+      name: string,
+      size: { type: 'integer', format: 'int64' },
+      digest: string,
+      modified: { type: 'string', format: 'date-time' },
+      revision: integer,
+    },
   },
   Error: {
     type: 'object',
@@ -42,7 +54,7 @@ const schemas = {
 };
 
 const results: Record<Result, object> = {
-  nothing: { description: 'The message is published.' },
+  nothing: { description: 'The request is done.' },
   reply: {
     description: 'The payload of the response. With Accept: application/json, the whole message.',
     content: { ...bytes, ...json(schemaRef('Message')) },
@@ -70,11 +82,31 @@ const results: Record<Result, object> = {
   },
   revision: { description: 'The new revision.', content: json(integer) },
   keys: { description: 'The keys.', content: json({ type: 'array', items: string }) },
+  object: {
+    description: 'The content of the object.',
+    headers: { ETag: { schema: string }, 'Last-Modified': { schema: string } },
+    content: bytes,
+  },
+  objectInfo: { description: 'The object is stored.', content: json(schemaRef('ObjectInfo')) },
+  objects: {
+    description: 'The objects.',
+    content: json({ type: 'array', items: schemaRef('ObjectInfo') }),
+  },
+};
+
+const bodies = {
+  payload: { description: 'The payload.', content: bytes },
+  replies: {
+    description: 'The reply subjects of the messages.',
+    required: true,
+    content: json({ type: 'array', items: string }),
+  },
+  stream: { description: 'The content, of any length.', content: bytes },
 };
 
 const headerDocs = {
   'Idempotency-Key': 'Within its duplicate window, a stream stores one message for each key.',
-  'Last-Event-ID': 'Resume after this sequence number. It overrides start.',
+  'Last-Event-ID': 'Resume after this id. It overrides start and after.',
 };
 
 function buildParameter(name: ParameterName, where: 'path' | 'query'): object {
@@ -98,7 +130,7 @@ function buildOperation(route: Route): object {
         ? [{ name: header, in: 'header', description: headerDocs[header], schema: string }]
         : []),
     ],
-    requestBody: route.hasBody && { description: 'The payload.', content: bytes },
+    requestBody: route.body && bodies[route.body],
     responses: {
       [result === 'nothing' ? 204 : 200]: results[result],
       ...Object.fromEntries(errors),
@@ -113,7 +145,19 @@ function buildPaths(): object {
     security: [],
     responses: { 200: { description: 'An OpenAPI document.', content: json({ type: 'object' }) } },
   };
-  const paths: Record<string, Record<string, object>> = { [descriptionPath]: { get: own } };
+  const health = {
+    operationId: 'checkHealth',
+    summary: 'Ask whether a load balancer should send requests to this server.',
+    security: [],
+    responses: {
+      200: { description: 'It should.', content: json({ type: 'object' }) },
+      503: { $ref: '#/components/responses/Error503' },
+    },
+  };
+  const paths: Record<string, Record<string, object>> = {
+    [descriptionPath]: { get: own },
+    [healthPath]: { get: health },
+  };
   for (const route of routes)
     (paths[route.path] ??= {})[route.method.toLowerCase()] = buildOperation(route);
   return paths;

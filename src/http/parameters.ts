@@ -1,4 +1,5 @@
 /** The parameters of paths and queries. Each is percent-decoded once and checked here, before a route sees it. */
+import { isUtf8 } from 'node:buffer';
 import { isValidPublishSubject, isValidSubject } from '../subject/validate.ts';
 import { badRequest } from './http-error.ts';
 
@@ -17,6 +18,8 @@ const isWord = (value: string): boolean => /^[!-~\x80-\xff]+$/.test(value);
 const isSubject = (value: string): boolean => isWord(value) && isValidSubject(value);
 const isLiteral = (value: string): boolean => isWord(value) && isValidPublishSubject(value);
 export const isInteger = (value: string): boolean => /^\d{1,15}$/.test(value);
+/** A sequence, and perhaps a time in nanoseconds; see stream-position.ts. */
+export const isPosition = (value: string): boolean => /^\d{1,15}(?:-[0-8]?\d{1,18})?$/.test(value);
 
 function text(doc: string, expected: string, accepts: Parameter['accepts']): Parameter {
   return { doc, expected, schema: { type: 'string' }, accepts };
@@ -53,12 +56,32 @@ export const parameters = {
     'letters, digits and - _ / =, with single dots between them',
     (value) => /^[\w/=.-]+$/.test(value) && isLiteral(value),
   ),
+  object: text(
+    'The name of an object. It may contain slashes.',
+    'a text in UTF-8',
+    (value) => value !== '' && isUtf8(Buffer.from(value, 'latin1')),
+  ),
+  domain: name('The JetStream domain, if it is not that of this server.'),
+  apiPrefix: literal('The prefix under which the JetStream API of another account is imported.'),
   reply: literal('The subject for responses to the message.'),
   inbox: literal('The prefix of the reply subject that the server subscribes to for this request.'),
   queue: text('The queue group to join.', 'a name without white space', isWord),
   filter: subject('Only subjects or keys that match. It may have wildcards.'),
   timeout: integer(`Milliseconds to wait, ${timeoutMs.byDefault} by default.`, 1, timeoutMs.max),
-  batch: integer('How many messages to wait for, 1 by default.', 1, batchMax),
+  batch: integer('The most messages to return, 1 by default.', 1, batchMax),
+  group: name('The priority group, if the consumer has such groups.'),
+  pinId: text('The Nats-Pin-Id that an earlier message had.', 'letters and digits', (value) =>
+    /^[\w-]+$/.test(value),
+  ),
+  priority: integer('Pulls with a lower number are served first.', 0, 9),
+  minPending: integer('Pull only while at least this many messages wait.', 1),
+  minAckPending: integer('Pull only while at least this many are not acknowledged.', 1),
+  action: text(
+    'What to tell the consumer: ack (the default), nak, progress or term.',
+    'ack, nak, progress or term',
+    (value) => ['ack', 'nak', 'progress', 'term'].includes(value),
+  ),
+  after: text('Resume after this position. It overrides start.', 'a position', isPosition),
   start: text(
     'Where to begin: all (the default), new, last or a sequence number.',
     'all, new, last or a sequence number',
@@ -80,6 +103,8 @@ export const parameters = {
 } satisfies Record<string, Parameter>;
 
 export type ParameterName = keyof typeof parameters;
+/** Every route that uses JetStream has these. */
+export const jetStreamQuery: readonly ParameterName[] = ['inbox', 'domain', 'apiPrefix'];
 /** Values are latin1 strings of their bytes. */
 export type Arguments = Partial<Record<ParameterName, string>>;
 
@@ -107,4 +132,6 @@ export function decodeQuery(query: string, known: readonly ParameterName[], into
     if (into[name] !== undefined) throw badRequest(`${name} is given twice`);
     into[name] = decodeArgument(name, pair.slice(given.length + 1));
   }
+  if (into.domain !== undefined && into.apiPrefix !== undefined)
+    throw badRequest('give either domain or apiPrefix');
 }

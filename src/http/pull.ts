@@ -1,6 +1,6 @@
 /** One pull from a consumer. */
 import type { Call } from './call.ts';
-import { HttpError } from './http-error.ts';
+import { HttpError, noResponders } from './http-error.ts';
 import type { Inbox } from './inbox.ts';
 import { jsonBytes } from './jetstream-api.ts';
 import type { Message } from './message.ts';
@@ -12,6 +12,14 @@ export interface Pull {
   /** 0: no limit. */
   readonly bytesMax: number;
   readonly expiresMs: number;
+  /** It ends as soon as the consumer has nothing more. */
+  readonly noWait?: boolean;
+  /** It adds to earlier messages, so it takes no message that exceeds `bytesMax`. */
+  readonly isTopUp?: boolean;
+  /** Further fields of the request, for priority groups. */
+  readonly priority?: object;
+  /** The server has created the consumer for this request, so the user needs no permission to pull from it. */
+  readonly isOwn?: boolean;
 }
 
 /** How much later than a pull's expiry JetStream's notice of it may arrive. */
@@ -26,8 +34,11 @@ export async function pull(
 ): Promise<void> {
   const { consumer, batch, bytesMax, expiresMs } = request;
   const { clock } = call.client.connection.host;
-  const body = jsonBytes({ batch, max_bytes: bytesMax, expires: expiresMs * 1e6 });
-  call.client.publishMessage(`$JS.API.CONSUMER.MSG.NEXT.${consumer}`, inbox.subject, body);
+  const limits = { batch, max_bytes: bytesMax, expires: expiresMs * 1e6, no_wait: request.noWait };
+  const body = jsonBytes({ ...limits, ...request.priority });
+  const subject = `${call.api}.CONSUMER.MSG.NEXT.${consumer}`;
+  if (request.isOwn === true) call.client.publishToOwnConsumer(subject, inbox.subject, body);
+  else call.client.publishMessage(subject, inbox.subject, body);
   const deadlineMs = clock.monotonicMs() + expiresMs + graceMs;
   for (let count = 0; count < batch; ) {
     const message = await inbox.next(deadlineMs - clock.monotonicMs());
@@ -53,12 +64,12 @@ function afterStatus(message: Message, request: Pull, count: number): Pull | und
   const { status, description } = message;
   if (status === 404 || status === 408) return undefined;
   if (description === 'Message Size Exceeds MaxBytes') {
-    if (count > 0) return undefined;
+    if (count > 0 || request.isTopUp === true) return undefined;
     if (request.bytesMax > 0) return { ...request, batch: 1, bytesMax: 0 };
   }
   const allowed = Number(/^Exceeded MaxRequestMaxBytes of (\d+)/.exec(description)?.[1]);
   if (allowed < request.bytesMax) return { ...request, bytesMax: allowed };
-  if (status === 503) throw new HttpError(503, 'no responders');
+  if (status === 503) throw noResponders();
   if (status === 400) throw new HttpError(400, description);
   const mayPass = description === 'Leadership Change' || description === 'Server Shutdown';
   throw new HttpError(mayPass ? 503 : 409, description);

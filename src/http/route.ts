@@ -10,7 +10,10 @@ export type Result =
   | 'messages'
   | 'value'
   | 'revision'
-  | 'keys';
+  | 'keys'
+  | 'object'
+  | 'objectInfo'
+  | 'objects';
 
 /** The router and the OpenAPI description are both made from these. */
 export interface Route {
@@ -21,8 +24,8 @@ export interface Route {
   readonly summary: string;
   readonly query: readonly ParameterName[];
   readonly header?: 'Idempotency-Key' | 'Last-Event-ID';
-  /** The body of the request is the payload of a message. */
-  readonly hasBody?: true;
+  /** The payload of a message, a list of reply subjects, or bytes of any length, which the route reads itself. */
+  readonly body?: 'payload' | 'replies' | 'stream';
   readonly result: Result;
   /** Responds, or throws HttpError. The login stays in use until it has finished. */
   handle(call: Call): Promise<void> | void;

@@ -2,12 +2,23 @@
 import { HttpError } from './http-error.ts';
 import { type Arguments, decodeArgument, decodeQuery, type ParameterName } from './parameters.ts';
 import type { Route } from './route.ts';
+import { ackRoutes } from './routes/acks.ts';
 import { keyValueRoutes } from './routes/key-value.ts';
+import { objectRoutes } from './routes/objects.ts';
 import { streamRoutes } from './routes/streams.ts';
 import { subjectRoutes } from './routes/subjects.ts';
 
-export const routes: readonly Route[] = [...subjectRoutes, ...streamRoutes, ...keyValueRoutes];
+export const routes: readonly Route[] = [
+  ...subjectRoutes,
+  ...streamRoutes,
+  ...ackRoutes,
+  ...keyValueRoutes,
+  ...objectRoutes,
+];
 export const descriptionPath = '/v1/openapi.json';
+export const healthPath = '/v1/healthz';
+/** Load balancers ask for these unless they are told otherwise. */
+export const isHealthPath = (path: string): boolean => [healthPath, '/healthz', '/'].includes(path);
 
 export function pathParameters({ path }: Route): ParameterName[] {
   return [...path.matchAll(/\{(\w+)\}/g)].map((match) => match[1] as ParameterName);
@@ -34,8 +45,8 @@ export function findRoute(method: string, path: string, query: string): [Route, 
 
 /** As the header `Allow` lists them. Throws for a path that has no route. */
 export function methodsOf(path: string): string {
-  if (path === descriptionPath) return 'GET';
+  if (path === descriptionPath || isHealthPath(path)) return 'GET, HEAD';
   const found = table.filter(({ pattern }) => pattern.test(path));
   if (found.length === 0) throw new HttpError(404, `no such route; see ${descriptionPath}`);
-  return found.map(({ route }) => route.method).join(', ');
+  return found.map(({ route }) => (route.method === 'GET' ? 'GET, HEAD' : route.method)).join(', ');
 }

@@ -238,6 +238,8 @@ export interface HttpApiOptions {
   tls: TlsOptions | undefined;
   /** As browsers write them in `Origin`, or `*`. */
   allowedOrigins: string[];
+  /** Networks in CIDR notation whose `X-Forwarded-For` is believed. */
+  trustedProxies?: string[];
   /** Open sockets. */
   maxConnections: number;
 }

@@ -2,6 +2,9 @@
  * Lame duck mode: no new clients and leaf nodes, INFO with `ldm` for clients and routes, a grace period, then clients
  * and leaf nodes are closed one by one, spread over the configured duration, and the server stops. Other servers of the
  * cluster and other clusters may connect until then. Timing as nats-server's.
+ *
+ * The HTTP API serves requests during the whole grace period, so that load balancers have time to notice. Then its port closes, and
+ * the requests that are under way get a moment to finish.
  */
 import { shuffled } from '../base/shuffled.ts';
 import { closeReasons } from '../connection/close-reason.ts';
@@ -17,11 +20,15 @@ export interface LameDuckHost {
   readonly logger: Logger;
   /** Clients and leaf nodes. */
   readonly connections: readonly Connection[];
+  readonly httpApi?: { isBusy(): boolean; close(): void } | undefined;
   sendLameDuckInfo(): void;
   shutdown(): void;
 }
 
 const second = 1000;
+/** How long the last HTTP requests may take, and how often that is checked. */
+const requestsMs = 5000;
+const checkMs = 50;
 
 export class LameDuck {
   private readonly host: LameDuckHost;
@@ -38,7 +45,7 @@ export class LameDuck {
   start(): void {
     const { host } = this;
     const count = host.connections.length;
-    if (count === 0) {
+    if (count === 0 && host.httpApi === undefined) {
       host.shutdown();
       return;
     }
@@ -53,9 +60,19 @@ export class LameDuck {
     this.queue = shuffled(host.connections, host.random);
     host.sendLameDuckInfo();
     this.timer = host.timers.after(graceMs, () => {
-      host.logger.notice('Closing existing clients');
-      this.closeNext();
+      host.httpApi?.close();
+      this.closeWhenIdle(requestsMs);
     });
+  }
+
+  private closeWhenIdle(leftMs: number): void {
+    const { host } = this;
+    if (leftMs > 0 && host.httpApi?.isBusy() === true) {
+      this.timer = host.timers.after(checkMs, () => this.closeWhenIdle(leftMs - checkMs));
+      return;
+    }
+    host.logger.notice('Closing existing clients');
+    this.closeNext();
   }
 
   stop(): void {

@@ -446,9 +446,11 @@ export class Server implements ClusterHost, ClientListenerHost {
     // Long before the first client is closed; without clients the shutdown waits for it.
     void clusterOf(this.jetstream?.current)?.groups.transferLeadership();
     const { routes, gateways } = this.links;
-    this.listeners.close([routes?.listener, gateways?.listener]);
+    const { httpApi } = this;
+    const staying = [routes?.listener, gateways?.listener];
+    this.listeners.close([...staying, httpApi?.listener]);
     this.websocketListener?.close();
-    this.httpApi?.drain();
+    httpApi?.enterLameDuck();
     const leafs = [...this.links.allLeafNodes()].map(({ connection }) => connection);
     this.duck = new LameDuck({
       options: this.options,
@@ -456,6 +458,13 @@ export class Server implements ClusterHost, ClientListenerHost {
       random: this.random,
       logger: this.logger,
       connections: [...this.clients.values(), ...leafs],
+      httpApi: httpApi && {
+        isBusy: () => httpApi.isBusy,
+        close: () => {
+          this.listeners.close(staying);
+          httpApi.drain();
+        },
+      },
       sendLameDuckInfo: () => this.sendLameDuckInfo(),
       shutdown: () => void this.shutdown(),
     });

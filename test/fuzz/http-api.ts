@@ -11,6 +11,7 @@ function request(line: string, body = '', headers = ''): string {
 export function httpApiCorpus(): Buffer[] {
   const stream = '{"name":"KV_b","subjects":["$KV.b.>"],"max_msgs":500,"allow_rollup_hdrs":true}';
   const consumer = '{"stream_name":"KV_b","config":{"durable_name":"C","ack_policy":"explicit"}}';
+  const objects = '{"name":"OBJ_b","subjects":["$O.b.>"],"max_msgs":500,"allow_rollup_hdrs":true}';
   const chunks = '3\r\nabc\r\n1;x=y\r\nd\r\n0\r\nNatsH-Late: 1\r\n\r\n';
   return [
     request('POST /nats/subjects/$JS.API.STREAM.CREATE.KV_b', stream),
@@ -40,6 +41,14 @@ export function httpApiCorpus(): Buffer[] {
       '',
       'Authorization: Bearer a.b.c\r\nConnection: upgrade\r\nUpgrade: h2c\r\n',
     ),
+    request('POST /nats/subjects/$JS.API.STREAM.CREATE.OBJ_b', objects),
+    request('PUT /obj/b/a%20b?domain=', 'v'),
+    request('PUT /obj/b/a', '', 'Transfer-Encoding: chunked\r\n') + chunks,
+    request('GET /obj/b/a', '', 'X-Forwarded-For: [::1]:1, 127.0.0.2\r\n'),
+    request('DELETE /obj/b/a?apiPrefix=$JS.API'),
+    request('GET /objm/buckets/b/objects'),
+    request('POST /js/ack?action=nak&timeout=5', '["$JS.ACK.KV_b.C.1.1.1.1.0"]'),
+    request('GET /js/streams/KV_b/events?after=1-1700000000000000000'),
     request('HEAD /openapi.json'),
     'CONNECT localhost:1 HTTP/1.1\r\n\r\n',
     'GET /v1/nats/subjects/a.b HTTP/1.0\r\n\r\n',

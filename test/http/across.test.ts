@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { startNode } from '../cluster/leaf-servers.ts';
 import { freePort } from '../free-port.ts';
@@ -17,4 +18,12 @@ test('a message is pulled on one server of a cluster and acknowledged on another
     apis.push(Api.of(await startNode(t, 'tnatsd', text)));
   }
   await tryJetStream(t, apis[0]!, apis[1]!, 3);
+  const news = JSON.stringify({ name: 'N', retention: 'interest', num_replicas: 3 });
+  assert.match(
+    await apis[0]!.text('POST /nats/subjects/$JS.API.STREAM.CREATE.N?timeout=60000', news),
+    /"created"/,
+  );
+  const events = await apis[1]!.events(t, '/js/streams/N/events');
+  await apis[0]!.text('POST /js/publish/N', 'news');
+  assert.deepEqual(await events.texts(1), ['news']);
 });

@@ -1,6 +1,9 @@
 /** Uses HTTP on one server with NATS clients and JetStream on another. */
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
+import { jetstreamManager } from '@nats-io/jetstream';
+import { Kvm } from '@nats-io/kv';
+import { Objm } from '@nats-io/obj';
 import { startNode } from '../cluster/leaf-servers.ts';
 import type { TargetKind } from '../conformance/target.ts';
 import { freePort } from '../free-port.ts';
@@ -99,4 +102,53 @@ export async function tryJetStream(t: TestContext, one: Api, other: Api, replica
   await other.text(`POST /nats/subjects/${message!.reply}`);
   const info = await one.json('POST /nats/subjects/$JS.API.CONSUMER.INFO.KV_b.C');
   assert.equal(info['num_ack_pending'], 0);
+}
+
+/** A leaf node with a domain of its own, below a hub of this kind. */
+export async function tryEdge(t: TestContext, kind: TargetKind) {
+  const at = `127.0.0.1:${await freePort()}`;
+  const inDomain = (name: string): string => jetStream.replace('{', `{ domain: ${name},`);
+  const far = await startNode(t, kind, `${inDomain('hub')}leafnodes { listen: "${at}" }`);
+  const remote = `leafnodes { remotes: [{ url: "nats://${at}" }] }`;
+  const api = Api.of(await startNode(t, 'tnatsd', block() + inDomain('edge') + remote));
+  const nc = await nats(t, far.port);
+  const kv = await new Kvm(nc).create('settings');
+  await new Objm(nc).create('files');
+  await kv.put('theme', 'dark');
+  const get = (path: string, text: string) =>
+    until(
+      () => api.send(`GET ${path}`),
+      (reply) => reply.text === text,
+    );
+  await get('/kv/settings/theme?domain=hub', 'dark');
+  assert.equal(await api.status('GET /kv/settings/theme'), 404);
+  assert.equal(await api.text('PUT /kv/settings/size?domain=hub', 'large'), '2');
+  assert.deepEqual(await api.json('GET /kvm/buckets/settings/keys?domain=hub'), ['theme', 'size']);
+
+  const path = '/js/streams/KV_settings/events?domain=hub';
+  const events = await api.events(t, path);
+  await events.texts(2);
+  const resumed = await api.events(t, `${path}&after=${events.messages[0]!.position}`);
+  assert.deepEqual(await resumed.texts(1), ['large']);
+  const jsm = await jetstreamManager(nc);
+  await jsm.consumers.add('KV_settings', { durable_name: 'C', ack_policy: 'explicit' });
+  const pull = 'POST /js/streams/KV_settings/consumers/C/next?domain=hub&batch=9';
+  const replies = (await api.json<JsonMessage[]>(pull)).map(({ reply }) => reply);
+  assert.equal(await api.status('POST /js/ack', JSON.stringify(replies)), 204);
+  assert.equal((await jsm.consumers.info('KV_settings', 'C')).ack_floor.stream_seq, 2);
+
+  const body = 'x'.repeat(3_000_000);
+  await api.text('PUT /obj/files/a?domain=hub', body);
+  assert.ok((await api.text('GET /obj/files/a?domain=hub')) === body);
+  assert.equal(await api.status('DELETE /obj/files/a?domain=hub'), 204);
+  assert.equal((await jsm.streams.info('OBJ_files')).state.messages, 1);
+
+  const mirror = { name: 'KV_settings', external: { api: '$JS.hub.API' } };
+  const copy = JSON.stringify({ name: 'KV_copy', max_msgs_per_subject: 1, mirror });
+  await api.text('POST /nats/subjects/$JS.API.STREAM.CREATE.KV_copy', copy);
+  await get('/kv/copy/size', 'large');
+  assert.deepEqual(await api.json('GET /kvm/buckets/copy/keys'), ['theme', 'size']);
+  assert.equal(await api.status('GET /kv/copy/none'), 404);
+  assert.equal(await api.text('PUT /kv/copy/theme', 'light'), '3');
+  assert.equal((await kv.get('theme'))?.string(), 'light');
 }

@@ -29,6 +29,7 @@ export interface JsonMessage {
   reply?: string;
   header?: Record<string, string[]>;
   sequence?: number;
+  position?: string;
   data: string;
 }
 
@@ -36,7 +37,9 @@ export const textOf = ({ data }: JsonMessage): string => Buffer.from(data, 'base
 
 export class Events {
   readonly messages: JsonMessage[] = [];
+  /** The id of the last `msg` event, and the one that `EventSource` would send when it reconnects. */
   lastId = '';
+  resumeId = '';
   closedWith: { code: number; description: string } | undefined;
   hasEnded = false;
   text = '';
@@ -55,7 +58,8 @@ export class Events {
     this.rest = events.pop()!;
     for (const event of events) {
       const field = (name: string) => new RegExp(`^${name}: (.*)$`, 'm').exec(event)?.[1];
-      this.lastId = field('id') ?? this.lastId;
+      this.resumeId = field('id') ?? this.resumeId;
+      if (field('event') === 'msg') this.lastId = field('id') ?? '';
       if (field('event') === 'msg') this.messages.push(JSON.parse(field('data')!));
       if (field('event') === 'closed') this.closedWith = JSON.parse(field('data')!).error;
     }

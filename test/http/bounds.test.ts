@@ -43,7 +43,7 @@ test('at max_connections the longest idle connection gives way, and busy ones st
   const first = await api.events(t, '/nats/subjects/a');
   await api.events(t, '/nats/subjects/a');
   assert.equal(await statusAtClose(idle, headTimeoutMs / 2), '');
-  assert.equal(await statusAtClose(await api.raw(t, '')), '503');
+  assert.equal(await statusAtClose(await api.raw(t, `${line}\r\n`)), '503');
   assert.equal(first.hasEnded, false);
 });
 

@@ -5,10 +5,11 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { openTab } from '../dashboard/browser.ts';
+import { blocksOf, httpPage } from '../documents/blocks.ts';
 import { freePort } from '../free-port.ts';
-import { startServer } from '../oidc/issuer.ts';
+import { Issuer, startServer } from '../oidc/issuer.ts';
 import { until } from '../patience.ts';
 import { Api } from './api.ts';
 
@@ -21,12 +22,17 @@ const pageFor = (api: string): string => `<!doctype html><link rel="icon" href="
   }).then((response) => response.json());
 </script>`;
 
-test('EventSource follows a stream across a killed server, with no gap or repeat', async (t) => {
-  const address = `127.0.0.1:${await freePort()}`;
-  const site = createServer((_, response) => response.end(pageFor(`http://${address}`)));
+/** Serves one page, and returns its origin. */
+async function startSite(t: TestContext, html: string): Promise<string> {
+  const site = createServer((_, response) => response.end(html));
   await once(site.listen(0, '127.0.0.1'), 'listening');
   t.after(() => site.close().closeAllConnections());
-  const origin = `http://127.0.0.1:${(site.address() as AddressInfo).port}`;
+  return `http://127.0.0.1:${(site.address() as AddressInfo).port}`;
+}
+
+test('EventSource follows a stream across a killed server, with no gap or repeat', async (t) => {
+  const address = `127.0.0.1:${await freePort()}`;
+  const origin = await startSite(t, pageFor(`http://${address}`));
   const folder = mkdtempSync(join(tmpdir(), 'tnatsd-http-'));
   const config = `http_api { listen: "${address}", no_tls: true, allowed_origins: "${origin}" }
     authorization { token: secret }
@@ -53,4 +59,45 @@ test('EventSource follows a stream across a killed server, with no gap or repeat
     await until(seen, (numbers) => numbers.includes(100)),
     Array.from({ length: 100 }, (_, i) => i + 1),
   );
+});
+
+test("the manual's example renews its token, decodes UTF-8, and survives a stream that is created again", async (t) => {
+  const address = `127.0.0.1:${await freePort()}`;
+  const example = blocksOf(httpPage, 'js')[0]!.text;
+  const origin = await startSite(
+    t,
+    `<!doctype html><link rel="icon" href="data:,"><script>${example}</script>`,
+  );
+  const issuer = await Issuer.start(t);
+  await startServer(
+    t,
+    `http_api { listen: "${address}", no_tls: true, allowed_origins: "${origin}" }
+    jetstream { store_dir: "@DIR@/store", streams: [{ name: S, subjects: [s] }] }
+    ${issuer.config()}`,
+  );
+  const api = new Api(`http://${address}`, `Bearer ${issuer.token()}`);
+  await until(
+    () => api.status('POST /js/publish/s', 'grüß', { 'Idempotency-Key': 'k' }).catch(() => 0),
+    (status) => status === 200,
+  );
+  const { page } = await openTab(t, origin, {}, `http://${address}`);
+  let tokens = 0;
+  await page.exposeFunction('getToken', () =>
+    issuer.token(++tokens === 1 ? { exp: Math.ceil(Date.now() / 1000) + 5 } : {}),
+  );
+  const url = `http://${address}/v1/js/streams/S/events`;
+  await page.evaluate(`window.seen = []; follow('${url}', getToken, (text) => seen.push(text))`);
+  const seen = (count: number) =>
+    until(
+      () => page.evaluate<string[]>('seen'),
+      (texts) => texts.length >= count,
+    );
+  await seen(1);
+  await until(() => tokens === 2);
+  await api.text('POST /js/publish/s', '茶');
+  await seen(2);
+  await api.text('POST /nats/subjects/$JS.API.STREAM.DELETE.S');
+  await api.text('POST /nats/subjects/$JS.API.STREAM.CREATE.S', '{"name":"S","subjects":["s"]}');
+  for (const text of 'abc') await api.text('POST /js/publish/s', text);
+  assert.deepEqual(await seen(5), ['grüß', '茶', 'a', 'b', 'c']);
 });

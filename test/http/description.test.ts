@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { Kvm } from '@nats-io/kv';
+import { Objm } from '@nats-io/obj';
 import { httpPage, read } from '../documents/blocks.ts';
 import { echo, jetStream, nats, startApi } from './api.ts';
 
@@ -55,20 +56,30 @@ const samples: Record<string, string> = {
   revision: '1',
   purge: 'false',
   authorization: 'token',
+  object: 'o',
+  domain: 'here',
+  after: '0',
+  action: 'ack',
+  group: 'g',
+  priority: '1',
 };
+/** They exclude other parameters or need another consumer, so other tests have them. */
+const elsewhere = ['apiPrefix', 'pinId', 'minPending', 'minAckPending'];
 const special: Record<string, Record<string, string>> = {
   store: { subject: '$KV.b.stored' },
   followStream: { filter: '$KV.b.k' },
   putKey: { key: 'put', previousRevision: '0' },
   createKey: { key: 'created' },
+  putObject: { object: 'put' },
   deleteKey: { previousRevision: '1' },
 };
 
 test('every operation of the description works as described, and there is no other', async (t) => {
-  const { node, api } = await startApi(t, jetStream);
+  const { node, api } = await startApi(t, jetStream.replace('{', '{ domain: here,'));
   const nc = await nats(t, node.port);
   await echo(nc, 'echo');
   await (await new Kvm(nc).create('b')).put('k', 'v');
+  await (await new Objm(nc).create('b')).putBlob({ name: 'o' }, Buffer.from('v'));
   const jsm = await jetstreamManager(nc);
   await jsm.consumers.add('KV_b', { durable_name: 'C', ack_policy: 'explicit' });
   const description = await api.json<Description>('GET /openapi.json');
@@ -77,16 +88,23 @@ test('every operation of the description works as described, and there is no oth
       const operation = operations[method];
       const values = { ...samples, ...special[operation?.operationId ?? ''] };
       const path = template.slice(3).replace(/\{(\w+)\}/g, (_, name: string) => values[name]!);
-      const inQuery = operation?.parameters?.filter((one) => one.in === 'query') ?? [];
+      const inQuery =
+        operation?.parameters?.filter(
+          (one) => one.in === 'query' && !elsewhere.includes(one.name),
+        ) ?? [];
       const query = inQuery.map(({ name }) => `${name}=${values[name]}`).join('&');
       const line = `${method.toUpperCase()} ${path}?${query}`;
-      const response = await api.open(line, undefined, { Accept: 'application/json' });
+      const response = await api.open(
+        line,
+        operation?.operationId === 'acknowledge' ? '[]' : undefined,
+        { Accept: 'application/json' },
+      );
       t.after(() => response.destroy());
       const [status = '405', described] = Object.entries(operation?.responses ?? {})[0] ?? [];
       assert.equal(String(response.statusCode), status, line);
       for (const name of Object.keys(described?.headers ?? {}))
         assert.ok(name.toLowerCase() in response.headers, name);
-      const type = response.headers['content-type'];
+      const type = response.headers['content-type']?.split(';')[0];
       const schema = described ? described.content?.[type ?? '']?.schema : { $ref: 'Error' };
       assert.equal(schema === undefined, type === undefined, line);
       if (type !== 'application/json') continue;

@@ -46,7 +46,7 @@ test('the events of a stream begin where asked, and resume after Last-Event-ID',
   const readers = await Promise.all(
     cases.map(([query, headers]) => api.events(t, `/js/streams/S/events${query}`, headers)),
   );
-  await eventually('an id before the first message', () => readers[4]!.lastId === '3');
+  await eventually('an id before the first message', () => readers[4]!.resumeId.startsWith('3-'));
   await js.publish('s.a', '4');
   for (const [at, reader] of readers.entries()) {
     await eventually('the last event', () => reader.lastId === '4');

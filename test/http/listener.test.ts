@@ -27,6 +27,7 @@ test('-t accepts the block and explains its mistakes', (t) => {
     ['http_api { port: 4222, no_tls: true }', /address already in use/],
     ['http_api { port: 8080, no_tls: true, allowed_origins: "example.com" }', /is not an origin/],
     ['http_api { port: 8080, no_tls: true, max_connections: 0 }', /at least 1/],
+    ['http_api { port: 8080, no_tls: true, trusted_proxies: proxy }', /is not an IP address/],
   ];
   for (const [text, expected] of cases) {
     writeFileSync(join(folder, 'a.conf'), text);
@@ -87,15 +88,36 @@ test('a shutdown ends events and requests with 503', async (t) => {
   await eventually('the idle connection to close', () => idle.isClosed);
 });
 
-test('in lame duck mode the port closes, and running requests finish', async (t) => {
-  const { node, api } = await startApi(t);
+test('in lame duck mode the health route fails, and requests are served during the grace period', async (t) => {
+  const { node, api } = await startApi(t, 'lame_duck_grace_period: "4s"');
+  const checks = ['GET /', 'OPTIONS /', 'HEAD /healthz', 'GET /v1/healthz'];
+  const health = () =>
+    Promise.all(
+      checks.map(async (line) => {
+        const [method, path] = line.split(' ');
+        return (await fetch(api.url + path, { method: method! })).status;
+      }),
+    );
+  assert.deepEqual(await health(), [200, 200, 200, 200]);
   const requests = await collect(await nats(t, node.port), 'slow');
+  node.lameDuck();
   const keptAlive = { Connection: 'keep-alive' };
   const waiting = api.send('POST /nats/subjects/slow?timeout=60000', '', keptAlive);
+  assert.deepEqual(await health(), [503, 503, 503, 503]);
   const request = await eventually('the request', () => requests[0]);
-  node.lameDuck();
-  await assert.rejects(api.status(put), /ECONNREFUSED/);
+  await eventually('the port to close', () =>
+    api.status(put).then(
+      () => false,
+      () => true,
+    ),
+  );
   request.respond('done');
   const { text, headers } = await waiting;
   assert.deepEqual([text, headers.connection], ['done', 'close']);
+});
+
+test('a server without clients also keeps its HTTP port open for the grace period', async (t) => {
+  const { node, api } = await startApi(t);
+  node.lameDuck();
+  assert.deepEqual([await api.status('GET /healthz'), await api.status(put)], [503, 204]);
 });

@@ -22,6 +22,8 @@ export function isFromSource(src: readonly string[], host: string): boolean {
   return false;
 }
 
+export const isAddress = (text: string): boolean => parseAddress(text) !== undefined;
+
 /** Undefined for what is no CIDR. */
 export function parseNetwork(cidr: string): Network | undefined {
   const [host = '', length, ...more] = cidr.split('/');

@@ -48,6 +48,11 @@ export class Throttle implements Waiter {
     this.refusing?.enqueue(this);
   }
 
+  /** After a refusal: other connections are waiting for the same limit. */
+  get isContended(): boolean {
+    return this.refusing?.hasWaiters === true;
+  }
+
   /** After a refusal, for callers that do not wait. */
   retryAfterMs(): number {
     const nowMs = this.connection.host.clock.monotonicMs();

@@ -50,6 +50,10 @@ export class TokenBucket {
     return this.waitMs(nowMs) + this.limit.burstMs;
   }
 
+  get hasWaiters(): boolean {
+    return this.waiters.size > 0;
+  }
+
   /** Nobody passes those who wait. */
   admits(waiter: Waiter, nowMs: number): boolean {
     if (this.serving === waiter) return this.waitMs(nowMs) <= -this.reservedMs;

@@ -1,18 +1,52 @@
 /** Key-value buckets, with the subjects and headers that the official clients use. */
-import { workTurns } from '../../platform/work-turns.ts';
-import { bytesType, type Call, jsonType } from '../call.ts';
-import { badRequest, HttpError, wrongLastSequence } from '../http-error.ts';
+import { createHash } from 'node:crypto';
+import { type Bucket, mirrorBucket, plainBucket } from '../bucket.ts';
+import { bytesType, type Call } from '../call.ts';
+import { HttpError, isNoResponders, wrongLastSequence } from '../http-error.ts';
 import { asCount, store } from '../jetstream-api.ts';
-import { encodeHttpHeaders, type Fields, fieldOf, utf8Of, withFields } from '../message.ts';
-import { batchMax, timeoutMs } from '../parameters.ts';
-import { type Entry, operationOf, readEntry } from '../read-entry.ts';
+import { readLatest, sendList } from '../latest-entries.ts';
+import {
+  encodeHttpHeaders,
+  type Fields,
+  fieldOf,
+  fieldsWithId,
+  type Message,
+  utf8Of,
+  withFields,
+} from '../message.ts';
+import { jetStreamQuery } from '../parameters.ts';
+import { type Entry, readStored } from '../read-stored.ts';
 import type { Route } from '../route.ts';
-import { StreamReader } from '../stream-reader.ts';
-import { storedFields } from './streams.ts';
 
 const path = '/v1/kv/{bucket}/{key}';
-const pieceBytes = 32 * 1024;
-const keysBytesMax = 8 * 1024 * 1024;
+
+function operationOf(message: Message): 'PUT' | 'DEL' | 'PURGE' {
+  const operation = fieldOf(message, 'KV-Operation');
+  if (operation === 'DEL' || operation === 'PURGE') return operation;
+  const reason = fieldOf(message, 'Nats-Marker-Reason');
+  if (reason === undefined) return 'PUT';
+  return reason === 'Remove' ? 'DEL' : 'PURGE';
+}
+
+/** Undefined if the key has no such entry. */
+async function readEntry(call: Call, revision?: number): Promise<Entry | undefined> {
+  const read = ({ stream, storedPrefix }: Bucket) =>
+    readStored(call, stream, storedPrefix + call.args.key, revision);
+  const entry = await read(plainBucket(call));
+  const mirror = entry === undefined ? await mirrorBucket(call) : undefined;
+  return mirror === undefined ? entry : read(mirror);
+}
+
+/**
+ * The headers of a write. A stream drops every message with an id that it knows, whatever its key and value. So the id also has a hash
+ * of the write, and only a true repetition is dropped.
+ */
+function storedFields({ idempotencyKey, exchange, args, body }: Call): Fields {
+  if (idempotencyKey === undefined) return fieldsWithId(exchange.rawHeaders, undefined);
+  const write = JSON.stringify([exchange.method, args.key, args.previousRevision, args.purge]);
+  const hash = createHash('sha256').update(write).update(body).digest('base64url').slice(0, 16);
+  return fieldsWithId(exchange.rawHeaders, idempotencyKey && `${idempotencyKey}:${hash}`);
+}
 
 async function get(call: Call): Promise<void> {
   const { key = '', revision } = call.args;
@@ -33,11 +67,16 @@ async function get(call: Call): Promise<void> {
 
 /** Returns the revision. */
 async function storeEntry(call: Call, expected: string | undefined, own: Fields): Promise<number> {
-  const { bucket, key } = call.args;
   const condition: Fields =
     expected === undefined ? [] : [['Nats-Expected-Last-Subject-Sequence', expected]];
   const fields = withFields(storedFields(call), [...condition, ...own]);
-  return asCount((await store(call, `$KV.${bucket}.${key}`, fields))['seq']);
+  const storeIn = ({ writePrefix }: Bucket) => store(call, writePrefix + call.args.key, fields);
+  const ack = await storeIn(plainBucket(call)).catch(async (error: unknown) => {
+    const mirror = isNoResponders(error) ? await mirrorBucket(call).catch(() => {}) : undefined;
+    if (mirror === undefined) throw error;
+    return storeIn(mirror);
+  });
+  return asCount(ack['seq']);
 }
 
 /** The latest entry of the key, if `error` says that another revision was expected. Otherwise it throws `error`. */
@@ -89,55 +128,20 @@ function remove(call: Call): Promise<void> {
 }
 
 async function listKeys(call: Call): Promise<void> {
-  const { bucket, filter = '>' } = call.args;
-  const prefix = `$KV.${bucket}.`;
-  const reader = new StreamReader(call, `KV_${bucket}`);
-  try {
-    await reader.open(prefix + filter, { deliver_policy: 'last_per_subject', headers_only: true });
-    await sendKeys(call, await readLiveSubjects(call, reader), prefix.length);
-  } finally {
-    reader.close();
-  }
-}
-
-/** A long list is written in pieces, so that other clients are served meanwhile. */
-async function sendKeys(call: Call, subjects: Set<string>, prefixLength: number): Promise<void> {
-  const { exchange, client } = call;
-  exchange.begin(200, [...call.headers, ...jsonType]);
-  let piece = '[';
-  let separator = '';
-  for (const subject of subjects) {
-    piece += separator + JSON.stringify(utf8Of(subject.slice(prefixLength)));
-    separator = ',';
-    if (piece.length < pieceBytes) continue;
-    exchange.write(piece);
-    piece = '';
-    await workTurns(client.connection.host.flushQueue.scheduler).next();
-  }
-  exchange.end(`${piece}]`);
-}
-
-async function readLiveSubjects(call: Call, reader: StreamReader): Promise<Set<string>> {
-  const { clock } = call.client.connection.host;
-  const deadlineMs = clock.monotonicMs() + timeoutMs.max;
-  const subjects = new Set<string>();
-  let bytes = 0;
-  for (let left = reader.pendingAtStart; left > 0; ) {
-    if (clock.monotonicMs() > deadlineMs) throw new HttpError(504, 'the list took too long');
-    const batch = Math.min(left, batchMax);
-    // If nothing comes, the remaining entries have been removed meanwhile.
-    left = 0;
-    await reader.read((message, { pending }) => {
-      left = pending;
-      const { subject } = message;
-      if (subjects.delete(subject)) bytes -= subject.length;
-      if (operationOf(message) !== 'PUT') return;
-      subjects.add(subject);
-      bytes += subject.length;
-    }, batch);
-    if (bytes > keysBytesMax) throw badRequest('the bucket has too many keys; use a filter');
-  }
-  return subjects;
+  const read = ({ stream, storedPrefix }: Bucket) =>
+    readLatest(call, {
+      stream,
+      filter: storedPrefix + (call.args.filter ?? '>'),
+      headersOnly: true,
+      tooLong: 'the bucket has too many keys; use a filter',
+      encode: (message) =>
+        operationOf(message) === 'PUT'
+          ? JSON.stringify(utf8Of(message.subject.slice(storedPrefix.length)))
+          : undefined,
+    });
+  const keys = await read(plainBucket(call));
+  const mirror = keys.length === 0 ? await mirrorBucket(call) : undefined;
+  await sendList(call, mirror === undefined ? keys : await read(mirror));
 }
 
 export const keyValueRoutes: readonly Route[] = [
@@ -146,7 +150,7 @@ export const keyValueRoutes: readonly Route[] = [
     method: 'GET',
     path,
     summary: 'Read the value of a key.',
-    query: ['revision', 'timeout', 'inbox'],
+    query: ['revision', 'timeout', ...jetStreamQuery],
     result: 'value',
     handle: get,
   },
@@ -155,9 +159,9 @@ export const keyValueRoutes: readonly Route[] = [
     method: 'PUT',
     path,
     summary: 'Set the value of a key.',
-    query: ['previousRevision', 'timeout', 'inbox'],
+    query: ['previousRevision', 'timeout', ...jetStreamQuery],
     header: 'Idempotency-Key',
-    hasBody: true,
+    body: 'payload',
     result: 'revision',
     handle: (call) => write(call, call.args.previousRevision),
   },
@@ -166,9 +170,9 @@ export const keyValueRoutes: readonly Route[] = [
     method: 'POST',
     path,
     summary: 'Set the value of a key that does not exist.',
-    query: ['timeout', 'inbox'],
+    query: ['timeout', ...jetStreamQuery],
     header: 'Idempotency-Key',
-    hasBody: true,
+    body: 'payload',
     result: 'revision',
     handle: create,
   },
@@ -177,7 +181,7 @@ export const keyValueRoutes: readonly Route[] = [
     method: 'DELETE',
     path,
     summary: 'Delete a key.',
-    query: ['purge', 'previousRevision', 'timeout', 'inbox'],
+    query: ['purge', 'previousRevision', 'timeout', ...jetStreamQuery],
     header: 'Idempotency-Key',
     result: 'revision',
     handle: remove,
@@ -187,7 +191,7 @@ export const keyValueRoutes: readonly Route[] = [
     method: 'GET',
     path: '/v1/kvm/buckets/{bucket}/keys',
     summary: 'List the keys of a bucket.',
-    query: ['filter', 'inbox'],
+    query: ['filter', ...jetStreamQuery],
     result: 'keys',
     handle: listKeys,
   },

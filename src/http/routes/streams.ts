@@ -1,48 +1,50 @@
 /** JetStream: store a message, follow a stream, and pull from a consumer. */
 import type { Call } from '../call.ts';
-import { EventStream } from '../event-stream.ts';
+import { EventStream, eventHeaders } from '../event-stream.ts';
 import { badRequest, HttpError } from '../http-error.ts';
-import { positionOf, requestApi, store } from '../jetstream-api.ts';
-import { encodeJson, type Fields, fieldsOfRequest, withFields } from '../message.ts';
-import { isInteger } from '../parameters.ts';
-import { pull } from '../pull.ts';
+import { mayRequestApi, positionOf, requestApi, store } from '../jetstream-api.ts';
+import { longPoll } from '../long-poll.ts';
+import { encodeJson, fieldsWithId } from '../message.ts';
+import { isPosition, jetStreamQuery } from '../parameters.ts';
 import type { Route } from '../route.ts';
-import { type ReaderConfig, StreamReader } from '../stream-reader.ts';
-
-const pullBytesMax = 8 * 1024 * 1024;
-
-/** The headers of a message that is to be stored. */
-export function storedFields({ exchange }: Call): Fields {
-  const key = exchange.headers['idempotency-key'];
-  const fields = fieldsOfRequest(exchange.rawHeaders);
-  return typeof key === 'string' ? withFields(fields, [['Nats-Msg-Id', key]]) : fields;
-}
+import {
+  decodePosition,
+  encodePosition,
+  hasSeen,
+  openAfter,
+  openAtStart,
+  type StreamPosition,
+} from '../stream-position.ts';
+import { StreamReader } from '../stream-reader.ts';
 
 async function publish(call: Call): Promise<void> {
-  call.respondJson(JSON.stringify(await store(call, call.args.subject!, storedFields(call))));
+  const fields = fieldsWithId(call.exchange.rawHeaders, call.idempotencyKey);
+  call.respondJson(JSON.stringify(await store(call, call.args.subject!, fields)));
 }
 
-function startOf({ exchange, args: { start = 'all' } }: Call): ReaderConfig {
-  const lastId = exchange.headers['last-event-id'];
-  if (lastId !== undefined && !isInteger(String(lastId)))
-    throw badRequest('Last-Event-ID must be a sequence number');
-  if (lastId === undefined && !isInteger(start)) return { deliver_policy: start };
-  const sequence = lastId === undefined ? Number(start) : Number(lastId) + 1;
-  return { deliver_policy: 'by_start_sequence', opt_start_seq: sequence };
+/** Returns the position before the first event. */
+async function openReader(call: Call, reader: StreamReader): Promise<StreamPosition> {
+  const text = call.exchange.headers['last-event-id'] ?? call.args.after;
+  if (text === undefined) return openAtStart(call, reader);
+  if (!isPosition(String(text))) throw badRequest('Last-Event-ID must be the id of an event');
+  const position = decodePosition(String(text));
+  await openAfter(call, reader, position);
+  return position;
 }
 
 async function follow(call: Call): Promise<void> {
   const { exchange, args } = call;
-  const start = startOf(call);
-  const first = start.opt_start_seq ?? 0;
   const reader = new StreamReader(call, args.stream!);
   let events: EventStream | undefined;
   try {
-    await reader.open(args.filter, start);
-    events = new EventStream(call, first > 0 ? first - 1 : reader.startsAfter);
+    const start = await openReader(call, reader);
+    if (call.isHead) return call.respond(200, eventHeaders);
+    events = new EventStream(call, encodePosition(start));
     while (!exchange.isOver) {
-      await reader.read((message, { streamSequence: id }) => {
-        if (id >= first) events?.send(encodeJson({ ...message, reply: '' }, id), id);
+      await reader.read((message, { streamSequence: sequence, timeNs }) => {
+        if (hasSeen(start, sequence, timeNs)) return;
+        const position = encodePosition({ sequence, timeNs });
+        events?.send(encodeJson({ ...message, reply: '' }, sequence, position), sequence, position);
       });
       await exchange.drained();
     }
@@ -53,30 +55,27 @@ async function follow(call: Call): Promise<void> {
 }
 
 async function next(call: Call): Promise<void> {
-  const { stream, consumer: name, batch = '1' } = call.args;
-  const consumer = `${stream}.${name}`;
-  // The inbox drops what goes beyond max_pending.
-  const bytesMax = Math.min(pullBytesMax, call.client.connection.outbound.maxPending);
-  const request = { consumer, batch: +batch, bytesMax, expiresMs: call.timeoutMs };
-  const messages: string[] = [];
+  /** By sequence: a message that is delivered again replaces its earlier delivery. */
+  const messages = new Map<unknown, string>();
   const inbox = call.openInbox();
   try {
-    await pull(call, inbox, request, (message) => {
-      messages.push(encodeJson(message, positionOf(message)?.streamSequence));
+    await longPoll(call, inbox, (message) => {
+      const sequence = positionOf(message)?.streamSequence;
+      messages.set(sequence ?? message, encodeJson(message, sequence));
     }).finally(() => inbox.close());
   } catch (error) {
     if (!(error instanceof HttpError)) throw error;
     // Messages that were delivered are returned, whatever has ended the pull.
-    if (messages.length === 0) throw await explained(call, consumer, error);
+    if (messages.size === 0) throw await explained(call, error);
   }
-  call.respondJson(`[${messages.join(',')}]`);
+  call.respondJson(`[${[...messages.values()].join(',')}]`);
 }
 
 /** Nobody responds to a pull from a consumer that does not exist. Its info tells whether that is the reason. */
-async function explained(call: Call, consumer: string, error: HttpError): Promise<unknown> {
-  const subject = `CONSUMER.INFO.${consumer}`;
+async function explained(call: Call, error: HttpError): Promise<unknown> {
+  const subject = `CONSUMER.INFO.${call.args.stream}.${call.args.consumer}`;
   const isUnanswered = error.status === 503 || error.status === 504;
-  if (!isUnanswered || !call.client.hasPublishPermission(`$JS.API.${subject}`)) return error;
+  if (!isUnanswered || !mayRequestApi(call, subject)) return error;
   return requestApi(call, subject).then(
     () => error,
     (other: unknown) => (other instanceof HttpError && other.status !== 404 ? error : other),
@@ -89,9 +88,9 @@ export const streamRoutes: readonly Route[] = [
     method: 'POST',
     path: '/v1/js/publish/{subject}',
     summary: 'Store a message in the stream that has this subject.',
-    query: ['timeout', 'inbox'],
+    query: ['timeout', ...jetStreamQuery],
     header: 'Idempotency-Key',
-    hasBody: true,
+    body: 'payload',
     result: 'pubAck',
     handle: publish,
   },
@@ -100,7 +99,7 @@ export const streamRoutes: readonly Route[] = [
     method: 'GET',
     path: '/v1/js/streams/{stream}/events',
     summary: 'Receive the messages of a stream as server-sent events, with sequences as their ids.',
-    query: ['filter', 'start', 'inbox', 'authorization'],
+    query: ['filter', 'start', 'after', 'authorization', ...jetStreamQuery],
     header: 'Last-Event-ID',
     result: 'events',
     handle: follow,
@@ -109,8 +108,17 @@ export const streamRoutes: readonly Route[] = [
     id: 'pull',
     method: 'POST',
     path: '/v1/js/streams/{stream}/consumers/{consumer}/next',
-    summary: 'Pull messages. A request to the reply subject of a message acknowledges it.',
-    query: ['batch', 'timeout', 'inbox'],
+    summary: 'Wait for a message, and return it with those that are ready too.',
+    query: [
+      'batch',
+      'timeout',
+      'group',
+      'pinId',
+      'priority',
+      'minPending',
+      'minAckPending',
+      ...jetStreamQuery,
+    ],
     result: 'messages',
     handle: next,
   },

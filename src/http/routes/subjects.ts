@@ -1,22 +1,23 @@
 /** Core NATS: publish, request and subscribe. */
 import { bytesType, type Call } from '../call.ts';
-import { EventStream } from '../event-stream.ts';
+import { EventStream, eventHeaders } from '../event-stream.ts';
 import { callerGone, type HttpError } from '../http-error.ts';
-import { encodeHeader, encodeHttpHeaders, encodeJson, fieldsOfRequest } from '../message.ts';
+import { encodeHeader, encodeHttpHeaders, encodeJson, fieldsWithId } from '../message.ts';
 import type { Route } from '../route.ts';
 
 const path = '/v1/nats/subjects/{subject}';
 
 function publish(call: Call): void {
   const { subject = '', reply = '' } = call.args;
-  const header = encodeHeader(fieldsOfRequest(call.exchange.rawHeaders));
+  const header = encodeHeader(fieldsWithId(call.exchange.rawHeaders, call.idempotencyKey));
   call.client.publishMessage(subject, reply, call.body, header);
   call.respond(204);
 }
 
 async function request(call: Call): Promise<void> {
   const { rawHeaders, headers } = call.exchange;
-  const response = await call.request(call.args.subject!, call.body, fieldsOfRequest(rawHeaders));
+  const fields = fieldsWithId(rawHeaders, call.idempotencyKey);
+  const response = await call.request(call.args.subject!, call.body, fields);
   // Some libraries accept a list of types that includes JSON, without their caller asking for it.
   if (headers.accept?.toLowerCase() === 'application/json') call.respondJson(encodeJson(response));
   else call.respond(200, [...bytesType, ...encodeHttpHeaders(response)], response.payload);
@@ -34,6 +35,7 @@ async function subscribe(call: Call): Promise<void> {
     onEnd,
   });
   try {
+    if (call.isHead) return call.respond(200, eventHeaders);
     call.exchange.onGone(() => onEnd(callerGone()));
     events = new EventStream(call);
     throw await ended;
@@ -50,7 +52,8 @@ export const subjectRoutes: readonly Route[] = [
     path,
     summary: 'Publish a message. There is no confirmation that a subscriber received it.',
     query: ['reply'],
-    hasBody: true,
+    header: 'Idempotency-Key',
+    body: 'payload',
     result: 'nothing',
     handle: publish,
   },
@@ -60,7 +63,8 @@ export const subjectRoutes: readonly Route[] = [
     path,
     summary: 'Send a request and return the first response.',
     query: ['timeout', 'inbox'],
-    hasBody: true,
+    header: 'Idempotency-Key',
+    body: 'payload',
     result: 'reply',
     handle: request,
   },

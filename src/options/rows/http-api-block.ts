@@ -1,4 +1,5 @@
 /** The `http_api {}` block. */
+import { parseNetwork } from '../../auth/jwt/source-networks.ts';
 import type { ConfNode } from '../../conf/node.ts';
 import { readAmount } from '../read/free-readers.ts';
 import { ConfigError } from '../read/parse-context.ts';
@@ -14,9 +15,22 @@ import { tlsRow } from './tls-block.ts';
 function readOrigin(node: ConfNode, text: string): string {
   if (text === '*') return text;
   if (/^https?:\/\/[^/?#@*]+\/?$/i.test(text) && URL.canParse(text)) return new URL(text).origin;
+  // Apps and browser extensions have schemes of their own, such as capacitor://localhost.
+  if (/^(?!https?:)[a-z][a-z\d+.-]*:\/\/[\w.-]+(?::\d+)?\/?$/i.test(text))
+    return text.toLowerCase().replace(/\/$/, '');
   throw new ConfigError(
     node,
     `http_api: ${JSON.stringify(text)} is not an origin such as "https://app.example.com", or "*"`,
+  );
+}
+
+/** Returns a network in CIDR notation. */
+function readProxy(node: ConfNode, text: string): string {
+  const network = text.includes('/') ? text : `${text}/${text.includes(':') ? 128 : 32}`;
+  if (parseNetwork(network) !== undefined) return network;
+  throw new ConfigError(
+    node,
+    `http_api: ${JSON.stringify(text)} is not an IP address or a network such as "10.0.0.0/8"`,
   );
 }
 
@@ -38,6 +52,17 @@ const rows: OptionRow<HttpApiOptions>[] = [
     },
   },
   {
+    keys: ['trusted_proxies'],
+    shape: 'strings',
+    ...factsOf({
+      doc: 'Addresses or networks of the proxies that may name the caller in `X-Forwarded-For`.',
+    }),
+    read: (context, node, api) => {
+      const texts = readStrings(context, node, 'trusted proxies') ?? [];
+      api.trustedProxies = texts.map((text) => readProxy(node, text));
+    },
+  },
+  {
     keys: ['max_connections'],
     shape: 'integer',
     ...factsOf({ doc: 'Maximum number of open HTTP connections.', byDefault: '10000' }),
@@ -55,7 +80,7 @@ export const httpApiRow: OptionRow<Options> = {
   shape: 'block',
   children: asChildren(rows),
   ...factsOf({
-    doc: 'Publishing, subscribing, streams and buckets over HTTP. Only tnatsd has this option.',
+    doc: 'Publishing, subscribing, streams, buckets and objects over HTTP. Only tnatsd has this option.',
     byDefault: 'off',
     reload: 'partly',
     fields: ['httpApi'],

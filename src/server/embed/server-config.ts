@@ -102,6 +102,8 @@ export interface HttpApiConfig {
   noTls?: boolean;
   /** Origins of the pages that may use it, such as `https://app.example.com`. */
   allowedOrigins?: string[];
+  /** Addresses or networks of the proxies whose `X-Forwarded-For` is believed. */
+  trustedProxies?: string[];
   maxConnections?: number;
   /** For each login. */
   rateLimit?: RateLimitConfig;

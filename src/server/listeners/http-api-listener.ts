@@ -4,8 +4,9 @@ import { isProgramFault } from '../../base/program-fault.ts';
 import type { ClientContext } from '../../client/client.ts';
 import type { TlsState } from '../../connection/connection.ts';
 import { matchesPinnedCert } from '../../connection/pinned-certs.ts';
-import type { Accepted, ServerNetwork } from '../../connection/server-network.ts';
+import type { Accepted, ServerListener, ServerNetwork } from '../../connection/server-network.ts';
 import { HttpApi } from '../../http/http-api.ts';
+import { HttpError } from '../../http/http-error.ts';
 import type { HttpHost, Peer } from '../../http/http-host.ts';
 import type { HttpApiNumbers } from '../../monitor/http-api-metrics.ts';
 import type { Scheduler } from '../../platform/clock.ts';
@@ -22,23 +23,32 @@ export interface HttpApiListenerHost extends HttpHost {
   readonly scheduler: Scheduler;
 }
 
+/** So many connections beyond `max_connections` may wait to be refused. */
+const refusedMax = 256;
+
 export class HttpApiListener {
+  listener: ServerListener | undefined;
   private readonly server: HttpApiListenerHost;
   private readonly api: HttpApi;
   private readonly http: ApiServer<Peer>;
+  /** Connections beyond the limit. Their request is read, because a web page needs a refusal that suits it. */
+  private readonly refused: ApiServer<Peer>;
   /** Connections in their TLS handshake, the oldest first. */
   private readonly handshakes = new Set<Stream>();
 
   constructor(server: HttpApiListenerHost, context: ClientContext) {
     this.server = server;
     this.api = new HttpApi(server, context);
-    this.http = new ApiServer({
+    const parts = {
       clock: server.clock,
       timers: server.timers,
       readPlace: server.network.readBuffer,
       writeDeadlineMs: () => Math.max(0, Number(server.options.writeDeadlineNs) / 1e6),
-      serve: (exchange) => this.api.serve(exchange),
-    });
+    };
+    const isFull = new HttpError(503, 'the server has too many connections');
+    this.http = new ApiServer({ ...parts, serve: (exchange) => this.api.serve(exchange) });
+    this.refused = new ApiServer({ ...parts, serve: (one) => this.api.serve(one, isFull) });
+    this.refused.drain();
   }
 
   /** Opens the port, and sets it in the options. */
@@ -46,13 +56,13 @@ export class HttpApiListener {
     const { options, listeners, logger } = this.server;
     const { httpApi } = options;
     try {
-      const listener = await listeners.listen(
+      this.listener = await listeners.listen(
         { host: httpApi.host, port: httpApi.port === -1 ? 0 : httpApi.port },
         options,
         (now) => now.httpApi.tls,
         (accepted) => this.accept(accepted),
       );
-      httpApi.port = listener.port;
+      httpApi.port = this.listener.port;
     } catch (error) {
       throw listenError('httpApi', options, error);
     }
@@ -91,13 +101,9 @@ export class HttpApiListener {
     const line = 'http_api: max_connections is reached';
     if (this.server.mayLog(line)) this.server.logger.warn(line);
     this.http.droppedCount++;
-    if (expectsTls) {
-      stream.destroy();
-      return;
-    }
-    const response = Buffer.from(this.http.refusal(503, 'the server has too many connections'));
-    stream.write(response, 0, response.length);
-    stream.end();
+    const { refused } = this;
+    if (expectsTls || (refused.size >= refusedMax && !refused.dropOldest())) stream.destroy();
+    else this.adopt(stream, undefined, refused);
   }
 
   private async secure(accepted: Accepted, timeoutMs: number): Promise<void> {
@@ -129,10 +135,10 @@ export class HttpApiListener {
     return matchesPinnedCert({ tls, logDebug }, wanted.pinnedCerts);
   }
 
-  private adopt(stream: Stream, tls: TlsState | undefined): void {
+  private adopt(stream: Stream, tls: TlsState | undefined, http = this.http): void {
     const { remoteAddress, remotePort, localAddress, localPort } = stream;
     const peer = { remoteAddress, remotePort, localAddress, localPort, tls };
-    guardStranger(this.server.faults, stream, this.http.adopt(stream, peer));
+    guardStranger(this.server.faults, stream, http.adopt(stream, peer));
   }
 
   /** The options have changed. */
@@ -142,18 +148,31 @@ export class HttpApiListener {
   }
 
   numbers(): HttpApiNumbers {
+    const responses = new Map(this.http.responses);
+    for (const [status, count] of this.refused.responses)
+      responses.set(status, (responses.get(status) ?? 0) + count);
     return {
       connections: this.http.size + this.handshakes.size,
       logins: this.api.logins.size,
       eventStreams: this.api.eventStreams.size,
       droppedConnections: this.http.droppedCount,
-      responses: this.http.responses,
+      responses,
     };
+  }
+
+  /** From now on its health route fails. */
+  enterLameDuck(): void {
+    this.api.isLeaving = true;
+  }
+
+  get isBusy(): boolean {
+    return this.api.isBusy;
   }
 
   /** Lets the requests that are running finish, and accepts no others. */
   drain(): void {
     for (const stream of this.handshakes) stream.destroy();
+    this.refused.closeWhere(() => true);
     this.http.drain();
     this.api.logins.drain();
   }

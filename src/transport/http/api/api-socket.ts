@@ -82,6 +82,11 @@ export class ApiSocket<Peer> implements DuplexEvents, ExchangeSocket<Peer> {
     this.readDeadlineMs = this.owner.nowMs() + bodyTimeoutMs;
   }
 
+  onBodyPaused(): void {
+    this.isReadingBody = true;
+    this.readDeadlineMs = never;
+  }
+
   onBodyRead(): void {
     this.isReadingBody = false;
     this.readDeadlineMs = never;

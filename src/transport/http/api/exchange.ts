@@ -8,6 +8,8 @@ export interface ExchangeSocket<Peer> {
   readonly isClosing: boolean;
   release(): void;
   onBodyWanted(): void;
+  /** The body is not complete, but the server is too busy to read on, so the peer has no deadline. */
+  onBodyPaused(): void;
   onBodyRead(): void;
   onStatus(status: number): void;
   onFinished(): void;
@@ -122,6 +124,35 @@ export class Exchange<Peer> {
     return outcome === 'complete' ? Buffer.concat(chunks.splice(0), size) : outcome;
   }
 
+  /** The body, of any length, read no faster than the pieces are taken. If it was cut off, `isOver` is true afterwards. */
+  async *bodyPieces(): AsyncGenerator<Buffer> {
+    const { request, socket } = this;
+    if (this.isOver) return;
+    if (this.headers.expect !== undefined) this.response.writeContinue();
+    let wake = (): void => {};
+    const onChange = (): void => wake();
+    const stopWatching = this.onGone(onChange);
+    request.on('readable', onChange);
+    try {
+      while (!this.isOver) {
+        socket.onBodyPaused();
+        const piece = request.read() as Buffer | null;
+        if (piece !== null) yield piece;
+        else if (request.complete) return;
+        else {
+          socket.onBodyWanted();
+          await new Promise<void>((resolve) => {
+            wake = resolve;
+          });
+        }
+      }
+    } finally {
+      request.off('readable', onChange);
+      stopWatching();
+      socket.onBodyRead();
+    }
+  }
+
   respond(status: number, headers: HeaderList, body?: Buffer | string): void {
     const length = body === undefined ? [] : ['Content-Length', String(Buffer.byteLength(body))];
     this.begin(status, [...headers, ...length]);
@@ -139,8 +170,8 @@ export class Exchange<Peer> {
     this.response.writeHead(status, headers as string[]);
   }
 
-  write(text: string): void {
-    if (!this.isOver) this.response.write(text);
+  write(part: Buffer | string): void {
+    if (!this.isOver) this.response.write(part);
   }
 
   /** Resolves when the peer has taken most of what was written, or has left. */

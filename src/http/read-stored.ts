@@ -1,4 +1,4 @@
-/** Reads one entry of a key-value bucket. */
+/** Reads one message of a stream. */
 import type { Call } from './call.ts';
 import { HttpError } from './http-error.ts';
 import {
@@ -7,9 +7,10 @@ import {
   asText,
   decodeResponse,
   jsonBytes,
+  mayRequestApi,
   notJetStream,
 } from './jetstream-api.ts';
-import { decodeMessage, fieldOf, type Message } from './message.ts';
+import { decodeMessage, type Message, utf8Of } from './message.ts';
 
 export interface Entry {
   readonly message: Message;
@@ -22,22 +23,18 @@ const noMessageFound = 10037;
 /** A direct get adds these to the stored headers. */
 const addedByDirectGet = /^Nats-(?:Stream|Subject|Sequence|Time-Stamp)$/;
 
-export function operationOf(message: Message): 'PUT' | 'DEL' | 'PURGE' {
-  const operation = fieldOf(message, 'KV-Operation');
-  if (operation === 'DEL' || operation === 'PURGE') return operation;
-  const reason = fieldOf(message, 'Nats-Marker-Reason');
-  if (reason === undefined) return 'PUT';
-  return reason === 'Remove' ? 'DEL' : 'PURGE';
-}
-
 /**
- * Undefined if the key has no such entry. It asks the stream's leader, so that a caller behind a load balancer reads its own writes.
- * Permissions for single keys only exist for direct gets, so a user who may not ask the leader uses those.
+ * The last message of the subject, or the one with the sequence `revision`. Undefined if the subject has no such message. It asks the
+ * stream's leader, so that a caller behind a load balancer reads its own writes. Permissions for single subjects only exist for
+ * direct gets, so a user who may not ask the leader uses those.
  */
-export async function readEntry(call: Call, revision?: number): Promise<Entry | undefined> {
-  const { bucket, key } = call.args;
-  const [stream, subject] = [`KV_${bucket}`, `$KV.${bucket}.${key}`];
-  const mayAskLeader = call.client.hasPublishPermission(`$JS.API.STREAM.MSG.GET.${stream}`);
+export async function readStored(
+  call: Call,
+  stream: string,
+  subject: string,
+  revision?: number,
+): Promise<Entry | undefined> {
+  const mayAskLeader = mayRequestApi(call, `STREAM.MSG.GET.${stream}`);
   const entry = await (mayAskLeader ? fromLeader : directly)(call, stream, subject, revision);
   if (entry?.message.subject !== subject) return undefined;
   if (!/^[\dTZ:.+-]+$/.test(entry.created)) throw notJetStream();
@@ -46,8 +43,8 @@ export async function readEntry(call: Call, revision?: number): Promise<Entry | 
 
 async function fromLeader(call: Call, stream: string, subject: string, seq?: number) {
   try {
-    const request = seq === undefined ? { last_by_subj: subject } : { seq };
-    const response = await call.request(`$JS.API.STREAM.MSG.GET.${stream}`, jsonBytes(request));
+    const request = seq === undefined ? { last_by_subj: utf8Of(subject) } : { seq };
+    const response = await call.request(`${call.api}.STREAM.MSG.GET.${stream}`, jsonBytes(request));
     const stored = asObject(decodeResponse(response)['message']);
     const block = Buffer.from(asText(stored['hdrs']), 'base64').latin1Slice();
     const header = call.client.checkStoredHeader(block, response);
@@ -61,7 +58,7 @@ async function fromLeader(call: Call, stream: string, subject: string, seq?: num
 }
 
 async function directly(call: Call, stream: string, subject: string, seq?: number) {
-  const api = `$JS.API.DIRECT.GET.${stream}`;
+  const api = `${call.api}.DIRECT.GET.${stream}`;
   const response = await (seq === undefined
     ? call.request(`${api}.${subject}`, Buffer.alloc(0))
     : call.request(api, jsonBytes({ seq })));

@@ -1,0 +1,160 @@
+/** The manual's commands through Debian's nginx and HAProxy, to a cluster that loses a server on the way. */
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { blocksOf, httpPage } from '../documents/blocks.ts';
+import { freePort } from '../free-port.ts';
+import { page, startServer } from '../oidc/issuer.ts';
+import { eventually } from '../patience.ts';
+import { Api, basic, textOf } from './api.ts';
+import { exampleCommands, exampleConfig, runCommands } from './manual.ts';
+
+const servers = ['10.0.0.1:8080', '10.0.0.2:8080', '10.0.0.3:8080'];
+const failoverMs = 60_000;
+
+/** The least that makes each a load balancer. */
+const bare = {
+  nginx: `upstream nats { ${servers.map((one) => `server ${one};`).join(' ')} }
+    server { listen 80; location / { proxy_pass http://nats; } }`,
+  haproxy: `listen nats\nbind :80\noption httpchk\n${servers.map((one, i) => `server n${i} ${one} check\n`).join('')}`,
+};
+
+/** A whole file around the text, and the arguments that run it in the foreground. */
+const programs = {
+  nginx: (text: string, folder: string) => ({
+    text: `daemon off; pid ${folder}/pid; events {}
+      http { access_log off; ${['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((kind) => `${kind}_temp_path ${folder}/${kind};`).join(' ')}\n${text} }`,
+    args: ['-e', 'stderr', '-c'],
+  }),
+  haproxy: (text: string) => {
+    const [defaults] = /^defaults[\s\S]*/m.exec(readFileSync('/etc/haproxy/haproxy.cfg', 'utf8'))!;
+    return { text: `${defaults}\n${text}`, args: ['-db', '-f'] };
+  },
+};
+
+async function startProxy(
+  t: TestContext,
+  name: keyof typeof programs,
+  given: string,
+  ports: number[],
+) {
+  const port = await freePort();
+  const folder = mkdtempSync(join(tmpdir(), 'tnatsd-proxy-'));
+  // The workers of nginx run as another user.
+  chmodSync(folder, 0o755);
+  const local = given
+    .replace(/10\.0\.0\.(\d):8080/g, (_, n: string) => `127.0.0.1:${ports[Number(n) - 1]}`)
+    .replace(/(listen |bind ):?80\b/, (_, word: string) => `${word}127.0.0.1:${port}`);
+  const { text, args } = programs[name](local, folder);
+  writeFileSync(join(folder, 'conf'), text);
+  const child = spawn(`/usr/sbin/${name}`, [...args, join(folder, 'conf')]);
+  let log = '';
+  child.stderr.on('data', (more) => (log += more));
+  const ended = once(child, 'exit');
+  t.after(async () => {
+    child.kill();
+    await ended;
+    rmSync(folder, { recursive: true });
+  });
+  const api = new Api(`http://127.0.0.1:${port}`, basic('alice', 'secret'), {
+    localAddress: '127.0.0.9',
+  });
+  await eventually(name, () => {
+    assert.equal(child.exitCode, null, log);
+    return api.status('GET /healthz').then(
+      (status) => status === 200,
+      () => false,
+    );
+  });
+  return { port, api };
+}
+
+async function startCluster(t: TestContext) {
+  const links = [await freePort(), await freePort(), await freePort()];
+  const routes = JSON.stringify(links.map((port) => `nats://127.0.0.1:${port}`));
+  const members = [];
+  for (const link of links) {
+    const port = await freePort();
+    const example = exampleConfig(port)
+      .replace('no_tls: true', '$&, trusted_proxies: "127.0.0.1"')
+      .replace('name: ORDERS', '$&, num_replicas: 3')
+      .replace(/bucket: \w+/g, '$&, replicas: 3');
+    const cluster = `server_name: s${link}, cluster { name: C, listen: "127.0.0.1:${link}", routes: ${routes} }`;
+    members.push({
+      port,
+      server: await startServer(t, `${example}\n${cluster}`, '-sd', '@DIR@/store'),
+    });
+  }
+  return members;
+}
+
+/** Waits until the proxy uses only servers that work, and every group responds. */
+async function settled(api: Api): Promise<void> {
+  const subjects = ['ORDERS', 'KV_settings', 'OBJ_files'].map((name) => `STREAM.INFO.${name}`);
+  const hasLeader = async (subject: string) =>
+    /"leader":\s*"s/.test(
+      (await api.send(`POST /nats/subjects/$JS.API.${subject}?timeout=1000`)).text,
+    );
+  const isWell = async (): Promise<boolean> => {
+    for (const subject of [...subjects, 'CONSUMER.INFO.ORDERS.billing'])
+      for (let i = 0; i < 3; i++) if (!(await hasLeader(subject))) return false;
+    return true;
+  };
+  await eventually('leaders', isWell, failoverMs);
+}
+
+for (const name of ['nginx', 'haproxy'] as const) {
+  for (const settings of ['default settings', "the manual's settings"]) {
+    test(`${name} with ${settings}`, async (t) => {
+      const isBare = settings === 'default settings';
+      const members = await startCluster(t);
+      const text = isBare ? bare[name] : blocksOf(httpPage, name)[0]!.text;
+      const { port, api } = await startProxy(
+        t,
+        name,
+        text,
+        members.map((one) => one.port),
+      );
+      await settled(api);
+      const killAt = exampleCommands.findIndex((command) => command.text.startsWith('REPLY='));
+      await runCommands(port, exampleCommands.slice(0, killAt));
+
+      const events = await api.events(t, '/js/streams/ORDERS/events');
+      await eventually('the position', () => events.resumeId.startsWith('1-'));
+      const victim = await eventually('the server with the events', async () => {
+        const has = async ({ server }: (typeof members)[number]) =>
+          /^tnatsd_http_api_event_streams\S* [1-9]/m.test(await page(server, '/metrics'));
+        const found = [];
+        for (const member of members) if (await has(member)) found.push(member);
+        return found.length === 1 && found[0]!.server;
+      });
+      if (!isBare) assert.match(await page(victim, '/connz'), /"ip": "127\.0\.0\.9"/);
+      victim.signal('SIGKILL');
+      await events.ended();
+      await settled(api);
+      await runCommands(port, exampleCommands.slice(killAt));
+
+      const store = (last: string) =>
+        api.status('POST /js/publish/orders.new', 'coffee', {
+          'NatsH-Nats-Expected-Last-Sequence': last,
+        });
+      assert.deepEqual([await store('9'), await store('1')], [409, 200]);
+      // As EventSource does, it reconnects after a `closed` event. The cluster may still choose the dead server for a consumer.
+      const resume = { Accept: 'text/event-stream', 'Last-Event-ID': events.resumeId };
+      const reconnect = async () => {
+        const again = await api.events(t, '/js/streams/ORDERS/events', resume);
+        await eventually('an event', () => again.messages.length > 0 || again.hasEnded);
+        return again.messages[0];
+      };
+      assert.equal(textOf(await eventually('the next message', reconnect, failoverMs)), 'coffee');
+      if (isBare) return;
+      const large = 'x'.repeat(5_000_000);
+      await api.text('PUT /obj/files/large', large);
+      assert.ok((await api.text('GET /obj/files/large')) === large);
+    });
+  }
+}

@@ -11,6 +11,8 @@ export interface HttpRequestOptions {
   readonly headers?: Readonly<Record<string, string>>;
   /** A redirection to another scheme, host or port is an error. */
   readonly sameOrigin?: boolean;
+  /** The request follows HTTPS_PROXY, HTTP_PROXY and NO_PROXY. The URL resolver of nats-server does not. */
+  readonly usesProxy?: boolean;
 }
 
 export interface HttpResponse {

@@ -20,6 +20,8 @@ import type {
 } from '../../platform/http-client.ts';
 import { nodeTimers } from '../../platform/node/node-timers.ts';
 import type { BlockOcsp } from '../ocsp/ocsp.ts';
+import { askProxy } from '../proxy/http-proxy.ts';
+import { proxyFor } from '../proxy/proxy-environment.ts';
 import { checkServerPin, checkServerStatus } from '../tls/check-server.ts';
 import { buildTlsClient } from '../tls/tls-context.ts';
 import type { TlsClientSettings } from '../tls/tls-dial.ts';
@@ -43,6 +45,7 @@ interface Agents {
 interface Exchange {
   readonly bytesMax: number;
   readonly headers: Readonly<Record<string, string>>;
+  readonly usesProxy: boolean;
 }
 
 export class NodeHttpClient implements HttpClient {
@@ -63,7 +66,7 @@ export class NodeHttpClient implements HttpClient {
   async get(
     url: string,
     limits: HttpLimits,
-    { headers = {}, sameOrigin = false }: HttpRequestOptions = {},
+    { headers = {}, sameOrigin = false, usesProxy = false }: HttpRequestOptions = {},
   ): Promise<HttpResponse> {
     const agents = await (this.agents ??= loadAgents(this.tls));
     const deadline = performance.now() + limits.timeoutMs;
@@ -73,6 +76,7 @@ export class NodeHttpClient implements HttpClient {
         const answer = await getOnce(agents, next, deadline, {
           bytesMax: limits.bytesMax,
           headers,
+          usesProxy,
         });
         if (typeof answer !== 'string') return answer;
         if (sameOrigin && new URL(answer).origin !== new URL(url).origin)
@@ -147,13 +151,17 @@ function send(
   agent: http.Agent,
   target: URL,
   timeoutMs: number,
-  { bytesMax, headers }: Exchange,
+  { bytesMax, headers, usesProxy }: Exchange,
 ): Promise<HttpResponse | string> {
   return new Promise((resolve, reject) => {
+    const proxy = usesProxy ? proxyFor(target, process.env) : undefined;
+    const asked = proxy && askProxy(proxy, target);
     const options: https.RequestOptions & ConnectLimit = {
       maxHeaderSize: headerBytesMax,
-      headers: { 'user-agent': 'tnatsd', ...headers },
+      ...asked,
+      headers: { 'user-agent': 'tnatsd', ...headers, ...asked?.headers },
       agent,
+      proxy,
       connectTimeoutMs: timeoutMs,
     };
     const request = get(target, options);

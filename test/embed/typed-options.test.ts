@@ -89,6 +89,8 @@ const all: Required<Omit<ServerConfig, 'tls'>> = {
   oidc: {
     issuer: 'https://id.example.com',
     audience: 'nats',
+    audienceClaim: 'client_id',
+    requireAtJwt: true,
     clockSkew: '5s',
     rules: [{ match: { emailVerified: true, '/realm_access/roles': ['a', 'b'] } }],
   },
@@ -134,6 +136,8 @@ test('every typed option is an option of the configuration file', () => {
   assert.equal(options.maxControlLine, 2048);
   assert.equal(options.maxConnectLine, 20_480);
   assert.equal(options.oidc[0]?.clockSkewMs, 5000);
+  assert.equal(options.oidc[0]?.audienceClaim, 'client_id');
+  assert.equal(options.oidc[0]?.requireAtJwt, true);
   assert.deepEqual(options.oidc[0]?.rules[0]?.match, [
     { claim: 'emailVerified', values: ['true'] },
     { claim: '/realm_access/roles', values: ['a', 'b'] },

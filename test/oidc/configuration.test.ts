@@ -6,6 +6,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { applyRules } from '../../src/auth/oidc/rules.ts';
+import { providerOf } from '../../src/auth/oidc/tenants.ts';
 import { SigningKey } from '../../src/auth/oidc/test-support/signing-key.ts';
 import { readToken } from '../../src/auth/oidc/token.ts';
 import { checkToken } from '../../src/auth/oidc/token-checks.ts';
@@ -16,8 +17,9 @@ import { validateOptions } from '../../src/options/validate/validate-options.ts'
 import { nodeConfigFiles } from '../../src/platform/node/node-config-files.ts';
 import { temporaryFolder } from '../conformance/spawned-server.ts';
 import { blocksOf, oidcPage, withCertificates } from '../documents/blocks.ts';
+import { eventually } from '../patience.ts';
 import { makeTrust } from '../resolver/world.ts';
-import { Issuer, pem } from './issuer.ts';
+import { Issuer, pem, startServer } from './issuer.ts';
 
 function optionsOf(text: string) {
   const options = defaultOptions();
@@ -47,6 +49,11 @@ test('a wrong oidc block is refused with its reason', async () => {
     [oidc(`ca_file: "${pem('server-key')}"`), /ca_file cannot be used/],
     [oidc('token_file: "no-such-file"'), /token_file cannot be used/],
     [oidc('algorithms: [RS256, HS256]'), /not "HS256"/],
+    [oidc('audience_claim: ""'), /audience_claim must not be empty/],
+    [
+      oidc('', 'match: { roles: a }').replace('.com', '.com/{tenantid}'),
+      /every rule must match tid/,
+    ],
     [oidc('algorithms: none'), /not "none"/],
     [oidc('clock_skew: "2h"'), /between 0s and 1h/],
     [oidc('', 'matches: { a: b }'), /unknown field "matches"/],
@@ -66,9 +73,24 @@ test('a wrong oidc block is refused with its reason', async () => {
   for (const [text, expected] of cases) assert.throws(() => optionsOf(text), expected, text);
 });
 
-test("the manual's settings accept the tokens of Keycloak, Entra ID, Auth0 and Kubernetes", () => {
+test("the manual's settings accept the tokens of Keycloak, Entra ID, Cognito, Auth0 and Kubernetes", () => {
   const id = '0b1c2d3e-0000-4000-8000-123456789abc';
+  const tid = 'aaaaaaaa-bbbb-cccc-dddd-eeeeeeeeeeee';
   const samples: [claims: Record<string, unknown>, user: string, subject: string][] = [
+    [
+      // Keycloak 26 gives these claims at its default settings.
+      {
+        iss: 'https://id.example.com/realms/shop',
+        aud: 'account',
+        azp: 'nats',
+        typ: 'Bearer',
+        sub: id,
+        preferred_username: 'alice',
+        realm_access: { roles: ['offline_access', 'default-roles-shop', 'buyer'] },
+      },
+      'alice',
+      'cart.alice.>',
+    ],
     [
       {
         iss: 'https://keycloak.example.com/realms/shop',
@@ -87,6 +109,28 @@ test("the manual's settings accept the tokens of Keycloak, Entra ID, Auth0 and K
         sub: '_pairwise-id',
         oid: id,
         roles: ['Orders.Write'],
+      },
+      id,
+      `orders.${id}.>`,
+    ],
+    [
+      {
+        iss: `https://login.microsoftonline.com/${tid}/v2.0`,
+        aud: '66666666-7777-8888-9999-000000000000',
+        tid,
+        oid: id,
+        roles: ['Orders.Write'],
+      },
+      id,
+      `orders.${tid}.${id}.>`,
+    ],
+    [
+      {
+        iss: 'https://cognito-idp.eu-west-1.amazonaws.com/eu-west-1_Example',
+        client_id: '1example23456789',
+        sub: id,
+        token_use: 'access',
+        scope: 'openid orders/write',
       },
       id,
       `orders.${id}.>`,
@@ -112,12 +156,12 @@ test("the manual's settings accept the tokens of Keycloak, Entra ID, Auth0 and K
       'shop.>',
     ],
   ];
-  const blocks = blocksOf(oidcPage, 'conf').slice(1);
+  const blocks = blocksOf(oidcPage, 'conf');
   assert.equal(blocks.length, samples.length);
   for (const [i, [claims, name, subject]] of samples.entries()) {
     const options = optionsOf(withCertificates(blocks[i]!.text));
     const token = readToken(new SigningKey('k').sign({ ...claims, exp: 100 }))!;
-    const provider = options.oidc.find(({ issuer }) => issuer === token.issuer)!;
+    const provider = providerOf(options.oidc, token.issuer)!;
     assert.equal(checkToken(token, provider, 0), undefined);
     const grant = applyRules(token, provider, options, 0);
     assert.ok(grant.error === undefined, grant.error);
@@ -164,6 +208,7 @@ test('tnatsd oidc check explains each verdict, and does not show the token', asy
     /FAILED +signature[\s\S]*exit 1$/,
   );
   assert.match(await check(issuer.token({ iss: '\u009b31m' })), /^FAILED +issuer [ -~\n]*exit 1$/);
+  assert.match(await check(issuer.token({ cnf: {} })), /FAILED +type .*\(cnf\)[\s\S]*exit 1$/);
   assert.match(await check('some-random-reference'), /FAILED +format[\s\S]*exit 1$/);
   issuer.fault = (_request, response) => response.writeHead(503).end();
   assert.match(await check(issuer.token()), /FAILED +keys .*status 503[\s\S]*exit 3$/);
@@ -173,7 +218,20 @@ test('tnatsd oidc check explains each verdict, and does not show the token', asy
 
 test('tnatsd -t does not ask the provider, and has nothing to warn of', async (t) => {
   const issuer = await Issuer.start(t);
-  const config = `listen: "127.0.0.1:-1"\njetstream { store_dir: "${temporaryFolder(t)}" }\n${issuer.config()}`;
+  const config = `listen: "127.0.0.1:-1"\njetstream { store_dir: "${temporaryFolder(t)}" }\n${issuer.config('{ match: { sub: "*" } }')}`;
   assert.match(await run(t, ['-t'], config), /^[^\n]* is valid [^\n]*\nexit 0$/);
   assert.deepEqual(issuer.requests, []);
+});
+
+test('a rule without match gets a warning at the start, at a reload and from tnatsd -t', async (t) => {
+  const issuer = await Issuer.start(t);
+  const warning = (rule: number): string =>
+    `Rule ${rule} of the OIDC issuer "${issuer.url}" has no "match"`;
+  const server = await startServer(t, issuer.config('{ match: { sub: a } }, {}'));
+  await eventually('the first warning', () => server.log().includes(`[WRN] ${warning(2)}`));
+  assert.ok(!server.log().includes(warning(1)));
+  await server.reload(issuer.config());
+  await eventually('the second warning', () => server.log().includes(warning(1)));
+  const checked = await run(t, ['-t'], `listen: "127.0.0.1:-1"\n${issuer.config()}`);
+  assert.ok(checked.includes(warning(1)) && checked.endsWith('exit 0'), checked);
 });

@@ -44,7 +44,7 @@ export class Issuer {
     return `oidc { issuer: "${this.url}", audience: nats, rules: [${rules}]\n${more}\n}\n`;
   }
 
-  private readonly serve: RequestListener = (request, response) => {
+  readonly serve: RequestListener = (request, response) => {
     this.requests.push([request.url ?? '', request.headers.authorization]);
     if (this.fault !== undefined) return this.fault(request, response);
     const discovery = { issuer: this.url, jwks_uri: `${this.url}/keys` };

@@ -92,6 +92,59 @@ test('each of two providers verifies only its own tokens', async (t) => {
   );
 });
 
+test('audience_claim and require_at_jwt decide which tokens log in', async (t) => {
+  const issuer = await Issuer.start(t);
+  const options = 'audience_claim: client_id, require_at_jwt: true';
+  const { clientPort } = await startServer(t, issuer.config('{}', options));
+  const login = (client_id: string, typ: string): Promise<string> => {
+    const claims = { iss: issuer.url, sub: 'alice', exp: 4e9, client_id };
+    return outcome(clientPort, { auth_token: issuer.key.sign(claims, { typ }) });
+  };
+  assert.equal(await login('nats', 'at+jwt'), 'ok');
+  assert.equal(await login('nats', 'JWT'), refused);
+  assert.equal(await login('other', 'at+jwt'), refused);
+});
+
+test('one block serves several tenants, and a key signs only for its own', async (t) => {
+  const issuer = await Issuer.start(t);
+  const tenant = (digit: string): string => `${digit.repeat(8)}-0000-4000-8000-123456789abc`;
+  const [one, two, special, stranger] = [tenant('1'), tenant('2'), tenant('3'), tenant('4')];
+  const issuerOf = (tid: string): string => `${issuer.url}/${tid}/v2.0`;
+  const [all, keyOfTwo] = [issuerOf('{tenantid}'), new SigningKey('two')];
+  const keys = [
+    { ...issuer.key.jwk, issuer: all },
+    { ...keyOfTwo.jwk, issuer: issuerOf(two) },
+  ];
+  const discovery = { issuer: all, jwks_uri: `${issuer.url}/keys` };
+  issuer.fault = ({ url }, response) => {
+    const isDiscovery = url === '/common/v2.0/.well-known/openid-configuration';
+    response.end(JSON.stringify(isDiscovery ? discovery : { keys }));
+  };
+  const server = await startServer(
+    t,
+    `accounts { A {}, B {} }
+    oidc: [
+      { issuer: "${all}", audience: nats, rules: [{ match: { tid: ["${one}", "${two}", "${special}"] }, account: A }] }
+      { issuer: "${issuerOf(special)}", audience: nats, jwks_url: "${discovery.jwks_uri}", rules: [{ account: B }] }
+    ]`,
+  );
+  const tokenOf = (tid: string, key = issuer.key, iss = issuerOf(tid)): string =>
+    key.sign({ iss, tid, aud: 'nats', sub: 'alice', exp: 4e9 });
+  for (const token of [tokenOf(one), tokenOf(two), tokenOf(two, keyOfTwo)])
+    assert.equal(await whoIs(await logIn(t, server, { token })), 'alice@A');
+  assert.equal(await whoIs(await logIn(t, server, { token: tokenOf(special) })), 'alice@B');
+  const wrong: [token: string, reason: string][] = [
+    [tokenOf(stranger), 'no rule matches'],
+    [tokenOf(one, keyOfTwo), 'key is for another issuer or tenant'],
+    [tokenOf(one, keyOfTwo, issuerOf(two)), `${two}/v2.0" refused: the tenant (tid)`],
+    [tokenOf(one, issuer.key, all), '{tenantid}/v2.0" refused: the tenant (tid)'],
+  ];
+  for (const [auth_token, reason] of wrong) {
+    assert.equal(await outcome(server.clientPort, { auth_token }), refused);
+    await eventually(reason, () => server.log().includes(reason));
+  }
+});
+
 test('a token with many groups fits into CONNECT, up to max_connect_line', async (t) => {
   const issuer = await Issuer.start(t);
   const server = await startServer(t, issuer.config());

@@ -69,7 +69,12 @@ function configurationOf(keys: SigningKey[]): object {
       keys: keys.map(({ kid, privateKey }) => ({ ...privateKey.export({ format: 'jwk' }), kid })),
     },
     ttl: { ClientCredentials: 600 },
-    extraTokenClaims: () => ({ realm_access: { roles: ['buyer'] } }),
+    // The example of the manual uses these claims of Keycloak.
+    extraTokenClaims: (_context: unknown, { aud }: { aud: string }) => ({
+      azp: aud,
+      preferred_username: 'alice',
+      realm_access: { roles: ['buyer'] },
+    }),
     features: {
       devInteractions: { enabled: false },
       clientCredentials: { enabled: true },

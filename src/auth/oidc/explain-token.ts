@@ -7,9 +7,10 @@ import { textOf } from '../../base/foreign-json.ts';
 import type { SubjectPermissionInput } from '../permissions.ts';
 import { claimAt, conditionHolds } from './claims.ts';
 import { fetchKeys, type KeyIo } from './fetch-keys.ts';
-import { signatureErrors } from './oidc-logins.ts';
 import type { OidcProvider } from './oidc-options.ts';
 import { applyRules, type Grant, type OidcOptions } from './rules.ts';
+import { signatureError } from './signature-check.ts';
+import { hasManyTenants, providerOf } from './tenants.ts';
 import { type OidcToken, readToken } from './token.ts';
 import { isTime, tokenChecks } from './token-checks.ts';
 
@@ -53,7 +54,7 @@ export async function explainToken(
 ): Promise<{ lines: string[]; verdict: Verdict }> {
   const report = new Report();
   const token = readToken(sent);
-  const provider = options.oidc.find(({ issuer }) => issuer === token?.issuer);
+  const provider = token && providerOf(options.oidc, token.issuer);
   if (token === undefined) {
     report.fail(
       'format',
@@ -73,14 +74,18 @@ export async function explainToken(
 }
 
 function explainChecks(report: Report, token: OidcToken, provider: OidcProvider, nowMs: number) {
-  const { alg, kid } = token.header;
-  const { aud, exp, nbf } = token.claims;
+  const { alg, kid, typ } = token.header;
+  const { tid, exp, nbf } = token.claims;
+  const { audienceClaim } = provider;
+  const tenant = hasManyTenants(provider.issuer) ? `, tid is ${shown(tid)}` : '';
   const header = `alg is ${shown(alg)}, kid is ${shown(kid)}`;
-  const audience = `aud is ${shown(aud)}, the configuration has ${shown(provider.audience)}`;
+  const named = shown(claimAt(token.claims, audienceClaim));
+  const audience = `${audienceClaim} is ${named}, the configuration has ${shown(provider.audience)}`;
   const start = nbf === undefined ? '' : `nbf is ${shownTime(nbf)}, `;
   const times = `${start}exp is ${shownTime(exp)}, now is ${shownTime(Math.floor(nowMs / 1000))}`;
-  report.check('issuer', shown(token.issuer), undefined);
+  report.check('issuer', shown(token.issuer) + tenant, tokenChecks.issuer(token, provider));
   report.check('header', header, tokenChecks.header(token, provider));
+  report.check('type', `typ is ${shown(typ)}`, tokenChecks.type(token, provider));
   report.check('audience', audience, tokenChecks.audience(token, provider));
   report.check('lifetime', times, tokenChecks.lifetime(token, provider, nowMs));
 }
@@ -94,11 +99,12 @@ async function explainSignature(
   const keys = await fetchKeys(provider, io).catch(errorText);
   if (typeof keys === 'string') report.fail('keys', keys, 'unavailable');
   else if (keys.size === 0) report.fail('keys', 'there is no public signing key', 'unavailable');
-  else if (!keys.has(textOf(token.header.kid)))
-    report.fail('signature', signatureErrors.unknownKey);
-  else if (await keys.verifies(token.text, provider.algorithms))
-    report.note('signature', 'valid', 'ok');
-  else report.fail('signature', signatureErrors.invalid);
+  else {
+    const signed = { text: token.text, keyId: textOf(token.header.kid), iss: token.issuer };
+    const error = await signatureError(signed, keys, provider.algorithms);
+    if (error === '') report.note('signature', 'valid', 'ok');
+    else report.fail('signature', error);
+  }
 }
 
 function explainRules(report: Report, { claims }: OidcToken, { rules }: OidcProvider): void {

@@ -6,6 +6,7 @@ import type { HttpClient } from '../../platform/http-client.ts';
 import { decodeJwks } from './jwks.ts';
 import { KeySet } from './key-set.ts';
 import { type KeySource, keyUrlError } from './oidc-options.ts';
+import { anyTenant } from './tenants.ts';
 
 export const fetchLimits = { timeoutMs: 5000, bytesMax: 1024 * 1024 };
 
@@ -26,7 +27,8 @@ export async function fetchKeys(source: KeySource, io: KeyIo): Promise<KeySet> {
     headers.authorization = `Bearer ${String(await io.readFile(tokenFile)).trim()}`;
   const http = await io.openHttp(caFile);
   const get: Get = async (url) => {
-    const { status, body } = await http.get(url, fetchLimits, { headers, sameOrigin: true });
+    const options = { headers, sameOrigin: true, usesProxy: true };
+    const { status, body } = await http.get(url, fetchLimits, options);
     if (status !== 200) throw new Error(`${url} responded with status ${status}`);
     return body.toString();
   };
@@ -40,7 +42,9 @@ export async function fetchKeys(source: KeySource, io: KeyIo): Promise<KeySet> {
 
 /** Resolves with the URL of the keys. */
 async function discover(issuer: string, get: Get): Promise<string> {
-  const url = `${issuer.replace(/\/$/, '')}/.well-known/openid-configuration`;
+  // Entra ID describes the issuer of all tenants under the name `common`.
+  const base = issuer.replaceAll(anyTenant, 'common').replace(/\/$/, '');
+  const url = `${base}/.well-known/openid-configuration`;
   const document = parseObject(await get(url));
   if (document === undefined) throw new Error(`${url} is not a JSON object`);
   if (document.issuer !== issuer)

@@ -20,6 +20,7 @@ const key = new SigningKey('one');
 function setUp(t: TestContext, jwks: Json[] = [key.jwk], change: Partial<OidcProvider> = {}) {
   const { clock, timers } = nodePlatform();
   const time = { seconds: now };
+  const reads = { count: 0 };
   const logins = new OidcLogins({
     clock: {
       nowMs: () => time.seconds * 1000,
@@ -28,7 +29,10 @@ function setUp(t: TestContext, jwks: Json[] = [key.jwk], change: Partial<OidcPro
     },
     timers,
     logger: silentLogger,
-    readFile: async () => Buffer.from(JSON.stringify({ keys: jwks })),
+    readFile: async () => {
+      reads.count++;
+      return Buffer.from(JSON.stringify({ keys: jwks }));
+    },
     openHttp: () => assert.fail('nobody may be asked'),
   });
   t.after(() => logins.close());
@@ -36,6 +40,8 @@ function setUp(t: TestContext, jwks: Json[] = [key.jwk], change: Partial<OidcPro
     const provider: OidcProvider = {
       ...{ issuer: 'issuer', jwksUrl: '', jwksFile: 'keys', caFile: '', tokenFile: '' },
       audience: ['nats'],
+      audienceClaim: 'aud',
+      requireAtJwt: false,
       userClaim: 'sub',
       clockSkewMs: 30_000,
       algorithms: oidcAlgorithms,
@@ -63,7 +69,7 @@ function setUp(t: TestContext, jwks: Json[] = [key.jwk], change: Partial<OidcPro
     if (result === undefined) return 'not ours';
     return result.ok ? 'ok' : (result.why ?? result.reason);
   };
-  return { judge, verdict, configure, time };
+  return { judge, verdict, configure, time, reads };
 }
 
 test('every algorithm works, unless the configuration leaves it out', async (t) => {
@@ -101,6 +107,77 @@ test('each check of the claims refuses, and says so', async (t) => {
       expected,
       JSON.stringify(change),
     );
+});
+
+test('logout tokens and tokens that are bound to a key are refused', async (t) => {
+  const { verdict } = setUp(t);
+  const logout = { 'http://schemas.openid.net/event/backchannel-logout': {} };
+  const cases: [Json, Json, RegExp][] = [
+    [{ cnf: { jkt: 'thumbprint' } }, {}, /\(cnf\)/],
+    [{ cnf: { 'x5t#S256': 'thumbprint' } }, { typ: 'at+jwt' }, /\(cnf\)/],
+    [{ events: logout }, {}, /logout token/],
+    [{}, { typ: 'application/Logout+JWT' }, /logout token/],
+    [{ events: { concert: {} } }, {}, /^ok$/],
+    [{ events: 'all' }, { typ: undefined }, /^ok$/],
+  ];
+  for (const [change, header, expected] of cases)
+    assert.match(await verdict(key.sign({ ...claims, ...change }, header)), expected);
+});
+
+test('require_at_jwt accepts only tokens that have the type of an access token', async (t) => {
+  const { verdict } = setUp(t, [key.jwk], { requireAtJwt: true });
+  for (const typ of ['at+jwt', 'application/at+jwt', 'at+JWT'])
+    assert.equal(await verdict(key.sign(claims, { typ })), 'ok');
+  for (const typ of ['JWT', undefined, ['at+jwt'], 'text/at+jwt'])
+    assert.match(await verdict(key.sign(claims, { typ })), /\(typ\)/);
+});
+
+test('audience_claim takes the place of aud', async (t) => {
+  const { verdict } = setUp(t, [key.jwk], { audienceClaim: 'client_id' });
+  assert.equal(await verdict(key.sign({ ...claims, aud: undefined, client_id: 'nats' })), 'ok');
+  for (const client_id of ['other', undefined])
+    assert.match(await verdict(key.sign({ ...claims, client_id })), /audience \(client_id\)/);
+});
+
+test('a key that is replaced under the same id, or without an id, is fetched', async (t) => {
+  for (const kid of ['one', undefined]) {
+    const jwks: Json[] = [{ ...key.jwk, kid }];
+    const { verdict } = setUp(t, jwks);
+    assert.equal(await verdict(key.sign(claims, { kid })), 'ok');
+    const next = new SigningKey('one');
+    jwks[0] = { ...next.jwk, kid };
+    const crowd = Array.from({ length: 50 }, () => verdict(next.sign(claims, { kid })));
+    assert.deepEqual([...new Set(await Promise.all(crowd))], ['ok']);
+    assert.match(await verdict(key.sign(claims, { kid })), /signature/);
+  }
+});
+
+test('many wrong signatures cause one fetch', async (t) => {
+  const { verdict, reads } = setUp(t);
+  const forged = new SigningKey('one').sign(claims);
+  for (let i = 0; i < 20; i++) assert.match(await verdict(forged), /signature/);
+  assert.equal(reads.count, 2);
+});
+
+test('a key with an issuer signs only for that issuer or its tenant', async (t) => {
+  const [ours, theirs] = ['1', '2'].map(
+    (digit) => `${digit.repeat(8)}-0000-4000-8000-123456789abc`,
+  );
+  const version2 = (tenant = ''): string => `https://login.example.com/${tenant}/v2.0`;
+  const version1 = `https://sts.example.com/${ours}/`;
+  const cases: [iss: string, ofKey: string, RegExp][] = [
+    ['issuer', 'issuer', /^ok$/],
+    ['issuer', 'another', /another issuer/],
+    [version2(ours), version2('{tenantid}'), /^ok$/],
+    [version2(ours), version2(theirs), /another issuer/],
+    [version1, version2(ours), /^ok$/],
+    [version1, version2(theirs), /another issuer/],
+  ];
+  for (const [iss, issuer, expected] of cases) {
+    const { verdict } = setUp(t, [{ ...key.jwk, issuer }], { issuer: iss });
+    for (const kid of ['one', undefined])
+      assert.match(await verdict(key.sign({ ...claims, iss }, { kid })), expected, issuer);
+  }
 });
 
 test('a token that expires while its signature is checked is refused', async (t) => {

@@ -10,11 +10,14 @@ import { goQuote } from '../../base/go-quote.ts';
 import type { AuthRequest, AuthResult } from '../auth-user.ts';
 import type { Pending, TokenJudge } from '../delegation.ts';
 import { fetchKeys, type KeyIo } from './fetch-keys.ts';
+import type { KeySet } from './key-set.ts';
 import type { KeySource, OidcProvider } from './oidc-options.ts';
 import type { LoginCounts, OidcStatus } from './oidc-status.ts';
 import { type KeysHost, ProviderKeys } from './provider-keys.ts';
 import { applyRules, type OidcOptions } from './rules.ts';
+import { type SignedToken, signatureError, signatureErrors } from './signature-check.ts';
 import { SignatureQueue } from './signature-queue.ts';
+import { providerOf } from './tenants.ts';
 import { type OidcToken, readToken } from './token.ts';
 import { checkToken } from './token-checks.ts';
 
@@ -29,19 +32,14 @@ interface Issuer {
 }
 
 /** A token that has passed all checks but that of its signature. */
-interface Unverified {
-  readonly text: string;
-  readonly keyId: string;
+interface Unverified extends SignedToken {
   readonly issuer: Issuer;
 }
 
 /** For the tokens that wait for keys, and again for those that wait for their signature check. */
 export const waitingBytesMax = 64 * 1024 * 1024;
 
-export const signatureErrors = {
-  unknownKey: "the provider has no key with the token's key id (kid)",
-  invalid: 'the signature is not valid',
-} as const;
+const busy: AuthResult = { ok: false, reason: 'busy' };
 
 const sourceFields = ['jwksUrl', 'jwksFile', 'caFile', 'tokenFile'] satisfies (keyof KeySource)[];
 
@@ -50,6 +48,7 @@ export class OidcLogins implements TokenJudge {
   private readonly signatures = new SignatureQueue();
   /** Counted apart, so that made-up key ids do not keep out tokens with known keys. */
   private readonly waitingBytes = { keys: 0, signatures: 0 };
+  private providers: readonly OidcProvider[] = [];
   private issuers = new Map<string, Issuer>();
 
   constructor(host: OidcHost) {
@@ -67,6 +66,7 @@ export class OidcLogins implements TokenJudge {
   /** At the start and at every reload. Begins to fetch the keys, and does not wait for them. */
   configure(options: OidcOptions): void {
     const old = this.issuers;
+    this.providers = options.oidc;
     this.issuers = new Map(options.oidc.map((one) => [one.issuer, this.issuerOf(one, options)]));
     for (const [name, { keys }] of old) if (this.issuers.get(name)?.keys !== keys) keys.close();
     for (const { keys } of this.issuers.values()) keys.refresh();
@@ -79,13 +79,18 @@ export class OidcLogins implements TokenJudge {
   judge(request: AuthRequest, isGone: () => boolean): Pending<AuthResult> | undefined {
     for (const sent of [request.token, request.pass]) {
       const token = readToken(sent);
-      const issuer = token && this.issuers.get(token.issuer);
+      const issuer = token && this.findIssuer(token);
       if (token === undefined || issuer === undefined) continue;
       if (token.text === request.verifiedToken) return this.admit(token, issuer, request);
       const result = this.verify(token.text, request, isGone);
       return result.then((found) => counted(found, issuer.logins));
     }
     return undefined;
+  }
+
+  private findIssuer(token: OidcToken): Issuer | undefined {
+    const provider = providerOf(this.providers, token.issuer);
+    return provider && this.issuers.get(provider.issuer);
   }
 
   private issuerOf(provider: OidcProvider, options: OidcOptions): Issuer {
@@ -118,28 +123,45 @@ export class OidcLogins implements TokenJudge {
 
   private checkClaims(text: string): Unverified | AuthResult {
     const token = readToken(text)!;
-    const issuer = this.issuers.get(token.issuer);
+    const issuer = this.findIssuer(token);
     if (issuer === undefined) return refused(token, 'the issuer is no longer configured');
     const error = checkToken(token, issuer.provider, this.host.clock.nowMs());
     if (error !== undefined) return refused(token, error);
-    return { text, keyId: textOf(token.header.kid), issuer };
+    return { text, keyId: textOf(token.header.kid), iss: token.issuer, issuer };
   }
 
   /** Resolves with undefined if the signature is valid. */
   private async checkSignature(
-    { text, keyId, issuer: { keys, provider } }: Unverified,
+    token: Unverified,
     address: string,
     isGone: () => boolean,
   ): Promise<AuthResult | undefined> {
+    const { text, keyId } = token;
+    const { keys, provider } = token.issuer;
     const find = () => keys.find(keyId, address, isGone);
     const found = keys.known(keyId) ?? (await this.wait('keys', text, find)) ?? 'busy';
     if (found === 'unknown') return refused(provider, signatureErrors.unknownKey);
     if (typeof found === 'string') return { ok: false, reason: found };
-    const verify = () => found.verifies(text, provider.algorithms);
+    const failure = await this.verifyWith(found, token, address, isGone);
+    if (failure === undefined || failure === busy) return failure;
+    // The provider may have replaced the key without giving it a new id.
+    if (!(await this.wait('keys', text, () => keys.recheck(address, isGone)))) return busy;
+    const newer = keys.known(keyId) ?? found;
+    return newer === found ? failure : this.verifyWith(newer, token, address, isGone);
+  }
+
+  private async verifyWith(
+    keys: KeySet,
+    token: Unverified,
+    address: string,
+    isGone: () => boolean,
+  ): Promise<AuthResult | undefined> {
+    const { provider } = token.issuer;
+    const verify = () => signatureError(token, keys, provider.algorithms);
     const inTurn = () => this.signatures.run(address, isGone, verify);
-    const isValid = await this.wait('signatures', text, inTurn);
-    if (isValid === undefined) return { ok: false, reason: 'busy' };
-    return isValid ? undefined : refused(provider, signatureErrors.invalid);
+    const error = await this.wait('signatures', token.text, inTurn);
+    if (error === undefined) return busy;
+    return error === '' ? undefined : refused(provider, error);
   }
 
   /** Resolves with undefined if the tokens that wait for the same thing take too much memory. */

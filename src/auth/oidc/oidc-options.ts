@@ -37,6 +37,10 @@ export interface KeySource {
 
 export interface OidcProvider extends KeySource {
   audience: string[];
+  /** The claim that must contain one of `audience`. */
+  audienceClaim: string;
+  /** The header must say that the token is an access token (RFC 9068). */
+  requireAtJwt: boolean;
   userClaim: string;
   clockSkewMs: number;
   algorithms: readonly string[];

@@ -76,6 +76,33 @@ test('made-up key ids cause one fetch in ten seconds, and do not delay known key
   assert.ok(provider.requests <= 8, `${provider.requests} requests`);
 });
 
+test('failed signatures cause one fetch in ten seconds, and do not delay a new key id', async () => {
+  const { time, provider, keys, find } = setUp();
+  await find('a');
+  for (let i = 0; i < 550; i++) {
+    void keys.recheck('host', () => false);
+    await time.run(100);
+  }
+  assert.equal(provider.requests, 1 + 6);
+  const startMs = time.monotonicMs();
+  provider.ids = ['b'];
+  assert.equal(await find('b'), 'found');
+  assert.ok(time.monotonicMs() - startMs < 1000);
+});
+
+test('a failed signature waits for a fetch that begins after it, but not during an outage', async () => {
+  const { time, provider, keys, find } = setUp();
+  provider.ids = ['a', 'b'];
+  assert.equal(await time.runUntil(keys.recheck('host', () => false)), true);
+  assert.equal(keys.status.keys, 2);
+  await time.run(pauseMs);
+  provider.isDown = true;
+  assert.equal(await find('c'), 'unavailable');
+  const { requests } = provider;
+  assert.equal(await keys.recheck('host', () => false), true);
+  assert.equal(provider.requests, requests);
+});
+
 test('during an outage the last keys hold for 24 hours, and no key counts as unknown', async () => {
   const { time, provider, keys, find, warnings } = setUp();
   await find('a');

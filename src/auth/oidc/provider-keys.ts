@@ -5,6 +5,9 @@
  *
  * A key counts as unknown only if a fetch that began after somebody asked for it did not bring it. So a valid token
  * that arrives during the pause waits for the next fetch, and is not refused like a wrong one.
+ *
+ * A signature that does not fit its key causes a fetch too, because a provider can replace a key and keep its id, or
+ * use no ids. These fetches have a pause of their own, and nobody waits for its end: most such tokens are just wrong.
  */
 import { errorText } from '../../base/error-text.ts';
 import { goQuote } from '../../base/go-quote.ts';
@@ -46,7 +49,8 @@ export class ProviderKeys {
   private state: 'idle' | 'fetching' | 'closed' = 'idle';
   private timer: Timer | undefined;
   private pauseEndMs = Number.NEGATIVE_INFINITY;
-  /** A reload came during the running fetch, which may have read the old files. */
+  private recheckPauseEndMs = Number.NEGATIVE_INFINITY;
+  /** A reload or a recheck came during the running fetch, which may have read the old keys. */
   private isOutdated = false;
   /** The key ids that logins want from the next fetch, and those that they wanted from the last one. */
   private wanted = new Set<string>();
@@ -88,6 +92,22 @@ export class ProviderKeys {
       }
       if (!this.want(keyId) || !(await this.waitForFetch(address, isGone))) return 'busy';
     }
+  }
+
+  /**
+   * After a signature has failed: resolves when the keys are as new as the pause allows. While the provider is down,
+   * the regular attempts are enough. False: too many logins wait.
+   */
+  async recheck(address: string, isGone: () => boolean): Promise<boolean> {
+    if (this.error !== '') return true;
+    if (this.nowMs >= this.recheckPauseEndMs) {
+      this.recheckPauseEndMs = this.nowMs + pauseMs;
+      this.refresh();
+    }
+    for (let left = this.isOutdated ? 2 : 1; left > 0 && this.state === 'fetching'; left--) {
+      if (!(await this.waitForFetch(address, isGone))) return false;
+    }
+    return true;
   }
 
   close(): void {

@@ -15,11 +15,11 @@ export class SignatureQueue {
   private running = 0;
 
   /** Resolves with undefined if the signature was not verified: too many wait, or the client has left. */
-  run(
+  run<Verdict>(
     address: string,
     isGone: () => boolean,
-    verify: () => Promise<boolean>,
-  ): Promise<boolean | undefined> {
+    verify: () => Promise<Verdict>,
+  ): Promise<Verdict | undefined> {
     return new Promise((resolve) => {
       const start = () => resolve(verify().finally(() => this.onDone()));
       const drop = () => resolve(undefined);

@@ -1,6 +1,7 @@
 /** `oidc`: the OpenID Connect providers whose tokens are logins. Checks that need other options are in validate-oidc.ts. */
 import { decodeJwks } from '../../auth/oidc/jwks.ts';
 import { keyUrlError, type OidcProvider, oidcAlgorithms } from '../../auth/oidc/oidc-options.ts';
+import { anyTenant, hasManyTenants } from '../../auth/oidc/tenants.ts';
 import { errorText } from '../../base/error-text.ts';
 import { goQuote } from '../../base/go-quote.ts';
 import type { ConfNode } from '../../conf/node.ts';
@@ -13,11 +14,18 @@ import type { Options } from '../types.ts';
 import { freeDurationRow } from './free-duration-row.ts';
 import { oidcRuleRows, readBlocks, readOidcRules } from './oidc-rule-block.ts';
 import { asChildren, type OptionRow } from './option-row.ts';
-import { type Facts, factsOf } from './row-makers.ts';
+import { boolRow, type Facts, factsOf } from './row-makers.ts';
 
 const clockSkewMsMax = 3_600_000;
 
-type TextField = 'issuer' | 'jwksUrl' | 'jwksFile' | 'caFile' | 'tokenFile' | 'userClaim';
+type TextField =
+  | 'issuer'
+  | 'jwksUrl'
+  | 'jwksFile'
+  | 'caFile'
+  | 'tokenFile'
+  | 'userClaim'
+  | 'audienceClaim';
 
 /** `check` returns what is wrong with the value, as the end of a sentence that begins with the key. */
 function textRow(
@@ -41,18 +49,32 @@ function textRow(
 
 const providerRows: OptionRow<OidcProvider>[] = [
   textRow('issuer', 'issuer', {
-    doc: 'The exact `iss` claim of the tokens of the provider. Required.',
+    doc: 'The exact `iss` claim of the tokens of the provider. For several tenants of Entra ID, write `{tenantid}` in place of the tenant. Required.',
   }),
   {
     keys: ['audience'],
     shape: 'strings',
-    ...factsOf({ doc: 'The `aud` claim of a token must contain one of these. Required.' }),
+    ...factsOf({ doc: 'The audience of a token must contain one of these. Required.' }),
     read: (context, node, provider) => {
       provider.audience = readStrings(context, node, 'audience') ?? [];
       if (provider.audience.includes(''))
         throw new ConfigError(node, 'oidc: audience must not be empty');
     },
   },
+  textRow('audience_claim', 'audienceClaim', {
+    doc: 'The claim that holds the audience, such as `client_id` for Amazon Cognito.',
+    byDefault: 'aud',
+  }),
+  boolRow(
+    ['require_at_jwt'],
+    {
+      doc: 'Accept only tokens whose header has `typ: at+jwt`, which marks an access token.',
+      byDefault: 'false',
+    },
+    (provider, value) => {
+      provider.requireAtJwt = value;
+    },
+  ),
   textRow(
     'jwks_url',
     'jwksUrl',
@@ -158,6 +180,8 @@ function emptyProvider(): OidcProvider {
     caFile: '',
     tokenFile: '',
     audience: [],
+    audienceClaim: 'aud',
+    requireAtJwt: false,
     userClaim: 'sub',
     clockSkewMs: 30_000,
     algorithms: oidcAlgorithms,
@@ -171,6 +195,12 @@ function providerError(provider: OidcProvider): string | undefined {
   if (audience.length === 0)
     return 'a provider needs an audience, so that tokens for other applications are refused';
   if (rules.length === 0) return 'a provider needs at least one rule';
+  // Anybody can create a tenant, and give its users any role.
+  if (
+    hasManyTenants(issuer) &&
+    !rules.every(({ match }) => match.some(({ claim }) => claim === 'tid'))
+  )
+    return `with ${anyTenant} in the issuer, every rule must match tid; "*" admits every tenant`;
   if (clockSkewMs < 0 || clockSkewMs > clockSkewMsMax)
     return 'clock_skew must be between 0s and 1h';
   if (jwksFile !== '' && jwksUrl + caFile + tokenFile !== '')

@@ -3,6 +3,7 @@ import { featureFlagDefaults } from '../feature-flags.ts';
 import type { Options } from '../types.ts';
 import { unknownNameWarnings } from './name-references.ts';
 import { refuseUnsupported } from './unsupported-options.ts';
+import { oidcWarnings } from './validate-oidc.ts';
 
 /**
  * Lines for the log about valid options that do not do what they seem to, at a start, a reload and `tnatsd -t`.
@@ -10,7 +11,7 @@ import { refuseUnsupported } from './unsupported-options.ts';
  */
 export function optionWarnings(options: Options): string[] {
   const lines = [...refuseUnsupported(options), ...unknownNameWarnings(options)];
-  lines.push(...(options.slips ?? []));
+  lines.push(...(options.slips ?? []), ...oidcWarnings(options));
   const { jetstream, accounts } = options;
   if (!jetstream.enabled && [jetstream, ...accounts].some(({ declared }) => declared?.length)) {
     lines.push(

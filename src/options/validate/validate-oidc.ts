@@ -17,3 +17,13 @@ export function oidcProblem(options: Options): string | undefined {
   }
   return undefined;
 }
+
+/** Some providers have one issuer for all their customers, and let each of them choose the audience of a token. */
+export function oidcWarnings({ oidc }: Options): string[] {
+  return oidc.flatMap(({ issuer, rules }) => {
+    const index = rules.findIndex(({ match }) => match.length === 0);
+    if (index < 0) return [];
+    const rule = `Rule ${index + 1} of the OIDC issuer ${goQuote(issuer)}`;
+    return `${rule} has no "match": it admits everybody who can get a token for the audience from this issuer`;
+  });
+}

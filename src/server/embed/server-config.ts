@@ -65,6 +65,10 @@ export interface OidcRuleConfig extends UserQuotaConfig {
 export interface OidcConfig {
   issuer: string;
   audience: string | string[];
+  /** The claim that holds the audience; by default `aud`. */
+  audienceClaim?: string;
+  /** Accept only tokens whose header has `typ: at+jwt`. */
+  requireAtJwt?: boolean;
   /** The first rule that matches decides. */
   rules: OidcRuleConfig[];
   /** Without this and `jwksFile`, the keys are found by discovery. */

@@ -149,14 +149,16 @@ export interface TlsDescription {
 
 /**
  * With `busy` and `unavailable` the credentials were not checked, and the client may try again: too many logins are
- * waiting, or the keys of an OpenID Connect provider are missing.
+ * waiting, or the keys of an OpenID Connect provider are missing. With `unanswered` they were not checked either,
+ * because an authorization service has not responded.
  */
 export type AuthFailure =
   | 'authorization'
   | 'proxyRequired'
   | 'proxyNotTrusted'
   | 'busy'
-  | 'unavailable';
+  | 'unavailable'
+  | 'unanswered';
 
 /** Fields of CONNECT that the connection counts as having sent from now on. */
 export type Adopted = Partial<Pick<Credentials, 'user' | 'pass' | 'token' | 'nkey' | 'jwt'>>;

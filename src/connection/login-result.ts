@@ -57,6 +57,13 @@ export function refuseLogin(
     connection.close(closeReasons.providerUnavailable);
     return;
   }
+  // Other clients get an authorization violation, as from nats-server. A 401 would make a caller discard good credentials.
+  if (reason === 'unanswered' && connection.transport === 'http') {
+    const text = 'the auth callout service did not respond';
+    if (connection.host.mayLog(text)) connection.logError(text);
+    connection.fail(text, closeReasons.providerUnavailable);
+    return;
+  }
   if (why !== '' && loud) connection.logError(why);
   else if (why !== '') connection.logDebug(why);
   const user = loggedUser(connection);

@@ -65,6 +65,7 @@ const lookMs = 100;
 
 const refused: AuthResult = { ok: false, reason: 'authorization' };
 const busy: AuthResult = { ok: false, reason: 'busy' };
+const unanswered: AuthResult = { ok: false, reason: 'unanswered' };
 
 export class AuthCallouts implements CalloutService {
   private readonly host: AuthCalloutsHost;
@@ -123,7 +124,7 @@ export class AuthCallouts implements CalloutService {
       this.host.logger.debug(
         `Authorization callout response not received in time on account "${account.name}"`,
       );
-      return window.wasCrowdedSince(askedMs) ? busy : refused;
+      return window.wasCrowdedSince(askedMs) ? busy : unanswered;
     }
     await this.turns.next();
     if (question.isGone()) return refused;

@@ -68,6 +68,7 @@ export interface ConnectionHost {
   /** Rate limits, and the connections of each user; see limits/client-limits.ts. */
   readonly clientLimits?: {
     apply(connection: Connection): void;
+    setIdle(connection: Connection, isIdle: boolean): void;
     onClosed(connection: Connection): void;
   };
   readonly globalAccount: Account;

@@ -1,7 +1,8 @@
 /**
  * Requests with the same credentials, address and client certificate share one client connection. So a password is hashed once, and
  * the requests count as one connection for the limits of the user, its account and the server. Reloads, expiry and revocation close
- * that connection like any other, and the next request logs in again.
+ * that connection like any other, and the next request logs in again. A connection without requests also gives way to a new one of
+ * its user, such as that of a renewed token, if a limit does not allow both.
  */
 import type { ClientContext } from '../client/client.ts';
 import { closeReasons } from '../connection/close-reason.ts';
@@ -51,6 +52,7 @@ export class Logins {
     const key = `${peer.remoteAddress} ${certificate} ${JSON.stringify(credentials)}`;
     const login = this.byKey.get(key) ?? this.logIn(key, peer, credentials);
     login.requests++;
+    this.host.clientLimits?.setIdle(login.client.connection, false);
     return login;
   }
 
@@ -67,6 +69,7 @@ export class Logins {
     const { client } = login;
     login.lastUsedMs = this.host.clock.monotonicMs();
     if (--login.requests > 0 || client.closed) return;
+    this.host.clientLimits?.setIdle(client.connection, true);
     // No password is hashed for callers that have left.
     if (client.awaitingAuth || this.isDraining) close(login);
     else login.timer ??= client.connection.after(loginIdleMs, () => this.checkIdle(login));

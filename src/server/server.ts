@@ -508,6 +508,7 @@ export class Server implements ClusterHost, ClientListenerHost {
     before.remove(connection);
     connection.account = account;
     connection.applyLimits();
+    this.clientLimits.replaceIdle(connection);
     const isLeaf = connection.kind === connectionKinds.leaf;
     const excess = isLeaf ? excessLeafNodes(account) : excessClients(account);
     if (excess >= 0) return 'tooManyConnections';

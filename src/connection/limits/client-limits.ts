@@ -7,7 +7,9 @@ import type { AuthUser } from '../../auth/auth-user.ts';
 import type { RateLimit } from '../../auth/rate-limit.ts';
 import type { Options } from '../../options/types.ts';
 import type { Timer } from '../../platform/clock.ts';
-import type { Connection } from '../connection.ts';
+import { excessClients } from '../account-members.ts';
+import { closeReasons } from '../close-reason.ts';
+import { Connection } from '../connection.ts';
 import { connectionKinds } from '../kinds.ts';
 import { Throttle } from './throttle.ts';
 import { type BucketParts, TokenBucket } from './token-bucket.ts';
@@ -26,6 +28,7 @@ export class ClientLimits {
   private readonly userOf = new Map<Connection, UserState>();
   /** By account or by connection. */
   private readonly bucketOf = new WeakMap<object, TokenBucket>();
+  private readonly idle = new WeakSet<Connection>();
 
   constructor(parts: BucketParts) {
     this.parts = parts;
@@ -35,6 +38,39 @@ export class ClientLimits {
   isOverLimit(connection: Connection): boolean {
     const max = connection.user?.quota?.maxConnections;
     return max !== undefined && (this.userOf.get(connection)?.connections.size ?? 0) > max;
+  }
+
+  /** An idle connection is an HTTP login without a request. Its caller logs in again by itself if it is closed. */
+  setIdle(connection: Connection, isIdle: boolean): void {
+    if (isIdle) this.idle.add(connection);
+    else this.idle.delete(connection);
+  }
+
+  /** Closes idle connections of the same user, as far as they keep this one over the limit of the user or of its account. */
+  replaceIdle(connection: Connection): void {
+    if (connection.closed) return;
+    const { account, kind } = connection;
+    for (const other of this.userOf.get(connection)?.connections ?? []) {
+      if (!this.isOverLimit(connection)) break;
+      if (other !== connection && this.idle.has(other)) this.replace(other, connection);
+    }
+    let excess = kind === connectionKinds.client ? excessClients(account) : -1;
+    for (const other of account.connections) {
+      if (excess < 0) break;
+      if (!(other instanceof Connection && this.idle.has(other))) continue;
+      if (other.user?.name !== connection.user?.name) continue;
+      this.replace(other, connection);
+      excess--;
+    }
+  }
+
+  private replace(old: Connection, next: Connection): void {
+    const bucket = this.bucketOf.get(old);
+    old.close(closeReasons.clientClosed);
+    if (bucket === undefined || next.transport !== old.transport) return;
+    // Otherwise two tokens that are used in turns would get a full allowance with each request.
+    this.bucketOf.set(next, bucket);
+    this.apply(next);
   }
 
   /** Call it whenever the connection's user, its account or the options have changed. */

@@ -64,6 +64,17 @@ export class StreamReader {
 
   /** `close` must be called even if this throws. Another call starts again, with a new consumer. */
   async open(filter: string | undefined, start: ReaderConfig): Promise<void> {
+    try {
+      await this.openOnce(filter, start);
+    } catch (error) {
+      if (!(error instanceof HttpError) || error.status !== 504) throw error;
+      // A cluster may put the consumer on a server that has just died. It avoids that server the second time, because it then lags.
+      this.mayExist = true;
+      await this.openOnce(filter, start);
+    }
+  }
+
+  private async openOnce(filter: string | undefined, start: ReaderConfig): Promise<void> {
     this.close();
     const { call, stream } = this;
     const name = `http-${call.client.connection.host.random.bytes(12).toString('hex')}`;

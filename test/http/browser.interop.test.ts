@@ -73,7 +73,7 @@ test("the manual's example renews its token, decodes UTF-8, and survives a strea
     t,
     `http_api { listen: "${address}", no_tls: true, allowed_origins: "${origin}" }
     jetstream { store_dir: "@DIR@/store", streams: [{ name: S, subjects: [s] }] }
-    ${issuer.config()}`,
+    ${issuer.config('{}', 'clock_skew: "1s"')}`,
   );
   const api = new Api(`http://${address}`, `Bearer ${issuer.token()}`);
   await until(

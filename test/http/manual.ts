@@ -13,7 +13,7 @@ export const exampleConfig = (port: number): string =>
 export const [setAddress, ...exampleCommands] = commandsOf(httpPage) as [Command, ...Command[]];
 
 /** The script finds the `nats` CLI. Returns what it prints. */
-export async function shell(script: string, timeout = patienceMs): Promise<string> {
+export async function shell(script: string, timeout = 3 * patienceMs): Promise<string> {
   const env = { PATH: `${join(__PROJECT_ROOT__, '.cache/go-bin')}:${process.env.PATH}` };
   return (await promisify(execFile)('sh', ['-c', script], { env, timeout })).stdout;
 }

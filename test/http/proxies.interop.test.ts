@@ -10,7 +10,7 @@ import { blocksOf, httpPage } from '../documents/blocks.ts';
 import { freePort } from '../free-port.ts';
 import { page, startServer } from '../oidc/issuer.ts';
 import { eventually } from '../patience.ts';
-import { Api, basic, textOf } from './api.ts';
+import { Api, basic } from './api.ts';
 import { exampleCommands, exampleConfig, runCommands } from './manual.ts';
 
 const servers = ['10.0.0.1:8080', '10.0.0.2:8080', '10.0.0.3:8080'];
@@ -123,15 +123,10 @@ for (const name of ['nginx', 'haproxy'] as const) {
       const killAt = exampleCommands.findIndex((command) => command.text.startsWith('REPLY='));
       await runCommands(port, exampleCommands.slice(0, killAt));
 
-      const events = await api.events(t, '/js/streams/ORDERS/events');
+      const events = await api.events(t, '/js/streams/ORDERS/events?inbox=victim');
       await eventually('the position', () => events.resumeId.startsWith('1-'));
-      const victim = await eventually('the server with the events', async () => {
-        const has = async ({ server }: (typeof members)[number]) =>
-          /^tnatsd_http_api_event_streams\S* [1-9]/m.test(await page(server, '/metrics'));
-        const found = [];
-        for (const member of members) if (await has(member)) found.push(member);
-        return found.length === 1 && found[0]!.server;
-      });
+      const pages = await Promise.all(members.map(({ server }) => page(server, '/connz?subs=1')));
+      const victim = members[pages.findIndex((one) => one.includes('"victim.'))]!.server;
       if (!isBare) assert.match(await page(victim, '/connz'), /"ip": "127\.0\.0\.9"/);
       victim.signal('SIGKILL');
       await events.ended();
@@ -143,14 +138,9 @@ for (const name of ['nginx', 'haproxy'] as const) {
           'NatsH-Nats-Expected-Last-Sequence': last,
         });
       assert.deepEqual([await store('9'), await store('1')], [409, 200]);
-      // As EventSource does, it reconnects after a `closed` event. The cluster may still choose the dead server for a consumer.
-      const resume = { Accept: 'text/event-stream', 'Last-Event-ID': events.resumeId };
-      const reconnect = async () => {
-        const again = await api.events(t, '/js/streams/ORDERS/events', resume);
-        await eventually('an event', () => again.messages.length > 0 || again.hasEnded);
-        return again.messages[0];
-      };
-      assert.equal(textOf(await eventually('the next message', reconnect, failoverMs)), 'coffee');
+      const resume = { 'Last-Event-ID': events.resumeId };
+      const again = await api.events(t, '/js/streams/ORDERS/events', resume);
+      assert.deepEqual(await again.texts(1), ['coffee']);
       if (isBare) return;
       const large = 'x'.repeat(5_000_000);
       await api.text('PUT /obj/files/large', large);

@@ -10,7 +10,7 @@ import { type ConnectionOptions, connect, type NatsConnection } from '@nats-io/t
 import { SigningKey } from '../../src/auth/oidc/test-support/signing-key.ts';
 import type { Json } from '../../src/base/foreign-json.ts';
 import { certsDir, startTarget, type Target } from '../conformance/target.ts';
-import { patienceMs } from '../patience.ts';
+import { eventually, patienceMs } from '../patience.ts';
 
 export const refused = 'Authorization Violation';
 
@@ -63,6 +63,9 @@ export async function startServer(
     flags: ['-a', '127.0.0.1', '-p', '-1', '-m', '-1', ...flags],
   });
   t.after(() => server.stop());
+  // The file with the ports can be there before the log has arrived, and only the log has this address.
+  if (text.includes('http_api'))
+    await eventually('the HTTP API', () => server.log().includes('Server is ready'));
   return server;
 }
 

@@ -161,7 +161,7 @@ test('only listed origins may use it', async (t) => {
   const asked = { origin, 'Access-Control-Request-Headers': 'authorization,natsh-a' };
   const preflight = await api.send('OPTIONS /kv/b/k', undefined, asked);
   assert.equal(preflight.status, 204);
-  assert.equal(preflight.headers['access-control-allow-methods'], 'GET, PUT, POST, DELETE');
+  assert.equal(preflight.headers['access-control-allow-methods'], 'GET, HEAD, PUT, POST, DELETE');
   assert.equal(preflight.headers['access-control-allow-headers'], 'authorization,natsh-a');
   assert.equal((await put({ host: 'rebound.example.org:8080' })).status, 403);
   assert.equal((await put({ host: 'app.example.com' })).status, 204);

@@ -125,6 +125,7 @@ const values: Entries = {
   allowed_connection_types: 'MQTT',
   allowed_accounts: '[B]',
   'http_api.allowed_origins': '"https://app.example.com"',
+  'http_api.trusted_proxies': '"10.0.0.0/8"',
   allowed_algorithms: 'ed25519',
   default_permissions: '{ publish: a }',
   'authorization.users': '[ { user: u, password: p } ]',

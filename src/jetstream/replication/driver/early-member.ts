@@ -8,7 +8,7 @@
  * than an append. So the entries of an era have one term, and none of them is ever cut off.
  */
 import type { Clock, Scheduler, Timer, Timers } from '../../../platform/clock.ts';
-import type { EarlyRequest, Outgoing } from '../../../raft/effects.ts';
+import { type EarlyRequest, type Outgoing, targets } from '../../../raft/effects.ts';
 import type { RaftCore } from '../../../raft/raft-core.ts';
 import { type Era, encodeEra } from '../../../store/raft/early-format.ts';
 import type { StagedWrites } from '../../../store/raft/staged-writes.ts';
@@ -60,9 +60,11 @@ export class EarlyMember {
     );
   }
 
-  /** What it asks for while it leads. */
-  get request(): EarlyRequest | undefined {
-    return this.isAble ? this.pace.request : undefined;
+  /** While it leads, its new entries carry what it asks of the others. */
+  withRequest(outgoing: Outgoing): Outgoing {
+    const isEntry = outgoing.to === targets.everyone && outgoing.message.kind === 'appendEntry';
+    const early = isEntry && this.isAble ? this.pace.request : undefined;
+    return early === undefined ? outgoing : { ...outgoing, early };
   }
 
   /** It has entries that are not durable, although no sync was asked for. */

@@ -431,7 +431,7 @@ export class RaftGroup implements Sleeper {
     effects.clear();
     this.knownLeader = core.leader;
     this.hadLeader ||= core.leader !== '';
-    for (const outgoing of atOnce) link.send(this.askingEarly(outgoing));
+    for (const outgoing of atOnce) link.send(this.early?.withRequest(outgoing) ?? outgoing);
     if (request !== undefined) this.early!.confirm(onceStored, request);
     else if (isWritten || (onceStored.length > 0 && this.hasUnstored)) this.whenStored(onceStored);
     else for (const outgoing of onceStored) this.send(outgoing);
@@ -445,12 +445,6 @@ export class RaftGroup implements Sleeper {
     this.early?.onStep();
     this.machine.onStep?.();
     this.changes.notify();
-  }
-
-  private askingEarly(outgoing: Outgoing): Outgoing {
-    const isEntry = outgoing.to === targets.everyone && outgoing.message.kind === 'appendEntry';
-    const early = isEntry ? this.early?.request : undefined;
-    return early === undefined ? outgoing : { ...outgoing, early };
   }
 
   private get hasUnstored(): boolean {

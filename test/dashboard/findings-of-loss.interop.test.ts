@@ -55,6 +55,22 @@ test('three servers that lose data or redundancy', async (t) => {
     },
   );
 
+  await t.test(
+    'a server with durability: replicated',
+    { skip: process.platform !== 'linux' },
+    async () => {
+      const { config } = n2;
+      n2.config = config.replace(/^jetstream \{\n/m, '$&durability: replicated\n');
+      await n2.reload();
+      await tab.press('Servers');
+      await tab.sees(/n2 (?:(?!n3).)*durability replicated/);
+      assert.equal((await tab.text()).match(/durability replicated/g)?.length, 1);
+      n2.config = config;
+      await n2.reload();
+      await isWell(tab);
+    },
+  );
+
   await t.test('a server whose clock is two hours ahead', async () => {
     const clock = join(temporaryFolder(t), 'clock.cjs');
     writeFileSync(clock, 'const { now } = Date; Date.now = () => now() + 2 * 3600e3;');

@@ -1,5 +1,7 @@
 /** No message and no session is lost when servers end or leaders change. Too slow for `npm test`. */
 
+import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
 import { describe, it } from 'node:test';
 import { Broker } from './harness/broker.ts';
 import { startMqttCluster } from './harness/cluster.ts';
@@ -33,4 +35,22 @@ describe('under load at QoS 1 and 2', { concurrency: true }, () => {
     };
     await survives(t, ports, [stepDown, () => cluster.nodes[0]!.kill()]);
   });
+});
+
+it('with durability: replicated, kill -9 of all servers loses nothing', {
+  skip: process.platform !== 'linux',
+}, async (t) => {
+  const { cluster, ports } = await startMqttCluster(t, ['tnatsd', 'tnatsd', 'tnatsd'], mqtt, {
+    jetstream: 'durability: replicated',
+  });
+  const killAll = async () => {
+    await Promise.all(cluster.nodes.map((node) => node.kill()));
+    for (const { storeDir } of cluster.nodes)
+      assert.ok(
+        existsSync(`${storeDir}/jetstream/SYS/early.0.tnatsd`),
+        'nothing was confirmed early',
+      );
+    await cluster.startAll();
+  };
+  await survives(t, ports, [killAll]);
 });

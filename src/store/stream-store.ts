@@ -133,6 +133,8 @@ export interface StoreListener {
   onSuspect?(file: string): void;
   /** Damage was found; the message or range is not served any more. */
   onDamage(report: DamageReport): void;
+  /** Some time after `onDamage`: the counts of subjects no longer include the lost messages. */
+  onRecounted?(): void;
   /** Limits or age have to remove messages of a file that the disk does not give. They try again. */
   onLimitsStalled?(file: string, error: Error): void;
 }

@@ -91,8 +91,13 @@ export class StreamConsumers implements StreamPart {
   onStoreChanged(): void {
     this.removals++;
     this.retention.sweeps.ask('acked');
+    for (const consumer of this.all) abstainWhileLacking(consumer);
+    this.recount();
+  }
+
+  /** Counts again how many messages each consumer has left. */
+  recount(): void {
     for (const consumer of this.all) {
-      abstainWhileLacking(consumer);
       if (consumer.replica !== undefined && !consumer.isLeader) continue;
       consumer.count.recount().catch((error) => consumer.complain(error));
     }

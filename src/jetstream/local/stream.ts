@@ -210,6 +210,10 @@ export class Stream implements StreamContext, StoreListener {
     this.account.onDamage(this, report);
   }
 
+  onRecounted(): void {
+    this.consumers.recount();
+  }
+
   /** The store is about to forget what it cannot read, so the next start would not find the damage. */
   async beforeMending(): Promise<void> {
     await (isAlone(this) ? this.markLossAlone() : markDamaged(this));

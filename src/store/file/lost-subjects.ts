@@ -48,6 +48,7 @@ export class LostSubjects {
       if (isDone && this.attemptsLeft === left) break;
     }
     this.running = undefined;
+    if (!core.isClosing) core.listener.onRecounted?.();
   }
 
   /** If the block is rewritten meanwhile, it goes on in the new file. */

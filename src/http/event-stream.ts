@@ -15,18 +15,33 @@ export const retryField = 'retry: 1000\n';
 
 export const closedEvent = (error: HttpError): string => `event: closed\ndata: ${error.body}\n\n`;
 
+/**
+ * The npm package `eventsource` ignores an id without data. Like a browser, it passes an event only to the listeners of its name, so an
+ * empty event does no harm there. Other libraries and scripts would take it for a message.
+ */
+function isFetchEventSource({ exchange: { headers } }: Call): boolean {
+  return headers.accept === 'text/event-stream' && headers['sec-fetch-mode'] !== undefined;
+}
+
 export class EventStream {
   private readonly call: Call;
+  /** What follows an id that belongs to no message. */
+  private readonly idTail: string;
   private timer: Timer;
   private isBehind = false;
 
   /** `position` is where a reader resumes if it reconnects before the first message. */
   constructor(call: Call, position?: string) {
     this.call = call;
+    this.idTail = isFetchEventSource(call) ? 'event: position\ndata:\n' : '';
     call.eventStreams.add(call.exchange);
     call.exchange.begin(200, [...call.headers, ...eventHeaders]);
-    call.exchange.write(`${retryField}${idField(position)}\n`);
+    call.exchange.write(`${retryField}${this.resumeFields(position)}\n`);
     this.timer = this.keepAlive();
+  }
+
+  private resumeFields(position: string | undefined): string {
+    return position === undefined ? '' : idField(position) + this.idTail;
   }
 
   /** Proxies close a connection on which nothing is sent. */
@@ -38,7 +53,7 @@ export class EventStream {
   }
 
   /**
-   * It may be called in the middle of a delivery. The id of the event is the sequence. The position follows as an id without an event,
+   * It may be called in the middle of a delivery. The id of the event is the sequence. The position follows as an id of its own,
    * which a page does not see, but which `EventSource` sends when it reconnects.
    */
   send(json: string, sequence?: number, position?: string): void {
@@ -49,7 +64,7 @@ export class EventStream {
       exchange.abort();
       return;
     }
-    const resume = position === undefined ? '' : `${idField(position)}\n`;
+    const resume = position === undefined ? '' : `${this.resumeFields(position)}\n`;
     exchange.write(`event: msg\n${idField(sequence)}data: ${json}\n\n${resume}`);
   }
 

@@ -52,10 +52,7 @@ export const badRequest = (description: string): HttpError => new HttpError(400,
 /** Nobody will read it. It only ends the work for the request. */
 export const callerGone = (): HttpError => new HttpError(503, 'the client has disconnected');
 
-const nobodyListens = 'no responders';
-export const noResponders = (): HttpError => new HttpError(503, nobodyListens);
-export const isNoResponders = (error: unknown): boolean =>
-  error instanceof HttpError && error.message === nobodyListens;
+export const noResponders = (): HttpError => new HttpError(503, 'no responders');
 
 export function tooMany(description: string, waitMs = 0): HttpError {
   const seconds = Math.max(1, Math.ceil(waitMs / 1000));

@@ -1,4 +1,5 @@
 /** NATS messages, and how they are written in HTTP. Subjects and headers are latin1 strings of their bytes. */
+import { createHash } from 'node:crypto';
 import type { HeaderList } from '../transport/http/api/exchange.ts';
 import { usualSpelling } from './header-names.ts';
 import { badRequest } from './http-error.ts';
@@ -68,6 +69,22 @@ export function fieldsOfRequest(headers: HeaderList): Fields {
 /** The same for a message that a stream may store: `id` becomes its `Nats-Msg-Id`. */
 export function fieldsWithId(headers: HeaderList, id: string | undefined): Fields {
   return withFields(fieldsOfRequest(headers), id === undefined ? [] : [['Nats-Msg-Id', id]]);
+}
+
+/**
+ * A stream drops every message with an id that it knows, whatever its subject and content. So the id of a write to a bucket also has a
+ * hash of the write, and only a true repetition is dropped.
+ */
+export function idOfWrite(
+  key: string | undefined,
+  what: unknown[],
+  body?: Buffer,
+): string | undefined {
+  if (key === undefined || key === '') return undefined;
+  const hash = createHash('sha256')
+    .update(JSON.stringify(what))
+    .update(body ?? '');
+  return `${key}:${hash.digest('base64url').slice(0, 16)}`;
 }
 
 /** `own` replaces the fields of the same names. */

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { type TestContext, test } from 'node:test';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { Objm } from '@nats-io/obj';
-import { eventually, patienceMs } from '../patience.ts';
+import { eventually, patienceMs, pause } from '../patience.ts';
 import { basic, jetStream, nats, startApi } from './api.ts';
 
 async function startStore(t: TestContext, more = '', options = {}) {
@@ -100,7 +100,7 @@ test('an upload that does not fit leaves nothing behind', async (t) => {
 
 test('of several uploads at once one stays, and no chunk of the others', async (t) => {
   const { api, state } = await startStore(t, 'max_payload: 10000');
-  const bodies = Array.from({ length: 8 }, () => randomBytes(50_000));
+  const bodies = Array.from({ length: 40 }, () => randomBytes(50_000));
   const infos = await Promise.all(
     bodies.map((body) => api.json<{ revision: number }>('PUT /obj/b/a', body)),
   );
@@ -139,4 +139,25 @@ test('a damaged object is never sent whole, and a forged record purges nothing',
   const { messages } = await state();
   assert.equal(await api.status('DELETE /obj/b/small'), 502);
   assert.equal((await state()).messages, messages);
+});
+
+test('a write that is repeated with its Idempotency-Key does not undo a later one', async (t) => {
+  const { api, state } = await startStore(t);
+  const send = (method: string, key: string, body = '') =>
+    api.status(`${method} /obj/b/a`, body, { 'Idempotency-Key': key });
+  for (const [key, body] of ['1a', '1a', '2b', '1a'])
+    assert.equal(await send('PUT', key!, body), 200);
+  assert.deepEqual([await api.text('GET /obj/b/a'), (await state()).messages], ['b', 2]);
+  assert.deepEqual([await send('DELETE', '3'), await send('DELETE', '3')], [204, 204]);
+  assert.deepEqual([await send('PUT', '1', 'c'), await send('DELETE', '3')], [200, 204]);
+  assert.equal(await api.text('GET /obj/b/a'), 'c');
+});
+
+test('a download may pause for longer than write_deadline', async (t) => {
+  const { api } = await startStore(t, 'write_deadline: "500ms"');
+  const body = randomBytes(20_000_000);
+  await api.text('PUT /obj/b/a', body);
+  const response = await api.open('GET /obj/b/a');
+  await pause(3000);
+  same(Buffer.concat(await response.toArray()), body);
 });

@@ -151,3 +151,15 @@ test('a rate limit and max_connections do not end a page for good, on either rou
   assert.deepEqual(await codes(), [503, 503]);
   assert.equal(await api.status('GET /nats/subjects/a'), 503);
 });
+
+test('only a client that is built on fetch gets its positions as events', async (t) => {
+  const { page, add } = await startStream(t);
+  await add('a');
+  const withFetch = await page.events(t, path, { ...asPage, 'Sec-Fetch-Mode': 'cors' });
+  const other = await page.events(t, path, asPage);
+  await eventually('the positions', () =>
+    [withFetch, other].every(({ resumeId }) => resumeId.startsWith('1-')),
+  );
+  assert.equal(withFetch.text.match(/^id: [01]-\d+\nevent: position\ndata:\n\n/gm)?.length, 2);
+  assert.equal(other.text.match(/^data:/gm)?.length, 1);
+});

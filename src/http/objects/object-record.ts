@@ -5,7 +5,7 @@
 import type { Call } from '../call.ts';
 import { HttpError, wrongLastSequence } from '../http-error.ts';
 import { asCount, asObject, asText, type JsonObject, jsonBytes, store } from '../jetstream-api.ts';
-import { type Fields, utf8Of } from '../message.ts';
+import { type Fields, fieldOf, utf8Of } from '../message.ts';
 import { parameters } from '../parameters.ts';
 import { readStored } from '../read-stored.ts';
 
@@ -28,10 +28,12 @@ export interface ObjectRecord {
   readonly revision: number;
   /** RFC 3339. */
   readonly modified: string;
+  /** The `Nats-Msg-Id` of the write that has stored it. */
+  readonly writeId?: string | undefined;
 }
 
 /** Other writers of the same name can overtake a change so many times. */
-const attemptsMax = 20;
+const attemptsMax = 200;
 
 export const streamOf = (bucket: string): string => `OBJ_${bucket}`;
 export const chunkSubject = (bucket: string, id: string): string => `$O.${bucket}.C.${id}`;
@@ -97,27 +99,33 @@ export async function readRecord(
   if (entry === undefined) return undefined;
   const record = decodeRecord(entry.message.payload, entry.revision, entry.created);
   if (record === undefined) throw new HttpError(502, 'the record of the object is not valid');
-  return record;
+  return { ...record, writeId: fieldOf(entry.message, 'Nats-Msg-Id') };
 }
 
 /**
  * Replaces the record with what `change` makes of it. It does so only if nobody else has replaced it meanwhile, so that every record is
  * replaced exactly once, and its chunks are removed by exactly one writer. Returns the record that was replaced, and the new revision.
+ * If the stream has seen `writeId` before, nothing is replaced.
  */
 export async function replaceRecord(
   call: Call,
   place: ObjectPlace,
+  writeId: string | undefined,
   change: (old: ObjectRecord | undefined) => object,
-): Promise<{ old: ObjectRecord | undefined; revision: number }> {
+): Promise<{ old: ObjectRecord | undefined; revision: number; isRepeat: boolean }> {
   for (let attempt = 1; ; attempt++) {
     const old = await readRecord(call, place);
+    if (writeId !== undefined && old?.writeId === writeId)
+      return { old: undefined, revision: old.revision, isRepeat: true };
     const fields: Fields = [
+      ...(writeId === undefined ? [] : [['Nats-Msg-Id', writeId] as const]),
       ['Nats-Rollup', 'sub'],
       ['Nats-Expected-Last-Subject-Sequence', String(old?.revision ?? 0)],
     ];
     try {
       const ack = await store(call, recordSubject(place), fields, jsonBytes(change(old)));
-      return { old, revision: asCount(ack['seq']) };
+      const isRepeat = ack['duplicate'] === true;
+      return { old: isRepeat ? undefined : old, revision: asCount(ack['seq']), isRepeat };
     } catch (error) {
       const isOvertaken = error instanceof HttpError && wrongLastSequence.has(error.errCode);
       if (!isOvertaken || attempt === attemptsMax) throw error;

@@ -9,6 +9,8 @@ import { chunkSubject, encodeDigest, type ObjectRecord, streamOf } from './objec
 
 /** Reads that fail in a row before the download does. */
 const failuresMax = 3;
+/** A slow reader holds no messages back, and the system reports progress only when it has taken megabytes. */
+const writeMs = 5 * 60_000;
 
 /** The last chunk is sent only if the digest is right. So a caller that gets all of `Content-Length` has the right bytes. */
 export async function sendObject(
@@ -18,6 +20,7 @@ export async function sendObject(
   headers: HeaderList,
 ): Promise<void> {
   const { exchange } = call;
+  exchange.writeMsMin = writeMs;
   const hash = createHash('sha256');
   let size = 0;
   let held: Buffer | undefined;
@@ -68,7 +71,7 @@ async function* readChunks(
         isOpen = false;
       }
       if (batch.length > 0) failures = 0;
-      else if (isOpen) throw new HttpError(503, 'the object was replaced or deleted meanwhile');
+      else if (isOpen) throw new HttpError(502, 'chunks of the object are missing');
       left -= batch.length;
       yield* batch;
     }

@@ -1,8 +1,7 @@
 /** Key-value buckets, with the subjects and headers that the official clients use. */
-import { createHash } from 'node:crypto';
-import { type Bucket, mirrorBucket, plainBucket } from '../bucket.ts';
+import { type Bucket, inBucket } from '../bucket.ts';
 import { bytesType, type Call } from '../call.ts';
-import { HttpError, isNoResponders, wrongLastSequence } from '../http-error.ts';
+import { HttpError, wrongLastSequence } from '../http-error.ts';
 import { asCount, store } from '../jetstream-api.ts';
 import { readLatest, sendList } from '../latest-entries.ts';
 import {
@@ -10,6 +9,7 @@ import {
   type Fields,
   fieldOf,
   fieldsWithId,
+  idOfWrite,
   type Message,
   utf8Of,
   withFields,
@@ -29,23 +29,15 @@ function operationOf(message: Message): 'PUT' | 'DEL' | 'PURGE' {
 }
 
 /** Undefined if the key has no such entry. */
-async function readEntry(call: Call, revision?: number): Promise<Entry | undefined> {
+function readEntry(call: Call, revision?: number): Promise<Entry | undefined> {
   const read = ({ stream, storedPrefix }: Bucket) =>
     readStored(call, stream, storedPrefix + call.args.key, revision);
-  const entry = await read(plainBucket(call));
-  const mirror = entry === undefined ? await mirrorBucket(call) : undefined;
-  return mirror === undefined ? entry : read(mirror);
+  return inBucket(call, read, (entry) => entry === undefined);
 }
 
-/**
- * The headers of a write. A stream drops every message with an id that it knows, whatever its key and value. So the id also has a hash
- * of the write, and only a true repetition is dropped.
- */
 function storedFields({ idempotencyKey, exchange, args, body }: Call): Fields {
-  if (idempotencyKey === undefined) return fieldsWithId(exchange.rawHeaders, undefined);
-  const write = JSON.stringify([exchange.method, args.key, args.previousRevision, args.purge]);
-  const hash = createHash('sha256').update(write).update(body).digest('base64url').slice(0, 16);
-  return fieldsWithId(exchange.rawHeaders, idempotencyKey && `${idempotencyKey}:${hash}`);
+  const write = [exchange.method, args.key, args.previousRevision, args.purge];
+  return fieldsWithId(exchange.rawHeaders, idOfWrite(idempotencyKey, write, body));
 }
 
 async function get(call: Call): Promise<void> {
@@ -71,11 +63,7 @@ async function storeEntry(call: Call, expected: string | undefined, own: Fields)
     expected === undefined ? [] : [['Nats-Expected-Last-Subject-Sequence', expected]];
   const fields = withFields(storedFields(call), [...condition, ...own]);
   const storeIn = ({ writePrefix }: Bucket) => store(call, writePrefix + call.args.key, fields);
-  const ack = await storeIn(plainBucket(call)).catch(async (error: unknown) => {
-    const mirror = isNoResponders(error) ? await mirrorBucket(call).catch(() => {}) : undefined;
-    if (mirror === undefined) throw error;
-    return storeIn(mirror);
-  });
+  const ack = await inBucket(call, storeIn);
   return asCount(ack['seq']);
 }
 
@@ -139,9 +127,7 @@ async function listKeys(call: Call): Promise<void> {
           ? JSON.stringify(utf8Of(message.subject.slice(storedPrefix.length)))
           : undefined,
     });
-  const keys = await read(plainBucket(call));
-  const mirror = keys.length === 0 ? await mirrorBucket(call) : undefined;
-  await sendList(call, mirror === undefined ? keys : await read(mirror));
+  await sendList(call, await inBucket(call, read, (keys) => keys.length === 0));
 }
 
 export const keyValueRoutes: readonly Route[] = [

@@ -3,7 +3,7 @@ import { rfc3339 } from '../../base/rfc3339.ts';
 import { bytesType, type Call } from '../call.ts';
 import { badRequest, HttpError } from '../http-error.ts';
 import { readLatest, sendList } from '../latest-entries.ts';
-import { encodeHttpHeaders, fieldsOfRequest, utf8Of } from '../message.ts';
+import { encodeHttpHeaders, fieldsOfRequest, idOfWrite, utf8Of } from '../message.ts';
 import { ChunkWriter, checkMayPurge, purgeChunks } from '../objects/chunks.ts';
 import {
   allRecords,
@@ -77,11 +77,13 @@ async function put(request: Call): Promise<void> {
     const content = await new ChunkWriter(call, chunkSubject(bucket, id)).write();
     const mtime = rfc3339(clock.nowNs());
     const json = { name: utf8Of(place.name), headers, bucket, nuid: id, mtime, ...content };
-    const { old, revision } = await replaceRecord(call, place, () => {
+    const writeId = idOfWrite(call.idempotencyKey, [place.name, content.digest, headers]);
+    const { old, revision, isRepeat } = await replaceRecord(call, place, writeId, () => {
       mayBeStored = true;
       return json;
     });
-    if (old !== undefined && !old.isDeleted) await purgeChunks(call, bucket, old.id);
+    if (isRepeat) await purgeChunks(call, bucket, id);
+    else if (old !== undefined && !old.isDeleted) await purgeChunks(call, bucket, old.id);
     const { name, size, digest } = json;
     call.respondJson(JSON.stringify({ name, size, digest, revision }));
   } catch (error) {
@@ -99,14 +101,15 @@ async function remove(request: Call): Promise<void> {
   const call = request.detached();
   const place = placeOf(call);
   checkMayPurge(call, place.bucket);
-  const { old } = await replaceRecord(call, place, (record) => ({
+  const writeId = idOfWrite(call.idempotencyKey, [place.name]);
+  const { old } = await replaceRecord(call, place, writeId, (record) => ({
     ...existing(record).json,
     deleted: true,
     size: 0,
     chunks: 0,
     digest: '',
   }));
-  await purgeChunks(call, place.bucket, old!.id);
+  if (old !== undefined) await purgeChunks(call, place.bucket, old.id);
   call.respond(204);
 }
 
@@ -132,6 +135,7 @@ export const objectRoutes: readonly Route[] = [
     path,
     summary: 'Store the body as an object, and replace an object of that name.',
     query: ['timeout', ...jetStreamQuery],
+    header: 'Idempotency-Key',
     body: 'stream',
     result: 'objectInfo',
     handle: put,
@@ -151,6 +155,7 @@ export const objectRoutes: readonly Route[] = [
     path,
     summary: 'Delete an object.',
     query: ['timeout', ...jetStreamQuery],
+    header: 'Idempotency-Key',
     result: 'nothing',
     handle: remove,
   },

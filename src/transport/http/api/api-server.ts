@@ -120,7 +120,7 @@ export class ApiServer<Peer> implements SocketOwner<Peer> {
     const nowMs = this.nowMs();
     const writeMs = this.parts.writeDeadlineMs() || Number.POSITIVE_INFINITY;
     for (const socket of this.sockets.values()) {
-      if (nowMs - socket.blockedSinceMs > writeMs) {
+      if (nowMs - socket.blockedSinceMs > Math.max(writeMs, socket.current?.writeMsMin ?? 0)) {
         if (socket.current !== undefined) socket.current.wasTooSlow = true;
         this.drop(socket);
       } else if (nowMs > socket.readDeadlineMs) this.expire(socket);

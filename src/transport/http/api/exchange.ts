@@ -29,6 +29,8 @@ export class Exchange<Peer> {
   isOver = false;
   /** The write deadline has passed. */
   wasTooSlow = false;
+  /** A write may take this long, even if the server's deadline is shorter. */
+  writeMsMin = 0;
   private readonly socket: ExchangeSocket<Peer>;
   private readonly request: IncomingMessage;
   private readonly response: ServerResponse;

@@ -171,7 +171,7 @@ function configured(issuer: string, more = ''): string {
     system_account: SYS
     server_tags: ["a:b"]
     authorization {
-      timeout: 1
+      timeout: 3
       auth_callout { issuer: ${issuer}, account: AUTH, auth_users: [auth, watch], ${more} }
     }`;
 }
@@ -219,6 +219,6 @@ async function operatorMode() {
     resolver: MEMORY
     resolver_preload { ${accounts.map(([key, jwt]) => `${key}: ${jwt}`).join('\n')} }
     default_sentinel: ${sentinel}
-    authorization { timeout: 1 }`;
+    authorization { timeout: 3 }`;
   return { config, sentinel, issuer, authCreds: fmtCreds(serviceJwt, service) };
 }

@@ -55,11 +55,13 @@ test('three servers with JetStream', async (t) => {
     await tab.picture('mirror');
     for (const [name, config] of Object.entries(copies))
       await a.api(`STREAM.UPDATE.${name}`, { name, ...config, max_msgs: -1 });
-    await isWell(tab);
+    // The finding ends with the refusal, which can be before the next attempt to copy.
     for (const name of Object.keys(copies)) {
-      assert.equal((await a.api(`STREAM.INFO.${name}`)).state.messages, 8);
-      await a.api(`STREAM.DELETE.${name}`);
+      const isComplete = async () => (await a.api(`STREAM.INFO.${name}`)).state.messages === 8;
+      await cluster.until(`all messages in ${name}`, isComplete);
     }
+    await isWell(tab);
+    for (const name of Object.keys(copies)) await a.api(`STREAM.DELETE.${name}`);
   });
 
   await t.test(

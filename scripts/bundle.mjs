@@ -150,7 +150,9 @@ async function buildEntry(name, plugins = []) {
   writeWhole(file, (await bundleInChunks(options)).text);
   const load = createRequire(file);
   delete load.cache[file];
-  const names = Object.keys(load(file)).join(', ');
+  const names = Object.keys(load(file))
+    .filter((one) => !one.startsWith('__'))
+    .join(', ');
   writeFileSync(join(root, 'dist', `${name}.mjs`), `export { ${names} } from './${name}.cjs';\n`);
 }
 

@@ -60,6 +60,10 @@ const realGlobals =
 /** They hold 2^31-1 ms at most and fire at once beyond that, with delays that people configure. */
 const nodeTimers = /(?<!\.)\b(setTimeout|setInterval)\(|AbortSignal\.timeout\(/;
 
+/** Test runners replace them with fakes, and jsdom lacks some of them. */
+const fakedGlobals =
+  /(?<![.\w])(?:(?:set|clear)(?:Timeout|Interval|Immediate)(?=\((?!\)))|performance(?=\.\w)|Text(?:En|De)coder|queueMicrotask|Date\.now|new Date\(\)|process\.(?:nextTick|hrtime))/g;
+
 const importPattern = /(?:from|import)\s*\(?['"]([^'"]+)['"]/;
 
 function* walk(dir) {
@@ -106,6 +110,15 @@ function* determinismErrors(file, line, spec) {
     yield "Node's timers overflow; take those of platform/node/node-timers.ts";
 }
 
+/** The faked globals that a file of the library uses. It may use what it has imported under the same name. */
+function fakedGlobalsIn(file, text) {
+  if (/^(cli|dashboard)\/|real-time\.ts$/.test(file) || isForTests(file)) return [];
+  const imported = text.match(/^import [^;]*;/gm)?.join(' ') ?? '';
+  const code = text.replace(/\/\*[\s\S]*?\*\/|\/\/.*$/gm, '');
+  const used = code.split('\n').flatMap((line) => line.match(fakedGlobals) ?? []);
+  return [...new Set(used)].filter((name) => !imported.includes(name));
+}
+
 /** The sets of files that all import each other, directly or not (Tarjan's algorithm). */
 function cyclesOf(imports) {
   const order = new Map();
@@ -137,7 +150,10 @@ for (const path of walk(src)) {
   const hasLayer = topOf(file) === 'jetstream' ? jetStreamPartOf(file) : topOf(file) in layers;
   if (isProduct && file.includes('/') && !hasLayer) errors.push(`src/${file}: lies in no layer`);
   imports.set(file, []);
-  for (const [i, line] of readFileSync(path, 'utf8').split('\n').entries()) {
+  const text = readFileSync(path, 'utf8');
+  for (const name of fakedGlobalsIn(file, text))
+    errors.push(`src/${file}: tests may fake the global ${name}; see platform/node/real-time.ts`);
+  for (const [i, line] of text.split('\n').entries()) {
     const spec = importPattern.exec(line)?.[1].replace(/^worker:/, '');
     const found = [...determinismErrors(file, line, spec)];
     if (isProduct && spec?.startsWith('.')) {

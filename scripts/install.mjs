@@ -46,7 +46,7 @@ export function isInstalled() {
   return areInstalled(needed.map(([path]) => path));
 }
 
-/** Without scripts: `prepare` would build what is built anyway, or end up here again. */
+/** Without scripts: `postprepare` would build what is built anyway, or end up here again. */
 function installLocked(cwd) {
   // The user's settings, and NODE_ENV=production, would leave out what is needed.
   const everything = ['--include=dev', '--include=optional', '--ignore-scripts'];

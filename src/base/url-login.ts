@@ -2,6 +2,7 @@
  * The user and password of a URL that somebody wrote by hand, before anything is known to be right about it: how it
  * may be shown, and what keeps it from being read.
  */
+import { TextEncoder } from 'node:util';
 
 /** Everything up to the last `@`: what does not parse as a URL may have a password all the same. */
 const login = /^([A-Za-z][\w+.-]*:)?(\/\/)?(.*)@/s;

@@ -3,7 +3,7 @@ export const commandRows = [
   {
     name: 'demo',
     synopsis: '[options]',
-    words: ['--port', '--http_port', '--cluster_port', '--restart_after'],
+    words: ['--port', '--http_port', '--cluster_port', '--restart_after', '--control', '--servers'],
     doc: 'Start a cluster of three servers on this machine, to try it out',
   },
   {

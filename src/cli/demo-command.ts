@@ -23,32 +23,56 @@ Starts three servers on 127.0.0.1, with JetStream, a system account and the dash
     --http_port <port>       The first of three monitoring ports (8222)
     --cluster_port <port>    The first of three ports for routes (6222)
     --restart_after <s>      Seconds to wait before a server that has exited is restarted (30)
+
+For tests in any language, --control starts servers on free ports instead, with an HTTP interface that moves their clock and causes
+faults. It prints the addresses as one line of JSON, and ends when its standard input is closed.
+
+    --control                Start servers for a test
+    --servers <count>        How many, from 1 to 9 (3)
 `;
 
 interface Settings extends DemoPorts {
   readonly restartMs: number;
+  /** With `--control`, the number of servers. */
+  readonly controlled: number | undefined;
 }
 
 /** Throws an error that can be shown. Undefined: the user has asked for help. */
 function settingsOf(args: readonly string[]): Settings | undefined {
   const text = (value: string) => ({ type: 'string', default: value }) as const;
-  const { values } = parseArgs({
+  const { values, tokens } = parseArgs({
+    tokens: true,
     args: [...args],
     options: {
       help: { type: 'boolean', short: 'h' },
+      control: { type: 'boolean' },
+      servers: text('3'),
       port: text('4222'),
       http_port: text('8222'),
       cluster_port: text('6222'),
       restart_after: text('30'),
     },
   });
-  const number = (name: Exclude<keyof typeof values, 'help'>): number => {
+  const number = (
+    name: Exclude<keyof typeof values, 'help' | 'control'>,
+    most = 65_533,
+  ): number => {
     const value = Number(values[name]);
-    if (Number.isInteger(value) && value >= 1 && value <= 65_533) return value;
-    throw new Error(`--${name} takes a number from 1 to 65533, not "${values[name]}"`);
+    if (Number.isInteger(value) && value >= 1 && value <= most) return value;
+    throw new Error(`--${name} takes a number from 1 to ${most}, not "${values[name]}"`);
   };
   if (values.help === true) return undefined;
+  for (const token of tokens) {
+    if (token.kind !== 'option' || token.name === 'control') continue;
+    if (values.control === true && token.name !== 'servers')
+      throw new Error(
+        `--${token.name} cannot be used with --control, which chooses free ports and restarts no server by itself`,
+      );
+    if (values.control !== true && token.name === 'servers')
+      throw new Error('--servers needs --control');
+  }
   return {
+    controlled: values.control === true ? number('servers', 9) : undefined,
     client: number('port'),
     http: number('http_port'),
     cluster: number('cluster_port'),
@@ -176,6 +200,10 @@ export async function demoCommand(args: readonly string[], program: string): Pro
     return 1;
   }
   if (settings === undefined) print(1, usageOf(program));
+  if (settings?.controlled !== undefined) {
+    const { runControlled } = await import('./demo-control.ts');
+    return process.exit(await runControlled(settings.controlled));
+  }
   // Timers for restarts may still be running.
   return settings === undefined ? 0 : process.exit(await new DemoCluster(settings).run());
 }

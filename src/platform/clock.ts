@@ -29,6 +29,21 @@ export interface Timer {
 export interface Timers {
   after(delayMs: number, callback: () => void): Timer;
   every(intervalMs: number, callback: () => void): Timer;
+  /** Only a test server has it: see `afterWallTime`. */
+  onWallClock?(delayMs: number, callback: () => void, isOverdue: boolean): Timer;
+}
+
+/**
+ * A timer for a time of JetStream's wall clock. It fires early when a test moves that clock, so `callback` has to read the clock
+ * and start the next timer itself. `isOverdue`: the time has come, and the timer only paces the work.
+ */
+export function afterWallTime(
+  timers: Timers,
+  delayMs: number,
+  callback: () => void,
+  isOverdue = false,
+): Timer {
+  return timers.onWallClock?.(delayMs, callback, isOverdue) ?? timers.after(delayMs, callback);
 }
 
 /** Work at the end of the loop turn, after every readable socket was served. */

@@ -1,7 +1,9 @@
 /** What the machine tells about this process: the numbers of /varz, /debug/vars and /metrics. */
+
 import { availableParallelism } from 'node:os';
 import { activity } from './activity.ts';
 import { goMemoryLimit } from './go-environment.ts';
+import { performance } from './node/real-time.ts';
 import { type Stalls, stallsOfProcess } from './stall-watch.ts';
 
 export interface ProcessStats {
@@ -80,7 +82,8 @@ export class NodeProcessStats implements ProcessStats {
   }
 
   busyMs(): number {
-    return performance.eventLoopUtilization().active;
+    // Bun does not measure it.
+    return performance.eventLoopUtilization?.().active ?? 0;
   }
 
   diskSyncs(): number {

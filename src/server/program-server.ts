@@ -31,6 +31,7 @@ import { PipeWebSocket, type WebSocketLike } from '../platform/sockets/pipe-web-
 import { inPieces, inTurns, type Pieces } from '../platform/work-turns.ts';
 import type { HttpsServerSettings } from '../transport/tls/tls-context.ts';
 import { logBanner, logFeatureFlags } from './banner.ts';
+import type { ServerControls } from './controls/server-controls.ts';
 import { ServerEventsHost } from './events-host.ts';
 import { LateJetStream } from './jetstream/late-jetstream.ts';
 import { bindPorts } from './listeners/bind-ports.ts';
@@ -60,6 +61,8 @@ export interface ProgramServerParts {
   readonly storeIsOurs?: boolean;
   /** Logging options changed in a reload. */
   configureLog(options: Options): void;
+  /** Only `tnatsd/testing` and `tnatsd demo --control` pass them. */
+  readonly controls?: ServerControls | undefined;
 }
 
 const largePayload = 8 * 1024 * 1024;
@@ -119,7 +122,8 @@ export class ProgramServer {
   }
 
   get stopped(): Promise<void> {
-    return this.server.stopped;
+    const { controls } = this.parts;
+    return controls ? Promise.race([this.server.stopped, controls.killed]) : this.server.stopped;
   }
 
   get isLameDuck(): boolean {
@@ -230,6 +234,7 @@ export class ProgramServer {
       });
     } catch (error) {
       const { message, cause } = error as Error;
+      if (cause === undefined) throw error;
       const text = `Can't start monitoring: ${message}`;
       const name = secure ? 'https' : 'http';
       throw listenErrorOf(name, options, text, cause as NodeJS.ErrnoException);
@@ -303,7 +308,8 @@ export class ProgramServer {
   }
 
   shutdown(): Promise<void> {
-    return this.server.shutdown();
+    const { controls } = this.parts;
+    return controls?.isKilled ? controls.killed : this.server.shutdown();
   }
 
   lameDuck(): void {
@@ -361,8 +367,10 @@ export class ProgramServer {
 
   /** A connection that is refused is closed by the server's end, behind its -ERR. */
   private dialInProcess(): Stream {
-    const { network, platform } = this.parts;
-    const [dialled, accepted] = createPipe(platform.scheduler, network.readBuffer);
+    const { controls, network, platform } = this.parts;
+    const [dialled, accepted] =
+      controls?.createPipe(network.readBuffer) ??
+      createPipe(platform.scheduler, network.readBuffer);
     this.server.clientListener.accept(plainAccepted(accepted), 'in-process');
     return dialled;
   }

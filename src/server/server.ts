@@ -54,6 +54,7 @@ import type { Platform } from '../platform/platform.ts';
 import { eachInPieces, inTurns, workTurns } from '../platform/work-turns.ts';
 import type { ReadBuffer } from '../wire/client-parser.ts';
 import { encodeInfo, type ServerInfo } from '../wire/info.ts';
+import type { ServerControls } from './controls/server-controls.ts';
 import { createIdentity, type ServerIdentity } from './identity.ts';
 import type { LateJetStream } from './jetstream/late-jetstream.ts';
 import { LameDuck } from './lame-duck.ts';
@@ -90,6 +91,7 @@ export interface ServerParts {
   readonly platform: Platform;
   readonly network: ServerNetwork;
   readonly logger: Logger;
+  readonly controls?: ServerControls | undefined;
 }
 
 /** Told about clients coming and going; the embed API turns it into events. */
@@ -120,6 +122,8 @@ export class Server implements ClusterHost, ClientListenerHost {
   readonly startMs: number;
   configLoadMs: number;
   readonly deliverer: Deliverer;
+  /** Only a test server has them. */
+  readonly controls: ServerControls | undefined;
   readonly clientLimits: ClientLimits;
   readonly latencies: ServiceLatencies;
   readonly network: ServerNetwork;
@@ -202,7 +206,8 @@ export class Server implements ClusterHost, ClientListenerHost {
     this.globalAccount = this.accounts.ensure(globalAccountName);
     this.systemAccount = this.accounts.ensure(systemAccountOf(options));
     this.closedConnections = new ClosedConnections(options.maxClosedClients);
-    this.deliverer = new Deliverer(this.random, this.counters, {
+    this.controls = parts.controls;
+    this.deliverer = new (parts.controls?.Deliverer ?? Deliverer)(this.random, this.counters, {
       onAutoUnsubscribe: (connection, sub) => {
         connection.logDebug(`Auto-unsubscribe limit of ${sub.max} reached for sid '${sub.sid}'`);
         const client = this.clientOf.get(connection);

@@ -6,6 +6,7 @@
  */
 
 import { activity } from '../platform/activity.ts';
+import { setImmediate } from '../platform/node/real-time.ts';
 import { turnBudgetsMs } from '../platform/turn-budgets.ts';
 import { readArea } from './read-area.ts';
 

@@ -8,6 +8,7 @@ import { writeSync } from 'node:fs';
 import * as net from 'node:net';
 import type { Listener, Stream, StreamHandler } from '../platform/network.ts';
 import { nodeScheduler } from '../platform/node/node-timers.ts';
+import { performance } from '../platform/node/real-time.ts';
 import { pacedJobs } from '../platform/paced-jobs.ts';
 import { noteWork } from '../platform/stall-watch.ts';
 import { guardStream, passFault } from '../platform/stream-fault.ts';

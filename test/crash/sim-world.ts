@@ -1,8 +1,8 @@
 /** A server on a simulated machine, and a client that speaks the protocol by hand. */
 import assert from 'node:assert/strict';
 import type { Disk } from '../../src/platform/disk.ts';
+import { diskOfProcess } from '../../src/platform/files/disk-of-process.ts';
 import type { Stream, StreamHandler } from '../../src/platform/network.ts';
-import { diskOfProcess } from '../../src/platform/sim/sim-disk-of-process.ts';
 import type { SimStream } from '../../src/platform/sim/sim-stream.ts';
 import {
   type SimServer,

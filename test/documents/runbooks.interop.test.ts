@@ -222,7 +222,10 @@ test('the test of the README runs in a new project, after the commands before it
     const cwd = comment === 'in the clone' ? __PROJECT_ROOT__ : user.directory;
     user.run('sh', ['-c', text.replace('~', user.directory)], cwd);
   }
-  writeFileSync(join(user.directory, 'greet.test.mjs'), blocksOf('README.md', 'ts')[0]?.text ?? '');
+  writeFileSync(
+    join(user.directory, 'session.test.mjs'),
+    blocksOf('README.md', 'ts')[0]?.text ?? '',
+  );
   const output = user.run('env', ['-u', 'NODE_TEST_CONTEXT', process.execPath, '--test']);
   assert.match(output, /pass 1\n/);
 });

@@ -60,8 +60,7 @@ interface Tally {
 }
 
 /** Asks one after the other. */
-async function ask(servers: string[], tally: Tally, stopped: () => boolean): Promise<void> {
-  const nc = await join(servers);
+async function ask(nc: NatsConnection, tally: Tally, stopped: () => boolean): Promise<void> {
   let closedMs = 0;
   void (async () => {
     for await (const { type } of nc.status()) if (type === 'disconnect') closedMs = Date.now();
@@ -104,7 +103,8 @@ test('the servers of a cluster are replaced one by one, and back, and clients on
   const tally: Tally = { answered: 0, excused: 0, lost: [] };
   const clients = [answer(urls, stopped), answer(urls, stopped)];
   await sleep(1000);
-  for (let i = 0; i < requesters; i++) clients.push(ask(urls, tally, stopped));
+  // They are connected before the first server leaves, because a server that is leaving may accept a connection and never greet it.
+  for (let i = 0; i < requesters; i++) clients.push(ask(await join(urls), tally, stopped));
   for (const kind of ['tnatsd', 'nats-server'] as const) {
     for (let at = 0; at < size; at++) {
       targets[at]!.signal('SIGUSR2');

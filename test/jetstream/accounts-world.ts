@@ -10,8 +10,8 @@ import { unlimitedAccountJetStream } from '../../src/options/rows/account-jetstr
 import { memoryIo } from '../../src/options/test-support/memory-io.ts';
 import type { Options } from '../../src/options/types.ts';
 import type { Disk } from '../../src/platform/disk.ts';
+import { diskOfProcess } from '../../src/platform/files/disk-of-process.ts';
 import type { SimPlatform } from '../../src/platform/sim/sim.ts';
-import { diskOfProcess } from '../../src/platform/sim/sim-disk-of-process.ts';
 import {
   type SimServer,
   type SimServerParts,

@@ -14,6 +14,16 @@ async function addFirstStream(client, config) {
   await client.until('the first stream is created', isCreated, true);
 }
 
+/** nats-server may confirm a stream before the client's server knows of its subjects. The stream refuses this message. */
+async function untilListening(client, subject) {
+  const isAnswered = () =>
+    client.request(subject, '', { 'Nats-Expected-Stream': 'another' }).then(
+      () => true,
+      () => false,
+    );
+  await client.until(`a stream listens on ${subject}`, isAnswered, true);
+}
+
 async function work(client, kind, count) {
   const config = { durable_name: kind, filter_subject: `jobs.${kind}`, ack_policy: 'explicit' };
   await client.addConsumer('JOBS', config);
@@ -35,6 +45,7 @@ export const jobs = {
     await trial.startCluster();
     const { client } = trial;
     await addFirstStream(client, { name: 'IN', subjects: ['jobs.>'], num_replicas: 3 });
+    await untilListening(client, 'jobs.mail');
     await client.fill(total, (n) => [`jobs.${kinds[n % kinds.length]}`, body]);
     await trial.step(`copy and finish ${total} jobs, three servers`, async () => {
       const sources = [{ name: 'IN' }];

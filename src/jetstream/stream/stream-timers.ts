@@ -6,7 +6,7 @@
 
 import { formatDuration } from '../../base/duration.ts';
 import { setNanosFromBigInt } from '../../base/nanos.ts';
-import { certainMs, type Timer } from '../../platform/clock.ts';
+import { afterWallTime, certainMs, type Timer } from '../../platform/clock.ts';
 import { turnsOfAccount } from '../../platform/work-turns.ts';
 import { StoredMsg } from '../../store/stored-msg.ts';
 import type { DueSchedule } from '../../store/stream-store.ts';
@@ -62,12 +62,13 @@ class Alarm {
     // The clock may have been put back since.
     const earliest = Math.max(dueMs, Math.min(this.lastRunMs, nowMs) + this.gapMs);
     const delay = Math.min(Math.max(earliest - nowMs, this.delayMs), timerMaxMs);
-    this.timer = timers.after(Math.ceil(delay), () => {
+    const ring = (): void => {
       this.timer = undefined;
       this.dueMs = Number.POSITIVE_INFINITY;
       this.lastRunMs = certainMs(clock);
       this.run();
-    });
+    };
+    this.timer = afterWallTime(timers, Math.ceil(delay), ring, dueMs <= nowMs);
   }
 
   clear(): void {

@@ -1,7 +1,8 @@
 /** Raft groups on simulated machines, for tests: one clock, a store for each server, and a network that can be cut. */
+
+import { diskOfProcess, type ProcessDisk } from '../../platform/files/disk-of-process.ts';
 import { type Logger, silentLogger } from '../../platform/logger.ts';
 import { type SimPlatform, simPlatform } from '../../platform/sim/sim.ts';
-import { diskOfProcess, type ProcessDisk } from '../../platform/sim/sim-disk-of-process.ts';
 import type { AppendEntry } from '../../raft/append-entry.ts';
 import { type Incoming, type Outgoing, targets } from '../../raft/effects.ts';
 import { entryTypes } from '../../raft/entry-list.ts';

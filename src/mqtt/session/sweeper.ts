@@ -6,7 +6,7 @@
  */
 
 import { isAlone } from '../../options/baseline-options.ts';
-import { certainMs, type Timer } from '../../platform/clock.ts';
+import { afterWallTime, certainMs, type Timer } from '../../platform/clock.ts';
 import { errorCodes, JsError, tolerate, tolerateLimit } from '../stored/js-error.ts';
 import { sessionSubject, streams } from '../stored/names.ts';
 import { decodeRecord, never, type SessionRecord } from './record.ts';
@@ -39,7 +39,7 @@ export class Sweeper {
     const { js } = this.store;
     this.written = sequence;
     if (sequence === 0 || js.closed) return;
-    this.scanTimer ??= js.host.timers.after(delayMs, () => {
+    this.scanTimer ??= afterWallTime(js.host.timers, delayMs, () => {
       void this.scan()
         .catch(js.complain('read the sessions'))
         .then(() => {
@@ -120,7 +120,11 @@ export class Sweeper {
     };
     this.timers.set(
       hash,
-      store.js.host.timers.after(Math.min(Math.max(0, Math.ceil(delayMs)), sleepMaxMs), look),
+      afterWallTime(
+        store.js.host.timers,
+        Math.min(Math.max(0, Math.ceil(delayMs)), sleepMaxMs),
+        look,
+      ),
     );
   }
 

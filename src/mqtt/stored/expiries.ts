@@ -6,7 +6,7 @@
 
 import { mapConcurrently } from '../../base/concurrently.ts';
 import { countOf } from '../../base/foreign-json.ts';
-import { certainMs, type Timer } from '../../platform/clock.ts';
+import { afterWallTime, certainMs, type Timer } from '../../platform/clock.ts';
 import { expiryMs } from '../message/property-lines.ts';
 import type { JsClient } from './js-client.ts';
 import { prefixes, streams } from './names.ts';
@@ -58,7 +58,7 @@ export class Expiries {
   private arm(): void {
     const { js } = this;
     if (js.closed) return;
-    this.timer ??= js.host.timers.after(everyMs, () => {
+    this.timer ??= afterWallTime(js.host.timers, everyMs, () => {
       void this.round()
         .catch(js.complain('remove expired messages'))
         .then(() => {

@@ -1,5 +1,6 @@
 import * as fs from 'node:fs';
 import * as net from 'node:net';
+import { clearTimeout, setImmediate, setTimeout } from '../node/real-time.ts';
 import type { LineWriter } from './log-sink.ts';
 
 /*

@@ -3,6 +3,7 @@ import { basename, dirname, join } from 'node:path';
 import { errorText } from '../../base/error-text.ts';
 import { goQuote } from '../../base/go-quote.ts';
 import { goFileError } from '../files/go-file-error.ts';
+import { setImmediate } from '../node/real-time.ts';
 import type { LineFormatter, LogLevel } from './log-format.ts';
 import type { LogOutput } from './log-sink.ts';
 

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import * as net from 'node:net';
 import { goQuote } from '../../base/go-quote.ts';
+import { clearTimeout, setTimeout } from '../node/real-time.ts';
 import { connectByName } from '../sockets/connect-by-name.ts';
 import { type LogLevel, oneLine } from './log-format.ts';
 import type { LogOutput } from './log-sink.ts';

@@ -4,7 +4,9 @@
  * That of util-linux takes lines with a priority in front. Others, of busybox, macOS and BSD, have one priority for all they read, and end at an option
  * that they do not know: there each severity gets a process of its own. Whichever ends is started again with the next line.
  */
+
 import { type ChildProcess, spawn } from 'node:child_process';
+import { performance } from '../node/real-time.ts';
 import { type LogLevel, oneLine } from './log-format.ts';
 import type { LogOutput } from './log-sink.ts';
 import { daemonFacility, type SyslogIdentity, severityOf } from './syslog-lines.ts';

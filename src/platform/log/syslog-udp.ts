@@ -2,8 +2,10 @@
  * Syslog over UDP. A line is on its way when `send` returns: lines keep their order, and the last one of a process that ends is not lost.
  * So the name of the collector is looked up before, and again now and then, because its address may change.
  */
+
 import * as dgram from 'node:dgram';
 import { once } from 'node:events';
+import { performance } from '../node/real-time.ts';
 import { lookUp, preferredAddress } from '../sockets/look-up.ts';
 
 const lookAgainMs = 30_000;

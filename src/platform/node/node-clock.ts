@@ -1,4 +1,5 @@
 import type { Clock } from '../clock.ts';
+import { performance, wallClockMs } from './real-time.ts';
 
 /** How long the wall clock is extrapolated before it is compared with the machine again. */
 const RECHECK_MS = 50;
@@ -39,7 +40,7 @@ export class NodeClock implements Clock {
 
   private followWallClock(monotonic: number): void {
     this.recheckAtMs = monotonic + RECHECK_MS;
-    const wall = Date.now();
+    const wall = wallClockMs();
     const error = wall + 0.5 - (monotonic + this.offsetMs);
     if (error > JUMP_MS || error < -JUMP_MS) this.offsetMs = wall + 0.5 - monotonic;
   }

@@ -8,6 +8,7 @@ import { FileThread } from '../files/file-thread.ts';
 import { hold, isGone, isHeld, openAlone, scopeOf } from './node-locked-file.ts';
 import { afterIfAlive, nodeScheduler, nodeTimers } from './node-timers.ts';
 import { nodeWorkers } from './node-worker.ts';
+import { performance } from './real-time.ts';
 
 /**
  * A write into the system's memory takes 5 µs, the way to another thread and back 30 and two wake-ups. Where there

@@ -1,6 +1,7 @@
 import { activity } from '../activity.ts';
 import type { Scheduler, Timer, Timers } from '../clock.ts';
 import { Wakefulness } from '../wakefulness.ts';
+import { clearTimeout, performance, setImmediate, setInterval, setTimeout } from './real-time.ts';
 
 /** Longer delays overflow setTimeout, which would then fire at once. */
 const LONGEST_DELAY_MS = 2 ** 31 - 1;

@@ -1,4 +1,4 @@
-/** What the servers of a cluster in one process still wait for. Imports only types: `tnatsd/testing` has a copy of it. */
+/** What the servers of a cluster in one process still wait for. */
 import type { JetStreamCluster } from '../../jetstream/meta/jetstream-cluster.ts';
 import type { Server } from '../server.ts';
 

@@ -167,7 +167,9 @@ export class ServerJetStream {
     });
     await convertKeys(server, { committer, disk: committer.disk ?? disk, random, storeDir });
     const clusterClock = isClustered ? new ClusterClock(clock) : undefined;
-    const jetstream = new JetStream(this.host(committer.disk ?? disk, clusterClock ?? clock), {
+    // Around the cluster's clock, which would take a jump for a fault.
+    const hostClock = server.controls?.shift(clusterClock ?? clock) ?? clusterClock ?? clock;
+    const jetstream = new JetStream(this.host(committer.disk ?? disk, hostClock), {
       committer,
       storeDir,
       maxMemory,
@@ -233,6 +235,7 @@ export class ServerJetStream {
     if (options.storeDir !== '' || !this.storeIsOurs) {
       return storeDirectory(options, this.platform.machine.tempDir());
     }
+    this.ownStoreDir ??= this.server.controls?.temporaryStore();
     if (this.ownStoreDir === undefined) {
       const directory = makeTempDirectory('tnatsd-');
       this.ownStoreDir = directory;

@@ -5,8 +5,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { eachSeed } from '../../base/test-support/seeds.ts';
+import { diskOfProcess, type ProcessDisk } from '../../platform/files/disk-of-process.ts';
 import { simPlatform } from '../../platform/sim/sim.ts';
-import { diskOfProcess, type ProcessDisk } from '../../platform/sim/sim-disk-of-process.ts';
 import { SimRandom } from '../../platform/sim/sim-random.ts';
 import { openCommitter } from '../commit/open-committer.ts';
 import type { Committer } from '../committer.ts';

@@ -2,10 +2,10 @@
 
 import type { Scheduler } from '../../platform/clock.ts';
 import type { Disk } from '../../platform/disk.ts';
+import { diskOfProcess, type ProcessDisk } from '../../platform/files/disk-of-process.ts';
 import { silentLogger } from '../../platform/logger.ts';
 import { type SimPlatform, simPlatform } from '../../platform/sim/sim.ts';
 import type { DiskOperation } from '../../platform/sim/sim-disk.ts';
-import { diskOfProcess, type ProcessDisk } from '../../platform/sim/sim-disk-of-process.ts';
 import type { SimRandom } from '../../platform/sim/sim-random.ts';
 import type { CheckpointRules } from '../commit/checkpoint.ts';
 import { journalDirectoryName, openCommitter } from '../commit/open-committer.ts';

@@ -1,6 +1,7 @@
 /** For tests: consumers' files on a simulated disk, below the stream S of the account A. */
+
+import { diskOfProcess, type ProcessDisk } from '../../platform/files/disk-of-process.ts';
 import { type SimPlatform, simPlatform } from '../../platform/sim/sim.ts';
-import { diskOfProcess, type ProcessDisk } from '../../platform/sim/sim-disk-of-process.ts';
 import { openCommitter } from '../commit/open-committer.ts';
 import type { Committer } from '../committer.ts';
 import {

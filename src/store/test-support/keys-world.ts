@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { basename, dirname } from 'node:path';
 import { HighwayKey } from '../../codec/highway-hash.ts';
+import { diskOfProcess } from '../../platform/files/disk-of-process.ts';
 import { makeDirectory } from '../../platform/files/replace-file.ts';
 import { silentLogger } from '../../platform/logger.ts';
 import { type SimPlatform, simPlatform } from '../../platform/sim/sim.ts';
-import { diskOfProcess } from '../../platform/sim/sim-disk-of-process.ts';
 import { keyEncryptingKey, openKeyFile, type StoreKey } from '../format/cipher.ts';
 import { closeIndexDb, openIndexDb } from '../format/index-db.ts';
 import { metaSum } from '../format/meta-files.ts';

@@ -1,7 +1,7 @@
 /** For tests: a file store that is much larger than its cache, on a simulated disk whose reads are counted. */
 import assert from 'node:assert/strict';
+import { diskOfProcess } from '../../platform/files/disk-of-process.ts';
 import { simPlatform } from '../../platform/sim/sim.ts';
-import { diskOfProcess } from '../../platform/sim/sim-disk-of-process.ts';
 import { openCommitter } from '../commit/open-committer.ts';
 import type { Committer } from '../committer.ts';
 import { BlockCache, type FileStreamStore, openFileStore } from '../file/file-store.ts';

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import type { Timers } from '../../platform/clock.ts';
 import type { Disk, FileHandle } from '../../platform/disk.ts';
+import { diskOfProcess } from '../../platform/files/disk-of-process.ts';
 import { silentLogger } from '../../platform/logger.ts';
 import { type SimPlatform, simPlatform } from '../../platform/sim/sim.ts';
-import { diskOfProcess } from '../../platform/sim/sim-disk-of-process.ts';
 import { lockStore, type StoreLock } from '../lock/store-lock.ts';
 
 export const storeDirectory = '/store/jetstream';

@@ -1,8 +1,8 @@
 /** The store of a server on a simulated disk, with streams and consumers by name, and what may be done to it. For tests. */
 import assert from 'node:assert/strict';
+import { diskOfProcess, type ProcessDisk } from '../../platform/files/disk-of-process.ts';
 import { silentLogger } from '../../platform/logger.ts';
 import { type SimPlatform, simPlatform } from '../../platform/sim/sim.ts';
-import { diskOfProcess, type ProcessDisk } from '../../platform/sim/sim-disk-of-process.ts';
 import { Orders } from '../../platform/sim/sim-orders.ts';
 import { openCommitter } from '../commit/open-committer.ts';
 import type { Committer } from '../committer.ts';

@@ -19,6 +19,7 @@ import type {
   HttpResponse,
 } from '../../platform/http-client.ts';
 import { nodeTimers } from '../../platform/node/node-timers.ts';
+import { performance } from '../../platform/node/real-time.ts';
 import type { BlockOcsp } from '../ocsp/ocsp.ts';
 import { askProxy } from '../proxy/http-proxy.ts';
 import { proxyFor } from '../proxy/proxy-environment.ts';

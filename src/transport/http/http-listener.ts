@@ -6,11 +6,13 @@
  * Bounds: header bytes, time for the header and for the whole request, connections. Bodies are read
  * and dropped. A long answer is made while it is sent; one that the client does not take is cut off.
  */
+
 import { constants } from 'node:crypto';
 import type * as http from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
 import type { Writable } from 'node:stream';
 import type { Server } from 'node:tls';
+import { setImmediate, wallClockMs } from '../../platform/node/real-time.ts';
 import { bindPort } from '../addresses/bound-port.ts';
 import { listenAddress } from '../addresses/listen-address.ts';
 import { endSocket, lingerOnceEnded } from '../linger.ts';
@@ -365,7 +367,7 @@ function formAnswer(
   const short = length <= unchunkedMax;
   const lines: string[] = [];
   if (dateFirst !== true) lines.push(...headers.flat());
-  lines.push('Date', new Date().toUTCString());
+  lines.push('Date', new Date(wallClockMs()).toUTCString());
   // Go knows no length for the answer to a HEAD that wrote nothing.
   const sized = short && !(head && length === 0) && !lines.includes('Content-Length');
   if (sized) lines.push('Content-Length', String(length));

@@ -6,6 +6,7 @@
  * last part of the certificate stands first. Values are kept as UTF-8 bytes, one character per byte:
  * `\C3\A9` in a text is the same as the letter in a certificate.
  */
+import { TextDecoder } from 'node:util';
 import { DerReader, type DerValue, derTags, encodeDer, oidText } from '../trust/der.ts';
 
 export interface NameAttribute {

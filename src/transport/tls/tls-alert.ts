@@ -8,9 +8,11 @@
  * when the handshake is over: two, or one after a resumed session, or none. Should the count ever be wrong, the
  * client sees a bad record and gives up all the same. TLS 1.2 has no such moment: there we hang up.
  */
+
 import { createCipheriv, createHmac } from 'node:crypto';
 import type * as net from 'node:net';
 import type { TLSSocket } from 'node:tls';
+import { setImmediate } from '../../platform/node/real-time.ts';
 
 /** RFC 8446, 6: descriptions. */
 export const certificateAlerts = { bad: 42, expired: 45, unknownAuthority: 48 } as const;

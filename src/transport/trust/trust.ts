@@ -3,9 +3,11 @@
  * it wants to know the root above each of them, and key usages that Go does not look at. So whom it refuses is judged again
  * here, by Go's rules. Authorities of the system are not given to OpenSSL at all: hundreds would have to be loaded for each context.
  */
+
 import type { X509Certificate } from 'node:crypto';
 import { textFileBytes } from '../../base/text-file.ts';
 import type { TlsOptions } from '../../options/types.ts';
+import { wallClockMs } from '../../platform/node/real-time.ts';
 import { Authorities } from './authorities.ts';
 import { type Certificate, readCertificate } from './certificate.ts';
 import { type ChainProblem, findChains, type PeerRole } from './chains.ts';
@@ -49,7 +51,7 @@ export class Trust {
     const [leaf, ...intermediates] = certificates;
     if (leaf === undefined) return 'UNABLE_TO_GET_ISSUER_CERT';
     const { authorities, role } = this;
-    return findChains({ leaf, intermediates, authorities, role, nowMs: Date.now() });
+    return findChains({ leaf, intermediates, authorities, role, nowMs: wallClockMs() });
   }
 }
 

@@ -1,10 +1,10 @@
 /** A machine of a simulated cluster: its own disk and wall clock, and a process with the production server. */
 
 import type { Timer } from '../../../src/platform/clock.ts';
+import { diskOfProcess } from '../../../src/platform/files/disk-of-process.ts';
 import type { Logger } from '../../../src/platform/logger.ts';
 import type { Platform } from '../../../src/platform/platform.ts';
 import { SimDisk } from '../../../src/platform/sim/sim-disk.ts';
-import { diskOfProcess } from '../../../src/platform/sim/sim-disk-of-process.ts';
 import { ProgramServer } from '../../../src/server/program-server.ts';
 import type { Wire, WireHandler } from '../../sim/admin/ground.ts';
 import { simWire } from '../../sim/admin/wires.ts';

@@ -3,7 +3,7 @@ import { defaultOptions } from '../../../src/options/default-options.ts';
 import { processConfigString } from '../../../src/options/process-config.ts';
 import { memoryIo } from '../../../src/options/test-support/memory-io.ts';
 import type { Options } from '../../../src/options/types.ts';
-import { diskOfProcess } from '../../../src/platform/sim/sim-disk-of-process.ts';
+import { diskOfProcess } from '../../../src/platform/files/disk-of-process.ts';
 import {
   mortal,
   type SimServer,

@@ -1,6 +1,6 @@
 /** The one timer of a consumer for acknowledgements that are due: their messages are delivered again, or given up. */
 
-import type { Timer } from '../../../platform/clock.ts';
+import { afterWallTime, type Timer } from '../../../platform/clock.ts';
 import { inTurns, type Pieces, turnsOfAccount } from '../../../platform/work-turns.ts';
 import type { ConsumerContext } from '../consumer-context.ts';
 import { ackWaitDelayMs, type ExpiryRules } from '../state/delivery-state.ts';
@@ -104,7 +104,7 @@ export class AckWait implements ExpiryRules {
       this.timer.clear();
     }
     this.timerAtMs = atMs;
-    this.timer = timers.after(ms, this.onTimer);
+    this.timer = afterWallTime(timers, ms, this.onTimer, ms <= 1);
   }
 
   private readonly onTimer = (): void => {

@@ -6,7 +6,7 @@
  */
 
 import { nextBackoffMs } from '../../../platform/backoff.ts';
-import type { Timer } from '../../../platform/clock.ts';
+import { afterWallTime, type Timer } from '../../../platform/clock.ts';
 import type { ConsumerConfig } from '../../config/consumer-config.ts';
 import type { ConsumerContext } from '../consumer-context.ts';
 import type { Target } from './deliveries.ts';
@@ -93,7 +93,7 @@ export class ConsumerLife {
     const { consumer } = this;
     if (!consumer.isPaused) return;
     const ms = Math.max(1, consumer.settings.pauseUntilMs - consumer.nowMs);
-    this.pauseTimer = consumer.host.timers.after(ms, () => {
+    this.pauseTimer = afterWallTime(consumer.host.timers, ms, () => {
       this.pauseTimer = null;
       if (consumer.closed) return;
       if (consumer.isPaused) {

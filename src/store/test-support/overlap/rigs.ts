@@ -1,8 +1,8 @@
 /** The file store and the memory store on a simulated machine, with the real committer, and counters of their work. */
 import type { Disk } from '../../../platform/disk.ts';
+import { diskOfProcess, type ProcessDisk } from '../../../platform/files/disk-of-process.ts';
 import { readIfThere } from '../../../platform/files/read-if-there.ts';
 import { type SimPlatform, simPlatform } from '../../../platform/sim/sim.ts';
-import { diskOfProcess, type ProcessDisk } from '../../../platform/sim/sim-disk-of-process.ts';
 import type { SimRandom } from '../../../platform/sim/sim-random.ts';
 import { workTurns } from '../../../platform/work-turns.ts';
 import { openCommitter } from '../../commit/open-committer.ts';

@@ -1,12 +1,17 @@
 /**
- * The disk as one process of a simulation sees it. When the process is killed nothing that it asks for is answered
+ * The disk as one process sees it, in a simulation or as a test server. When the process is killed nothing that it asks for is answered
  * any more, nor done. What was asked for before may still happen.
  */
+import { isPromise } from 'node:util/types';
 import type { Disk, FileHandle, LockedFile } from '../disk.ts';
 
 export interface ProcessDisk {
   readonly disk: Disk;
   readonly kill: () => void;
+  /** How many operations were started, and how many of them have not ended. */
+  readonly operations: { readonly started: number; readonly open: number };
+  /** After `kill`, on a real disk, when no operation is open: closes the files that the process has left open. */
+  readonly closeFiles: () => Promise<void>;
 }
 
 /** A new one each time: a shared one would keep every dead process in memory. */
@@ -20,6 +25,8 @@ function closeNow(handle: FileHandle & { closeNow?: () => void }): void {
 /** `admit` is asked before every operation; without its consent nothing is done, nor answered. */
 export function diskOfProcess(disk: Disk, admit: () => boolean = () => true): ProcessDisk {
   let alive = true;
+  const operations = { started: 0, open: 0 };
+  const onEnded = (): void => void operations.open--;
   const held: LockedFile[] = [];
   const opened = new Set<FileHandle>();
   const open = (handle: FileHandle): FileHandle => {
@@ -42,8 +49,13 @@ export function diskOfProcess(disk: Disk, admit: () => boolean = () => true): Pr
         return (...args: unknown[]): unknown => {
           if (!alive || !admit()) return never();
           const result: unknown = Reflect.apply(value, real, args);
-          if (!(result instanceof Promise)) return result;
-          return settleWhileAlive(result.then((done: unknown) => wrap(key, done)));
+          operations.started++;
+          // Under Jest, the promises of Node's modules are not instances of the global class.
+          if (!isPromise(result)) return result;
+          operations.open++;
+          const wrapped = result.then((done: unknown) => wrap(key, done));
+          wrapped.then(onEnded, onEnded);
+          return settleWhileAlive(wrapped);
         };
       },
     });
@@ -60,6 +72,11 @@ export function diskOfProcess(disk: Disk, admit: () => boolean = () => true): Pr
       if (holds && typeof result === 'object') keep(result as LockedFile);
       return key === 'open' || key === 'openDurable' ? open(result as FileHandle) : result;
     }),
+    operations,
+    async closeFiles() {
+      await Promise.allSettled([...opened].map((handle) => handle.close()));
+      opened.clear();
+    },
     kill() {
       alive = false;
       for (const file of held) file.close();

@@ -1,0 +1,49 @@
+/** The waits of the controls. They use real time, whatever the test does with its own timers. */
+import { NodeClock } from '../../platform/node/node-clock.ts';
+import { nodeTimers } from '../../platform/node/node-timers.ts';
+import { sleep } from '../../platform/waits.ts';
+import { durationMs } from './arguments.ts';
+
+/** Test runners give up after five seconds, and would not show what the wait has seen. */
+const defaultMs = 4000;
+/** An election takes up to nine seconds, and may have to be repeated. */
+export const electionMs = 20_000;
+const lookEveryMs = 2;
+const clock = new NodeClock();
+
+export class Deadline {
+  private readonly what: string;
+  private readonly limitMs: number;
+  private readonly beganMs = clock.monotonicMs();
+
+  /** `what` is the call, as the test has written it. */
+  constructor(what: string, timeout: unknown, usualMs = defaultMs) {
+    this.what = what;
+    this.limitMs = durationMs('the timeout', timeout ?? usualMs);
+  }
+
+  get elapsedMs(): number {
+    return clock.monotonicMs() - this.beganMs;
+  }
+
+  /** Throws if the time is over. */
+  check(seen: string): void {
+    if (this.elapsedMs > this.limitMs)
+      throw new Error(`${this.what} timed out after ${this.limitMs / 1000} s: ${seen}`);
+  }
+
+  /** `look` says what it sees instead of what is wanted, or returns undefined. */
+  async until(look: () => string | undefined): Promise<void> {
+    for (let seen = look(); seen !== undefined; seen = look()) {
+      this.check(seen);
+      await sleep(nodeTimers, lookEveryMs);
+    }
+  }
+}
+
+/** The first few of some names, for an error message. */
+export function listOf(names: Iterable<string>): string {
+  const all = [...new Set(names)];
+  const more = all.length > 10 ? ` and ${all.length - 10} more` : '';
+  return all.length === 0 ? 'none' : all.slice(0, 10).join(', ') + more;
+}

@@ -1,0 +1,55 @@
+/** Whether clients have subscribed to a subject. The server's own subscriptions, such as those of streams, do not count. */
+import type { Account } from '../../account/account.ts';
+import { type Connection, connectionKinds } from '../../connection/connection.ts';
+import { roles, type Subscription } from '../../subject/subscription.ts';
+import type { Server } from '../server.ts';
+import { listOf } from './deadline.ts';
+import { textOf } from './recorder.ts';
+
+/** Says what there is instead. Undefined: a client has subscribed, and all of these servers know of it. */
+export function missingInterest(
+  servers: readonly Server[],
+  subject: string,
+  isWanted: (account: Account) => boolean,
+): string | undefined {
+  const places = servers.flatMap((server) =>
+    [...server.accounts.all()].filter(isWanted).map((account) => ({ server, account })),
+  );
+  const found = places.find(({ account }) => matching(account, subject).some(isOfClient));
+  if (found === undefined) {
+    const all = places.flatMap(({ account }) =>
+      account.sublist.reverseMatch('>').filter(isOfClient),
+    );
+    return `no client has subscribed. Clients have these subscriptions: ${listOf(all.map((sub) => textOf(sub.subject)))}`;
+  }
+  const isFromThere = ({ role, owner }: Subscription): boolean =>
+    role === roles.remote && (owner as Connection).link?.remoteName === found.server.serverName;
+  const unaware = servers.find((server) => {
+    const account = server.accounts.get(found.account.name);
+    return (
+      server !== found.server &&
+      account !== undefined &&
+      !matching(account, subject).some(isFromThere)
+    );
+  });
+  return (
+    unaware &&
+    `${unaware.serverName} has not heard of the subscription on ${found.server.serverName}`
+  );
+}
+
+function matching({ sublist }: Account, subject: string): Subscription[] {
+  const { plain, groups, remotes } = sublist.matchString(subject);
+  return [
+    ...plain.subs,
+    ...remotes,
+    ...groups.flatMap((group) => [...group.members.subs, ...group.remotes]),
+  ];
+}
+
+/** A leaf node does not say who has subscribed behind it. */
+function isOfClient({ role, owner }: Subscription): boolean {
+  const { kind } = owner as Partial<Connection>;
+  if (role === roles.remote) return kind === connectionKinds.leaf;
+  return (role === roles.client || role === roles.imported) && kind === connectionKinds.client;
+}

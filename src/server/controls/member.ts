@@ -1,0 +1,110 @@
+/** One server of a test, through all its runs. */
+import { makeTempDirectory, removeTempDirectory } from '../../platform/files/temp-directory.ts';
+import type { CreateServerOptions, ServerLogger } from '../embed/create-server-options.ts';
+import { NatsServer } from '../embed/nats-server.ts';
+import type { Server } from '../server.ts';
+import { type RunParts, ServerRun } from './server-run.ts';
+
+type SharedParts = Pick<RunParts, 'offset' | 'traffic' | 'dialRule'>;
+
+export class Member {
+  readonly log: string[] = [];
+  /** These two are of the latest run. */
+  embedded!: NatsServer;
+  run!: ServerRun;
+  private readonly options: CreateServerOptions;
+  private readonly shared: SharedParts;
+  private ports: RunParts['ports'];
+  private store: string | undefined;
+  private isUp = false;
+  /** Starts and stops run one after the other. */
+  private changing: Promise<void> = Promise.resolve();
+
+  constructor(options: CreateServerOptions, shared: SharedParts) {
+    this.options = options;
+    this.shared = shared;
+  }
+
+  get server(): Server {
+    return this.embedded['program'].server;
+  }
+
+  get isRunning(): boolean {
+    return this.isUp && !this.server.shuttingDown;
+  }
+
+  /** Also the first start. */
+  restart(): Promise<void> {
+    return this.change(async () => {
+      await this.stopNow();
+      await this.start();
+    });
+  }
+
+  stop(): Promise<void> {
+    return this.change(() => this.stopNow());
+  }
+
+  kill(): Promise<void> {
+    return this.change(async () => {
+      if (!this.isRunning) return this.stopNow();
+      if (this.server.network.workerLoads !== undefined)
+        throw new Error(
+          'kill() cannot end a server that has I/O workers. Set ioWorkers to 0, or use stop()',
+        );
+      this.isUp = false;
+      await this.run.kill();
+    });
+  }
+
+  /** Stops the server, and removes its store unless the test has named the directory. */
+  close(): Promise<void> {
+    return this.change(async () => {
+      await this.stopNow();
+      if (this.store !== undefined) removeTempDirectory(this.store);
+      this.store = undefined;
+    });
+  }
+
+  private change(action: () => Promise<void>): Promise<void> {
+    const done = this.changing.then(action);
+    this.changing = done.catch(() => {});
+    return done;
+  }
+
+  private async stopNow(): Promise<void> {
+    if (!this.isUp) return;
+    this.isUp = false;
+    await this.embedded.close();
+  }
+
+  private async start(): Promise<void> {
+    const temporaryStore = (): string => (this.store ??= makeTempDirectory('tnatsd-test-'));
+    const run = new ServerRun({ ...this.shared, ports: this.ports, temporaryStore });
+    const { host = '127.0.0.1', port = -1, jetstream } = this.options;
+    const given = typeof jetstream === 'object' ? jetstream : {};
+    const store = jetstream && {
+      jetstream: { ...given, storeDir: given.storeDir ?? temporaryStore() },
+    };
+    const options = { ...this.options, host, port, ...store, logger: this.loggerOf(run) };
+    this.embedded = await NatsServer['createWith'](options, run);
+    this.run = run;
+    this.ports = this.embedded.ports;
+    this.isUp = true;
+  }
+
+  private loggerOf(run: ServerRun): Required<ServerLogger> {
+    const level = (name: string) => (text: string) => {
+      if (!run.isKilled) this.log.push(`[${name}] ${text}`);
+    };
+    return {
+      notice: level('INF'),
+      warn: level('WRN'),
+      error: level('ERR'),
+      fatal: level('FTL'),
+      debug: level('DBG'),
+      trace: level('TRC'),
+      ...this.options.logger,
+    };
+  }
+}

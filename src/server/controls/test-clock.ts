@@ -1,0 +1,54 @@
+/** Moves the wall clock of JetStream, and has the servers do what has become due. */
+import { wallClockMs } from '../../platform/node/real-time.ts';
+import { checkOptions, durationMs } from './arguments.ts';
+import { Deadline, electionMs } from './deadline.ts';
+import type { Rig } from './rig.ts';
+import { Settler } from './settle.ts';
+import type { TestClock } from './test-api.ts';
+
+/** Times are stored as nanoseconds in 63 bits, which end in the year 2262. */
+const latestMs = Date.UTC(2200, 0);
+
+export function testClockOf(rig: Rig): TestClock {
+  const nowMs = (): number => wallClockMs() + rig.offset.ms;
+  return {
+    now: () => new Date(nowMs()),
+    async advance(by, options = {}) {
+      const ms = durationMs('the time to advance by', by);
+      const { timeout } = checkOptions(options, 'timeout');
+      if (nowMs() + ms > latestMs) throw new RangeError('the clock cannot go beyond the year 2200');
+      if (!rig.members.some(({ server }) => server.options.jetstream.enabled))
+        throw new Error(
+          'clock.advance() moves the clock of JetStream, which is off. Start the server with { jetstream: true }',
+        );
+      await untilElected(rig);
+      const deadline = new Deadline(`clock.advance('${by}')`, timeout);
+      const settler = new Settler(rig, deadline);
+      // An acknowledgement that is on its way still counts.
+      await settler.settle();
+      rig.offset.ms += ms;
+      for (const { run } of rig.running) run.timers.fireWallTimers('all');
+      await settler.settle();
+      await finishOverdue(rig, settler, deadline);
+    },
+  };
+}
+
+/** Whoever really waits also waits for the elections after a crash. Without a majority there are none. */
+async function untilElected(rig: Rig): Promise<void> {
+  const hasMajority = (): boolean => rig.connected.length > rig.members.length / 2;
+  await new Deadline('clock.advance()', electionMs).until(() =>
+    hasMajority() ? rig.missing : undefined,
+  );
+}
+
+/** Much work is done in pieces, with a timer between them. A server without a leader cannot do it. */
+async function finishOverdue(rig: Rig, settler: Settler, deadline: Deadline): Promise<void> {
+  for (;;) {
+    const late = rig.connected.filter(({ run }) => run.timers.hasOverdue);
+    if (late.length === 0 || rig.missing !== undefined) return;
+    deadline.check(`${late[0]?.server.serverName} has not done all that is due. See its log`);
+    for (const { run } of late) run.timers.fireWallTimers('overdue');
+    await settler.settle();
+  }
+}

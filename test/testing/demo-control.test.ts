@@ -1,0 +1,74 @@
+import assert from 'node:assert/strict';
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { test } from 'node:test';
+import { clientFor, patient } from './setup.ts';
+
+const demo = [join(__PROJECT_ROOT__, 'bin/tnatsd.cjs'), 'demo'];
+
+test('a cluster is controlled over HTTP, only with the secret, until standard input closes', async (t) => {
+  const child = spawn(process.execPath, [...demo, '--control'], {
+    stdio: ['pipe', 'pipe', 'inherit'],
+  });
+  t.after(() => child.kill());
+  const [line] = await once(createInterface(child.stdout), 'line');
+  const { urls, control } = JSON.parse(line);
+  const post = async (path: string, args: object = {}, status = 200) => {
+    const response = await fetch(`${control}/${path}`, {
+      method: 'POST',
+      body: JSON.stringify(args),
+    });
+    const text = await response.text();
+    assert.equal(response.status, status, text);
+    return JSON.parse(text);
+  };
+  const statusOf = async (url: string, init: RequestInit) =>
+    (await fetch(url, { method: 'POST', ...init })).status;
+  assert.equal(await statusOf(`${new URL(control).origin}/${'0'.repeat(32)}/reset`, {}), 403);
+  assert.equal(
+    await statusOf(`${control}/reset`, { headers: { origin: 'http://localhost' } }),
+    403,
+  );
+  assert.equal(await statusOf(`${control}/reset`, { method: 'GET' }), 405);
+  assert.equal(await statusOf(`${control}/reset`, { body: '{' }), 400);
+  await post('explode', {}, 404);
+  assert.match((await post('kill', { server: 'n7' }, 400)).error, /n1, n2, n3/);
+  await post('clock/advance', { seconds: 1 }, 400);
+  await post('subscribed', { subject: 'x', timeout: 10 }, 409);
+
+  const { js, jsm } = await clientFor(t, urls[0]);
+  await jsm.streams.add({ name: 'S', subjects: ['s'], num_replicas: 3, max_age: 3600e9 });
+  const { id } = await post('record', { subject: 's' });
+  await js.publish('s', 'hi');
+  assert.equal((await post('record/waitFor', { id, count: 1 })).messages[0].text, 'hi');
+  const { server } = await post('leaderOf', { stream: 'S' });
+  await post('kill', { server });
+  const { now } = await post('clock/advance', { by: '2h', ...patient });
+  assert.ok(Date.parse(now) > Date.now() + 3_600_000);
+  const next = await post('leaderOf', { stream: 'S' });
+  assert.notEqual(next.server, server);
+  assert.equal((await (await clientFor(t, next.url)).jsm.streams.info('S')).state.messages, 0);
+
+  await post('reset');
+  for (const url of urls)
+    assert.deepEqual(await (await clientFor(t, url)).jsm.streams.names().next(), []);
+  assert.ok(Date.parse((await post('clock/now')).now) < Date.now() + 60_000);
+  child.stdin.end();
+  assert.deepEqual(await once(child, 'exit'), [0, null]);
+});
+
+test('flags that do not go together are refused', () => {
+  for (const [flags, error] of [
+    ['--servers 1', /--servers needs --control/],
+    ['--control --port 4222', /--port cannot be used with --control/],
+    ['--control --servers 0', /from 1 to 9/],
+  ] as const) {
+    const { status, stderr } = spawnSync(process.execPath, [...demo, ...flags.split(' ')], {
+      encoding: 'utf8',
+    });
+    assert.match(stderr, error);
+    assert.equal(status, 1);
+  }
+});

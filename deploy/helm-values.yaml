@@ -12,6 +12,14 @@ container:
       readOnlyRootFilesystem: true
       allowPrivilegeEscalation: false
       capabilities: { drop: [ALL] }
+    lifecycle:
+      preStop:
+        exec:
+          # Waits up to a minute while a stream would lose its majority, and then starts lame duck mode in any case.
+          command:
+            - sh
+            - -c
+            - nats-server can-stop --wait 60s -c /etc/nats-config/nats.conf; exec nats-server -sl=ldm=/var/run/nats/nats.pid
 
 reloader:
   merge:
@@ -20,6 +28,8 @@ reloader:
 podTemplate:
   merge:
     spec:
+      # The minute of the hook, and the chart's own minute for lame duck mode and the shutdown.
+      terminationGracePeriodSeconds: 120
       # For the whole pod: the reloader may signal the server only as the same user.
       securityContext:
         runAsNonRoot: true

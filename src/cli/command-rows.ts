@@ -25,6 +25,12 @@ export const commandRows = [
     doc: 'Report problems of a server or its cluster, and how to fix them',
   },
   {
+    name: 'can-stop',
+    synopsis: '<url>',
+    words: ['-c', '--wait', '--json'],
+    doc: 'Check that every stream and consumer keeps its majority if this server stops',
+  },
+  {
     name: 'declarations',
     synopsis: '<url>...',
     words: ['--json'],

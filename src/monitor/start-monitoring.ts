@@ -11,6 +11,7 @@ import type { MonitorContext } from './context.ts';
 import { DashboardSwitch } from './dashboard/dashboard-switch.ts';
 import { FindingsRoutes } from './findings/findings-routes.ts';
 import { createRouter } from './router.ts';
+import { StopRoute } from './stop/stop-route.ts';
 
 /** Where and how to listen; a port of -1 takes a free one. */
 export interface MonitorListenOptions {
@@ -49,8 +50,12 @@ export async function startMonitoring(
   const router = createRouter(context);
   const findings = new FindingsRoutes(context, router);
   const dashboard = new DashboardSwitch(context, () => findings.inspection());
+  const stop = new StopRoute(context);
   const handler: HttpHandler = (request) =>
-    dashboard.answer(request) ?? findings.answer(request) ?? router(request);
+    dashboard.answer(request) ??
+    findings.answer(request) ??
+    stop.answer(request) ??
+    router(request);
   const onError = (error: Error) => context.logger.error(`monitoring: ${error.message}`);
   let listener: HttpListener;
   try {

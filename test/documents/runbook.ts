@@ -150,7 +150,12 @@ export class Site {
     return output;
   }
 
-  private async run({ text, comment }: Command, machine: Machine): Promise<string> {
+  private async run({ place, text, comment }: Command, machine: Machine): Promise<string> {
+    const [, condition, rest] = /^(.*) && (sudo systemctl .*)$/.exec(text) ?? [];
+    if (condition !== undefined && rest !== undefined) {
+      await this.type(machine.own(condition));
+      return this.run({ place, text: rest, comment }, machine);
+    }
     const [, verb] = /^sudo systemctl (start|stop|restart) tnatsd$/.exec(text) ?? [];
     if (verb === undefined) {
       const line = machine.own(text).replace(/^sudo -u nats /, '');

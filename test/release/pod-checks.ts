@@ -21,7 +21,7 @@ const pod = {
   args: ['--config', '/etc/nats-config/nats.conf'],
   mounts: ['/etc/nats-config', '/var/run/nats', '/data'],
   probes: ['/healthz', '/healthz?js-server-only=true', '/healthz?js-enabled-only=true'],
-  preStop: ['nats-server', `-sl=ldm=${pidFile}`],
+  preStop: values.container.merge.lifecycle.preStop.exec.command as string[],
   security: values.podTemplate.merge.spec.securityContext,
   readOnly: [true, true],
 };
@@ -92,7 +92,7 @@ export async function checkPod(t: TestContext, image: Image): Promise<void> {
   const client = nats.talk('PING\r\n');
   await client.logs(/"server_name":"nats-0".*"max_payload":1234.*PONG/s);
 
-  nats.exec(...pod.preStop);
+  assert.match(nats.exec(...pod.preStop), /It is safe to stop nats-0/);
   await client.logs(/"ldm":true/);
   process.kill(nats.pid, 'SIGTERM');
   await nats.logs(/Closing existing clients/);

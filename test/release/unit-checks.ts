@@ -65,8 +65,8 @@ function assertAllowed(trace: string, settings: (key: string) => string[]): void
 export async function checkUnitCommands(t: TestContext): Promise<void> {
   const { folder, settings } = installUnit(t);
   const [config, trace] = [join(folder, 'nats-server.conf'), join(folder, 'trace')];
-  const port = await freePort();
-  writeFileSync(config, `listen: "127.0.0.1:${port}", http: "127.0.0.1:-1", jetstream {}`);
+  const [port, httpPort] = [await freePort(), await freePort()];
+  writeFileSync(config, `listen: "127.0.0.1:${port}", http: "127.0.0.1:${httpPort}", jetstream {}`);
   const commandOf = (line = '') => ['env', '-i', ...settings('Environment'), ...line.split(' ')];
   const service = start(t, ['strace', '-f', '-o', trace, ...commandOf(settings('ExecStart')[0])]);
   await service.logs(/Server is ready/);
@@ -75,6 +75,8 @@ export async function checkUnitCommands(t: TestContext): Promise<void> {
   await client.request('$JS.API.STREAM.CREATE.S', '{"name":"S"}', { timeout: 20_000 });
   await client.request('S', 'hi', { timeout: 20_000 });
   await client.close();
+
+  assert.match(run(commandOf(settings('ExecStop')[0]?.replace(/^-/, ''))), /It is safe to stop/);
 
   const reload = () =>
     settings('ExecReload').map((line) => run(commandOf(line.replace('$MAINPID', String(pid)))));

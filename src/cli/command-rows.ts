@@ -31,6 +31,12 @@ export const commandRows = [
     doc: 'Check that every stream and consumer keeps its majority if this server stops',
   },
   {
+    name: 'backup',
+    synopsis: '<command> <dir>',
+    words: ['create', 'verify', 'restore'],
+    doc: 'Back up the streams of all accounts, verify a backup, or restore it',
+  },
+  {
     name: 'declarations',
     synopsis: '<url>...',
     words: ['--json'],

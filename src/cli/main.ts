@@ -27,6 +27,7 @@ const commandLoaders: Record<CommandName, () => Promise<Command>> = {
   store: async () => (await import('./store-command.ts')).storeCommand,
   doctor: async () => (await import('./doctor.ts')).doctorCommand,
   'can-stop': async () => (await import('./stop/can-stop-command.ts')).canStopCommand,
+  backup: async () => (await import('./backup/backup-command.ts')).backupCommand,
   declarations: async () => (await import('./declarations-command.ts')).declarationsCommand,
   oidc: async () => (await import('./oidc-command.ts')).oidcCommand,
   completion: async () => (await import('./completion.ts')).completionCommand,

@@ -36,6 +36,9 @@ export const oidcPage = 'docs/OIDC.md';
 /** walkthrough.interop.test.ts runs its commands. */
 export const walkthroughPage = 'docs/WALKTHROUGH.md';
 
+/** backups.interop.test.ts runs its commands. */
+export const backupsPage = 'docs/BACKUPS.md';
+
 /** Its commands need curl: test/http/manual.interop.test.ts runs them. */
 export const httpPage = 'docs/HTTP.md';
 

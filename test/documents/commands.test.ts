@@ -9,6 +9,7 @@ import { setBaselineOptions } from '../../src/options/baseline-options.ts';
 import { defaultOptions } from '../../src/options/default-options.ts';
 import { eventually, patienceMs } from '../patience.ts';
 import {
+  backupsPage,
   commandsOf,
   featurePages,
   httpPage,
@@ -139,7 +140,9 @@ for (const document of manual) {
   const commands = commandsOf(document);
   if (
     commands.length === 0 ||
-    [...runbooks, ...featurePages, httpPage, oidcPage, walkthroughPage].includes(document)
+    [...runbooks, ...featurePages, backupsPage, httpPage, oidcPage, walkthroughPage].includes(
+      document,
+    )
   )
     continue;
   test(`the commands of ${document}`, async (t) => {

@@ -116,12 +116,13 @@ describe('the pages for operators', { concurrency: 3 }, () => {
   });
 
   test('a backup is restored into the cluster, and into a single server', async (t) => {
-    const [site, n1] = await cluster(t);
+    const [site] = await cluster(t);
     await site.type('nats consumer add ORDERS worker --pull --defaults');
     await site.type('nats kv add SETTINGS && nats kv put SETTINGS colour blue');
-    await site.follow(upgrade, 'backup account', n1);
+    await site.type('nats backup account --force backup');
     await site.type('nats stream rm ORDERS --force');
-    await site.follow(upgrade, 'restore stream', n1);
+    await site.type('nats backup restore stream backup/ORDERS');
+    await hasOrders(site, 3);
     await site.type('nats consumer next ORDERS worker', 'order 1');
     await site.type('nats stream rm ORDERS --force && nats kv del SETTINGS --force');
     await site.type('nats backup restore account backup');

@@ -1,0 +1,99 @@
+/** manifest.json, which lists the streams of a backup with the checksums of their files. It is written last. */
+import { createHash } from 'node:crypto';
+import { createReadStream } from 'node:fs';
+import { open, readdir, readFile, writeFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { errorText } from '../../base/error-text.ts';
+import { isTexts, listOf, objectOf, parseObject, textOf } from '../../base/foreign-json.ts';
+
+export interface SavedStream {
+  readonly account: string;
+  readonly stream: string;
+  /** The SHA-256 of each file, by its name. */
+  readonly files: Readonly<Record<string, string>>;
+}
+
+export interface Manifest {
+  /** When the backup began, in RFC 3339. */
+  readonly time: string;
+  /** In the order for a restore. */
+  readonly streams: readonly SavedStream[];
+  /** What is missing from the backup. Empty: it is complete. */
+  readonly errors: readonly string[];
+}
+
+export const manifestName = 'manifest.json';
+const format = 1;
+
+/** Names may hold any character, and come from a server or from a file. */
+function folderName(name: string): string {
+  if (name === manifestName) return name.replace('.', '%2E');
+  return name.replace(
+    /^\.|[%/\\:*?"<>|]/g,
+    (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`,
+  );
+}
+
+export function streamFolder(backup: string, account: string, stream: string): string {
+  return join(backup, folderName(account), folderName(stream));
+}
+
+export async function checksums(folder: string): Promise<Record<string, string>> {
+  const sums: Record<string, string> = {};
+  for (const name of (await readdir(folder)).sort()) {
+    const hash = createHash('sha256');
+    for await (const chunk of createReadStream(join(folder, name))) hash.update(chunk as Buffer);
+    sums[name] = hash.digest('hex');
+  }
+  return sums;
+}
+
+/** Syncs a file or folder. Windows can sync neither through a handle that only reads. */
+export async function syncPath(path: string): Promise<void> {
+  if (process.platform === 'win32') return;
+  const handle = await open(path, 'r');
+  await handle.sync().finally(() => handle.close());
+}
+
+/** Also syncs all that it lists, because older backups are deleted next. */
+export async function writeManifest(backup: string, manifest: Manifest): Promise<void> {
+  const file = join(backup, manifestName);
+  await writeFile(file, `${JSON.stringify({ format, ...manifest }, null, 2)}\n`);
+  const paths = manifest.streams.flatMap(({ account, stream, files }) => {
+    const folder = streamFolder(backup, account, stream);
+    return [...Object.keys(files).map((name) => join(folder, name)), folder, dirname(folder)];
+  });
+  for (const path of new Set([...paths, file, backup])) await syncPath(path);
+}
+
+/** Throws if it is missing or damaged. */
+export async function readManifest(backup: string): Promise<Manifest> {
+  const file = join(backup, manifestName);
+  const { time, streams, errors, ...rest } = parseObject(await readFile(file, 'utf8')) ?? {};
+  const isWhole = !Number.isNaN(Date.parse(textOf(time))) && Array.isArray(streams);
+  if (rest.format !== format || !isWhole || !isTexts(errors))
+    throw new Error(`${file} is damaged or was written by a newer version: use another backup`);
+  return { time: textOf(time), errors, streams: listOf(streams).map(decodeStream) };
+}
+
+function decodeStream(value: unknown): SavedStream {
+  const { account, stream, files } = objectOf(value);
+  const sums = Object.entries(objectOf(files)).map(([name, sum]) => [name, textOf(sum)] as const);
+  return { account: textOf(account), stream: textOf(stream), files: Object.fromEntries(sums) };
+}
+
+/** One line for each stream whose files are not those that were written. */
+export async function damageOf(backup: string, streams: readonly SavedStream[]): Promise<string[]> {
+  const errors: string[] = [];
+  for (const { account, stream, files } of streams) {
+    const folder = streamFolder(backup, account, stream);
+    try {
+      const found = await checksums(folder);
+      const changed = Object.keys(files).find((name) => found[name] !== files[name]);
+      if (changed !== undefined) errors.push(`${join(folder, changed)} is missing or damaged`);
+    } catch (error) {
+      errors.push(`${folder} cannot be read: ${errorText(error)}`);
+    }
+  }
+  return errors;
+}

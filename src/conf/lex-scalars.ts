@@ -140,7 +140,17 @@ export function lexNumberOrString(lx: Lexer): State | null {
     return lexBare;
   }
   lx.backup();
-  lx.emit('integer');
+  return endNumber(lx, 'integer');
+}
+
+/** The unit of `10 MB` or `10 MB/s`. nats-server refuses a file in which anything follows a number in this way. */
+const spacedUnit = /^[ \t]{1,8}[kmgtp]i?b(\/s)?(?![^\s,;}\]])/i;
+
+/** A rate is a string, as it is without the blank. */
+function endNumber(lx: Lexer, type: 'integer' | 'float'): State | null {
+  const [unit = '', perSecond] = spacedUnit.exec(lx.input.slice(lx.pos, lx.pos + 16)) ?? [];
+  lx.pos += unit.length;
+  lx.emit(perSecond === undefined ? type : 'string');
   return lx.pop();
 }
 
@@ -204,7 +214,7 @@ function lexFraction(lx: Lexer): State | null {
 }
 
 /** Of sizes and durations. */
-const unitOfFraction = /^(?:[kmgtp]i?b?|[num]?s|min|[hdwy])(?![^\s,;}\]])/i;
+const unitOfFraction = /^(?:[kmgtp]i?b?|[num]?s|min|[hdwy])(\/s)?(?![^\s,;}\]])/i;
 
 function lexFloat(lx: Lexer): State | null {
   const rune = lx.next();
@@ -212,8 +222,10 @@ function lexFloat(lx: Lexer): State | null {
   if (rune === 0x2e) return lexAddress;
   if (rune === 0x65 || rune === 0x45) return lexExponent(lx);
   lx.backup();
-  lx.pos += unitOfFraction.exec(lx.input.slice(lx.pos, lx.pos + 8))?.[0].length ?? 0;
-  lx.emit('float');
+  const [unit, perSecond] = unitOfFraction.exec(lx.input.slice(lx.pos, lx.pos + 8)) ?? [];
+  if (unit === undefined) return endNumber(lx, 'float');
+  lx.pos += unit.length;
+  lx.emit(perSecond === undefined ? 'float' : 'string');
   return lx.pop();
 }
 

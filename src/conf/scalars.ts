@@ -47,7 +47,7 @@ function readWithUnit(digits: string, name: string): Scalar {
 }
 
 export function readFloat(text: string): Scalar {
-  const [, digits, unit] = /^(-?[0-9]+\.[0-9]+)([a-z]+)$/i.exec(text) ?? [];
+  const [, digits, unit] = /^(-?[0-9]+\.[0-9]+)[ \t]*([a-z]+)$/i.exec(text) ?? [];
   if (digits !== undefined && unit !== undefined) return readWithUnit(digits, unit);
   if (!/^-?[0-9]+\.[0-9]+(?:e[+-]?[0-9]+)?$/i.test(text))
     return { problem: `expected float, but got '${text}'` };

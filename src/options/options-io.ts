@@ -8,6 +8,8 @@ export interface OptionsIo {
   env(name: string): string | undefined;
   /** What stands at `path`: undefined when nothing does; `mode` are the Unix permission bits. */
   stat(path: string): { isDirectory: boolean; mode: number } | undefined;
+  /** The names in a directory; throws as `readFile` does. Without it, `declarations` must name each file. */
+  list?(path: string): string[];
 }
 
 /** The text of a failed read as Go words it: `open PATH: no such file or directory`. */

@@ -199,6 +199,12 @@ test('tnatsd oidc check explains each verdict, and does not show the token', asy
     await check(issuer.token({ groups: ['dev'] })),
     /rule 1 +does not match: it needs "ops", and groups is \["dev"\]\nok +rule 2[\s\S]*publish +"u\.alice"[\s\S]*accepted\.\nexit 0$/,
   );
+  const dotted = issuer.config('{ match: { "realm_access.roles": buyer } }');
+  const nested = issuer.token({ realm_access: { roles: ['buyer'] } });
+  assert.match(
+    await run(t, ['oidc', 'check'], dotted, nested),
+    /is missing \(for a nested claim, write "\/realm_access\/roles"\)/,
+  );
   assert.match(
     await check(issuer.token({ aud: 'other', exp: 1, sub: 'bob' })),
     /FAILED +audience .*aud is "other".*\nFAILED +lifetime .*1970-01-01.*\nok +signature[\s\S]*no rule matches[\s\S]*exit 1$/,

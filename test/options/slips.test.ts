@@ -119,7 +119,7 @@ test('a number in quotes is read, or its message says to leave them out', () => 
   const takes = 's.conf:1:12: "max_memory_store" takes a number of bytes such as 10GB, not';
   const size = (value: string): string => said(`jetstream { max_memory_store: "${value}" }`);
   assert.equal(size('0'), `${takes} "0": write it without quotes`);
-  assert.equal(size('10GB'), `${takes} "10GB": write it without quotes`);
+  assert.equal(size('10GB'), '');
   assert.equal(size('plenty'), `${takes} "plenty"`);
   assert.equal(size('10G'), '');
 });

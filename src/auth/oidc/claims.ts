@@ -11,6 +11,15 @@ export function claimAt(claims: Json, name: string): unknown {
   return path.reduce<unknown>(memberOf, claims);
 }
 
+/** The pointer that a missing claim such as `realm_access.roles` stands for, if the token has something there. */
+export function pointerMeantBy(claims: Json, name: string): string | undefined {
+  if (claimAt(claims, name) !== undefined) return undefined;
+  const path = name.replace(/^(?:\$\.|[./])/, '');
+  return [`/${path}`, `/${path.replaceAll('.', '/')}`].find(
+    (pointer) => claimAt(claims, pointer) !== undefined,
+  );
+}
+
 const unescapeKey = (key: string): string => key.replaceAll('~1', '/').replaceAll('~0', '~');
 
 function memberOf(value: unknown, key: string): unknown {

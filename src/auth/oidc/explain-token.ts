@@ -5,7 +5,7 @@
 import { errorText } from '../../base/error-text.ts';
 import { textOf } from '../../base/foreign-json.ts';
 import type { SubjectPermissionInput } from '../permissions.ts';
-import { claimAt, conditionHolds } from './claims.ts';
+import { claimAt, conditionHolds, pointerMeantBy } from './claims.ts';
 import { fetchKeys, type KeyIo } from './fetch-keys.ts';
 import type { OidcProvider } from './oidc-options.ts';
 import { applyRules, type Grant, type OidcOptions } from './rules.ts';
@@ -114,7 +114,9 @@ function explainRules(report: Report, { claims }: OidcToken, { rules }: OidcProv
       report.note(`rule ${index + 1}`, 'matches', 'ok');
       return;
     }
-    const found = `${failed.claim} is ${shown(claimAt(claims, failed.claim))}`;
+    const pointer = pointerMeantBy(claims, failed.claim);
+    const hint = pointer === undefined ? '' : ` (for a nested claim, write ${shown(pointer)})`;
+    const found = `${failed.claim} is ${shown(claimAt(claims, failed.claim))}${hint}`;
     const wanted = failed.values.map(shown).join(' or ');
     report.note(`rule ${index + 1}`, `does not match: it needs ${wanted}, and ${found}`);
   }

@@ -8,6 +8,7 @@ import { atOnce, inPieces, type Pieces } from '../../platform/work-turns.ts';
 import type { OptionsIo } from '../options-io.ts';
 import type { ValueShape } from '../rows/option-row.ts';
 import { goTypeName } from './go-values.ts';
+import { misplacedHint } from './misplaced-keys.ts';
 import { nearestKey } from './nearest-key.ts';
 import { type DurationFacts, makeWhole, millionsAdvice, quoteMinutes } from './value-words.ts';
 
@@ -259,6 +260,6 @@ export function unknownFieldError(
 ): ConfigError {
   if (isFence(key)) return new ConfigError(node, message, `: ${fenceAdvice(node.line)}`);
   const nearest = nearestKey(key, known);
-  const hint = nearest === undefined ? '' : ` (did you mean ${goQuote(nearest)}?)`;
+  const hint = nearest === undefined ? misplacedHint(key) : ` (did you mean ${goQuote(nearest)}?)`;
   return new ConfigError(node, message, hint);
 }

@@ -71,11 +71,16 @@ export function readDurationText(
 }
 
 /** A duration in nanoseconds; a bare number is seconds and earns a warning. */
-export function readDuration(context: ParseContext, field: string, node: ConfNode): bigint {
+export function readDuration(
+  context: ParseContext,
+  field: string,
+  node: ConfNode,
+  warning = `${field} should be converted to a duration`,
+): bigint {
   if (typeof node.value === 'string') {
     return readDurationText(node, node.value, (reason) => `error parsing ${field}: ${reason}`);
   }
-  context.warnField(node, field, `${field} should be converted to a duration`);
+  context.warnField(node, field, warning);
   return BigInt.asIntN(64, asInt64(node) * second);
 }
 

@@ -1,16 +1,19 @@
 import { goQuote } from '../../base/go-quote.ts';
 import type { ConfValue } from '../../conf/node.ts';
+import { parseAmount } from './quantities.ts';
 
 const SHIFTS: Record<string, bigint> = { K: 10n, M: 20n, G: 30n, T: 40n };
 
 /**
- * A size of JetStream's storage: an integer, or a text of digits and one of K, M, G, T. Throws an
+ * A size of JetStream's storage: an integer, or a text of digits and one of K, M, G, T, or one such as `10 GB`. Throws an
  * Error with nats-server's text, which callers put behind the name of the key.
  */
 export function readStorageSize(value: ConfValue): bigint {
   if (typeof value === 'bigint') return value;
   if (typeof value !== 'string') throw new Error('must be int64 or string');
   if (value === '') return 0n;
+  const typed = /^\d.*[kmgtp]i?b$/i.test(value) ? parseAmount(value) : undefined;
+  if (typed !== undefined) return typed;
   const number = parseInt64(value.slice(0, -1));
   const unit = value.slice(-1);
   const shift = Object.hasOwn(SHIFTS, unit) ? SHIFTS[unit] : undefined;

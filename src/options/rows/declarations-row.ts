@@ -2,12 +2,14 @@
  * `declarations`: files that hold nothing but declared streams and buckets. Unlike includes they add up, and cannot
  * replace a block or change an option.
  */
-import { dirname, isAbsolute, join } from 'node:path';
+import { dirname, isAbsolute, join, normalize } from 'node:path';
 import { goQuote } from '../../base/go-quote.ts';
 import { ConfError, placedText } from '../../conf/errors.ts';
 import { type ConfMap, type ConfNode, isConfArray } from '../../conf/node.ts';
 import { parseConfigFile } from '../../conf/parse.ts';
+import { fileErrorText } from '../options-io.ts';
 import { unescapedKey } from '../read/free-readers.ts';
+import { matchingFiles } from '../read/matching-files.ts';
 import { nearestKey } from '../read/nearest-key.ts';
 import { ConfigError, type ParseContext } from '../read/parse-context.ts';
 import { asMap, asString } from '../read/readers.ts';
@@ -46,7 +48,7 @@ export const declarationsRow: OptionRow<Options> = {
   keys: ['declarations'],
   shape: 'strings',
   ...factsOf({
-    doc: 'Files with [declared streams](DECLARED.md#several-files), relative to the file that names them. The lists of all files are combined. Only tnatsd has this option.',
+    doc: 'Files with [declared streams](DECLARED.md#several-files), relative to the file that names them. A directory or a pattern such as `streams/*.conf` names several. The lists of all files are combined. Only tnatsd has this option.',
     reload: 'hot',
     fields: [],
     shownBy: 'test/options/declaration-files.test.ts: files of declarations add up',
@@ -58,15 +60,39 @@ export const declarationsRow: OptionRow<Options> = {
       const name = asString(item);
       // The accounts may stand further down.
       context.deferred.push(() => {
-        readEntries(context, parseFile(context, item, name), fileRows, options, form);
+        for (const path of filesOf(context, item, name))
+          context.guard(() =>
+            readEntries(context, parseFile(context, item, path), fileRows, options, form),
+          );
       });
     }
   },
 };
 
-function parseFile(context: ParseContext, item: ConfNode, name: string): ConfMap {
-  const { io } = context;
+function filesOf(context: ParseContext, item: ConfNode, name: string): string[] {
   const path = isAbsolute(name) ? name : join(dirname(item.file), name);
+  if (/[*?]/.test(dirname(name)) && context.io.stat(path) === undefined)
+    throw new ConfigError(
+      item,
+      `error reading declarations: only the file name of ${goQuote(name)} may have * or ?, so list each directory`,
+    );
+  let files: string[] | undefined;
+  try {
+    // A pattern may match the file that names it.
+    files = matchingFiles(context.io, path)?.filter((file) => file !== normalize(item.file));
+  } catch (error) {
+    const directory = context.io.stat(path) === undefined ? dirname(path) : path;
+    throw new ConfigError(item, `error reading declarations: ${fileErrorText(error, directory)}`);
+  }
+  if (files?.length === 0)
+    context.slips.push(
+      `No file of declarations matches ${path}: check the name; in a directory, only .conf and .json files are read`,
+    );
+  return files ?? [path];
+}
+
+function parseFile(context: ParseContext, item: ConfNode, path: string): ConfMap {
+  const { io } = context;
   try {
     const parsed = parseConfigFile(path, {
       readFile: (file) => io.readFile(file),

@@ -1,4 +1,4 @@
-import { ConfigError } from '../read/parse-context.ts';
+import { ConfigError, UnreadableValue } from '../read/parse-context.ts';
 import { parseWorkerCount, workerCountRule } from '../read/worker-count.ts';
 import type { Options } from '../types.ts';
 import type { OptionRow } from './option-row.ts';
@@ -16,6 +16,10 @@ export const ioWorkersRow: OptionRow<Options> = {
     shownBy: 'test/workers/io-workers.test.ts: io_workers',
   }),
   read(_context, node, options) {
+    if (typeof node.value === 'boolean') {
+      const advice = 'write 0 for no workers, a number up to 64, or "auto"';
+      throw new UnreadableValue(node, { oneOf: ['integer', { values: ['auto'] }] }, advice);
+    }
     const count = parseWorkerCount(typeof node.value === 'object' ? '' : String(node.value));
     if (count === undefined) throw new ConfigError(node, workerCountRule);
     options.ioWorkers = count;

@@ -3,6 +3,7 @@ import * as fs from 'node:fs';
 /** The real files and environment, for reading a configuration (options/options-io.ts). */
 export const nodeConfigFiles = {
   readFile: (path: string): Buffer => fs.readFileSync(path),
+  list: (path: string): string[] => fs.readdirSync(path),
   env: (name: string): string | undefined => process.env[name],
   stat(path: string): { isDirectory: boolean; mode: number } | undefined {
     try {

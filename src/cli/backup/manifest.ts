@@ -52,7 +52,11 @@ export async function checksums(folder: string): Promise<Record<string, string>>
 export async function syncPath(path: string): Promise<void> {
   if (process.platform === 'win32') return;
   const handle = await open(path, 'r');
-  await handle.sync().finally(() => handle.close());
+  try {
+    await handle.sync();
+  } finally {
+    await handle.close();
+  }
 }
 
 /** Also syncs all that it lists, because older backups are deleted next. */

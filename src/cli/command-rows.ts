@@ -25,6 +25,18 @@ export const commandRows = [
     doc: 'Report problems of a server or its cluster, and how to fix them',
   },
   {
+    name: 'can-stop',
+    synopsis: '<url>',
+    words: ['-c', '--wait', '--json'],
+    doc: 'Check that every stream and consumer keeps its majority if this server stops',
+  },
+  {
+    name: 'backup',
+    synopsis: '<command> <dir>',
+    words: ['create', 'verify', 'restore'],
+    doc: 'Back up the streams of all accounts, verify a backup, or restore it',
+  },
+  {
     name: 'declarations',
     synopsis: '<url>...',
     words: ['--json'],

@@ -138,6 +138,20 @@ test('links lead to files and headings that exist', () => {
   }
 });
 
+test('the index of the manual has every page, and long pages begin with their contents', () => {
+  const index = read('docs/README.md');
+  for (const name of readdirSync(join(__PROJECT_ROOT__, 'docs'))) {
+    if (!name.endsWith('.md') || name === 'README.md') continue;
+    assert.ok(index.includes(`](${name})`), `docs/README.md lacks ${name}`);
+    const page = read(`docs/${name}`);
+    // That page is generated.
+    if (page.length < 10_000 || name === 'OPTIONS.md') continue;
+    const [head = ''] = page.split(/^## /m);
+    for (const [, heading = ''] of page.matchAll(/^## (.*)$/gm))
+      assert.ok(head.includes(`](#${anchorOf(heading)})`), `${name}: the contents lack "${heading}"`);
+  }
+});
+
 test('the figures of the README are those of the page about performance', () => {
   const [, text = ''] = /^## Speed$([\s\S]*?)^## /m.exec(read('README.md')) ?? [];
   const figure = /\d+(\.\d+| MiB)?/g;
@@ -151,7 +165,7 @@ test('the figures of the README are those of the page about performance', () => 
 });
 
 /** Names that stand for others, and files that a build or a run makes. */
-const notInTheTree = /^(x\.test\.ts|greet\.test\.mjs|(dist|build|\.cache|bench\/results)\/.*)$/;
+const notInTheTree = /^(x\.test\.ts|session\.test\.mjs|(dist|build|\.cache|bench\/results)\/.*)$/;
 
 test('files and folders that the documents name exist', () => {
   for (const document of documents) {

@@ -52,6 +52,20 @@ groups:
         annotations:
           summary: "The server {{ $labels.server_name }} has no keys of an OIDC provider, and accepts no tokens from that provider"
           description: Check the provider, the network to it, and the oidc block.
+      - alert: NatsCertificateExpired
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="certificate_expired"})
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "A TLS certificate of {{ $labels.server_name }} has expired, so new connections fail"
+          description: Renew the certificate, and reload the server.
+      - alert: NatsReloadFailed
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="reload_failed"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The last reload of {{ $labels.server_name }} failed"
+          description: Read the reason in the log of that server, correct it, and reload again.
       - alert: NatsReplicasMissing
         expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="replicas_missing"})
         for: 1m

@@ -28,6 +28,7 @@ export const slowTests = [
   'replication/declared.test.ts',
   'replication/crossed.test.ts',
   'dashboard/loss-findings.test.ts',
+  'security/certificate-renewal.test.ts',
   'ocsp/other-servers.test.ts',
   'cluster/leaf-limits.test.ts',
   'replication/long-work.test.ts',

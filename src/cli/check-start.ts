@@ -1,16 +1,22 @@
 import { errorText } from '../base/error-text.ts';
+import { certificateTimes, expiryProblems } from '../options/read/certificate-times.ts';
 import type { Options } from '../options/types.ts';
 import { silentLogger } from '../platform/logger.ts';
 import { nodePlatform } from '../platform/node/node.ts';
 import { dryStart } from '../server/dry-start.ts';
 import { print } from './print.ts';
 
-/** `tnatsd -t`: says whether the server would start, and what it would complain of. Returns the exit code. */
-export async function checkStart(options: Options, valid: string): Promise<number> {
+/** `tnatsd -t`: says whether the server would start, and what it would complain of. `next` are the options of `--test_reload`. Returns the exit code. */
+export async function checkStart(options: Options, valid: string, next?: Options): Promise<number> {
+  const platform = nodePlatform();
+  const times = certificateTimes(next ?? options, (path) => platform.disk.readFileSync(path));
+  const expired = expiryProblems(times, platform.clock.nowMs());
+  for (const problem of expired) print(2, `tnatsd: ${problem}\n`);
+  if (expired.length > 0) return 1;
   const complain = (line: string): void => print(2, `tnatsd: warning: ${line}\n`);
   const logger = { ...silentLogger, warn: complain, error: complain };
   try {
-    await dryStart(options, nodePlatform(), logger);
+    await dryStart(options, platform, logger);
   } catch (error) {
     const { advice = '' } = error as { advice?: string };
     print(2, `tnatsd: ${errorText(error)}\n${advice === '' ? '' : `tnatsd: ${advice}\n`}`);

@@ -46,7 +46,13 @@ export type Outcome =
   /** `--signal` was given: `command[=pid]`. */
   | { readonly kind: 'signal'; readonly signal: string }
   /** `-t` of tnatsd, of a file that is in order: would the server start? `valid` is the line when it would. */
-  | { readonly kind: 'check'; readonly options: Options; readonly valid: string }
+  | {
+      readonly kind: 'check';
+      readonly options: Options;
+      /** Those of `--test_reload`. */
+      readonly next: Options | undefined;
+      readonly valid: string;
+    }
   | {
       readonly kind: 'run';
       readonly options: Options;
@@ -160,7 +166,8 @@ function check(flags: ParsedFlags, path: string, parts: ConfigureParts): Outcome
   const reloadable = nextPath && `${program}: configuration file ${nextPath} can be reloaded\n`;
   const valid = `${program}: configuration file ${path} is valid (${options.configDigest})\n${reloadable}`;
   if (program === 'nats-server') return { kind: 'exit', code: 0, stdout: '', stderr: valid };
-  return { kind: 'check', options: optionsOf(path), valid };
+  const next = nextPath === '' ? undefined : optionsOf(nextPath);
+  return { kind: 'check', options: optionsOf(path), next, valid };
 }
 
 function* readOptions(

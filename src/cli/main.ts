@@ -101,7 +101,7 @@ async function main(scriptPath: string | undefined, args: readonly string[]): Pr
   if (outcome.kind === 'run') return run(program, outcome);
   if (outcome.kind === 'check') {
     const { checkStart } = await import('./check-start.ts');
-    process.exit(await checkStart(outcome.options, outcome.valid));
+    process.exit(await checkStart(outcome.options, outcome.valid, outcome.next));
   }
   print(1, outcome.stdout);
   print(2, outcome.stderr);

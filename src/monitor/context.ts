@@ -12,6 +12,7 @@ import type { ServerCounters } from '../connection/connection-host.ts';
 import type { WorkerLoad } from '../connection/server-network.ts';
 import type { SystemLine } from '../events/system-line.ts';
 import type { JetStream } from '../jetstream/local/jetstream.ts';
+import type { CertificateTime } from '../options/read/certificate-times.ts';
 import type { Options, TlsOptions } from '../options/types.ts';
 import type { Clock, Scheduler, Timers } from '../platform/clock.ts';
 import type { Logger } from '../platform/logger.ts';
@@ -36,6 +37,8 @@ export interface MonitorContext {
   readonly tnatsdVersion: string;
   readonly startMs: number;
   readonly configLoadMs: number;
+  /** When the last reload failed; undefined: it succeeded, or there was none. */
+  readonly reloadFailedMs?: number | undefined;
   /** Requests per endpoint path; monitoring counts, the server keeps (a restart of the listener does not reset). */
   readonly httpRequests: Map<string, number>;
   readonly closedConnections: ClosedConnections;
@@ -69,7 +72,8 @@ export interface MonitorContext {
   isLameDuck?(): boolean;
   /** When the first certificate of a tls block expires; undefined when unknown. */
   certificateNotAfterMs(tls: TlsOptions): number | undefined;
-  certificateNotBeforeMs?(tls: TlsOptions): number | undefined;
+  /** Those that are loaded. Their files may hold newer ones. */
+  certificates?(): readonly CertificateTime[];
   /** Undefined while JetStream is off. */
   jetstream?(): JetStream | undefined;
   /** One entry for each I/O worker. */

@@ -11,6 +11,7 @@
 import { accountsPerPiece } from '../account/accounts.ts';
 import { shortOrPieces } from '../base/json-pieces.ts';
 import { buildAccountStat } from '../events/account-stat.ts';
+import { addConfiguration } from './configuration-metrics.ts';
 import type { MonitorContext } from './context.ts';
 import { buildHealthz } from './healthz.ts';
 import { addHttpApi } from './http-api-metrics.ts';
@@ -57,6 +58,7 @@ function* metricsPieces(context: MonitorContext): Generator<string> {
   addHttpApi(text, context.httpApiNumbers?.(), labels);
   addMqtt(text, context.mqttNumbers?.(), labels);
   addOidc(text, context.oidcStatus?.() ?? [], labels);
+  addConfiguration(text, context, labels);
   addProcess(text, context, labels);
   addThreads(text, context, labels);
   yield* text.pieces();

@@ -1,9 +1,7 @@
 /** What monitoring sees of a server: reads straight from it, so that a reload needs no call. */
 
-import { X509Certificate } from 'node:crypto';
 import type { Account } from '../account/account.ts';
 import type { OidcStatus } from '../auth/oidc/oidc-status.ts';
-import { textFileBytes } from '../base/text-file.ts';
 import { tnatsdVersion } from '../base/version.ts';
 import type { Gateways } from '../cluster/gateway/gateways.ts';
 import type { ClosedConnections } from '../connection/closed-connections.ts';
@@ -17,6 +15,7 @@ import type { HttpApiNumbers } from '../monitor/http-api-metrics.ts';
 import type { LeafNodeFacts } from '../monitor/leafz.ts';
 import type { MqttNumbers } from '../monitor/mqtt-metrics.ts';
 import type { RouteFacts } from '../monitor/routez.ts';
+import type { CertificateTime } from '../options/read/certificate-times.ts';
 import type { Options, TlsOptions } from '../options/types.ts';
 import type { Clock, Scheduler, Timers } from '../platform/clock.ts';
 import type { Logger } from '../platform/logger.ts';
@@ -24,6 +23,7 @@ import type { Platform } from '../platform/platform.ts';
 import type { ProcessStats } from '../platform/process-stats.ts';
 import type { CacheStats } from '../transport/ocsp/response-cache.ts';
 import type { ServerInfo } from '../wire/info.ts';
+import type { LoadedCertificates } from './listeners/loaded-certificates.ts';
 import type { ServerOcsp } from './listeners/server-ocsp.ts';
 import { hasSystemAccount } from './logins/account-rules.ts';
 import type { Server } from './server.ts';
@@ -32,6 +32,7 @@ export class ServerMonitorContext implements MonitorContext {
   private readonly server: Server;
   private readonly platform: Platform;
   private readonly ocsp: ServerOcsp;
+  private readonly loaded: LoadedCertificates;
   readonly clock: Clock;
   readonly timers: Timers;
   readonly scheduler: Scheduler;
@@ -42,8 +43,10 @@ export class ServerMonitorContext implements MonitorContext {
   readonly startMs: number;
   readonly httpRequests = new Map<string, number>();
   readonly closedConnections: ClosedConnections;
+  reloadFailedMs: number | undefined = undefined;
 
-  constructor(server: Server, platform: Platform, ocsp: ServerOcsp) {
+  constructor(server: Server, platform: Platform, ocsp: ServerOcsp, loaded: LoadedCertificates) {
+    this.loaded = loaded;
     this.server = server;
     this.ocsp = ocsp;
     this.platform = platform;
@@ -161,21 +164,12 @@ export class ServerMonitorContext implements MonitorContext {
   }
 
   certificateNotAfterMs(tls: TlsOptions): number | undefined {
-    return this.certificateTimeMs(tls, 'validTo');
+    const first = tls.certFile || tls.certificates[0]?.certFile;
+    return this.loaded.times.find(({ option, file }) => option === 'cert_file' && file === first)
+      ?.endMs;
   }
 
-  certificateNotBeforeMs(tls: TlsOptions): number | undefined {
-    return this.certificateTimeMs(tls, 'validFrom');
-  }
-
-  private certificateTimeMs(tls: TlsOptions, which: 'validFrom' | 'validTo'): number | undefined {
-    const file = tls.certFile || tls.certificates[0]?.certFile;
-    if (!file) return undefined;
-    try {
-      const certificate = new X509Certificate(textFileBytes(this.platform.disk.readFileSync(file)));
-      return Date.parse(certificate[which]);
-    } catch {
-      return undefined;
-    }
+  certificates(): readonly CertificateTime[] {
+    return this.loaded.times;
   }
 }

@@ -37,6 +37,7 @@ import { bindPorts } from './listeners/bind-ports.ts';
 import { warnOfDamagedAuthorities } from './listeners/damaged-authorities.ts';
 import { createDashboardSocket, startMonitoringLate } from './listeners/late-listeners.ts';
 import { listenErrorOf } from './listeners/listen-error.ts';
+import { LoadedCertificates } from './listeners/loaded-certificates.ts';
 import { ServerOcsp } from './listeners/server-ocsp.ts';
 import { StartGate } from './listeners/start-gate.ts';
 import { hasSystemAccount } from './logins/account-rules.ts';
@@ -70,6 +71,7 @@ export class ProgramServer {
   private readonly warnings: readonly string[];
   private readonly context: ServerMonitorContext;
   private readonly ocsp: ServerOcsp;
+  private readonly certificates: LoadedCertificates;
   private monitor: MonitorServer | undefined;
   private readonly gate = new StartGate();
   private reloading: Promise<void> = Promise.resolve();
@@ -84,7 +86,13 @@ export class ProgramServer {
     this.warnings = optionWarnings(parts.options);
     this.server = new Server(parts.options, parts);
     this.ocsp = this.createOcsp();
-    this.context = new ServerMonitorContext(this.server, parts.platform, this.ocsp);
+    this.certificates = new LoadedCertificates(parts.platform, parts.logger);
+    this.context = new ServerMonitorContext(
+      this.server,
+      parts.platform,
+      this.ocsp,
+      this.certificates,
+    );
   }
 
   private createOcsp(): ServerOcsp {
@@ -157,6 +165,7 @@ export class ProgramServer {
     const { logger, options, platform } = this.parts;
     await this.prepare();
     this.logFirstLines();
+    this.certificates.load(options);
     // First of all, so that one can watch how streams are recovered.
     await this.startMonitoring();
     await bindPorts(options, this.server.listeners);
@@ -314,7 +323,14 @@ export class ProgramServer {
   reload(): Promise<void> {
     // One after the other: each is compared with what the one before it left.
     const next = this.reloading.then(() => this.reloadNow());
-    this.reloading = next.catch(() => {});
+    this.reloading = next.then(
+      () => {
+        this.context.reloadFailedMs = undefined;
+      },
+      () => {
+        this.context.reloadFailedMs = this.parts.platform.clock.nowMs();
+      },
+    );
     return next;
   }
 
@@ -323,6 +339,7 @@ export class ProgramServer {
     const turns = reloadTurns(this.server);
     await turns.next();
     const options = await inTurns(turns, inPieces(this.parts.reread()));
+    const useCertificates = this.certificates.prepare(options);
     const ocsp = await this.ocsp.prepare(options);
     await turns.next();
     await reloadLate(this.server, options, {
@@ -338,6 +355,9 @@ export class ProgramServer {
         await this.removePorts(old);
         await this.writePorts();
       },
+    }).finally(() => {
+      // A reload can fail in a late step, when its options and certificates are in force already.
+      if (this.server.options === options) useCertificates();
     });
     warnOfDamagedAuthorities(options, platform.disk, logger);
     await this.ocsp.reload(ocsp);

@@ -13,6 +13,8 @@ export const findingKinds = {
   clock_wrong: { severity: 'critical', title: 'wrong clock' },
   server_unhealthy: { severity: 'critical', title: 'unhealthy' },
   oidc_no_keys: { severity: 'critical', title: 'no OIDC keys' },
+  certificate_expired: { severity: 'critical', title: 'certificate expired' },
+  reload_failed: { severity: 'warning', title: 'reload failed' },
   replicas_missing: { severity: 'warning', title: 'replicas missing' },
   power_failure: { severity: 'warning', title: 'power failure' },
   stream_quarantined: { severity: 'warning', title: 'in quarantine' },

@@ -15,7 +15,7 @@ export async function buildFindingsMetrics(inspection: Inspection): Promise<stri
   const text = new MetricsText();
   const server: Labels = [['server_id', inspection.context.info().server_id]];
   for (const [kind, { severity }] of Object.entries(findingKinds)) {
-    const own = findings.filter((one) => one.kind === kind);
+    const own = findings.filter((one) => countsAs(one, kind));
     const labels: Labels = [...server, ['kind', kind], ['severity', severity]];
     text.add('tnatsd_findings', 'gauge', 'Findings of this kind', own.length, labels);
     for (const { place, count } of byPlace(own.slice(0, seriesPerKindMax))) {
@@ -24,6 +24,11 @@ export async function buildFindingsMetrics(inspection: Inspection): Promise<stri
     }
   }
   return [...text.pieces()].join('');
+}
+
+/** An alert on `certificate_ends` must not end at the moment when the certificate expires. */
+function countsAs(one: Finding, kind: string): boolean {
+  return one.kind === kind || (one.kind === 'certificate_expired' && kind === 'certificate_ends');
 }
 
 /** Two series with the same labels would spoil the scrape. */

@@ -68,11 +68,11 @@ function ends(server: string, { kind, name, endMs }: EndFacts, nowMs: number): F
       ? `expires in ${spanText(endMs - nowMs)}`
       : `expired ${spanText(nowMs - endMs)} ago`;
   if (kind === 'certificate') {
-    const cause = `The TLS certificate of ${server} for ${name} ${when}.`;
+    const isOver = endMs <= nowMs;
     return finding(
-      'certificate_ends',
+      isOver ? 'certificate_expired' : 'certificate_ends',
       { server },
-      cause,
+      `The TLS certificate of ${server} for ${name} ${when}${isOver ? ', so new connections fail' : ''}.`,
       'Renew the certificate, and reload the server.',
     );
   }

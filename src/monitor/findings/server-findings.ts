@@ -66,6 +66,7 @@ export function* serverFindings(
     const remedy = 'Correct the clock that is wrong, for example with NTP; no restart is needed.';
     yield finding('clock_wrong', { server }, cause, remedy);
   }
+  if (facts.reloadFailedMs > 0) yield reloadFailed(server, facts.nowMs - facts.reloadFailedMs);
   yield* powerFailure(server, facts);
   for (const { account, stream } of facts.quarantined)
     yield streamQuarantined(server, account, stream);
@@ -98,6 +99,15 @@ function* unhealthy(server: string, facts: ServerFacts, lasting: Lasting): Gener
     { server },
     `The server ${server} fails its health check: ${first.text}${more}.`,
     'Read the log of the server. /healthz?details=true lists every reason.',
+  );
+}
+
+function reloadFailed(server: string, agoMs: number): Finding {
+  return finding(
+    'reload_failed',
+    { server },
+    `The last reload of ${server} failed ${spanText(agoMs)} ago, so changes of its configuration and certificates are not in force.`,
+    'Read the reason in the log of that server, correct it, and reload again. Until then, a restart may fail too.',
   );
 }
 

@@ -129,6 +129,7 @@ export const decodeServer = record<ServerFacts>({
   clockError: text,
   confirmsEarly: flag,
   possibleLosses: optional(record({ groups: amount, atMs: amount })),
+  reloadFailedMs: amount,
   quarantined: list(record({ account: text, stream: text })),
   errors: list(record({ text, isOfAsset: flag })),
   errorCount: amount,

@@ -154,6 +154,8 @@ export interface ServerFacts {
   confirmsEarly: boolean;
   /** The groups that it was elected to lead after all their members had lost power, and the last time that happened. */
   possibleLosses: { groups: number; atMs: number } | undefined;
+  /** When its last reload failed; 0: it did not. The error is left out, because it may quote a password. */
+  reloadFailedMs: number;
   quarantined: { account: string; stream: string }[];
   /** The first reasons for which /healthz fails. `isOfAsset`: of a stream or consumer. */
   errors: { text: string; isOfAsset: boolean }[];

@@ -20,13 +20,9 @@ export function endsOf(context: MonitorContext): EndFacts[] {
 }
 
 function* certificateEnds(context: MonitorContext): Generator<EndFacts> {
-  const { options } = context;
-  const { cluster, gateway, leafNode: leafnodes, websocket, mqtt } = options;
-  const blocks = { clients: options, cluster, gateway, leafnodes, websocket, mqtt };
-  for (const [name, { tls }] of Object.entries(blocks)) {
-    const endMs = tls && context.certificateNotAfterMs(tls);
-    const issuedMs = (tls && context.certificateNotBeforeMs?.(tls)) ?? 0;
-    if (endMs !== undefined) yield { kind: 'certificate', name, issuedMs, endMs };
+  for (const { block, option, issuedMs, endMs } of context.certificates?.() ?? []) {
+    const name = option === 'ca_file' ? `${block} (ca_file)` : block;
+    yield { kind: 'certificate', name, issuedMs, endMs };
   }
 }
 

@@ -45,6 +45,7 @@ export async function serverFacts(context: MonitorContext): Promise<ServerFacts>
     clockError: clockWatch?.isChecked === true ? (clockWatch.error ?? '') : '',
     confirmsEarly: confirmsEarly(js),
     possibleLosses: clusterOf(js)?.groups.early?.possibleLosses,
+    reloadFailedMs: context.reloadFailedMs ?? 0,
     quarantined,
     errors: errors
       .slice(0, listedMax)

@@ -1,0 +1,84 @@
+/** When the certificates of a configuration expire. A server reads this at its start and at each reload, as it does the certificates. */
+import { X509Certificate } from 'node:crypto';
+import { textFileBytes } from '../../base/text-file.ts';
+import type { Options, TlsOptions } from '../types.ts';
+import { pemBlocks } from './pem.ts';
+
+export interface CertificateTime {
+  /** The tls block: `clients`, `cluster`, `leafnodes remote 1` and so on. */
+  readonly block: string;
+  /** The option that names the file. Of a `ca_file`, the authority that expires last counts. */
+  readonly option: 'cert_file' | 'ca_file';
+  readonly file: string;
+  readonly issuedMs: number;
+  readonly endMs: number;
+}
+
+type ReadFile = (path: string) => Buffer;
+type Validity = Pick<CertificateTime, 'issuedMs' | 'endMs'>;
+
+/** A file that cannot be read is left out, because the code that loads it reports that. */
+export function certificateTimes(options: Options, readFile: ReadFile): CertificateTime[] {
+  const times: CertificateTime[] = [];
+  for (const [block, tls, checksPeers] of tlsBlocks(options)) {
+    if (tls === undefined) continue;
+    const files = new Set([tls, ...tls.certificates].map(({ certFile }) => certFile));
+    for (const file of files) {
+      const [own] = validitiesIn(file, readFile);
+      if (own !== undefined) times.push({ block, option: 'cert_file', file, ...own });
+    }
+    if (!checksPeers && !tls.verify && !tls.verifyOptional && !tls.map) continue;
+    const [last] = validitiesIn(tls.caFile, readFile).sort((a, b) => b.endMs - a.endMs);
+    if (last !== undefined) times.push({ block, option: 'ca_file', file: tls.caFile, ...last });
+  }
+  return times;
+}
+
+/** `checksPeers`: the block uses its `ca_file` also without `verify`. */
+type TlsBlock = [name: string, tls: TlsOptions | undefined, checksPeers: boolean];
+
+function* tlsBlocks(options: Options): Generator<TlsBlock> {
+  const { cluster, gateway, leafNode } = options;
+  yield ['clients', options.tls, false];
+  yield ['cluster', cluster.tls, true];
+  yield ['gateway', gateway.tls, true];
+  yield ['leafnodes', leafNode.tls, false];
+  yield ['websocket', options.websocket.tls, false];
+  yield ['mqtt', options.mqtt.tls, false];
+  yield ['http_api', options.httpApi.tls, false];
+  yield ['resolver_tls', options.resolverTls, true];
+  for (const { name, tls } of gateway.gateways) yield [`gateway ${name}`, tls, true];
+  for (const [index, { tls }] of leafNode.remotes.entries())
+    yield [`leafnodes remote ${index + 1}`, tls, true];
+}
+
+function validitiesIn(file: string, readFile: ReadFile): Validity[] {
+  if (file === '') return [];
+  try {
+    const blocks = pemBlocks(textFileBytes(readFile(file)).toString('latin1'));
+    return blocks.flatMap(({ type, der }) => (type === 'CERTIFICATE' ? validityOf(der) : []));
+  } catch {
+    return [];
+  }
+}
+
+function validityOf(der: Buffer): Validity[] {
+  try {
+    const { validFrom, validTo } = new X509Certificate(der);
+    return [{ issuedMs: Date.parse(validFrom), endMs: Date.parse(validTo) }];
+  } catch {
+    return [];
+  }
+}
+
+/** One sentence for each of them that has expired. */
+export function expiryProblems(times: readonly CertificateTime[], nowMs: number): string[] {
+  return times
+    .filter(({ endMs }) => endMs < nowMs)
+    .map(({ block, option, file, endMs }) => {
+      const when = new Date(endMs).toISOString().replace('.000', '');
+      return option === 'cert_file'
+        ? `tls: the certificate "${file}" for ${block} expired at ${when}, so new connections fail. Renew it`
+        : `tls: all authorities in the ca_file "${file}" for ${block} had expired by ${when}, so no peer is trusted. Add a valid one`;
+    });
+}

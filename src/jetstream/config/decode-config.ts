@@ -13,6 +13,9 @@ import type {
   SubjectTransformConfig,
 } from './stream-config.ts';
 
+/** Optional fields must be listed too, so that a field which is forgotten here fails the type check instead of being dropped. */
+type EveryField<Config> = { [Name in keyof Required<Config>]: Config[Name] };
+
 /** Of a decoded StreamConfig (config-shapes.ts), or any part of one. */
 export function streamConfigOf(value: GoStructValue | Partial<StreamConfig>): StreamConfig {
   const given = value as Partial<StreamConfig>;
@@ -58,10 +61,10 @@ export function streamConfigOf(value: GoStructValue | Partial<StreamConfig>): St
     persist_mode: given.persist_mode === 'async' ? 'async' : undefined,
     allow_batched: omitEmpty(given.allow_batched),
     metadata: given.metadata && omitEmpty(new Map(given.metadata)),
-  };
+  } satisfies EveryField<StreamConfig>;
 }
 
-function placementOf({ cluster, tags, preferred }: Placement): Placement {
+function placementOf({ cluster, tags, preferred }: Placement): EveryField<Placement> {
   return {
     cluster: omitEmpty(cluster),
     tags: omitEmpty(tags),
@@ -69,15 +72,18 @@ function placementOf({ cluster, tags, preferred }: Placement): Placement {
   };
 }
 
-function transformOf({ src, dest }: Partial<SubjectTransformConfig>): SubjectTransformConfig {
+function transformOf({
+  src,
+  dest,
+}: Partial<SubjectTransformConfig>): EveryField<SubjectTransformConfig> {
   return { src: src ?? '', dest: dest ?? '' };
 }
 
-function republishOf({ src, dest, headers_only }: Partial<RePublish>): RePublish {
+function republishOf({ src, dest, headers_only }: Partial<RePublish>): EveryField<RePublish> {
   return { src: omitEmpty(src), dest: dest ?? '', headers_only: omitEmpty(headers_only) };
 }
 
-function sourceOf(given: Partial<StreamSource>): StreamSource {
+function sourceOf(given: Partial<StreamSource>): EveryField<StreamSource> {
   const { external, consumer } = given;
   return {
     name: given.name ?? '',
@@ -133,5 +139,5 @@ export function consumerConfigOf(value: GoStructValue | Partial<ConsumerConfig>)
     priority_groups: omitEmpty(given.priority_groups),
     priority_policy: priority_policy === 'none' ? undefined : priority_policy,
     priority_timeout: omitEmpty(given.priority_timeout),
-  };
+  } satisfies EveryField<ConsumerConfig>;
 }

@@ -87,6 +87,34 @@ groups:
         annotations:
           summary: "A copy of {{ $labels.account }} > {{ $labels.stream_name }} is in the quarantine of {{ $labels.server_name }}"
           description: Run tnatsd store list on that server, and restore or delete the copy.
+      - alert: NatsDeclaredMissing
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="declared_missing"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.account }} > {{ $labels.stream_name }}{{ with $labels.consumer_name }} > {{ . }}{{ end }} is declared, but does not exist"
+          description: Fix the cause or the declaration, and reload.
+      - alert: NatsStreamDiscards
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="stream_discards"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.account }} > {{ $labels.stream_name }} has interest retention and no consumer, so it discards all messages"
+          description: Create its consumers, or change its retention to limits.
+      - alert: NatsMirrorAhead
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="mirror_ahead"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "A mirror or source is ahead of its origin {{ $labels.account }} > {{ $labels.stream_name }}, and skips messages"
+          description: If the origin was restored or created again, back up the copy, then delete it and create it again.
+      - alert: NatsMirrorLosesMessages
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="mirror_loses_messages"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.account }} > {{ $labels.stream_name }} has removed messages before a mirror or source copied them"
+          description: Raise the limits of the origin.
       - alert: NatsStreamRefuses
         expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="stream_refuses"})
         for: 1m
@@ -220,6 +248,13 @@ groups:
         annotations:
           summary: "{{ $labels.account }} > {{ $labels.stream_name }} > {{ $labels.consumer_name }} delivers nothing although a client is waiting"
           description: Check its flow control, rate limit and replay policy, and the pulls.
+      - alert: NatsConsumerFallsBehind
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="consumer_falls_behind"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The lag of {{ $labels.account }} > {{ $labels.stream_name }} > {{ $labels.consumer_name }} keeps growing"
+          description: Make its client faster, add workers, or raise max_ack_pending.
       - alert: NatsReplicaBehind
         expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="replica_behind"})
         for: 1m

@@ -29,6 +29,7 @@ export const slowTests = [
   'replication/crossed.test.ts',
   'dashboard/loss-findings.test.ts',
   'security/certificate-renewal.test.ts',
+  'dashboard/silent-losses.test.ts',
   'ocsp/other-servers.test.ts',
   'cluster/leaf-limits.test.ts',
   'replication/long-work.test.ts',

@@ -1,4 +1,4 @@
-/** What only tnatsd has, in /metrics: order per key, dead letters, strong reads, declared streams. Nothing where they are off. */
+/** What only tnatsd has, in /metrics: order per key, dead letters, strong reads, declared streams, lost messages. Nothing where they are off. */
 import type { Consumer } from '../jetstream/consumer/consumer.ts';
 import type { DeclaredStatus } from '../jetstream/context/declared-status.ts';
 import type { StrongReads } from '../jetstream/stream/direct/strong-reads.ts';
@@ -32,6 +32,24 @@ export function addStrongReads(
     counts.waiting,
     labels,
   );
+}
+
+const lossHelp = {
+  missed: [
+    'lost',
+    'Messages that limits of the stream removed before the consumer had finished them',
+  ],
+  givenUp: ['given_up', 'Messages that reached max_deliver'],
+  terminated: ['terminated', 'Messages that a client terminated'],
+} as const;
+
+/** Counted while this server is the leader. A counter appears with its first message. */
+export function addConsumerLosses(text: MetricsText, { marks }: Consumer, labels: Labels): void {
+  for (const kind of ['missed', 'givenUp', 'terminated'] as const) {
+    const [name, help] = lossHelp[kind];
+    const count = marks.totals[kind];
+    if (count > 0) text.add(`tnatsd_consumer_${name}_total`, 'counter', help, count, labels);
+  }
 }
 
 /** Only its leader has them. */

@@ -13,7 +13,12 @@ import type { Stream } from '../jetstream/local/stream.ts';
 import { clusterOf } from '../jetstream/meta/cluster-of.ts';
 import type { StreamSourceInfo } from '../jetstream/sourcing/source-info.ts';
 import type { MonitorContext } from './context.ts';
-import { addConsumerFeatures, addDeclared, addStrongReads } from './feature-metrics.ts';
+import {
+  addConsumerFeatures,
+  addConsumerLosses,
+  addDeclared,
+  addStrongReads,
+} from './feature-metrics.ts';
 import { accountStats, jetStreamTotals } from './jetstream-numbers.ts';
 import type { Labels, MetricsText } from './metrics-text.ts';
 
@@ -149,6 +154,7 @@ function* addAccount(
       ];
       addConsumer(add, consumer.info(), own);
       addConsumerFeatures(text, consumer, own);
+      addConsumerLosses(text, consumer, own);
       if (consumer.replica !== undefined) addDiffers(add, 'consumer', consumer.replica, own);
       if (room.consumers % perPiece === 0) yield '';
     }

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { noteWork, startStallWatch } from './stall-watch.ts';
+import { noteWork, startStallWatch, warmUpMs } from './stall-watch.ts';
 
 /** A loop whose one timer fires when the test ends a turn. */
-function watched() {
-  const now = { ms: 0, cpuMs: 0 };
+function watched(ageMs = warmUpMs) {
+  const now = { ms: -ageMs, cpuMs: 0 };
   const timer = { dueMs: 0, fire() {} };
   const log: string[] = [];
   const watch = startStallWatch({
@@ -27,6 +27,8 @@ function watched() {
     now.ms = Math.max(now.ms, timer.dueMs);
     timer.fire();
   };
+  now.ms = 0;
+  timer.fire();
   return { watch, log, work, endTurn, now, timer };
 }
 
@@ -54,6 +56,16 @@ test('a process that did not get the processor has no stall', () => {
   work('a', 60_000, 5);
   endTurn();
   assert.equal(watch.count, 0);
+});
+
+test('the start of a server is no stall, however long it takes', () => {
+  const { watch, log, work, endTurn } = watched(0);
+  work('loading', 15_000);
+  endTurn();
+  assert.deepEqual([watch.count, watch.lastReported, log], [0, undefined, []]);
+  work('purging', 2000);
+  endTurn();
+  assert.equal(watch.lastReported?.work, 'purging');
 });
 
 test('an idle server wakes up once a second', () => {

@@ -15,6 +15,8 @@ const stallMs = { counted: 50, logged: 500, reported: 1000 } as const;
 const everyMs = { busy: 20, idle: 1000 } as const;
 const idleAfterMs = 200;
 const logEveryMs = 10_000;
+/** For so long after its start a server loads and compiles code, and joins its cluster. That is no stall. */
+export const warmUpMs = 10_000;
 
 export interface Stall {
   /** When it ended, by the wall clock. */
@@ -61,6 +63,7 @@ class StallWatch implements Stalls {
   totalMs = 0;
   lastReported: Stall | undefined;
   private readonly parts: StallWatchParts;
+  private readonly warmFromMs: number;
   private timer: Timer | undefined;
   private dueMs = 0;
   private cpuMs = 0;
@@ -72,6 +75,7 @@ class StallWatch implements Stalls {
 
   constructor(parts: StallWatchParts) {
     this.parts = parts;
+    this.warmFromMs = parts.clock.monotonicMs() + warmUpMs;
     this.arm(parts.clock.monotonicMs(), parts.cpuMs());
   }
 
@@ -107,7 +111,7 @@ class StallWatch implements Stalls {
     const cpuMs = this.parts.cpuMs();
     this.switchTo(background, nowMs);
     const ms = Math.round(Math.min(nowMs - this.dueMs, cpuMs - this.cpuMs));
-    if (ms >= stallMs.counted) this.onStall(ms, nowMs);
+    if (ms >= stallMs.counted && this.dueMs >= this.warmFromMs) this.onStall(ms, nowMs);
     if (activity.reads !== this.reads) this.busyUntilMs = nowMs + idleAfterMs;
     this.reads = activity.reads;
     this.arm(nowMs, cpuMs);

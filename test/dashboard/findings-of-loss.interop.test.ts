@@ -1,12 +1,14 @@
 /**
  * More findings in Chromium, as in findings.interop.test.ts: messages that are refused, lost or given up, a quarantine, a
- * wrong clock, a stall, damaged files and missing replicas.
+ * growing lag, an expired certificate, a wrong clock, a stall, damaged files and missing replicas.
  */
 import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { warmUpMs } from '../../src/platform/stall-watch.ts';
 import { temporaryFolder } from '../conformance/spawned-server.ts';
+import { makeCertificate } from '../ocsp/authority.ts';
 import { isWell, on, open, seesAll } from './watched-cluster.ts';
 
 test('three servers that lose data or redundancy', async (t) => {
@@ -71,6 +73,67 @@ test('three servers that lose data or redundancy', async (t) => {
     },
   );
 
+  await t.test('messages that are discarded or not copied, and a lag that grows', async () => {
+    await stream('UNHEARD', { retention: 'interest' });
+    await a.store('UNHEARD.x');
+    await tab.sees(/A > UNHEARD has interest retention and no consumer, .* Create its consumers/);
+    await stream('ORIGIN', { max_msgs: 1 });
+    for (let i = 0; i < 3; i++) await a.store('ORIGIN.x');
+    const mirror = (name: string, start: number) =>
+      stream(name, { subjects: [], mirror: { name: 'ORIGIN', opt_start_seq: start } });
+    await mirror('LATE', 1);
+    await tab.sees(/A > LATE has missed 2 messages that its origin A > ORIGIN removed/);
+    await mirror('AHEAD', 9);
+    await tab.sees(/A > AHEAD is ahead of its origin A > ORIGIN, which ends at sequence 3,/);
+    await stream('BUSY', on('n1'));
+    await consumer('BUSY', 'slow', { ack_policy: 'none' });
+    await cluster.until('a growing lag', async () => {
+      await Promise.all(Array.from({ length: 15 }, () => a.store('BUSY.x')));
+      await a.fetch('BUSY', 'slow');
+      await cluster.sleep(500);
+      return (await tab.text()).includes('A > BUSY > slow is slower than its publishers');
+    });
+    for (const name of ['UNHEARD', 'LATE', 'AHEAD', 'ORIGIN', 'BUSY'])
+      await a.api(`STREAM.DELETE.${name}`);
+    await isWell(tab);
+  });
+
+  await t.test(
+    'an expired certificate, a failed reload and a missing declared stream',
+    async () => {
+      const folder = temporaryFolder(t);
+      const [cert, key] = [join(folder, 'cert.pem'), join(folder, 'key.pem')];
+      const issue = (leftMs: number): void => {
+        const times = { notBeforeMs: Date.now() - 7_200_000, notAfterMs: Date.now() + leftMs };
+        const { certPem, keyPem } = makeCertificate({ name: 'n3', ...times });
+        writeFileSync(cert, certPem);
+        writeFileSync(key, keyPem);
+      };
+      issue(-3_600_000);
+      await stream('FIRST');
+      const { config } = n3;
+      const declared = 'jetstream { streams: [{ name: SECOND, subjects: ["FIRST.x"] }] }';
+      await n3.stop();
+      n3.config = `${config.replace('jetstream: enabled', declared)}
+      tls { cert_file: "${cert}", key_file: "${key}" }, allow_non_tls: true`;
+      await n3.start();
+      rmSync(key);
+      await n3.reload();
+      await seesAll(tab, [
+        /Unhealthy .* The TLS certificate of n3 for clients expired .* new connections fail\. Renew/,
+        /The last reload of n3 failed .* Read the reason/,
+        /The declared stream A > SECOND could not be created: subjects overlap/,
+      ]);
+      await a.api('STREAM.DELETE.FIRST');
+      issue(90 * 86_400_000);
+      await n3.reload();
+      await isWell(tab);
+      await a.api('STREAM.DELETE.SECOND');
+      // The next test restarts n3 with it.
+      n3.config = config;
+    },
+  );
+
   await t.test('a server whose clock is two hours ahead', async () => {
     const clock = join(temporaryFolder(t), 'clock.cjs');
     writeFileSync(clock, 'const { now } = Date; Date.now = () => now() + 2 * 3600e3;');
@@ -97,6 +160,7 @@ test('three servers that lose data or redundancy', async (t) => {
     await isWell(tab);
     // A stall is a finding for as long as stalled_after, and on a busy machine surveys are up to ten seconds apart.
     await setStalledAfter('1m');
+    await cluster.sleep(warmUpMs);
     n3.target!.signal('SIGWINCH');
     const warning = /\[WRN\] The server served no client for \d{4} ms/;
     await cluster.until('a warning', () => n3.log.some((line) => warning.test(line)));

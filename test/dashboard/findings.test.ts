@@ -46,9 +46,10 @@ test('a healthy busy cluster has no finding for ten minutes', async () => {
   client.subscribe('to.work', ({ reply }) => reply && client.publish(reply, '+ACK'));
   const pull = (name: string, batch: number, to = 'to.work') =>
     client.publish(`$JS.API.CONSUMER.MSG.NEXT.${name}`, { batch, expires: 1e9 }, {}, to);
+  for (let i = 0; i < 400; i++) client.publish(`s.${i % 2}`);
   const endMs = cluster.time.nowMs() + 600_000;
   for (let beat = 0; cluster.time.nowMs() < endMs; beat++) {
-    // The two slow ones fall behind all the time, and get further all the time.
+    // The two slow ones are far behind all the time, and are just as fast as the publisher.
     pull('S.full', 2);
     pull('S.ordered', 2);
     pull('S.retries', 6, 'to.retries');
@@ -58,7 +59,7 @@ test('a healthy busy cluster has no finding for ten minutes', async () => {
     if (beat % 100 === 70) await client.api('CONSUMER.LEADER.STEPDOWN.S.full');
     if (beat % 100 === 90) await addStream(client, `NEW${beat}`);
     await cluster.sleep(beatMs - 10);
-    for (let i = 0; i < 3; i++) client.publish(`s.${i % 2}`);
+    for (let i = 0; i < 2; i++) client.publish(`s.${i}`);
     await cluster.sleep(beat % 10);
     assert.deepEqual(await causesOn(cluster), [], `beat ${beat}`);
   }

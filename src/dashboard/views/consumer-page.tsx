@@ -96,6 +96,7 @@ function progressOf(row: ConsumerRow) {
     Unacked: count(row.unacked),
     'Oldest unacked': oldestOf(row),
     Redelivered: count(row.redelivered),
+    'Given up': (row.givenUpTotal ?? 0) > 0 && count(row.givenUpTotal),
     'Ack floor': count(row.ackFloor),
     'Delivered up to': count(row.deliveredSequence),
     'Waiting pulls': leads && !isPush && count(row.waiting),

@@ -47,9 +47,7 @@ export class ConsumerEvents {
   }
 
   exceeded(sequence: number, deliveries: number): void {
-    const { marks, nowMs } = this.consumer;
-    marks.givenUp.count++;
-    marks.givenUp.lastMs = nowMs;
+    this.consumer.marks.onGivenUp(this.consumer.nowMs);
     this.notify('MAX_DELIVERIES', 'max_deliver', () => ({
       ...this.names(),
       stream_seq: sequence,
@@ -62,6 +60,7 @@ export class ConsumerEvents {
   }
 
   terminated(of: Delivered, reason: string): void {
+    this.consumer.marks.totals.terminated++;
     this.notify('MSG_TERMINATED', 'terminated', () => ({
       ...this.names(),
       ...sequences(of),

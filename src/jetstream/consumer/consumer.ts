@@ -24,6 +24,7 @@ import { ConsumerEvents } from './consumer-events.ts';
 import type { ConsumerInfo } from './consumer-info.ts';
 import { consumerInfo } from './consumer-info.ts';
 import { resetConsumer } from './consumer-reset.ts';
+import { noteCopierStart } from './copier-start.ts';
 import { ConsumerLeader } from './leader/consumer-leader.ts';
 import { LocalCommitLog } from './local-commit-log.ts';
 import { PendingCount } from './pending-count.ts';
@@ -233,9 +234,7 @@ export class Consumer implements ConsumerContext {
   }
 
   private noteMissed(count: number): void {
-    if (!this.isLeader) return;
-    this.marks.missed.count += count;
-    this.marks.missed.lastMs = this.nowMs;
+    if (this.isLeader) this.marks.onMissed(count, this.nowMs);
   }
 
   // ---- the control plane ----
@@ -245,6 +244,7 @@ export class Consumer implements ConsumerContext {
     this.marks.requestedStart = this.config.opt_start_seq ?? 0n;
     this.state.start(position.sequence);
     this.skipList.startAt(position);
+    noteCopierStart(this);
   }
 
   changed(): void {

@@ -7,7 +7,7 @@ import { mapConcurrently } from '../../base/concurrently.ts';
 import { backoffMs } from '../../platform/backoff.ts';
 import { Waits } from '../../platform/waits.ts';
 import type { AccountContext } from '../context/account-context.ts';
-import type { DeclaredStatus } from '../context/declared-status.ts';
+import type { DeclaredOutcome, DeclaredStatus } from '../context/declared-status.ts';
 import type { JetStreamHost } from '../context/jetstream-host.ts';
 import { ApiRequests } from './api-requests.ts';
 import { type Declaration, failureText, inStages, labelOf } from './declaration.ts';
@@ -77,6 +77,15 @@ export class DeclaredAssets implements DeclaredStatus {
   get missing(): string | undefined {
     const first = [...this.invalid, ...this.unsettled].find(([one]) => !this.found.has(one));
     return first && failureText(first[0], first[1] || 'not requested yet');
+  }
+
+  *outcomes(): Generator<DeclaredOutcome> {
+    for (const one of this.all) {
+      const { account, stream, consumer } = one;
+      const error = this.invalid.get(one) ?? this.unsettled.get(one);
+      if (this.found.has(one)) yield { account, stream, consumer, error: '' };
+      else if (error) yield { account, stream, consumer, error };
+    }
   }
 
   /** For a single server. Afterwards `missing` says what has failed. */

@@ -11,6 +11,7 @@ import type { BatchPlace, NewMsg } from '../../store/stream-store.ts';
 import { isClosedDestination } from '../../subject/reserved-destination.ts';
 import { isValidPublishSubject } from '../../subject/validate.ts';
 import { type Candidate, emptyPayload } from './candidate.ts';
+import { DiscardStreak } from './discard-streak.ts';
 import type { HeaderScan } from './header-scan.ts';
 import { headers } from './header-scan.ts';
 import type { Place } from './ingest-clock.ts';
@@ -77,6 +78,7 @@ const expiryMax = 0xffff_ffff;
 const scheduleHalves = { hi: 0, lo: 0 };
 
 export class Stager {
+  readonly discards = new DiscardStreak();
   readonly msg = new StagedMsg();
   private readonly ingest: IngestView;
   private readonly read = new StoredMsg();
@@ -98,16 +100,18 @@ export class Stager {
   /** Nobody listens: the sequence is used, nothing is stored. */
   skip(c: Candidate, place: Place): void {
     const { ingest, msg } = this;
-    const { store, replica } = ingest.stream;
+    const { store, replica, host } = ingest.stream;
     if (replica !== undefined) {
       // The other members need its id, its rollup and its place in a batch all the same.
       this.stage(c, place);
       store.stageRemove(store.stagedLastSequence, 'ack');
+      this.discards.note(store.stagedLastSequence, host.clock.nowMs());
       return;
     }
     ingest.clock.stamp(place, msg);
     const sequence = place.sequence > 0 ? place.sequence : store.stagedLastSequence + 1;
     store.stageSkip(sequence, msg.timeHi, msg.timeLo);
+    this.discards.note(sequence, host.clock.nowMs());
     ingest.responses.skips = true;
     this.finish(c, sequence, 0);
   }

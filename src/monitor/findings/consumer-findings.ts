@@ -24,11 +24,14 @@ type Diagnosis = [kind: FindingKind, cause: string, remedy: string];
 
 /** A message that has come so often is a finding also while others get through. */
 const deliveriesMax = 5;
+/** A lag must have grown for so many times `stalled_after`, and by so many messages. */
+const growthMin = { rises: 5, messages: 100 } as const;
 
 export function consumerFinding(one: ConsumerCase): Finding | undefined {
   const { account, stream, name: consumer, lag, unacked, deadLetters } = one.facts;
   if (!lag && unacked === 0 && deadLetters === undefined) return undefined;
-  const diagnosis = deadLettersWait(one) ?? (hasStalled(one) ? whyStalled(one) : heldUp(one));
+  const diagnosis =
+    deadLettersWait(one) ?? (hasStalled(one) ? whyStalled(one) : (heldUp(one) ?? fallsBehind(one)));
   if (diagnosis === undefined) return undefined;
   const [kind, cause, remedy] = diagnosis;
   const place = { account, stream, consumer };
@@ -81,6 +84,19 @@ function heldUp(one: ConsumerCase): Diagnosis | undefined {
     if ((isSent && hasLasted) || (isOldest && isFailing)) return keyBlocks(blocking);
   }
   return isFailing ? redelivers(one.facts) : undefined;
+}
+
+function fallsBehind({ facts, nowMs, stalledAfterMs }: ConsumerCase): Diagnosis | undefined {
+  const { growth, lag = 0, stream } = facts;
+  if (growth === undefined || stream.startsWith('$MQTT_')) return undefined;
+  const { rises, sinceMs, fromLag } = growth;
+  if (rises < growthMin.rises || lag - fromLag < growthMin.messages) return undefined;
+  if (nowMs - sinceMs < growthMin.rises * stalledAfterMs) return undefined;
+  return [
+    'consumer_falls_behind',
+    `is slower than its publishers: its lag has grown from ${digits(fromLag)} to ${counted(lag, 'message')} in ${spanText(nowMs - sinceMs)}`,
+    'Make its client faster, add workers, or raise max_ack_pending.',
+  ];
 }
 
 function oldestText({ oldest, ackFloor }: ConsumerFacts): string {

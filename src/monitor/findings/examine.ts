@@ -16,10 +16,17 @@ import {
   replicasBehind,
   upstreamsBehind,
 } from './copy-findings.ts';
+import { declaredMissing } from './declared-findings.ts';
 import { type Finding, type FindingKind, findingKinds } from './finding.ts';
 import type { Lasting } from './lasting.ts';
 import { nearEnds, nearLimits } from './limit-findings.ts';
-import { consumerLosses, streamDamaged, streamLosses } from './loss-findings.ts';
+import {
+  consumerLosses,
+  copierLosses,
+  streamDamaged,
+  streamDiscards,
+  streamLosses,
+} from './loss-findings.ts';
 import { stalledAfterMs } from './progress.ts';
 import { reportMissing, routeMissing, serverFindings } from './server-findings.ts';
 
@@ -78,6 +85,7 @@ function* ofServers({ survey, lasting, stalledAfterMs: afterMs }: Examined): Gen
   }
   for (const [name, facts] of survey.serverFacts)
     yield* serverFindings(name, facts, lasting, afterMs);
+  yield* declaredMissing(survey.serverFacts, lasting);
   yield* nearLimits(survey.serverFacts);
   yield* nearEnds(survey.serverFacts);
 }
@@ -107,6 +115,8 @@ function* ofStream(from: Examined, row: StreamRow): Generator<Finding> {
   if (down !== undefined) yield down;
   else if (row.leads) {
     yield* streamLosses(row, lasting, from.stalledAfterMs);
+    yield* streamDiscards(row, from.stalledAfterMs);
+    yield* copierLosses(row, from.stalledAfterMs);
     yield* replicasBehind(row, place, lasting, isLeaving);
     yield* upstreamsBehind(row, lasting);
   }

@@ -1,6 +1,7 @@
 /** Messages that are lost, refused or given up, and data that has fewer good copies than it should. */
 import { lostMarkName } from '../../jetstream/stream/damage-mark.ts';
 import { refusalTexts } from '../../jetstream/stream/publish-errors.ts';
+import type { Streak } from '../survey/facts.ts';
 import type { ConsumerRow, StreamRow } from '../survey/rows.ts';
 import { type Finding, finding, type Place } from './finding.ts';
 import type { Lasting } from './lasting.ts';
@@ -10,6 +11,8 @@ import { assetText, counted, digits, spanText } from './wording.ts';
 const rememberedFactor = 10;
 /** So many messages in a row are more than a few bad ones. */
 const givenUpMin = 5;
+/** The same with acknowledged messages in between. */
+const givenUpAmongOthersMin = 10;
 
 const isRecent = (atMs: number, nowMs: number, stalledAfterMs: number): boolean =>
   nowMs - atMs < rememberedFactor * stalledAfterMs;
@@ -71,7 +74,7 @@ export function* streamLosses(
 
 /** Of a leader. */
 export function* consumerLosses(row: ConsumerRow, stalledAfterMs: number): Generator<Finding> {
-  const { account, stream, name: consumer, missed, givenUp, reportedMs } = row;
+  const { account, stream, name: consumer, missed, reportedMs } = row;
   const place = { account, stream, consumer };
   // A watcher wants the newest messages, and the queue of an absent device has its limit on purpose.
   if (!row.isDurable || stream.startsWith('$MQTT_')) return;
@@ -83,12 +86,67 @@ export function* consumerLosses(row: ConsumerRow, stalledAfterMs: number): Gener
       'Make its client faster, raise the limits of the stream, or set discard: new on the stream.',
     );
   }
-  if (givenUp === undefined || givenUp.count < givenUpMin) return;
-  if (!isRecent(givenUp.lastMs, reportedMs, stalledAfterMs)) return;
+  const how = howGivenUp(row, stalledAfterMs);
+  if (how === undefined) return;
   yield finding(
     'consumer_gives_up',
     place,
-    `The ${assetText(place)} has given up on its last ${counted(givenUp.count, 'message')} at max_deliver, and none was acknowledged.`,
+    `The ${assetText(place)} has given up on ${how}.`,
     'Fix the client that fails on these messages, or increase ack_wait.',
   );
+}
+
+function howGivenUp(row: ConsumerRow, stalledAfterMs: number): string | undefined {
+  const { givenUp, givenUpShare: share, reportedMs } = row;
+  const reaches = ({ count, lastMs }: Streak, min: number): boolean =>
+    count >= min && isRecent(lastMs, reportedMs, stalledAfterMs);
+  if (givenUp !== undefined && reaches(givenUp, givenUpMin))
+    return `its last ${counted(givenUp.count, 'message')} at max_deliver, and none was acknowledged`;
+  if (share === undefined || !reaches(share, givenUpAmongOthersMin)) return undefined;
+  const percent = Math.round((share.count * 100) / Math.max(share.count, share.among));
+  return `${digits(share.count)} of ${counted(share.among, 'message')} (${percent} %) at max_deliver, the last one ${spanText(reportedMs - share.lastMs)} ago`;
+}
+
+/** Of a leader. */
+export function* streamDiscards(row: StreamRow, stalledAfterMs: number): Generator<Finding> {
+  const { account, name: stream, discarded, reportedMs } = row;
+  // MQTT stores a message before it knows whether a session needs it.
+  if (discarded === undefined || stream.startsWith('$MQTT_')) return;
+  if (!isRecent(discarded.lastMs, reportedMs, stalledAfterMs)) return;
+  yield finding(
+    'stream_discards',
+    { account, stream },
+    `The ${assetText({ account, stream })} has interest retention and no consumer, so it has discarded its last ${counted(discarded.count, 'message')}.`,
+    'Create its consumers, without an inactive_threshold that removes them, or change its retention to limits.',
+  );
+}
+
+/** Of the leader of an origin. The copy may be in another cluster, so the place is the origin. */
+export function* copierLosses(row: StreamRow, stalledAfterMs: number): Generator<Finding> {
+  const { lastSequence, reportedMs } = row;
+  const place = { account: row.account, stream: row.name };
+  const origin = `its origin ${row.account} > ${row.name}`;
+  for (const { account, stream, startSequence, aheadMs, missed } of row.copiers) {
+    const copy = stream === '' ? 'A mirror or source' : `The ${assetText({ account, stream })}`;
+    if (aheadMs > 0 && isRecent(aheadMs, reportedMs, stalledAfterMs)) {
+      const how =
+        startSequence > lastSequence + 1
+          ? `is ahead of ${origin}, which ends at sequence ${digits(lastSequence)}, and copies no message before`
+          : `was ahead of ${origin}, and has skipped messages before`;
+      yield finding(
+        'mirror_ahead',
+        place,
+        `${copy} ${how} sequence ${digits(startSequence)}.`,
+        'If the origin was restored or created again, back up the copy, then delete it and create it again.',
+      );
+    }
+    if (missed !== undefined && isRecent(missed.lastMs, reportedMs, stalledAfterMs)) {
+      yield finding(
+        'mirror_loses_messages',
+        place,
+        `${copy} has missed ${counted(missed.count, 'message')} that ${origin} removed before they were copied.`,
+        'Raise the limits of the origin, so that it keeps messages for as long as the copy may be slow or disconnected.',
+      );
+    }
+  }
 }

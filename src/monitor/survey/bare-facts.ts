@@ -46,6 +46,8 @@ export function bareStream(account: string, name: string, anyConfig: object): St
     replicas: amountOf(config.num_replicas),
     isDamaged: false,
     refused: undefined,
+    discarded: undefined,
+    copiers: [],
   };
 }
 
@@ -89,6 +91,9 @@ export function bareConsumer(
     stalledAfterMs: stalledAfterOf(config.metadata),
     missed: undefined,
     givenUp: undefined,
+    givenUpShare: undefined,
+    givenUpTotal: undefined,
+    growth: undefined,
     deadLetters: undefined,
   };
 }

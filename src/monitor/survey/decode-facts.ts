@@ -82,6 +82,10 @@ export const decodeStream = record<StreamFacts>({
   replicas: amount,
   isDamaged: flag,
   refused: optional(record({ count: amount, firstMs: amount, lastMs: amount, error: text })),
+  discarded: streak,
+  copiers: list(
+    record({ account: text, stream: text, startSequence: amount, aheadMs: amount, missed: streak }),
+  ),
 });
 
 export const decodeConsumer = record<ConsumerFacts>({
@@ -116,6 +120,9 @@ export const decodeConsumer = record<ConsumerFacts>({
   stalledAfterMs: amount,
   missed: streak,
   givenUp: streak,
+  givenUpShare: optional(record({ count: amount, among: amount, lastMs: amount })),
+  givenUpTotal: knownAmount,
+  growth: optional(record({ rises: amount, sinceMs: amount, fromLag: amount })),
   deadLetters: optional(record({ waiting: amount, sequence: amount, error: text })),
 });
 
@@ -130,6 +137,7 @@ export const decodeServer = record<ServerFacts>({
   confirmsEarly: flag,
   possibleLosses: optional(record({ groups: amount, atMs: amount })),
   reloadFailedMs: amount,
+  missingDeclared: list(record({ account: text, stream: text, consumer: text, error: text })),
   quarantined: list(record({ account: text, stream: text })),
   errors: list(record({ text, isOfAsset: flag })),
   errorCount: amount,

@@ -47,6 +47,19 @@ export interface Streak {
   lastMs: number;
 }
 
+/** A mirror or a stream with sources, as its origin sees it. */
+export interface CopierFacts {
+  /** Both are empty if it has not named itself. */
+  account: string;
+  stream: string;
+  /** The first sequence that it has asked for. */
+  startSequence: number;
+  /** When that was last seen to lie beyond the end of the origin. */
+  aheadMs: number;
+  /** Messages that the origin removed before it got them. */
+  missed: Streak | undefined;
+}
+
 export interface StreamFacts extends AssetFacts {
   subjects: string[];
   storage: string;
@@ -66,6 +79,10 @@ export interface StreamFacts extends AssetFacts {
   isDamaged: boolean;
   /** Publishes in a row for which it had no room. */
   refused: (Streak & { firstMs: number; error: string }) | undefined;
+  /** Messages in a row that an interest stream has discarded. Only while it has no consumer at all. */
+  discarded: Streak | undefined;
+  /** Only those that do not get all of its messages. */
+  copiers: CopierFacts[];
 }
 
 export interface ConsumerFacts extends AssetFacts {
@@ -109,6 +126,12 @@ export interface ConsumerFacts extends AssetFacts {
   missed: Streak | undefined;
   /** Messages that have reached max_deliver since the last acknowledgement. */
   givenUp: Streak | undefined;
+  /** The same with acknowledgements in between. `among`: all messages that were finished meanwhile. */
+  givenUpShare: (Streak & { among: number }) | undefined;
+  /** All that this leader has seen reach max_deliver. */
+  givenUpTotal: number | undefined;
+  /** Its lag was higher at each of so many samples, which are `stalled_after` or more apart. */
+  growth: { rises: number; sinceMs: number; fromLag: number } | undefined;
   deadLetters: { waiting: number; sequence: number; error: string } | undefined;
 }
 
@@ -130,6 +153,15 @@ export interface EndFacts {
   /** 0: unknown. */
   issuedMs: number;
   endMs: number;
+}
+
+export interface MissingDeclared {
+  account: string;
+  stream: string;
+  /** Empty: the stream is missing. */
+  consumer: string;
+  /** Why it could not be created. Empty: it was there, and was deleted. */
+  error: string;
 }
 
 export interface SlowClient {
@@ -156,6 +188,7 @@ export interface ServerFacts {
   possibleLosses: { groups: number; atMs: number } | undefined;
   /** When its last reload failed; 0: it did not. The error is left out, because it may quote a password. */
   reloadFailedMs: number;
+  missingDeclared: MissingDeclared[];
   quarantined: { account: string; stream: string }[];
   /** The first reasons for which /healthz fails. `isOfAsset`: of a stream or consumer. */
   errors: { text: string; isOfAsset: boolean }[];

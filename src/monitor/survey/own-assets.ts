@@ -17,6 +17,7 @@ import {
   type StreamFacts,
   type UpstreamFacts,
 } from './facts.ts';
+import { copiersOf } from './own-copiers.ts';
 
 export function streamFacts(stream: Stream): StreamFacts {
   const { account, name, config, replica } = stream;
@@ -37,7 +38,19 @@ export function streamFacts(stream: Stream): StreamFacts {
     replica?.isDamaged ?? (stream.hasLostMessages || stream.damage.some(isOfMessages));
   const refused = stream.ingest.refusals.current;
   facts.refused = refused && { ...refused };
+  facts.discarded = discardedOf(stream, state.lastSequence);
+  facts.copiers = copiersOf(stream);
   return facts;
+}
+
+/** With consumers, to discard what none of their filters matches is the purpose of an interest stream. */
+function discardedOf(stream: Stream, lastSequence: number): StreamFacts['discarded'] {
+  const { account, name, config, consumers, ingest } = stream;
+  const { discards } = ingest.stager;
+  if (config.retention !== 'interest' || !discards.reaches(lastSequence)) return undefined;
+  const [assigned] = clusterOf(account.js)?.meta.applied.consumers(account.name, name) ?? [];
+  if (assigned !== undefined || consumers.all.size > 0) return undefined;
+  return { count: discards.count, lastMs: discards.lastMs };
 }
 
 function upstreamsOf({ mirror, sources }: Stream): UpstreamFacts[] {
@@ -82,12 +95,26 @@ export function consumerFacts(consumer: Consumer): ConsumerFacts {
   facts.lastDeliveredMs = marks.lastDeliveredMs;
   facts.lastAckedMs = marks.lastAckedMs;
   facts.oldest = oldestOf(consumer);
-  if (marks.missed.count > 0) facts.missed = { ...marks.missed };
-  if (marks.givenUp.count > 0) facts.givenUp = { ...marks.givenUp };
+  if (leader !== undefined) facts.growth = growthOf(consumer);
+  addLosses(facts, consumer);
   const pulledMs = leader?.pull?.lastRequestMs;
   if (pulledMs !== undefined) facts.pulledAgoMs = consumer.steadyMs - pulledMs;
   if (leader !== undefined) addLeader(facts, leader, state.pending.unsent);
   return facts;
+}
+
+function addLosses(facts: ConsumerFacts, { marks }: Consumer): void {
+  if (marks.missed.count > 0) facts.missed = { ...marks.missed };
+  if (marks.givenUp.count > 0) facts.givenUp = { ...marks.givenUp };
+  const { count, among, lastMs } = marks.givenUpShare;
+  if (count > 0) facts.givenUpShare = { count, among, lastMs };
+  facts.givenUpTotal = marks.totals.givenUp;
+}
+
+function growthOf({ marks, count, state }: Consumer): ConsumerFacts['growth'] {
+  const { rises, sinceMs, fromLag, previousLag } = marks.lagTrend;
+  const grows = rises > 0 && count.reported + state.pending.unsent > previousLag;
+  return grows ? { rises, sinceMs, fromLag } : undefined;
 }
 
 /** A message is held only behind an earlier one that was sent, or is about to be. */

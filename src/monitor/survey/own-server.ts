@@ -8,6 +8,7 @@ import { buildHealthz, healthzOptions } from '../healthz.ts';
 import { confirmsEarly } from '../jetstream-numbers.ts';
 import { Query } from '../query.ts';
 import { listedMax, type ServerFacts, type SlowClient } from './facts.ts';
+import { missingDeclared } from './own-declared.ts';
 import { endsOf } from './own-ends.ts';
 import { limitsOf } from './own-limits.ts';
 import { quarantinedStreams } from './own-quarantine.ts';
@@ -46,6 +47,7 @@ export async function serverFacts(context: MonitorContext): Promise<ServerFacts>
     confirmsEarly: confirmsEarly(js),
     possibleLosses: clusterOf(js)?.groups.early?.possibleLosses,
     reloadFailedMs: context.reloadFailedMs ?? 0,
+    missingDeclared: missingDeclared(js),
     quarantined,
     errors: errors
       .slice(0, listedMax)

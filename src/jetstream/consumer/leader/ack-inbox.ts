@@ -137,11 +137,13 @@ export class AckInbox {
     if (this.isHeld(sequence)) return false;
     if (mode === '' && consumer.settings.sampling > 0) this.sample();
     const { maxAckPending } = consumer.settings;
-    const wasFull = maxAckPending > 0 && state.pending.count >= maxAckPending;
+    const pendingBefore = state.pending.count;
+    const wasFull = maxAckPending > 0 && pendingBefore >= maxAckPending;
     if (state.policy === 'explicit') this.leader.log.ack(sequence, reply);
     else this.leader.log.ackAll(sequence, subject.delivery, reply);
     consumer.marks.lastAckedMs = consumer.nowMs;
     consumer.marks.givenUp.count = 0;
+    consumer.marks.givenUpShare.finishedSince += pendingBefore - state.pending.count;
     if (wasFull) this.leader.signal();
     return true;
   }

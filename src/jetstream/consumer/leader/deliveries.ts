@@ -64,6 +64,7 @@ export class Deliveries {
       order?.onReleased(sequence, delivery);
     } else this.enter(sequence, deliveries, nowMs);
     consumer.marks.lastDeliveredMs = nowMs;
+    this.followLag(nowMs);
     consumer.changed();
     if (state.policy !== 'none') this.leader.ackWait.onDelivered(sequence);
     else if (consumer.retention.active) this.leader.log.ackByDelivery(sequence);
@@ -81,6 +82,14 @@ export class Deliveries {
       consumer.count.value--;
       finder.passed(sequence);
     }
+  }
+
+  private followLag(nowMs: number): void {
+    const { account, count, marks, state } = this.consumer;
+    const lag = count.reported + state.pending.unsent;
+    if (lag <= 0) marks.lagTrend.clear();
+    else if (nowMs >= marks.lagTrend.dueMs)
+      marks.lagTrend.sample(lag, nowMs, Number(account.js.host.options.stalledAfterNs) / 1e6);
   }
 
   private setReply(deliveries: number, delivery: number): void {

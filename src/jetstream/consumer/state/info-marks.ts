@@ -1,4 +1,6 @@
 /** What the info of a consumer tells beyond its delivery state. None of it is stored. */
+import { GivenUpShare } from './given-up-share.ts';
+import { LagTrend } from './lag-trend.ts';
 
 export class InfoMarks {
   /** Sequences are numbers here; a start beyond them is told as it was asked for. */
@@ -12,12 +14,33 @@ export class InfoMarks {
   readonly missed = { count: 0, lastMs: 0 };
   /** The same of messages that have reached max_deliver since the last acknowledgement. */
   readonly givenUp = { count: 0, lastMs: 0 };
+  readonly givenUpShare = new GivenUpShare();
+  readonly lagTrend = new LagTrend();
+  /** For metrics. A reset of the consumer does not clear them. */
+  readonly totals = { missed: 0, givenUp: 0, terminated: 0 };
+  /** Of the consumer of a mirror or source: when its start was last seen to lie beyond the end of the stream. */
+  aheadMs = 0;
+
+  onMissed(count: number, nowMs: number): void {
+    this.missed.count += count;
+    this.missed.lastMs = nowMs;
+    this.totals.missed += count;
+  }
+
+  onGivenUp(nowMs: number): void {
+    this.givenUp.count++;
+    this.givenUp.lastMs = nowMs;
+    this.givenUpShare.onGivenUp(nowMs);
+    this.totals.givenUp++;
+  }
 
   /** The consumer begins anew. */
   onReset(): void {
     this.groupFloor = 0;
     this.missed.count = 0;
     this.givenUp.count = 0;
+    this.givenUpShare.count = 0;
+    this.lagTrend.clear();
     this.lastDeliveredMs = 0;
     this.lastAckedMs = 0;
   }

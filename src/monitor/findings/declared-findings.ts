@@ -1,0 +1,33 @@
+/** Declared streams and consumers that do not exist. */
+import type { MissingDeclared, ServerFacts } from '../survey/facts.ts';
+import { type Finding, finding, type Place } from './finding.ts';
+import type { Lasting } from './lasting.ts';
+import { assetText } from './wording.ts';
+
+/** Several servers declare the same: the first counts. While a cluster forms or reloads, one is missing for moments. */
+export function declaredMissing(
+  servers: ReadonlyMap<string, ServerFacts>,
+  lasting: Lasting,
+): Iterable<Finding> {
+  const found = new Map<string, Finding>();
+  for (const { missingDeclared } of servers.values()) {
+    for (const one of missingDeclared) {
+      const key = `declared ${assetText(placeOf(one))}`;
+      if (!found.has(key) && lasting.hasSettled(key)) found.set(key, missing(one));
+    }
+  }
+  return found.values();
+}
+
+function placeOf({ account, stream, consumer }: MissingDeclared): Place {
+  return { account, stream, consumer: consumer || undefined };
+}
+
+function missing(one: MissingDeclared): Finding {
+  const place = placeOf(one);
+  const [how, remedy] =
+    one.error === ''
+      ? ['was deleted', 'Reload the server to create it again, or remove the declaration.']
+      : [`could not be created: ${one.error}`, 'Fix the cause or the declaration, and reload.'];
+  return finding('declared_missing', place, `The declared ${assetText(place)} ${how}.`, remedy);
+}

@@ -1,6 +1,8 @@
 /** The health with the first findings, on top of every view if something is wrong; and in the title and icon of the tab. */
+
 import { useEffect } from 'preact/hooks';
 import type { Findings } from '../../monitor/dashboard/documents.ts';
+import { longestDelayMs } from '../../monitor/dashboard/longest-delay.ts';
 import { count, duration, millis, time, visible } from '../format.ts';
 import { linkTo } from '../state/route.ts';
 import { useShared } from '../state/shared.ts';
@@ -92,7 +94,7 @@ function* recentEvents(
 ): Generator<string> {
   const recent = samples.slice(-recentSeconds);
   const slow = recent.reduce((sum, sample) => sum + sample.slowConsumers, 0);
-  const delayMs = Math.max(...recent.map((sample) => sample.loopDelayMs));
+  const delayMs = longestDelayMs(recent, startMs);
   if (slow > 0 && !hasSlow) yield `Slow consumers in the last minute: ${count(slow)}`;
   if (delayMs > loopDelayMsMax)
     yield `The event loop was blocked for ${millis(delayMs)} in the last minute`;

@@ -110,6 +110,7 @@ test('streams, consumers and buckets are there when the first client connects, a
     'tnatsd_consumer_dead_letters_waiting 0',
     'tnatsd_consumer_order_held 1',
     'tnatsd_consumer_order_stalled 1',
+    'tnatsd_consumer_terminated_total 1',
     'tnatsd_declared_assets differs 0',
     'tnatsd_declared_assets missing 0',
     'tnatsd_declared_assets present 6',

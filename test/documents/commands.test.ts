@@ -124,7 +124,7 @@ const ways: [RegExp, (reader: Reader, words: string[], comment: string) => Promi
     // runbooks.interop.test.ts runs these two: they need a registry.
     [/^npm pack --pack-destination ~$/, () => {}],
     [
-      /^npm install --save-dev ~\/tnatsd-(\S+)\.tgz @nats-io\/transport-node$/,
+      /^npm install --save-dev ~\/tnatsd-(\S+)\.tgz @nats-io\/transport-node @nats-io\/kv$/,
       (_, [named]) => assert.equal(named, version),
     ],
     // They would change the machine, or need a registry. test/release uses the same files.

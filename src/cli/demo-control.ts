@@ -75,7 +75,9 @@ async function readArguments(request: IncomingMessage): Promise<unknown> {
   }
   try {
     // `trim` also removes a byte order mark.
-    return JSON.parse(body.toString().trim() || '{}');
+    return JSON.parse(body.toString().trim() || '{}', (key, value: unknown) =>
+      key === 'count' && value === 'Infinity' ? Number.POSITIVE_INFINITY : value,
+    );
   } catch (error) {
     throw new TypeError(`the body is not JSON: ${errorText(error)}`);
   }

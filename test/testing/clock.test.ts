@@ -146,6 +146,24 @@ test('one jump expires and redelivers more than one piece of work holds', async 
   assert.equal((await jsm.streams.info('S')).state.messages, 0);
 });
 
+test('drained waits for a mirror that has not connected yet', async (t) => {
+  const copy = { name: 'COPY', mirror: { name: 'S' }, consumers: [{ durableName: 'c' }] };
+  const nats = await serverFor(t, {
+    jetstream: { streams: [{ name: 'S', subjects: ['s'] }, copy] },
+  });
+  const { js } = await clientFor(t, nats.url);
+  let count = 0;
+  await (await js.consumers.get('COPY', 'c')).consume({
+    callback(msg) {
+      count++;
+      msg.ack();
+    },
+  });
+  await js.publish('s');
+  await nats.drained('COPY', 'c', patient);
+  assert.equal(count, 1);
+});
+
 test('a client that never stops publishing does not hold the clock', async (t) => {
   const nats = await serverFor(t);
   const { nc } = await clientFor(t, nats.url);

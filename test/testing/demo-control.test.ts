@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { test } from 'node:test';
@@ -9,8 +11,11 @@ import { clientFor, patient } from './setup.ts';
 const demo = [join(__PROJECT_ROOT__, 'bin/tnatsd.cjs'), 'demo'];
 
 test('a cluster is controlled over HTTP, only with the secret, until standard input closes', async (t) => {
+  const TMPDIR = mkdtempSync(join(tmpdir(), 'tnatsd-control-'));
+  t.after(() => rmSync(TMPDIR, { recursive: true, force: true }));
   const child = spawn(process.execPath, [...demo, '--control'], {
     stdio: ['pipe', 'pipe', 'inherit'],
+    env: { ...process.env, TMPDIR },
   });
   t.after(() => child.kill());
   const [line] = await once(createInterface(child.stdout), 'line');
@@ -55,8 +60,15 @@ test('a cluster is controlled over HTTP, only with the secret, until standard in
   for (const url of urls)
     assert.deepEqual(await (await clientFor(t, url)).jsm.streams.names().next(), []);
   assert.ok(Date.parse((await post('clock/now')).now) < Date.now() + 60_000);
+  // Its input ends during a reset, which has begun when the later call is answered.
+  post('reset').catch(() => {});
+  await post('loseReplies', { subject: 'x', count: 'Infinity' });
   child.stdin.end();
   assert.deepEqual(await once(child, 'exit'), [0, null]);
+  assert.deepEqual(
+    readdirSync(TMPDIR).filter((name) => name.startsWith('tnatsd-test-')),
+    [],
+  );
 });
 
 test('flags that do not go together are refused', () => {

@@ -89,6 +89,29 @@ test('leaders step down, and one that is killed is replaced before the clock mov
   assert.equal(await publishAt(await cluster.leaderOf('ORDERS')), 2);
 });
 
+test('with one server killed, a mirror and a worker go on, leaders step down, and a stream without a majority does not hold the clock', async (t) => {
+  const { cluster, publishAt } = await ordersFor(t);
+  const victim = await cluster.leaderOf('ORDERS');
+  const survivor = cluster.servers.find((server) => server !== victim)!;
+  const { js, jsm } = await clientFor(t, survivor.url);
+  await jsm.streams.add({ name: 'COPY', mirror: { name: 'ORDERS' }, num_replicas: 3 });
+  for (const name of ['A', 'B', 'C']) await jsm.streams.add({ name, num_replicas: 2 });
+  await jsm.consumers.add('COPY', { durable_name: 'reader', ack_policy: AckPolicy.Explicit });
+  const reader = await js.consumers.get('COPY', 'reader');
+  const reading = await reader.consume({ expires: 1000, callback: (msg) => msg.ack() });
+  await cluster.drained('COPY', 'reader', patient);
+
+  await victim.kill();
+  await cluster.ready();
+  const old = await cluster.leaderOf('COPY', 'reader');
+  assert.notEqual(await cluster.stepDown('COPY', 'reader'), old);
+  await publishAt(survivor);
+  await cluster.clock.advance('1s', patient);
+  assert.equal((await jsm.streams.info('COPY')).state.messages, 2);
+  await cluster.drained('COPY', 'reader', { timeout: '1m' });
+  reading.stop();
+});
+
 for (const silent of [false, true]) {
   test(`a leader that is isolated ${silent ? 'silently' : 'openly'} keeps its clients, stores nothing, and comes back`, async (t) => {
     const { cluster, publishAt } = await ordersFor(t);

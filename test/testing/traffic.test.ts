@@ -76,7 +76,7 @@ test('a lost acknowledgement brings the message again, and drained waits for it'
 test('only the chosen replies are lost, and a request without responders is not one of them', async (t) => {
   const nats = await serverFor(t, {});
   const { nc } = await clientFor(t, nats.url);
-  const lost = nats.loseReplies('ask.*', { count: 2, ...patient });
+  const losses = ['ask.*', 'ask.>'].map((subject) => nats.loseReplies(subject, patient));
   await assert.rejects(nc.request('ask.nobody', '', { ...patient }), /no responders/);
   nc.subscribe('ask.me', { callback: (_error, msg) => void msg.respond(msg.data) });
   const replies = nc.subscribe('back', { max: 1 });
@@ -84,10 +84,17 @@ test('only the chosen replies are lost, and a request without responders is not 
     nc.publish('ask.me', text, { reply: 'back' });
     for (const _ of [1, 2]) await nc.flush();
   }
-  await lost.done;
+  for (const { done } of losses) await done;
   for await (const reply of replies) assert.equal(reply.string(), '3');
   assert.throws(() => nats.loseReplies('$JS.API.DIRECT.GET.>'), /cannot lose/);
   assert.throws(() => nats.loseReplies('a', { count: 0 }), /the count must be/);
+});
+
+test('a wait ends when the server is closed', async (t) => {
+  const nats = await serverFor(t, {});
+  const waiting = assert.rejects(nats.subscribed('never', patient), /when the servers were closed/);
+  await nats.close();
+  await waiting;
 });
 
 test('the controls tell accounts and clients apart', async (t) => {

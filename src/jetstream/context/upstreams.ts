@@ -6,20 +6,28 @@ import type { StreamSource } from '../config/stream-config.ts';
 
 /** A mirror or a source (sourcing/upstream.ts). */
 interface Upstream {
-  readonly rules: { readonly source: StreamSource };
+  readonly rules: { readonly kind: string; readonly source: StreamSource };
   readonly stream: Named;
+  readonly isOpen: boolean;
+  readonly error: object | undefined;
+  readonly consumerName: string;
+  /** Gives up its consumer, and asks for a new one. */
+  retry(): void;
   /** Asks for its consumer now. */
   hurry(): void;
 }
 
-/** The account is only compared. */
 interface Named {
   readonly name: string;
-  readonly account: object;
+  readonly account: { readonly name: string };
 }
 
 export class Upstreams {
   private readonly byName = new Map<string, Set<Upstream>>();
+
+  get all(): Upstream[] {
+    return [...this.byName.values()].flatMap((known) => [...known]);
+  }
 
   add(upstream: Upstream): void {
     const { name } = upstream.rules.source;

@@ -148,6 +148,11 @@ export class Upstream {
     return this.state === 'open';
   }
 
+  /** The consumer at the origin, while the link is open. */
+  get consumerName(): string {
+    return this.consumer;
+  }
+
   start(): void {
     this.stream.account.js.upstreams.add(this);
     const { external, name } = this.rules.source;

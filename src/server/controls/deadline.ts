@@ -11,13 +11,17 @@ export const electionMs = 20_000;
 const lookEveryMs = 2;
 const clock = new NodeClock();
 
+/** Makes the deadline of one call. `what` is the call, as the test has written it. */
+export type StartDeadline = (what: string, timeout: unknown, usualMs?: number) => Deadline;
+
 export class Deadline {
   private readonly what: string;
   private readonly limitMs: number;
   private readonly beganMs = clock.monotonicMs();
+  private readonly isClosed: () => boolean;
 
-  /** `what` is the call, as the test has written it. */
-  constructor(what: string, timeout: unknown, usualMs = defaultMs) {
+  constructor(isClosed: () => boolean, what: string, timeout: unknown, usualMs = defaultMs) {
+    this.isClosed = isClosed;
     this.what = what;
     this.limitMs = durationMs('the timeout', timeout ?? usualMs);
   }
@@ -26,8 +30,10 @@ export class Deadline {
     return clock.monotonicMs() - this.beganMs;
   }
 
-  /** Throws if the time is over. */
+  /** Throws if the time is over, or the servers are closed. */
   check(seen: string): void {
+    if (this.isClosed())
+      throw new Error(`${this.what} was still waiting when the servers were closed`);
     if (this.elapsedMs > this.limitMs)
       throw new Error(`${this.what} timed out after ${this.limitMs / 1000} s: ${seen}`);
   }

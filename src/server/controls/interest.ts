@@ -20,7 +20,7 @@ export function missingInterest(
     const all = places.flatMap(({ account }) =>
       account.sublist.reverseMatch('>').filter(isOfClient),
     );
-    return `no client has subscribed. Clients have these subscriptions: ${listOf(all.map((sub) => textOf(sub.subject)))}`;
+    return `no client has a subscription that covers it. Clients have these subscriptions: ${listOf(all.map((sub) => textOf(sub.subject)))}`;
   }
   const isFromThere = ({ role, owner }: Subscription): boolean =>
     role === roles.remote && (owner as Connection).link?.remoteName === found.server.serverName;

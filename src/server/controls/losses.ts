@@ -3,13 +3,14 @@ import type { Account } from '../../account/account.ts';
 import { ackVerbOf, ackVerbs } from '../../jetstream/consumer/leader/ack-verb.ts';
 import { matchesSubject } from '../../subject/match.ts';
 import { wireSubject } from '../../subject/tokens.ts';
-import { Deadline } from './deadline.ts';
+import type { StartDeadline } from './deadline.ts';
 import { textOf } from './recorder.ts';
 import type { Loss } from './test-api.ts';
 import type { Sighting, Traffic, TrafficRule } from './traffic.ts';
 
 export interface LossParts {
   readonly traffic: Traffic;
+  readonly deadline: StartDeadline;
   readonly isWanted: (account: Account) => boolean;
   readonly count: number;
   readonly timeoutMs: number | undefined;
@@ -60,10 +61,11 @@ export function loseReplies(parts: LossParts, pattern: string): Loss {
       // A retry may have the same reply subject.
       if (requests.get(key) === true) requests.delete(key);
       const subject = msg.subject();
-      if (chosen === parts.count || requests.has(key)) return;
+      if (chosen === parts.count || requests.has(key) || sighting.isChosen) return;
       if (!matchesSubject(pattern, subject) || readsOfStreams.test(subject)) return;
       if (requests.size === rememberedMax) requests.delete(requests.keys().next().value!);
       requests.set(key, false);
+      sighting.isChosen = true;
       chosen++;
     },
     onUnheard(sighting) {
@@ -93,11 +95,13 @@ interface Progress {
 }
 
 function startLoss(
-  { traffic, count, timeoutMs }: LossParts,
+  { traffic, deadline, count, timeoutMs }: LossParts,
   rule: TrafficRule,
   progress: Progress,
 ): Loss {
   let done: Promise<void> | undefined;
+  const isDone = (): boolean =>
+    progress.lost() >= count || (count === Number.POSITIVE_INFINITY && !traffic.rules.has(rule));
   traffic.rules.add(rule);
   return {
     get count() {
@@ -105,8 +109,8 @@ function startLoss(
     },
     // It is made when it is read, so that a test that does not wait for it has no timer and no unhandled rejection.
     get done() {
-      done ??= new Deadline(`${progress.call}.done`, timeoutMs).until(() =>
-        progress.lost() >= count ? undefined : progress.seen(),
+      done ??= deadline(`${progress.call}.done`, timeoutMs).until(() =>
+        isDone() ? undefined : progress.seen(),
       );
       return done;
     },

@@ -12,6 +12,7 @@ export class Member {
   /** These two are of the latest run. */
   embedded!: NatsServer;
   run!: ServerRun;
+  isClosed = false;
   private readonly options: CreateServerOptions;
   private readonly shared: SharedParts;
   private ports: RunParts['ports'];
@@ -36,6 +37,7 @@ export class Member {
   /** Also the first start. */
   restart(): Promise<void> {
     return this.change(async () => {
+      this.isClosed = false;
       await this.stopNow();
       await this.start();
     });
@@ -60,6 +62,7 @@ export class Member {
   /** Stops the server, and removes its store unless the test has named the directory. */
   close(): Promise<void> {
     return this.change(async () => {
+      this.isClosed = true;
       await this.stopNow();
       if (this.store !== undefined) removeTempDirectory(this.store);
       this.store = undefined;
@@ -89,7 +92,7 @@ export class Member {
     const options = { ...this.options, host, port, ...store, logger: this.loggerOf(run) };
     this.embedded = await NatsServer['createWith'](options, run);
     this.run = run;
-    this.ports = this.embedded.ports;
+    this.ports = { ...this.embedded.ports, leafNode: this.server.options.leafNode.port };
     this.isUp = true;
   }
 

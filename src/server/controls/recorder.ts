@@ -2,7 +2,7 @@
 import type { Account } from '../../account/account.ts';
 import { matchesSubject } from '../../subject/match.ts';
 import { checkCount, checkOptions } from './arguments.ts';
-import { Deadline, listOf } from './deadline.ts';
+import { listOf, type StartDeadline } from './deadline.ts';
 import type { RecordedMessage, Recorder } from './test-api.ts';
 import type { Sighting, Traffic, TrafficRule } from './traffic.ts';
 
@@ -14,7 +14,7 @@ const othersMax = 100;
 export const textOf = (wire: string): string => Buffer.from(wire, 'latin1').toString();
 
 export function startRecorder(
-  traffic: Traffic,
+  { traffic, deadline }: { traffic: Traffic; deadline: StartDeadline },
   pattern: string,
   isWanted: (account: Account) => boolean,
 ): Recorder {
@@ -52,7 +52,7 @@ export function startRecorder(
     async waitFor(count, options = {}) {
       checkCount(count);
       const { timeout } = checkOptions(options, 'timeout');
-      await new Deadline(`${call}.waitFor(${count})`, timeout).until(() =>
+      await deadline(`${call}.waitFor(${count})`, timeout).until(() =>
         recorded().length >= count
           ? undefined
           : `it has ${messages.length} of them. Other subjects that clients have published on: ${listOf(others)}`,

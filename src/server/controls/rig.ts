@@ -4,7 +4,7 @@ import type { CreateServerOptions } from '../embed/create-server-options.ts';
 import { missingInCluster } from '../jetstream/cluster-readiness.ts';
 import { wrongArgument } from './arguments.ts';
 import { ClockOffset } from './clock-offset.ts';
-import { Deadline, listOf } from './deadline.ts';
+import { Deadline, listOf, type StartDeadline } from './deadline.ts';
 import { Member } from './member.ts';
 import { Partitions } from './partitions.ts';
 import { Traffic } from './traffic.ts';
@@ -16,6 +16,10 @@ export class Rig {
   readonly traffic = new Traffic();
   readonly partitions: Partitions;
   readonly members: readonly Member[];
+  readonly deadline: StartDeadline = (...args) =>
+    new Deadline(() => this.members.every(({ isClosed }) => isClosed), ...args);
+  /** A close must not fall between the steps of a reset. */
+  private resetting: Promise<void> = Promise.resolve();
 
   /** A single server has no `routePorts`. */
   constructor(options: readonly CreateServerOptions[], routePorts: readonly number[]) {
@@ -48,22 +52,33 @@ export class Rig {
       for (const member of this.members) await member.restart();
       await this.ready();
     } catch (error) {
-      await this.close();
+      await this.closeMembers();
       throw error;
     }
   }
 
   ready(): Promise<void> {
-    return new Deadline('the test cluster is not ready: it', readyMsMax).until(() => this.missing);
+    return this.deadline('ready()', readyMsMax).until(() => this.missing);
   }
 
   async close(): Promise<void> {
+    await this.resetting;
+    await this.closeMembers();
+  }
+
+  private async closeMembers(): Promise<void> {
     await Promise.all(this.members.map((member) => member.close()));
   }
 
   /** Replaces the servers with empty ones on the same ports. */
-  async reset(): Promise<void> {
-    await this.close();
+  reset(): Promise<void> {
+    const done = this.resetting.then(() => this.resetNow());
+    this.resetting = done.catch(() => {});
+    return done;
+  }
+
+  private async resetNow(): Promise<void> {
+    await this.closeMembers();
     this.partitions.heal();
     this.traffic.rules.clear();
     this.offset.ms = 0;

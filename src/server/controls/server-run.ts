@@ -23,7 +23,7 @@ export interface RunParts {
   readonly traffic: Traffic;
   readonly dialRule: DialRule;
   /** Those of the run before. */
-  readonly ports: ServerPorts | undefined;
+  readonly ports: (ServerPorts & { leafNode: number }) | undefined;
   readonly temporaryStore: () => string;
 }
 
@@ -84,7 +84,7 @@ export class ServerRun implements ServerControls {
     options.port = kept(options.port, ports?.nats);
     options.httpPort = kept(options.httpPort, ports?.monitoring);
     options.httpsPort = kept(options.httpsPort, ports?.monitoring);
-    for (const name of ['websocket', 'mqtt', 'httpApi'] as const)
+    for (const name of ['websocket', 'mqtt', 'httpApi', 'leafNode'] as const)
       options[name].port = kept(options[name].port, ports?.[name]);
   }
 

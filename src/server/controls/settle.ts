@@ -2,10 +2,12 @@
  * Waits until the servers of a test have finished what is under way: nothing is scheduled or on its way to the disk, and a round
  * trip to all other servers and all clients has brought nothing new.
  */
+
 import { type Connection, connectionKinds } from '../../connection/connection.ts';
 import { nodeScheduler, nodeTimers } from '../../platform/node/node-timers.ts';
 import { sleep, within } from '../../platform/waits.ts';
-import type { Deadline } from './deadline.ts';
+import { reconnectCopies } from './copies.ts';
+import { electionMs } from './deadline.ts';
 import type { Rig } from './rig.ts';
 
 /** This is how long it waits for a client that does not answer, and for clients that never stop publishing. */
@@ -13,18 +15,33 @@ const clientsMs = 1000;
 
 export class Settler {
   private readonly rig: Rig;
-  private readonly deadline: Deadline;
+  private readonly call: string;
+  private readonly timeout: unknown;
   /** They are not waited for a second time. */
   private readonly silent = new Set<Connection>();
 
-  constructor(rig: Rig, deadline: Deadline) {
+  constructor(rig: Rig, call: string, timeout: unknown) {
     this.rig = rig;
-    this.deadline = deadline;
+    this.call = call;
+    this.timeout = timeout;
+  }
+
+  /** Whoever really waits also waits for the elections after a crash, and for mirrors and sources to connect. So does this. */
+  async recover(): Promise<void> {
+    const { rig } = this;
+    const deadline = rig.deadline(this.call, this.timeout, electionMs);
+    const hasMajority = (): boolean => rig.connected.length > rig.members.length / 2;
+    const missing = (): string | undefined =>
+      hasMajority() ? (rig.missing ?? reconnectCopies(rig)) : undefined;
+    do {
+      await deadline.until(missing);
+      await this.settle();
+    } while (missing() !== undefined);
   }
 
   async settle(): Promise<void> {
-    const { rig, deadline } = this;
-    const endMs = deadline.elapsedMs + clientsMs;
+    const { rig } = this;
+    const deadline = rig.deadline(this.call, this.timeout);
     let { published } = rig.traffic;
     for (;;) {
       const before = this.activity;
@@ -32,7 +49,7 @@ export class Settler {
       await this.roundTrips();
       await nextTurn();
       if (this.activity === before && !this.isBusy) return;
-      if (deadline.elapsedMs < endMs) published = rig.traffic.published;
+      if (deadline.elapsedMs < clientsMs) published = rig.traffic.published;
       else if (rig.traffic.published > published) return;
       else deadline.check('the servers are still at work. Give a longer timeout');
     }

@@ -1,7 +1,7 @@
 /** Moves the wall clock of JetStream, and has the servers do what has become due. */
 import { wallClockMs } from '../../platform/node/real-time.ts';
 import { checkOptions, durationMs } from './arguments.ts';
-import { Deadline, electionMs } from './deadline.ts';
+import type { Deadline } from './deadline.ts';
 import type { Rig } from './rig.ts';
 import { Settler } from './settle.ts';
 import type { TestClock } from './test-api.ts';
@@ -21,25 +21,16 @@ export function testClockOf(rig: Rig): TestClock {
         throw new Error(
           'clock.advance() moves the clock of JetStream, which is off. Start the server with { jetstream: true }',
         );
-      await untilElected(rig);
-      const deadline = new Deadline(`clock.advance('${by}')`, timeout);
-      const settler = new Settler(rig, deadline);
+      const call = `clock.advance('${by}')`;
+      const settler = new Settler(rig, call, timeout);
       // An acknowledgement that is on its way still counts.
-      await settler.settle();
+      await settler.recover();
       rig.offset.ms += ms;
       for (const { run } of rig.running) run.timers.fireWallTimers('all');
       await settler.settle();
-      await finishOverdue(rig, settler, deadline);
+      await finishOverdue(rig, settler, rig.deadline(call, timeout));
     },
   };
-}
-
-/** Whoever really waits also waits for the elections after a crash. Without a majority there are none. */
-async function untilElected(rig: Rig): Promise<void> {
-  const hasMajority = (): boolean => rig.connected.length > rig.members.length / 2;
-  await new Deadline('clock.advance()', electionMs).until(() =>
-    hasMajority() ? rig.missing : undefined,
-  );
 }
 
 /** Much work is done in pieces, with a timer between them. A server without a leader cannot do it. */

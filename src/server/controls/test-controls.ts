@@ -2,7 +2,7 @@
 import { closeReasons } from '../../connection/close-reason.ts';
 import { type Connection, connectionKinds } from '../../connection/connection.ts';
 import { checkCount, checkName, checkOptions, checkSubject, durationMs } from './arguments.ts';
-import { Deadline, electionMs, listOf } from './deadline.ts';
+import { electionMs, listOf } from './deadline.ts';
 import { missingInterest } from './interest.ts';
 import { type Asset, findLeader, type Leader, untilLeader } from './leaders.ts';
 import { type LossParts, loseAcks, loseReplies } from './losses.ts';
@@ -21,7 +21,7 @@ export function testControlsOf(rig: Rig, members: readonly Member[]): TestContro
       const wire = checkSubject(subject);
       const { account, timeout } = checkOptions(options, 'account', 'timeout');
       const isWanted = rig.accountFilter(account);
-      await new Deadline(`subscribed('${subject}')`, timeout).until(() =>
+      await rig.deadline(`subscribed('${subject}')`, timeout).until(() =>
         missingInterest(
           rig.connected.map(({ server }) => server),
           wire,
@@ -31,7 +31,7 @@ export function testControlsOf(rig: Rig, members: readonly Member[]): TestContro
     },
     record(subject, options = {}) {
       const { account } = checkOptions(options, 'account');
-      return startRecorder(rig.traffic, checkSubject(subject), rig.accountFilter(account));
+      return startRecorder(rig, checkSubject(subject), rig.accountFilter(account));
     },
     async drained(stream, consumer, options = {}) {
       const { account, timeout } = checkOptions(options, 'account', 'timeout');
@@ -40,12 +40,7 @@ export function testControlsOf(rig: Rig, members: readonly Member[]): TestContro
         consumer: checkName('consumer', consumer),
       };
       const asset = { ...names, isWanted: rig.accountFilter(account) };
-      const usualMs = rig.missing === undefined ? undefined : electionMs;
-      await untilDrained(
-        rig,
-        asset,
-        new Deadline(`drained('${stream}', '${consumer}')`, timeout, usualMs),
-      );
+      await untilDrained(rig, asset, `drained('${stream}', '${consumer}')`, timeout);
     },
     loseAcks: (stream, consumer, options = {}) =>
       loseAcks(
@@ -60,12 +55,14 @@ export function testControlsOf(rig: Rig, members: readonly Member[]): TestContro
   };
 }
 
-async function untilDrained(rig: Rig, asset: Asset, deadline: Deadline): Promise<void> {
-  const settler = new Settler(rig, deadline);
+async function untilDrained(rig: Rig, asset: Asset, call: string, timeout: unknown): Promise<void> {
+  const settler = new Settler(rig, call, timeout);
+  const deadline = rig.deadline(call, timeout, electionMs);
   for (;;) {
-    await untilLeader(rig, asset, deadline, workOf);
+    const usualMs = rig.missing === undefined ? undefined : electionMs;
+    await untilLeader(rig, asset, rig.deadline(call, timeout, usualMs), workOf);
     // A message may be on its way to the stream, or to the replica that leads the consumer.
-    await settler.settle();
+    await settler.recover();
     const leader = findLeader(rig, asset);
     if (typeof leader !== 'string' && workOf(leader) === undefined) return;
     deadline.check('new messages keep arriving');
@@ -83,6 +80,7 @@ function lossPartsOf(rig: Rig, options: LossOptions): LossParts {
   const { account, count = 1, timeout } = checkOptions(options, 'account', 'count', 'timeout');
   return {
     traffic: rig.traffic,
+    deadline: rig.deadline,
     isWanted: rig.accountFilter(account),
     count: checkCount(count),
     timeoutMs: timeout === undefined ? undefined : durationMs('the timeout', timeout),

@@ -1,6 +1,6 @@
 /** The objects that a test gets for a server and for a cluster. */
 import { checkName, checkOptions, wrongArgument } from './arguments.ts';
-import { Deadline, electionMs, listOf } from './deadline.ts';
+import { type Deadline, electionMs, listOf } from './deadline.ts';
 import { type Asset, untilLeader } from './leaders.ts';
 import type { Member } from './member.ts';
 import type { Rig } from './rig.ts';
@@ -84,7 +84,7 @@ function readAsset(
   const usualMs = method === 'leaderOf' && rig.missing === undefined ? undefined : electionMs;
   return {
     asset: { stream, consumer, isWanted: rig.accountFilter(account) },
-    deadline: new Deadline(`${method}(${names.join(', ')})`, timeout, usualMs),
+    deadline: rig.deadline(`${method}(${names.join(', ')})`, timeout, usualMs),
   };
 }
 
@@ -94,11 +94,24 @@ async function stepDown(rig: Rig, asset: Asset, deadline: Deadline): Promise<Mem
     throw new Error(
       `${asset.consumer ?? asset.stream} has one replica, so no other server can lead it. Create it with num_replicas: 3`,
     );
-  // The leader hands over only to a member that has caught up.
-  await deadline.until(() => rig.missing);
-  await group.stepDown();
-  const { member } = await untilLeader(rig, asset, deadline, (leader) =>
-    leader.member === old ? `${old.server.serverName} is still the leader` : undefined,
-  );
-  return member;
+  const successor = rig.connected
+    .filter((member) => member !== old)
+    .map(({ server }) => server.serverHash)
+    .find((peer) => group.core.members.peers.includes(peer));
+  if (successor === undefined)
+    throw new Error(
+      `${old.server.serverName} cannot step down, because no other member is running and connected`,
+    );
+  for (;;) {
+    await deadline.until(() => rig.missing);
+    const { term } = group.core;
+    // Left to itself, it may choose a server that has just been killed or isolated.
+    await group.stepDown(successor);
+    const { member } = await untilLeader(rig, asset, deadline, (leader) =>
+      leader.member === old && group.core.term === term
+        ? `${old.server.serverName} is still the leader`
+        : undefined,
+    );
+    if (member !== old) return member;
+  }
 }

@@ -11,6 +11,8 @@ export interface Sighting {
   readonly msg: InboundMsg;
   /** A client has published it, here or behind a leaf node. */
   readonly isFromClient: boolean;
+  /** A rule is going to lose the reply to it, so other rules take another request. */
+  isChosen?: boolean;
 }
 
 export interface TrafficRule {

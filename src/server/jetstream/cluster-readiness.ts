@@ -25,7 +25,10 @@ function missingInJetStream(members: readonly JetStreamCluster[]): string | unde
     if (!clockWatch.isChecked) return `${serverName} has not compared its clock`;
     if (js.declared?.missing !== undefined)
       return `${serverName} is missing the ${js.declared.missing}`;
-    for (const { name, isCurrent } of groups.all.values()) {
+    for (const { name, isCurrent, core } of groups.all.values()) {
+      // It cannot have a leader before more of its servers are back.
+      const present = members.filter((member) => core.members.peers.includes(member.self));
+      if (present.length > 0 && present.length < core.quorum) continue;
       const isLed = members.some((member) => member.groups.all.get(name)?.leads);
       if (!isLed || !isCurrent) return `${serverName} is waiting for a leader of ${name}`;
     }

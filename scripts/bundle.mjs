@@ -123,6 +123,12 @@ const lateFiles = {
   'tnatsd-more.cjs': /./,
 };
 
+/** The same for the library, whose import would otherwise parse all of it. */
+const lateLibraryFiles = {
+  'index-jetstream.cjs': /server-jetstream|start-test-servers/,
+  'index-more.cjs': /./,
+};
+
 async function buildProgram() {
   const options = { ...common, entryPoints: ['src/cli/main.ts'], minifySyntax: true };
   const { text, more } = await bundleInChunks(options, lateFiles);
@@ -143,11 +149,17 @@ async function writeProgram(name, text) {
  * An entry of the library: CommonJS, which every test runner can load, and an ES module that names
  * its exports again. One copy of the code whoever imports it, so `instanceof` always works.
  */
-async function buildEntry(name, plugins = []) {
+async function buildEntry(name, { plugins = [], files }) {
   const file = join(root, 'dist', `${name}.cjs`);
   const entryPoints = [`src/${name}.ts`];
   const options = { ...common, entryPoints, plugins: [...common.plugins, ...plugins] };
-  writeWhole(file, (await bundleInChunks(options)).text);
+  const { text, more } = await bundleInChunks(options, files, true);
+  for (const [other, chunks] of more) {
+    // With the parentheses, V8 parses it once instead of twice.
+    const module = `"use strict";\nmodule.exports = (function (__load, __later) {${chunks}});\n`;
+    writeWhole(join(root, 'dist', other), module);
+  }
+  writeWhole(file, text);
   const load = createRequire(file);
   delete load.cache[file];
   const names = Object.keys(load(file))
@@ -159,10 +171,10 @@ async function buildEntry(name, plugins = []) {
 /** Bundles the program and the library into dist/. */
 export async function buildDist() {
   rmSync(join(root, 'dist', 'cache'), { recursive: true, force: true });
-  await Promise.all([buildProgram(), buildEntry('index')]);
-  await buildEntry('testing', [libraryBeside]);
+  await Promise.all([buildProgram(), buildEntry('index', { files: lateLibraryFiles })]);
+  await buildEntry('testing', { plugins: [libraryBeside] });
   // What another version has built must not get into a package.
-  const made = ['tnatsd.cjs', ...Object.keys(lateFiles), 'index.cjs', 'testing.cjs'];
+  const made = ['tnatsd.cjs', ...Object.keys({ ...lateFiles, ...lateLibraryFiles }), 'index.cjs', 'testing.cjs'];
   for (const name of readdirSync(join(root, 'dist'))) {
     if (name.endsWith('.cjs') && !made.includes(name)) rmSync(join(root, 'dist', name));
   }

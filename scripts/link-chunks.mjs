@@ -41,11 +41,11 @@ function asMethod(name, text, names) {
   return `"${name}"() {\n${body}\n${result}\n}`;
 }
 
-const runtime = `"use strict";
+const runtime = (more) => `"use strict";
 const __loaded = new Map();
 const __load = (name) => {
   if (!__loaded.has(name)) {
-    if (!(name in __chunks)) Object.assign(__chunks, module.more(__files[name], __load, __later));
+    if (!(name in __chunks)) Object.assign(__chunks, ${more}(__files[name], __load, __later));
     __loaded.set(name, __chunks[name]());
   }
   return __loaded.get(name);
@@ -89,8 +89,9 @@ const nameOf = (path) => path.replace(/^.*[\\/]/, './');
 /**
  * `options` are esbuild's, with one entry point. Resolves with the text of the file, and with those of `files` by their names:
  * the first tells `module.expect` of them, has `module.more` run one, and shows in `module.parts` what has run.
+ * With `isLibrary`, all are ordinary modules, and the first loads the others with a `require` that bundlers can follow.
  */
-export async function bundleInChunks(options, files) {
+export async function bundleInChunks(options, files, isLibrary = false) {
   const { metafile, outputFiles } = await esbuild.build({
     ...options,
     format: 'esm',
@@ -112,13 +113,18 @@ export async function bundleInChunks(options, files) {
   const entry = outputFiles.find(({ path }) => nameOf(path) === './entry.js');
   const [, exports = ''] = /^export \{([^}]*)\};$/m.exec(entry.text) ?? [];
   const names = members(exports, (_, name) => name);
+  const fileNames = Object.keys(files ?? {});
+  const requires = fileNames.map((file) => `"${file}": () => require("./${file}")`);
+  const setup = isLibrary
+    ? `const __more = (file, ...args) => ({${requires.join(', ')}})[file]()(...args);`
+    : `module.parts = __loaded; module.expect(${JSON.stringify(fileNames)});`;
   // What stands behind `0 &&` is for Node, which looks for names that an ES module can import.
-  const text = `${runtime}const __chunks = {${linked(undefined)}};
+  const text = `${runtime(isLibrary ? '__more' : 'module.more')}const __chunks = {${linked(undefined)}};
 const __files = ${JSON.stringify(fileOf)};
-${files === undefined ? '' : `module.parts = __loaded; module.expect(${JSON.stringify(Object.keys(files))});`}
+${files === undefined ? '' : setup}
 module.exports = __load("./entry.js");
 0 && (module.exports = {${names}});
 `;
-  const more = Object.keys(files ?? {}).map((file) => [file, `return {${linked(file)}};`]);
+  const more = fileNames.map((file) => [file, `return {${linked(file)}};`]);
   return { text, more: new Map(more) };
 }

@@ -174,7 +174,12 @@ export async function buildDist() {
   await Promise.all([buildProgram(), buildEntry('index', { files: lateLibraryFiles })]);
   await buildEntry('testing', { plugins: [libraryBeside] });
   // What another version has built must not get into a package.
-  const made = ['tnatsd.cjs', ...Object.keys({ ...lateFiles, ...lateLibraryFiles }), 'index.cjs', 'testing.cjs'];
+  const made = [
+    'tnatsd.cjs',
+    ...Object.keys({ ...lateFiles, ...lateLibraryFiles }),
+    'index.cjs',
+    'testing.cjs',
+  ];
   for (const name of readdirSync(join(root, 'dist'))) {
     if (name.endsWith('.cjs') && !made.includes(name)) rmSync(join(root, 'dist', name));
   }

@@ -148,7 +148,10 @@ test('the index of the manual has every page, and long pages begin with their co
     if (page.length < 10_000 || name === 'OPTIONS.md') continue;
     const [head = ''] = page.split(/^## /m);
     for (const [, heading = ''] of page.matchAll(/^## (.*)$/gm))
-      assert.ok(head.includes(`](#${anchorOf(heading)})`), `${name}: the contents lack "${heading}"`);
+      assert.ok(
+        head.includes(`](#${anchorOf(heading)})`),
+        `${name}: the contents lack "${heading}"`,
+      );
   }
 });
 

@@ -45,7 +45,7 @@ const runtime = (more) => `"use strict";
 const __loaded = new Map();
 const __load = (name) => {
   if (!__loaded.has(name)) {
-    if (!(name in __chunks)) Object.assign(__chunks, ${more}(__files[name], __load, __later));
+    if (!(name in __chunks)) Object.assign(__chunks, ${more}(__files[name] ?? __lastFile, __load, __later));
     __loaded.set(name, __chunks[name]());
   }
   return __loaded.get(name);
@@ -114,13 +114,16 @@ export async function bundleInChunks(options, files, isLibrary = false) {
   const [, exports = ''] = /^export \{([^}]*)\};$/m.exec(entry.text) ?? [];
   const names = members(exports, (_, name) => name);
   const fileNames = Object.keys(files ?? {});
+  // Most chunks are in the last file, and need not be listed.
+  const named = Object.entries(fileOf).filter(([, file]) => file !== fileNames.at(-1));
   const requires = fileNames.map((file) => `"${file}": () => require("./${file}")`);
   const setup = isLibrary
     ? `const __more = (file, ...args) => ({${requires.join(', ')}})[file]()(...args);`
     : `module.parts = __loaded; module.expect(${JSON.stringify(fileNames)});`;
   // What stands behind `0 &&` is for Node, which looks for names that an ES module can import.
   const text = `${runtime(isLibrary ? '__more' : 'module.more')}const __chunks = {${linked(undefined)}};
-const __files = ${JSON.stringify(fileOf)};
+const __files = ${JSON.stringify(Object.fromEntries(named))};
+const __lastFile = ${JSON.stringify(fileNames.at(-1))};
 ${files === undefined ? '' : setup}
 module.exports = __load("./entry.js");
 0 && (module.exports = {${names}});

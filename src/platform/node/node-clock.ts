@@ -11,10 +11,12 @@ const JUMP_MS = 2;
  * from the monotonic clock, anchored to the wall clock and re-anchored when that jumps or drifts.
  */
 export class NodeClock implements Clock {
+  private readonly readWallMs: () => number;
   private offsetMs: number;
   private recheckAtMs: number;
 
-  constructor() {
+  constructor(readWallMs = wallClockMs) {
+    this.readWallMs = readWallMs;
     const monotonic = performance.now();
     // timeOrigin carries the fraction of the wall clock at process start.
     this.offsetMs = performance.timeOrigin;
@@ -40,7 +42,7 @@ export class NodeClock implements Clock {
 
   private followWallClock(monotonic: number): void {
     this.recheckAtMs = monotonic + RECHECK_MS;
-    const wall = wallClockMs();
+    const wall = this.readWallMs();
     const error = wall + 0.5 - (monotonic + this.offsetMs);
     if (error > JUMP_MS || error < -JUMP_MS) this.offsetMs = wall + 0.5 - monotonic;
   }

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { eventually } from '../../../test/patience.ts';
 import { nodePlatform } from './node.ts';
+import { NodeClock } from './node-clock.ts';
 
 const platform = nodePlatform();
 
@@ -18,14 +19,11 @@ test('the wall clock follows Date.now within 3 ms and has fractions', () => {
   assert.ok(isNear(() => Number(platform.clock.nowNs() / 1_000_000n)));
 });
 
-test('the wall clock follows a jump of the machine', (t) => {
-  const clock = nodePlatform().clock;
+test('the wall clock follows a jump of the machine', () => {
+  let aheadMs = 0;
+  const clock = new NodeClock(() => Date.now() + aheadMs);
   const before = clock.nowMs();
-  const real = Date.now;
-  t.after(() => {
-    Date.now = real;
-  });
-  Date.now = () => real() + 3_600_000;
+  aheadMs = 3_600_000;
   const until = clock.monotonicMs() + 60;
   while (clock.monotonicMs() < until);
   assert.ok(clock.nowMs() - before > 3_599_000);

@@ -8,7 +8,11 @@ import * as timers from 'node:timers';
 export const { clearTimeout, setImmediate, setInterval, setTimeout } = timers;
 export const { performance } = hooks;
 
-/** Jest can install its fakes before anything is loaded. A new context has a `Date` of its own, but costs a millisecond. */
-export const wallClockMs: () => number = String(Date.now).includes('[native code]')
-  ? Date.now
-  : (process.getBuiltinModule('node:vm').runInNewContext('Date.now') as () => number);
+/**
+ * Jest can install its fakes before anything is loaded, and marks them. A new context has a `Date` of its own, but costs a
+ * millisecond. Another replacement of `Date.now` from before the start, such as a preloaded clock that is ahead, is used as it is.
+ */
+export const wallClockMs: () => number =
+  'isFake' in Date
+    ? (process.getBuiltinModule('node:vm').runInNewContext('Date.now') as () => number)
+    : Date.now;

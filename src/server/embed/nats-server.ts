@@ -1,7 +1,9 @@
 /** What a program gets from `createServer`. */
+
 import { EventEmitter } from 'node:events';
 import type { Duplex } from 'node:stream';
 import type { Connection } from '../../connection/connection.ts';
+import { nodeScheduler } from '../../platform/node/node-timers.ts';
 import type { ServerControls } from '../controls/server-controls.ts';
 import type { ProgramServer } from '../program-server.ts';
 import { createProgram } from './create-program.ts';
@@ -47,9 +49,15 @@ export interface ServerEvents {
 
 const closedText = 'the server is closed';
 
-/** `queueMicrotask` may be a fake of a test runner. */
+/** Like `queueMicrotask`, which may be a fake of a test runner. What a listener throws is an uncaught exception, as with any emitter. */
 function soon(callback: () => void): void {
-  void Promise.resolve().then(callback);
+  Promise.resolve()
+    .then(callback)
+    .catch((error: unknown) =>
+      nodeScheduler.yieldThen(() => {
+        throw error;
+      }),
+    );
 }
 
 function clientFacts(connection: Connection): ClientFacts {

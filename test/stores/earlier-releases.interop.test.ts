@@ -18,7 +18,7 @@ import { StoreServer } from './store-server.ts';
 const thisVersion = [process.execPath, join(__PROJECT_ROOT__, 'bin/nats-server.cjs')];
 const kinds = { plain: '', encrypted: 'key: "a key for this test"' };
 
-for (const commit of [firstRelease, release, lastRelease]) {
+for (const commit of [firstRelease, release, lastRelease, '2c89d6b2']) {
   test(`a store of ${commit} opens without loss after a crash`, {
     skip: !hasHistory,
   }, async (t) => {

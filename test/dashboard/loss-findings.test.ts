@@ -199,6 +199,25 @@ test('a server that starts has no findings before its routes are up, and names a
   assert.match((await causesOn(cluster, n1, 'server_offline')).join(), /^The server n2 is offline/);
 });
 
+test('a restart of the meta leader and the election make no server unhealthy', async () => {
+  const { cluster } = await withStream();
+  await cluster.sleep(15_000);
+  const leader = await cluster.metaLeader();
+  const others = cluster.nodes.filter((node) => node !== leader);
+  const kinds = new Set<string>();
+  const watch = async (nodes: readonly SimJsNode[]) => {
+    for (let look = 0; look < 40; look++, await cluster.sleep(100)) {
+      for (const node of nodes)
+        for (const { kind } of (await findingsOf(cluster, node)).findings) kinds.add(kind);
+    }
+  };
+  await leader.kill();
+  await watch(others);
+  await leader.start();
+  await watch(cluster.nodes);
+  assert.deepEqual([...kinds], ['server_offline']);
+});
+
 test('a wrong clock is one finding, until it is set', async () => {
   const { cluster, n1, n2 } = await withStream();
   n2.clockOffsetMs = 7_200_000;

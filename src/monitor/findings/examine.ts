@@ -4,7 +4,7 @@ import { nameHash } from '../../base/name-hash.ts';
 import { clusterOf } from '../../jetstream/meta/cluster-of.ts';
 import type { MonitorContext } from '../context.ts';
 import { inTurns } from '../survey/in-turns.ts';
-import { isStarting } from '../survey/own-server.ts';
+import { hasJustStarted, isStarting } from '../survey/own-server.ts';
 import { peerName } from '../survey/roll-call.ts';
 import type { AssetRow, ConsumerRow, StreamRow } from '../survey/rows.ts';
 import { type Survey, streamKey } from '../survey/survey.ts';
@@ -79,9 +79,13 @@ export async function examine(
   return [...byKind.values()].flat();
 }
 
-function* ofServers({ survey, lasting, stalledAfterMs: afterMs }: Examined): Generator<Finding> {
+function* ofServers(from: Examined): Generator<Finding> {
+  const { context, survey, lasting, stalledAfterMs: afterMs } = from;
+  // A new route carries requests only when the other server has sent its subscriptions.
+  const isYoung = hasJustStarted(context.startMs, context.clock.nowMs());
   for (const { name, state, reason } of survey.servers.values()) {
-    if (state === 'missing') yield reportMissing(name, reason);
+    if (state === 'missing' && (!isYoung || lasting.hasSettled(`report ${name}`)))
+      yield reportMissing(name, reason);
   }
   for (const [name, facts] of survey.serverFacts)
     yield* serverFindings(name, facts, lasting, afterMs);

@@ -1,6 +1,7 @@
 /** What is wrong with a server. */
 
 import type { ServerFacts } from '../survey/facts.ts';
+import { hasJustStarted } from '../survey/own-server.ts';
 import type { ServerRow } from '../survey/rows.ts';
 import { type Finding, finding } from './finding.ts';
 import type { Lasting } from './lasting.ts';
@@ -86,12 +87,18 @@ export function* serverFindings(
   }
 }
 
-/** A stream or consumer that was made a moment ago fails /healthz until it has a leader. */
+/** What /healthz says for a moment during each election of a meta leader. */
+const electionError =
+  /^JetStream (has not established contact with a|is not current with the) meta leader/;
+
+/** A healthy server also fails /healthz for a moment: while it starts, during an election, and while a new stream has no leader. */
 function* unhealthy(server: string, facts: ServerFacts, lasting: Lasting): Generator<Finding> {
-  const [first] = facts.errors.filter(
-    ({ text, isOfAsset }) =>
-      text !== facts.clockError && (!isOfAsset || lasting.hasSettled(`health ${server} ${text}`)),
-  );
+  const isYoung = hasJustStarted(facts.startMs, facts.nowMs);
+  const [first] = facts.errors.filter(({ text, isOfAsset }) => {
+    if (text === facts.clockError) return false;
+    const mayPass = isYoung || isOfAsset || electionError.test(text);
+    return !mayPass || lasting.hasSettled(`health ${server} ${text}`);
+  });
   if (first === undefined) return;
   const more = facts.errorCount > 1 ? `, and ${digits(facts.errorCount - 1)} more` : '';
   yield finding(

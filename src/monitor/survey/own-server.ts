@@ -23,10 +23,13 @@ export const isOfAsset = (type: unknown): boolean => type === 'STREAM' || type =
 /** Longer than a usual election. */
 const startingMsMax = 12_000;
 
+export const hasJustStarted = (startMs: number, nowMs: number): boolean =>
+  nowMs - startMs < startingMsMax;
+
 /** The other members look lost until its routes are up. */
 export function isStarting(context: MonitorContext): boolean {
   const cluster = clusterOf(context.jetstream?.());
-  if (cluster === undefined || context.clock.nowMs() - context.startMs >= startingMsMax)
+  if (cluster === undefined || !hasJustStarted(context.startMs, context.clock.nowMs()))
     return false;
   return !cluster.meta.hasCaughtUp || !cluster.clockWatch.isChecked;
 }

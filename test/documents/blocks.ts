@@ -57,13 +57,14 @@ export interface Block {
   readonly text: string;
 }
 
+/** A block inside a list is indented. Its text comes without that indentation. */
 export function blocksOf(document: string, language: string): Block[] {
   const text = read(document);
-  return [...text.matchAll(/^```(\w*)\n([\s\S]*?)^```$/gm)]
+  return [...text.matchAll(/^( *)```(\w*)\n([\s\S]*?)^\1```$/gm)]
     .map((match) => ({
       place: `${document}:${text.slice(0, match.index).split('\n').length}`,
-      language: match[1] ?? '',
-      text: match[2] ?? '',
+      language: match[2] ?? '',
+      text: (match[3] ?? '').replace(new RegExp(`^${match[1]}`, 'gm'), ''),
     }))
     .filter((block) => block.language === language);
 }

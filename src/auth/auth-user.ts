@@ -95,16 +95,6 @@ export interface Credentials {
   readonly proxySig: string;
 }
 
-export const noCredentials: Credentials = {
-  user: '',
-  pass: '',
-  token: '',
-  nkey: '',
-  jwt: '',
-  sig: '',
-  proxySig: '',
-};
-
 /** The certificate that a client proved to own: finds the first user it stands for. */
 export interface ClientCertificate {
   /** `users` are the names of those that may connect this way. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
-import { type AuthRequest, type AuthResult, noCredentials } from './auth-user.ts';
+import type { AuthRequest, AuthResult } from './auth-user.ts';
 import type { UserAccount } from './claimed-user.ts';
 import type { Judgement } from './delegation.ts';
 import { type AccountClaims, newAccountClaims } from './jwt/account-claims.ts';
@@ -10,6 +10,7 @@ import { TrustedKeys } from './jwt/trust.ts';
 import { newUserClaims, type UserClaims } from './jwt/user-claims.ts';
 import { JwtUsers, type JwtUsersParts } from './jwt-users.ts';
 import { KeyPair, type NkeyKind } from './nkeys.ts';
+import { noCredentials } from './test-support/no-credentials.ts';
 
 const now = 1_700_000_000;
 

@@ -2,9 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createUser } from '@nats-io/nkeys';
 import type { AuthOptions, UserInput } from './auth-options.ts';
-import { type AuthRequest, type AuthResult, noCredentials } from './auth-user.ts';
+import type { AuthRequest, AuthResult } from './auth-user.ts';
 import type { PasswordChecker } from './bcrypt-checker.ts';
 import type { CalloutQuestion } from './delegation.ts';
+import { noCredentials } from './test-support/no-credentials.ts';
 import { Authenticator, type AuthSurroundings } from './users.ts';
 
 const hash = '$2a$04$aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa';

@@ -26,7 +26,6 @@
  *       for lo, hi                 v0 = i64x2.add(v0, i8x16.shuffle 3 12 2 5 14 1 15 0 11 4 10 13 9 6 8 7 (v1))
  *       for lo, hi                 v1 = i64x2.add(v1, the same shuffle of v0)
  */
-export const resultAt = 0;
 export const keyAt = 16;
 export const stateAt = 128;
 export const stateBytes = 128;

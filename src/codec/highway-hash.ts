@@ -62,11 +62,6 @@ function look(buffer: Buffer): void {
   source.offset = buffer.byteOffset;
 }
 
-/** Lets go of the last buffer seen. */
-export function forgetRecordBuffer(): void {
-  look(memory);
-}
-
 function load(key: HighwayKey): void {
   if (loaded.key === key) return;
   key.bytes.copy(memory, keyAt);

@@ -3,7 +3,7 @@
  * parameters, so that the simulator runs the same composition on its own.
  */
 
-import type { Options, TlsOptions } from '../options/types.ts';
+import type { TlsOptions } from '../options/types.ts';
 import type { HttpClient } from '../platform/http-client.ts';
 import type { Listener, Stream } from '../platform/network.ts';
 import type { BoundPort } from '../transport/addresses/bound-port.ts';
@@ -146,6 +146,3 @@ export interface PreparedTls {
   readonly missing: readonly string[];
   use(): void;
 }
-
-/** Features that only some networks have are asked for by option. */
-export type NetworkFactory = (options: Options) => ServerNetwork;

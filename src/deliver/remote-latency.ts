@@ -19,9 +19,6 @@ const keptMs = 300_000;
 const openMax = 65_536;
 const [letterT, dot] = [0x54, 0x2e];
 
-/** Requests that a responder has not answered: when each came, by its reply subject. */
-export type MeasuredRequests = RecentMap<string, number>;
-
 export function isMeasured({ buffer, replyStart, replyEnd }: InboundMsg): boolean {
   if (replyEnd - replyStart < 5 || buffer[replyEnd - 1] !== letterT) return false;
   return buffer[replyEnd - 2] === dot;

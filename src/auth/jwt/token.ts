@@ -185,8 +185,6 @@ export const decodeOperatorClaims = (token: string) => decodeAs('operator', toke
 export const decodeAccountClaims = (token: string) => decodeAs('account', token);
 export const decodeUserClaims = (token: string) => decodeAs('user', token);
 export const decodeActivationClaims = (token: string) => decodeAs('activation', token);
-export const decodeAuthorizationRequest = (token: string) =>
-  decodeAs('authorization_request', token);
 export const decodeAuthorizationResponse = (token: string) =>
   decodeAs('authorization_response', token);
 

@@ -451,10 +451,3 @@ export function apiError(
   const filled = text.replaceAll(/\{\w+\}/g, (place) => String(values[at++] ?? place));
   return new ApiError(code, errCode, filled);
 }
-
-/** Whether this error is that one of the table, whatever its text was filled with. */
-export function isApiError(error: unknown, name: ApiErrorName): error is ApiError {
-  return error instanceof ApiError && error.errCode === table[name][1];
-}
-
-export const apiErrorNames = Object.keys(table) as ApiErrorName[];

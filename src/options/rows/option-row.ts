@@ -170,9 +170,6 @@ export function readBlock<Target>(
   readEntries(context, node.value, rows, target);
 }
 
-/** A row without its reading part, for the short forms in table files. */
-export type RowFacts<Target> = Omit<OptionRow<Target>, 'read' | 'keys' | 'children'>;
-
 /** Rows of a nested block as a row's `children`. */
 export function asChildren<Target>(
   rows: readonly OptionRow<Target>[],

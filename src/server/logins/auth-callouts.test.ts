@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type AuthRequest, noCredentials } from '../../auth/auth-user.ts';
+import type { AuthRequest } from '../../auth/auth-user.ts';
 import type { CalloutQuestion } from '../../auth/delegation.ts';
 import { waitingLoginsMax } from '../../auth/login-queue.ts';
+import { noCredentials } from '../../auth/test-support/no-credentials.ts';
 import { nodePlatform } from '../../platform/node/node.ts';
 import { createIdentity } from '../identity.ts';
 import { AuthCallouts, type AuthCalloutsHost } from './auth-callouts.ts';

@@ -90,8 +90,3 @@ function scheduleOf(
   const ns = next.atNs;
   return { hi: Number((ns >> 32n) & 0xffff_ffffn), lo: Number(ns & 0xffff_ffffn) };
 }
-
-/** Whole seconds, for comparing with expiries. */
-export function secondsNow(hi: number, lo: number): number {
-  return secondsOf(hi, lo);
-}

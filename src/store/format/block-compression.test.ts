@@ -4,12 +4,8 @@ import { join } from 'node:path';
 import test from 'node:test';
 import fc from 'fast-check';
 import { checkRecord, HighwayKey } from '../../codec/highway-hash.ts';
-import {
-  compressBlock,
-  compressBlockInSteps,
-  decompressBlock,
-  isCompressedBlock,
-} from './block-compression.ts';
+import { compressBlock, decompressBlock } from '../test-support/whole-blocks.ts';
+import { compressBlockInSteps, isCompressedBlock } from './block-compression.ts';
 import { keyContexts, keyEncryptingKey, openKeyFile } from './cipher.ts';
 import { StoreFormatError } from './format-error.ts';
 

@@ -5,11 +5,9 @@
  * Compressing a whole block takes too long for one turn of the loop: `compressBlockInSteps` is to be left between
  * its steps.
  */
-import { S2Error } from '../../codec/s2-block.ts';
-import { decodeS2Stream, encodeS2Chunk, s2StreamIdentifier } from '../../codec/s2-stream.ts';
+import { encodeS2Chunk, s2StreamIdentifier } from '../../codec/s2-stream.ts';
 import { ByteReader } from './byte-reader.ts';
 import { ByteWriter } from './byte-writer.ts';
-import { StoreFormatError } from './format-error.ts';
 
 const magic = Buffer.from('cmp\x01', 'latin1');
 /** They end a block, and stay as they are. */
@@ -20,14 +18,6 @@ const stepBytes = 128 * 1024;
 /** A plain block whose first record is 24,145,251 bytes long begins alike. */
 export function isCompressedBlock(bytes: Uint8Array): boolean {
   return magic.every((byte, i) => bytes[i] === byte);
-}
-
-export function compressBlock(plain: Buffer): Buffer {
-  const steps = compressBlockInSteps(plain);
-  for (;;) {
-    const step = steps.next();
-    if (step.done) return step.value;
-  }
 }
 
 /** Yields after every 128 KiB; `plain` must not change meanwhile. */
@@ -57,23 +47,4 @@ export function readCompressedHead(file: Buffer): { size: number; start: number;
   const end = file.length - checksumBytes;
   if (end < from.at) from.fail('cut off');
   return { size, start: from.at, end };
-}
-
-/** The plain block. Throws StoreFormatError when it is damaged or would be longer than `bytesMax`. */
-export function decompressBlock(bytes: Buffer, bytesMax: number): Buffer {
-  const from = new ByteReader(bytes, 'compressed block');
-  const { size, start, end } = readCompressedHead(bytes);
-  if (size > bytesMax) from.fail('bad length');
-  const body = decompress(bytes.subarray(start, end), size - checksumBytes);
-  if (body.length !== size - checksumBytes) from.fail('wrong length');
-  return Buffer.concat([body, bytes.subarray(end)]);
-}
-
-function decompress(stream: Buffer, bytesMax: number): Buffer {
-  try {
-    return decodeS2Stream(stream, bytesMax);
-  } catch (error) {
-    if (error instanceof S2Error) throw new StoreFormatError(`compressed block: ${error.message}`);
-    throw error;
-  }
 }

@@ -6,6 +6,7 @@ import { xchacha20, xchacha20poly1305 } from '@noble/ciphers/chacha.js';
 import fc from 'fast-check';
 import { checkRecord, HighwayKey, hash64 } from '../../codec/highway-hash.ts';
 import { SimRandom } from '../../platform/sim/sim-random.ts';
+import { decodeIndexDb } from '../test-support/decode-index-db.ts';
 import { BlockStream } from './block-stream.ts';
 import {
   cipherOfKeyFile,
@@ -17,7 +18,7 @@ import {
 } from './cipher.ts';
 import { decodeConsumerState } from './consumer-state.ts';
 import { StoreFormatError } from './format-error.ts';
-import { decodeIndexDb, openIndexDb } from './index-db.ts';
+import { openIndexDb } from './index-db.ts';
 
 const fixtures = join(__PROJECT_ROOT__, 'test/fixtures/store');
 const streams = (dir: string) => join(fixtures, dir, 'jetstream/$G/streams');

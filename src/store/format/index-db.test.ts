@@ -5,11 +5,11 @@ import test from 'node:test';
 import fc from 'fast-check';
 import { nanosToBigInt } from '../../base/nanos.ts';
 import { HighwayKey } from '../../codec/highway-hash.ts';
+import { decodeIndexDb } from '../test-support/decode-index-db.ts';
 import { ByteWriter } from './byte-writer.ts';
 import { StoreFormatError } from './format-error.ts';
 import {
   closeIndexDb,
-  decodeIndexDb,
   type IndexBlock,
   type IndexDb,
   IndexDbEncoder,

@@ -197,18 +197,12 @@ export function openIndexDb(key: HighwayKey, file: Buffer): Buffer {
   return content;
 }
 
-/** Versions 1 to 4. Throws StoreFormatError; what was visited until then is void. */
-export function decodeIndexDb(content: Buffer, onSubject: SubjectVisitor): IndexDb {
-  const steps = decodeIndexDbInSteps(content, onSubject);
-  for (;;) {
-    const step = steps.next();
-    if (step.done) return step.value;
-  }
-}
-
 const subjectsPerStep = 4096;
 
-/** The same, to be left now and then: yields after some thousand subjects. `onCount` hears first how many come. */
+/**
+ * Decodes versions 1 to 4, and yields after every few thousand subjects. `onCount` is called first, with the number of subjects.
+ * Throws StoreFormatError; the subjects visited until then must be discarded.
+ */
 export function* decodeIndexDbInSteps(
   content: Buffer,
   onSubject: SubjectVisitor,

@@ -5,7 +5,6 @@ import type { Authorities } from '../trust/authorities.ts';
 import { type Certificate, readPemCertificates, subjectText } from '../trust/certificate.ts';
 import { findChains } from '../trust/chains.ts';
 
-export type StapleMode = 'auto' | 'always' | 'must' | 'never';
 type ReadFile = (path: string) => Uint8Array;
 
 export interface StaplePolicy {
